@@ -25,7 +25,7 @@ static const char *claim_name(unsigned claim)
 
 static const char *state_name(const struct ring_member *member)
 {
-    static const char *const names[] = {"ok", "lost", "down", "draining", "unused"};
+    static const char *const names[] = {"ok", "unknown", "down", "draining", "unused"};
     if (member->state != RING_MEMBER_OK && member->state < sizeof names / sizeof names[0])
         return names[member->state];
     return member->incarnation != 0 ? "ok" : "unheard";
@@ -197,10 +197,6 @@ static void print_picture(const struct ring *ring)
     for (uint32_t i = 0; i < ring->members; i++)
         if (ring->member[i].state == RING_MEMBER_DOWN)
             printf("node %u (%s) is down: torc status shows which partitions wait for it\n",
-                ring->member[i].id, ring->member[i].name);
-        else if (ring->member[i].state == RING_MEMBER_LOST)
-            printf("node %u (%s) restarted: its chains refuse writes until the whole cluster is "
-                   "restarted\n",
                 ring->member[i].id, ring->member[i].name);
 }
 
@@ -481,7 +477,7 @@ static int run_peer(struct cli *cli)
 
 #define MEMBER_FIELDS                                                                              \
     {"node, name, address, workers", "the node"},                                                  \
-        {"state", "ok (the node is up), unheard, lost, down or draining"},                         \
+        {"state", "ok (the node is up), unheard, down or draining"},                               \
     {                                                                                              \
         "incarnation", "a number, in hexadecimal digits, that changes with each start of the node" \
     }

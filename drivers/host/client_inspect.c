@@ -97,7 +97,7 @@ int torc_client_member(
     info->workers = member->workers;
     info->address = member->address;
     info->incarnation = member->incarnation;
-    info->lost = member->state == RING_MEMBER_LOST;
+    info->lost = false;
     memcpy(info->name, member->name, sizeof info->name);
     return 0;
 }

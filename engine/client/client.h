@@ -56,7 +56,7 @@ struct client_result {
     enum torc_outcome outcome;
     /*
      * DONE: OK, or NOT_FOUND from a get, look, delete or expire. REFUSED: why. UNKNOWN: the last
-     * thing that a node said about it (BUSY, NOT_READY, MEMBER_LOST, ...), TIMED_OUT if none said
+     * thing that a node said about it (BUSY, NOT_READY, WAITING, ...), TIMED_OUT if none said
      * anything.
      */
     enum torc_status status;

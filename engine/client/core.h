@@ -227,7 +227,6 @@ struct client_core {
     uint32_t ring_unanswered; /* questions for the ring in a row */
     bool ring_too_large;      /* for this configuration */
     uint8_t seed_status; /* last enum torc_status that a node gave instead of the ring; 0: none */
-    bool member_lost;    /* the ring says so of at least one */
     const char *trouble;
     char reason[1024]; /* why a node has no ring, as it says */
     struct client_fetch ring_fetch, info_fetch;

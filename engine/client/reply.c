@@ -7,7 +7,7 @@
  *   a service's own
  *   INVALID, NO_SERVICE, WRONG_PARTITION, ...   refused: for ever invalid
  *   those that client_advice_on lists           sent again, later, until the deadline
- *   UNKNOWN_SESSION, MEMBER_LOST, anything else unknown: it was sent, and no entry answers for it
+ *   UNKNOWN_SESSION, anything else              unknown: it was sent, and no entry answers for it
  */
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
@@ -173,9 +173,6 @@ static __attribute__((noinline)) void not_ok(
             client_get_restart(core, request);
             return;
         }
-        break;
-    case TORC_STATUS_MEMBER_LOST:
-        client_ring_want(core);
         break;
     default:
         if (reply->status < TORC_STATUS_OWN_FIRST || reply->status > TORC_STATUS_OWN_LAST)

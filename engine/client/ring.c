@@ -182,7 +182,6 @@ static void add_member(struct client_core *core, const struct ring *ring, uint16
         destination->address.port = (uint16_t)(member->address.port + worker);
         client_list_init(&destination->pending);
     }
-    core->member_lost |= member->state == RING_MEMBER_LOST;
 }
 
 /* Keeps the measured round trips of each worker, and whether it is silent. */
@@ -218,14 +217,12 @@ static void build_destinations(struct client_core *core, const struct ring *ring
     core->silent = 0;
     core->destinations_used = 0;
     core->ready_destinations = 0;
-    core->member_lost = false;
     memset(core->sender_member, 0, sizeof core->sender_member);
     for (uint16_t i = 0; i < ring->members; i++)
         add_member(core, ring, i);
     if (core->ring != NULL)
         remember_paths(core, core->ring, ring);
-    core->trouble =
-        core->member_lost ? "a member restarted; the whole cluster must be restarted" : "";
+    core->trouble = "";
 }
 
 /* Notes the head of each partition. */

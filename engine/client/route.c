@@ -13,24 +13,6 @@ static bool asks_tail(const struct client_core *core, const struct client_reques
            (request->level == WIRE_READ_TAIL && !MUTANT(read_tail_anywhere));
 }
 
-/*
- * A chain with a member that restarted takes no writes; no reads where that is all that could be
- * asked.
- */
-static bool chain_is_lost(const struct client_core *core, const struct client_request *request)
-{
-    const struct ring *ring = core->ring;
-    const struct ring_replica *chain = ring_chain(ring, request->partition);
-    const uint32_t length = ring->chain_length[request->partition];
-    const bool read = client_is_read(request);
-    uint32_t lost = 0;
-    for (uint32_t i = 0; i < length; i++)
-        lost += ring->member[chain[i].member].state == RING_MEMBER_LOST;
-    if (read && lost != 0 && asks_tail(core, request))
-        return ring->member[chain[length - 1].member].state == RING_MEMBER_LOST;
-    return read ? lost != 0 && lost == length : lost != 0;
-}
-
 /* A key of a bucket: what of it is hashed, and with what, the bucket says. */
 static void route_in_bucket(
     struct client_core *core, struct client_request *request, const struct ring_bucket *bucket)
@@ -236,11 +218,6 @@ static bool prepare(struct client_core *core, struct client_request *request)
     }
     if (!request->routed)
         route(core, request, bucket);
-    if (TORC_UNLIKELY(core->member_lost) && !request->sent && chain_is_lost(core, request)) {
-        client_ring_want(core);
-        client_end(core, request, TORC_REFUSED, TORC_STATUS_MEMBER_LOST);
-        return false;
-    }
     if (TORC_UNLIKELY(request->wants_large) && request->large == CLIENT_NO_LARGE &&
         !request->opening && !client_large_take(core, request)) {
         client_park(core, request, CLIENT_LARGE);

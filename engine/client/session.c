@@ -202,8 +202,6 @@ static void not_opened(
     const enum client_advice advice = client_advice_on(reply->status);
     if (reply->status == TORC_STATUS_SESSIONS_FULL)
         session->full_ns = core->now_ns;
-    if (reply->status == TORC_STATUS_MEMBER_LOST)
-        client_ring_want(core);
     if (advice == CLIENT_GIVE_UP) {
         refuse_all(core, session, (enum torc_status)reply->status);
         return;

@@ -34,7 +34,7 @@
 
 enum ring_member_state {
     RING_MEMBER_OK = 0,
-    RING_MEMBER_LOST = 1,     /* restarted: it is not the member it was (rule 10) */
+    RING_MEMBER_LOST = 1,     /* retired: no node writes it, and no other state gets its number */
     RING_MEMBER_DOWN = 2,     /* known to control as gone; it may come back */
     RING_MEMBER_DRAINING = 3, /* serves what it has, and is given nothing new */
     RING_MEMBER_UNUSED = 4,   /* no member has this index now: id 0, and all else too */

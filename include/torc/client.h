@@ -384,7 +384,7 @@ struct torc_member_info {
     uint32_t workers;
     struct torc_addr address; /* of worker 0; worker i has port + i */
     uint64_t incarnation;     /* 0: not known yet */
-    bool lost;                /* restarted: it is not the member it was */
+    bool lost;                /* always false: a member that restarts joins again */
     char name[TORC_MEMBER_NAME_BYTES];
 };
 

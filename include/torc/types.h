@@ -55,7 +55,7 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
         "(cluster.sessions)")                                                                      \
     X(WRONG_EPOCH, 8, "the ring, which maps partitions to nodes, has changed; fetch it again")     \
     X(NOT_READY, 9, "the node is starting and does not serve yet; try again")                      \
-    X(MEMBER_LOST, 10, "a member of the chain restarted; the cluster must be restarted")           \
+    X(MEMBER_LOST, 10, "no longer used: a member that restarts joins again")                       \
     X(WRONG_NODE, 11,                                                                              \
         "this node does not serve such requests for the partition; fetch the ring again")          \
     X(TIMED_OUT, 12, "no answer before the deadline")                                              \

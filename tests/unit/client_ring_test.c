@@ -288,34 +288,6 @@ static void an_older_ring_is_not_taken(void **state)
     assert_true(client_core_counters(fake->core)->ring_old > 0);
 }
 
-static void a_chain_with_a_lost_member_is_refused_without_being_asked(void **state)
-{
-    struct fake *fake = *state;
-    struct fake_result put, get;
-    fake->member[1].state = RING_MEMBER_LOST;
-    fake_start(fake);
-    assert_int_equal(fake_put(fake, "key", "v", &put), 0);
-    fake_settle(fake);
-    assert_true(put.ended);
-    assert_int_equal(put.outcome, TORC_REFUSED);
-    assert_int_equal(put.status, TORC_STATUS_MEMBER_LOST);
-    uint32_t answered = 0;
-    for (uint32_t partition = 0; partition < 12; partition++) {
-        assert_int_equal(fake_get(fake, fake_key(fake, partition, 0), &get), 0);
-        fake_step(fake);
-        const bool tail_lost = ring_chain(fake->ring, partition)[2].member == 1;
-        assert_int_equal(get.ended, tail_lost);
-        answered += !tail_lost;
-        if (!tail_lost) {
-            const struct wire_reply reply =
-                fake_answer(fake_last(fake, WIRE_OP_GET), TORC_STATUS_NOT_FOUND);
-            fake_reply(fake, fake_last(fake, WIRE_OP_GET)->member, &reply, NULL);
-            fake_step(fake);
-        }
-    }
-    assert_int_equal(answered, 8);
-}
-
 static void a_cluster_that_started_again_is_another_life(void **state)
 {
     struct fake *fake = *state;
@@ -384,8 +356,6 @@ TEST_GROUP(client_ring)
         cmocka_unit_test_setup_teardown(
             wrong_node_fetches_the_ring_and_goes_where_it_says, setup, teardown),
         cmocka_unit_test_setup_teardown(an_older_ring_is_not_taken, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_chain_with_a_lost_member_is_refused_without_being_asked, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_cluster_that_started_again_is_another_life, setup, teardown),
         cmocka_unit_test_setup_teardown(a_member_not_heard_yet_is_waited_for, setup, teardown),

@@ -20,7 +20,7 @@ struct listed {
     uint32_t came;
 };
 
-struct world {
+struct stores {
     struct kv_fixture member[MEMBERS];
     struct listed key[KEYS];
     struct prng prng;
@@ -46,12 +46,12 @@ static uint64_t hash_of(uint16_t bucket, const void *key, size_t bytes)
 }
 
 /* Members with memory for as much, but with indexes that have another number of home buckets. */
-static void begin(struct world *world, uint64_t seed)
+static void begin(struct stores *stores, uint64_t seed)
 {
     static const uint32_t vnodes[MEMBERS] = {16, 9};
-    *world = (struct world){.prng.state = seed, .time_ms = 1000};
+    *stores = (struct stores){.prng.state = seed, .time_ms = 1000};
     for (unsigned i = 0; i < MEMBERS; i++) {
-        struct kv_fixture *member = &world->member[i];
+        struct kv_fixture *member = &stores->member[i];
         *member = fixture_kv(vnodes[i], 7000 / vnodes[i]);
         member->service->hash = hash_of;
         for (uint32_t other = 1; other < vnodes[i]; other++)
@@ -59,30 +59,30 @@ static void begin(struct world *world, uint64_t seed)
         assert_true(member->service->ops->limit(member->service, 0, 400));
     }
     for (uint32_t i = 0; i < KEYS; i++) {
-        struct listed *key = &world->key[i];
-        const uint32_t most = prng_below(&world->prng, 4) == 0 ? TORC_KEY_BYTES_MAX - 6 : 20;
-        key->key_bytes = 6 + prng_below(&world->prng, most);
+        struct listed *key = &stores->key[i];
+        const uint32_t most = prng_below(&stores->prng, 4) == 0 ? TORC_KEY_BYTES_MAX - 6 : 20;
+        key->key_bytes = 6 + prng_below(&stores->prng, most);
         memset(key->key, 'a' + (int)(i % 3), key->key_bytes);
         memcpy(key->key + key->key_bytes - sizeof i, &i, sizeof i);
     }
 }
 
-static void end(struct world *world)
+static void end(struct stores *stores)
 {
     for (unsigned i = 0; i < MEMBERS; i++)
-        fixture_kv_free(&world->member[i]);
+        fixture_kv_free(&stores->member[i]);
 }
 
 /* ---- what happens meanwhile ---- */
 
-static void write_key(struct world *world, struct listed *key)
+static void write_key(struct stores *stores, struct listed *key)
 {
-    const bool removes = prng_below(&world->prng, 3) == 0;
+    const bool removes = prng_below(&stores->prng, 3) == 0;
     const uint64_t hash = hash_of(0, key->key, key->key_bytes);
-    const uint32_t value_bytes = prng_below(&world->prng, 150);
+    const uint32_t value_bytes = prng_below(&stores->prng, 150);
     uint16_t status[MEMBERS];
     for (unsigned i = 0; i < MEMBERS; i++)
-        status[i] = fixture_write(&world->member[i], 0, removes ? KV_DELETE : KV_PUT, key->key,
+        status[i] = fixture_write(&stores->member[i], 0, removes ? KV_DELETE : KV_PUT, key->key,
             key->key_bytes, hash, removes ? 0 : value_bytes, 0)
                         .status;
     assert_int_equal(status[0], status[1]);
@@ -94,17 +94,17 @@ static void write_key(struct world *world, struct listed *key)
 }
 
 /* Another quota; or a vnode comes into use, takes back its part of the index, and goes again. */
-static void change_index(struct world *world)
+static void change_index(struct stores *stores)
 {
-    if (prng_below(&world->prng, 2) == 0) {
-        const uint64_t quota = 400 + prng_below(&world->prng, 5000);
+    if (prng_below(&stores->prng, 2) == 0) {
+        const uint64_t quota = 400 + prng_below(&stores->prng, 5000);
         for (unsigned i = 0; i < MEMBERS; i++)
-            assert_true(world->member[i].service->ops->limit(world->member[i].service, 0, quota));
+            assert_true(stores->member[i].service->ops->limit(stores->member[i].service, 0, quota));
         return;
     }
-    struct torc_service *service = world->member[prng_below(&world->prng, MEMBERS)].service;
-    const uint32_t other = 1 + prng_below(&world->prng, 8);
-    for (uint32_t i = prng_below(&world->prng, 100); i > 0; i--)
+    struct torc_service *service = stores->member[prng_below(&stores->prng, MEMBERS)].service;
+    const uint32_t other = 1 + prng_below(&stores->prng, 8);
+    for (uint32_t i = prng_below(&stores->prng, 100); i > 0; i--)
         if (service->ops->limit(service, other, 10)) {
             assert_true(service->ops->limit(service, other, 0));
             return;
@@ -112,17 +112,17 @@ static void change_index(struct world *world)
     /* the index stays as it is, in between */
 }
 
-static void change(struct world *world)
+static void change(struct stores *stores)
 {
-    for (uint32_t i = prng_below(&world->prng, 20); i > 0; i--)
-        write_key(world, &world->key[prng_below(&world->prng, KEYS)]);
-    if (prng_below(&world->prng, 8) == 0)
-        change_index(world);
+    for (uint32_t i = prng_below(&stores->prng, 20); i > 0; i--)
+        write_key(stores, &stores->key[prng_below(&stores->prng, KEYS)]);
+    if (prng_below(&stores->prng, 8) == 0)
+        change_index(stores);
 }
 
 /* ---- the scan ---- */
 
-static struct torc_answer ask(struct world *world, struct kv_fixture *member, uint32_t place,
+static struct torc_answer ask(struct stores *stores, struct kv_fixture *member, uint32_t place,
     uint32_t offset, const char *prefix, uint8_t *out, uint32_t room)
 {
     static const uint8_t wanted = TORC_SCAN_KEYS;
@@ -133,7 +133,7 @@ static struct torc_answer ask(struct world *world, struct kv_fixture *member, ui
         .value = (const uint8_t *)prefix,
         .value_bytes = (uint32_t)strlen(prefix),
         .argument = (uint64_t)place << 32 | offset,
-        .time_ms = world->time_ms};
+        .time_ms = stores->time_ms};
     uint8_t *exact = malloc(room); /* no byte behind it is written */
     member->service->ops->read(member->service, 0, &command, exact, room, &answer);
     assert_int_equal(answer.status, TORC_STATUS_OK);
@@ -144,20 +144,20 @@ static struct torc_answer ask(struct world *world, struct kv_fixture *member, ui
 }
 
 /* A piece, in parts if it must be; anew if it changed between two of them. */
-static uint32_t read_piece(struct world *world, uint32_t place, const char *prefix, uint8_t *out)
+static uint32_t read_piece(struct stores *stores, uint32_t place, const char *prefix, uint8_t *out)
 {
-    const uint32_t room = 1050 + prng_below(&world->prng, 300);
+    const uint32_t room = 1050 + prng_below(&stores->prng, 300);
     for (;;) {
-        struct kv_fixture *member = &world->member[prng_below(&world->prng, MEMBERS)];
-        const struct torc_answer first = ask(world, member, place, 0, prefix, out, room);
+        struct kv_fixture *member = &stores->member[prng_below(&stores->prng, MEMBERS)];
+        const struct torc_answer first = ask(stores, member, place, 0, prefix, out, room);
         uint32_t bytes = first.bytes;
-        world->long_answers += bytes < first.total;
+        stores->long_answers += bytes < first.total;
         while (bytes < first.total) {
-            if (prng_below(&world->prng, 4) == 0)
-                write_key(world, &world->key[prng_below(&world->prng, KEYS)]);
+            if (prng_below(&stores->prng, 4) == 0)
+                write_key(stores, &stores->key[prng_below(&stores->prng, KEYS)]);
             const struct torc_answer next =
-                ask(world, &world->member[prng_below(&world->prng, MEMBERS)], place, bytes, prefix,
-                    out + bytes, room);
+                ask(stores, &stores->member[prng_below(&stores->prng, MEMBERS)], place, bytes,
+                    prefix, out + bytes, room);
             if (next.version != first.version || next.total != first.total)
                 break;
             assert_true(next.bytes > 0);
@@ -165,22 +165,22 @@ static uint32_t read_piece(struct world *world, uint32_t place, const char *pref
         }
         if (bytes == first.total)
             return bytes;
-        world->changed++;
+        stores->changed++;
     }
 }
 
-static void take_key(struct world *world, const uint8_t *key, uint32_t key_bytes)
+static void take_key(struct stores *stores, const uint8_t *key, uint32_t key_bytes)
 {
     uint32_t number;
     memcpy(&number, key + key_bytes - sizeof number, sizeof number);
-    assert_true(number < KEYS && world->key[number].key_bytes == key_bytes);
-    assert_memory_equal(key, world->key[number].key, key_bytes);
-    assert_true(world->key[number].was_there);
-    world->key[number].came++;
+    assert_true(number < KEYS && stores->key[number].key_bytes == key_bytes);
+    assert_memory_equal(key, stores->key[number].key, key_bytes);
+    assert_true(stores->key[number].was_there);
+    stores->key[number].came++;
 }
 
 /* All keys of a piece; returns the next place. */
-static uint32_t take_piece(struct world *world, const uint8_t *piece, uint32_t bytes)
+static uint32_t take_piece(struct stores *stores, const uint8_t *piece, uint32_t bytes)
 {
     struct torc_scan_head head;
     memcpy(&head, piece, sizeof head);
@@ -188,31 +188,31 @@ static uint32_t take_piece(struct world *world, const uint8_t *piece, uint32_t b
     for (uint32_t i = 0; i < head.keys; i++) {
         uint16_t key_bytes;
         memcpy(&key_bytes, piece + at, sizeof key_bytes);
-        take_key(world, piece + at + sizeof key_bytes, key_bytes);
+        take_key(stores, piece + at + sizeof key_bytes, key_bytes);
         at += (uint32_t)sizeof key_bytes + key_bytes;
     }
     assert_int_equal(at, bytes);
     return head.next;
 }
 
-static void scan_once(struct world *world, const char *prefix)
+static void scan_once(struct stores *stores, const char *prefix)
 {
     static uint8_t piece[TORC_VALUE_BYTES_MAX];
     for (uint32_t i = 0; i < KEYS; i++) {
-        struct listed *key = &world->key[i];
+        struct listed *key = &stores->key[i];
         key->came = 0;
         key->was_there = key->stayed = key->is_there;
     }
     uint32_t place = 0;
     while (place < TORC_SCAN_PLACES) {
-        const uint32_t bytes = read_piece(world, place, prefix, piece);
-        const uint32_t next = take_piece(world, piece, bytes);
+        const uint32_t bytes = read_piece(stores, place, prefix, piece);
+        const uint32_t next = take_piece(stores, piece, bytes);
         assert_true(next > place);
         place = next;
-        change(world);
+        change(stores);
     }
     for (uint32_t i = 0; i < KEYS; i++) {
-        const struct listed *key = &world->key[i];
+        const struct listed *key = &stores->key[i];
         const bool is_wanted = memcmp(key->key, prefix, strlen(prefix)) == 0;
         assert_true(key->came <= is_wanted);
         assert_true(!key->stayed || !is_wanted || key->came == 1);
@@ -221,22 +221,22 @@ static void scan_once(struct world *world, const char *prefix)
 
 static void scan_often(uint32_t few_places)
 {
-    static struct world world;
+    static struct stores stores;
     static const char *const prefixes[] = {"", "a", "bb", "cccccccc"};
     places = few_places;
-    begin(&world, 7 + few_places);
+    begin(&stores, 7 + few_places);
     for (uint32_t i = 0; i < 40; i++)
-        change(&world);
+        change(&stores);
     for (uint32_t i = 0; i < SCANS; i++) {
-        scan_once(&world, prefixes[i % 4]);
+        scan_once(&stores, prefixes[i % 4]);
         for (unsigned m = 0; m < MEMBERS; m++)
-            world.segments[m] |= world.member[m].kv->segments[0].count;
+            stores.segments[m] |= stores.member[m].kv->segments[0].count;
     }
     for (unsigned m = 0; m < MEMBERS; m++) /* they did grow and shrink */
-        assert_true((world.segments[m] & (world.segments[m] - 1)) != 0);
-    assert_true(few_places == 0 || world.long_answers > 100);
-    assert_true(few_places != FEWEST || world.changed > 5);
-    end(&world);
+        assert_true((stores.segments[m] & (stores.segments[m] - 1)) != 0);
+    assert_true(few_places == 0 || stores.long_answers > 100);
+    assert_true(few_places != FEWEST || stores.changed > 5);
+    end(&stores);
 }
 
 static void each_key_comes_once_while_the_index_grows(void **state)
@@ -257,11 +257,11 @@ static void keys_of_one_place_come_together(void **state)
 static void a_long_answer_shows_that_its_keys_changed(void **state)
 {
     (void)state;
-    static struct world world;
+    static struct stores stores;
     static uint8_t out[TORC_KEY_BYTES_MAX + 100];
     places = 1;
-    begin(&world, 1);
-    struct kv_fixture *store = &world.member[0];
+    begin(&stores, 1);
+    struct kv_fixture *store = &stores.member[0];
     uint8_t key[TORC_KEY_BYTES_MAX] = {0};
     struct torc_answer before = {0};
     for (uint8_t i = 0; i < 8; i++) { /* always the last three of them are there */
@@ -270,13 +270,13 @@ static void a_long_answer_shows_that_its_keys_changed(void **state)
         key[0] = i - 3;
         if (i >= 3)
             fixture_write(store, 0, KV_DELETE, key, sizeof key, hash_of(0, key, sizeof key), 0, 0);
-        const struct torc_answer answer = ask(&world, store, 0, 0, "", out, sizeof out);
+        const struct torc_answer answer = ask(&stores, store, 0, 0, "", out, sizeof out);
         assert_true(i < 3 || answer.total == before.total);
         assert_true(answer.version != before.version || i == 0);
         assert_true(i < 1 || answer.bytes < answer.total);
         before = answer;
     }
-    end(&world);
+    end(&stores);
 }
 
 static struct torc_answer count(

@@ -76,7 +76,7 @@ static void an_image_reads_back_as_the_ring(void **state)
     }
 }
 
-static void an_image_keeps_short_chains_and_lost_members(void **state)
+static void an_image_keeps_short_chains_and_members_that_are_down(void **state)
 {
     (void)state;
     struct ring *ring = fixture_ring(12, 4, 3, 2);
@@ -85,7 +85,7 @@ static void an_image_keeps_short_chains_and_lost_members(void **state)
     ring->chain_length[5] = 1;
     ring->chain[5 * 5 + 1] = (struct ring_replica){RING_NO_MEMBER, 0};
     ring->chain[5 * 5 + 2] = (struct ring_replica){RING_NO_MEMBER, 0};
-    ring->member[3].state = RING_MEMBER_LOST;
+    ring->member[3].state = RING_MEMBER_DOWN;
     ring->member[1].rack = 7;
     ring->class[0].min_members = 2;
     ring->class[0].on_loss = RING_ON_LOSS_EMPTY;
@@ -494,7 +494,7 @@ TEST_GROUP(ring_image)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_image_reads_back_as_the_ring),
-        cmocka_unit_test(an_image_keeps_short_chains_and_lost_members),
+        cmocka_unit_test(an_image_keeps_short_chains_and_members_that_are_down),
         cmocka_unit_test(an_image_has_all_classes),
         cmocka_unit_test(an_image_may_lie_at_any_alignment),
         cmocka_unit_test(every_flipped_bit_is_refused),
