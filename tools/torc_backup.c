@@ -41,7 +41,8 @@ static void say_unwritten(const struct backup_writer *writer)
 {
     const char *path = writer->part != NULL ? writer->part : "standard output";
     cli_say(writer->cli, "%s cannot be written: %s%s", path, strerror(errno),
-        errno == ENOSPC ? "; free some, or write to another disk. Nothing was left there" : "");
+        errno == ENOSPC ? "; free some space, or write to another disk. No backup was written"
+                        : "");
 }
 
 /* A device, a pipe or a folder has that name: a file must not take its place. */
@@ -57,12 +58,13 @@ bool backup_create(struct backup_writer *writer, const struct cli *cli, const ch
     if (strcmp(path, "-") == 0) {
         if (isatty(STDOUT_FILENO) == 0)
             return true;
-        cli_say(cli, "a backup is not for terminals: add > FILE, or | and a program");
+        cli_say(cli, "a backup is binary and standard output is a terminal: add > FILE, or pipe it "
+                     "to a program");
         return false;
     }
     if (is_taken(path)) {
-        cli_say(
-            cli, "%s is there, and is no file; with - the backup goes to standard output", path);
+        cli_say(cli, "%s exists and is not a regular file; name a file, or - for standard output",
+            path);
         return false;
     }
     writer->part = malloc(strlen(path) + sizeof ".part");
@@ -73,7 +75,7 @@ bool backup_create(struct backup_writer *writer, const struct cli *cli, const ch
     sprintf(writer->part, "%s.part", path);
     writer->file = open(writer->part, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (writer->file >= 0 && flock(writer->file, LOCK_EX | LOCK_NB) != 0) {
-        cli_say(cli, "%s: another torc backup writes it", writer->part);
+        cli_say(cli, "%s: another torc backup is writing this file", writer->part);
         close(writer->file);
     } else if (writer->file >= 0 && ftruncate(writer->file, 0) == 0) {
         return true;
@@ -185,7 +187,7 @@ bool backup_open(struct backup_reader *reader, const struct cli *cli, const char
         return true;
     }
     if (reader->file >= 0)
-        cli_say(cli, "%s cannot be read: it is no file; - reads standard input", path);
+        cli_say(cli, "%s cannot be read: it is not a regular file; - reads standard input", path);
     backup_close(reader);
     return false;
 }
@@ -216,7 +218,7 @@ static const char *wrong_head(const struct backup_reader *reader)
     const struct backup_block *block = &reader->block;
     const bool is_block = memcmp(block->magic, BACKUP_MAGIC, sizeof block->magic) == 0;
     if (!is_block)
-        return reader->at == 0 ? "it is no backup of torc" : "it is damaged";
+        return reader->at == 0 ? "it is not a torc backup" : "it is damaged";
     if (block->version != BACKUP_VERSION)
         return "a newer release of torc wrote it; use that release";
     return block->bytes <= BACKUP_BODY_MOST && block->number == reader->blocks ? NULL
@@ -227,14 +229,14 @@ static const char *wrong_block(struct backup_reader *reader)
 {
     struct backup_block *block = &reader->block;
     if (reader->at == reader->bytes || reader->bytes - reader->at < sizeof *block)
-        return reader->at == 0 ? "it is no backup of torc" : "it ends too early, so it was cut";
+        return reader->at == 0 ? "it is not a torc backup" : "it is truncated";
     if (!read_at(reader, block, sizeof *block, reader->at))
         return strerror(errno);
     const char *wrong = wrong_head(reader);
     if (wrong != NULL)
         return wrong;
     if (reader->bytes - reader->at - sizeof *block < block->bytes)
-        return "it ends too early, so it was cut";
+        return "it is truncated";
     if (!read_at(reader, reader->body, block->bytes, reader->at + sizeof *block))
         return strerror(errno);
     uint32_t crc =
@@ -308,7 +310,8 @@ bool backup_check(struct backup_reader *reader, struct backup_summary *summary)
             reader->ended = false;
             cli_say(reader->cli,
                 "%s: block %" PRIu64 ", which ends at byte %" PRIu64
-                ", is none that torc writes: use the release that wrote the file",
+                ", has a format that this release does not know: use the release that wrote the "
+                "file",
                 reader->path, reader->blocks - 1, reader->at);
             break;
         }
@@ -319,8 +322,8 @@ bool backup_check(struct backup_reader *reader, struct backup_summary *summary)
         (reader->at != reader->bytes || summary->head.begun_ms == 0 || found.keys != end->keys ||
             found.value_bytes != end->value_bytes || found.highest != end->highest)) {
         cli_say(reader->cli,
-            "%s: what it has is not what its end says (%" PRIu64 " keys, not %" PRIu64 "; %" PRIu64
-            " bytes behind the end). Restore another backup",
+            "%s: its contents do not match the totals at its end (%" PRIu64 " keys, not %" PRIu64
+            "; %" PRIu64 " extra bytes). Restore another backup",
             reader->path, found.keys, end->keys, reader->bytes - reader->at);
         reader->ended = false;
     }

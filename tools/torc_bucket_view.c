@@ -87,7 +87,8 @@ static struct held ask_held(
     char *text = malloc(STATS_BYTES);
     for (uint32_t i = 0; text != NULL && torc_client_member(client, i, &member) == 0; i++) {
         if (torc_client_stats(client, member.id, cli->timeout_ns, text, STATS_BYTES) < 0) {
-            cli_say(cli, "node %u (%s) does not answer: partitions that it leads are not counted",
+            cli_say(cli,
+                "node %u (%s) does not answer: partitions whose head it is are not counted",
                 member.id, member.name);
             continue;
         }

@@ -275,32 +275,34 @@ static const char *take_overwrite(struct cli *cli, const char *value)
 }
 
 static const struct cli_row backup_rows[] = {
-    {"--verify", NULL, "check a file, and write none; no cluster is needed", 0, take_verify}, {0}};
+    {"--verify", NULL, "check an existing backup instead of writing one; no cluster is needed", 0,
+        take_verify},
+    {0}};
 static const struct cli_row restore_rows[] = {
     {"--overwrite", NULL,
-        "also into a cluster that has keys: those of the file replace them, the others stay", 0,
+        "restore even if the cluster has keys: keys in the file are replaced, all others stay", 0,
         take_overwrite},
     {0}};
 
 #define BACKUP_FIELDS                                                                              \
-    {"file, bytes", "the file, and its length"}, {"keys, buckets", "how many it has"},             \
-        {"cluster", "id of the cluster that it is of"},                                            \
+    {"file, bytes", "the file, and its length"}, {"keys, buckets", "how many the file contains"},  \
+        {"cluster", "id of the cluster that was backed up"},                                       \
         {"begun_ms, ended_ms", "when it was written, in milliseconds since 1970"},                 \
     {                                                                                              \
-        "highest_version", "of any key in it"                                                      \
+        "highest_version", "the highest version of any key in the file"                            \
     }
 
 const struct cli_verb cli_verbs_backup[] = {
     {.name = "backup",
         .usage = "FILE\n--verify FILE",
-        .what = "write all buckets to a file, or check one",
-        .more = "Clients go on meanwhile. Each partition is in the file as it was at one moment "
-                "during the backup; two partitions may show two moments. The file is called "
-                "FILE.part until it is whole and synced, and then replaces FILE.\n\n"
-                "- is standard output, and with --verify standard input.",
+        .what = "write all keys to a backup file, or check such a file",
+        .more = "Clients can read and write during the backup. Each partition is saved as it was "
+                "at one moment, but different partitions are saved at different moments. The file "
+                "is called FILE.part until it is complete and synced, and then replaces FILE.\n\n- "
+                "is standard output, and with --verify standard input.",
         .fields = CLI_ITEMS(BACKUP_FIELDS),
         .examples = CLI_ITEMS({"backup monday.torc", "writes monday.torc"},
-            {"backup --verify monday.torc", "says whether it is whole"},
+            {"backup --verify monday.torc", "checks that the file is complete and undamaged"},
             {"backup - | ssh store 'cat > monday.torc'", "writes it on another host"}),
         .also = "dump export save",
         .options = CLI_CLUSTER,
@@ -318,7 +320,7 @@ const struct cli_verb cli_verbs_backup[] = {
                 "If it is interrupted, torc restore --overwrite FILE begins again. - is standard "
                 "input.",
         .fields = CLI_ITEMS({"keys", "how many were restored"},
-            {"ended", "keys whose time was over, which were left out"},
+            {"ended", "keys that had expired and were not restored"},
             {"buckets_created", "names of buckets that the cluster lacked"}),
         .examples = CLI_ITEMS({"restore monday.torc", "fills an empty cluster"}),
         .also = "import load undump",

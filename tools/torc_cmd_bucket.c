@@ -117,34 +117,36 @@ static const char *take_durability(struct cli *cli, const char *value)
 }
 
 static const struct cli_row rows[] = {
-    {"--replicas", "N", "create: replicas of each key (as the cluster)", 0, take_replicas},
-    {"--hash", "xxh3|sha1", "create: the hash of its keys (as the cluster)", 0, take_hash},
+    {"--replicas", "N", "create: replicas of each key (the cluster's setting)", 0, take_replicas},
+    {"--hash", "xxh3|sha1", "create: the hash function for its keys (the cluster's setting)", 0,
+        take_hash},
     {"--durability", "memory|disk",
-        "create: whether writes are on disk before they are answered "
-        "(as the cluster)",
-        0, take_durability},
+        "create: whether writes are on disk before they are answered (the cluster's setting)", 0,
+        take_durability},
     {"--service", "NAME",
-        "create: the service that has its keys; kv is the key-value store (as the cluster)", 0,
-        take_service},
+        "create: the service that runs commands on its keys; kv is the key-value store (the "
+        "cluster's setting)",
+        0, take_service},
     {"--partitions", "Q",
-        "create, with other replicas, hash, durability or service than the cluster: "
-        "number of partitions, unless such a bucket exists (as the cluster)",
+        "create: number of partitions, if the bucket gets partitions of its own (the cluster's "
+        "setting)",
         0, take_partitions},
     {"--part", "all|tag|delimiter:C",
-        "create: what of a key decides about its partition, so that keys alike in it are together "
-        "(all)",
+        "create: the part of a key that is hashed to choose its partition: all of it, the text in "
+        "{braces} as in Redis Cluster, or the text before the first character C (all)",
         0, take_part},
-    {"--read", "linearizable|tail|local", "the level of gets without --level (linearizable)", 0,
+    {"--read", "linearizable|tail|local",
+        "how new the value of a get without --level must be; see torc help get (linearizable)", 0,
         take_read},
-    {"--ttl", "TIME", "how long a key stays after it was written, such as 10m (for ever)", 0,
+    {"--ttl", "TIME", "keys expire this long after they were written, such as 10m (never)", 0,
         take_ttl},
     {"--evict", "oldest|none",
-        "whether keys go when the memory is full, those first that end next or were written long "
-        "ago; else writes are refused (none)",
+        "when memory is full, oldest removes the keys that expire soonest or were written longest "
+        "ago; none refuses writes (none)",
         0, take_evict},
     {"--memory", "SIZE",
-        "what the bucket's partitions may hold together, if they are not those of default "
-        "(an eighth of its memory)",
+        "memory limit of a bucket that has partitions of its own (an eighth of the default "
+        "bucket's memory)",
         0, take_memory},
     {0}};
 
@@ -231,7 +233,7 @@ static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
     else if (*verb == TORC_BUCKET_CHANGE && given == 0)
         fault = "nothing to change: add --read, --ttl or --evict";
     else if (*verb == TORC_BUCKET_REMOVE && (given != 0 || has_part))
-        fault = "remove takes no options of buckets";
+        fault = "remove takes only the bucket's name: leave out its settings";
     if (fault == NULL) {
         memcpy(wanted.name, cli->argument[1], strlen(cli->argument[1]));
         return CLI_DONE;
@@ -263,18 +265,18 @@ const struct cli_verb cli_verbs_bucket[] = {
     {.name = "bucket",
         .usage = "list\nshow NAME\ncreate NAME [--part PART] [--evict oldest] [--memory SIZE]\n"
                  "change NAME --read LEVEL\nremove NAME",
-        .what = "list, create, change and remove buckets: keys of their own",
+        .what = "manage buckets: named key spaces, each with its own settings",
         .more =
-            "The same key in two buckets is two keys. Commands such as put and get take "
-            "--bucket NAME; without it they use the bucket default, which every cluster has. "
-            "Buckets with the same service, replicas, hash and durability share partitions and "
-            "their memory. Others, and each that evicts, "
-            "need nodes that are configured for more partitions: memory.partitions. Only if the "
-            "bucket default evicts do further ones share its memory, unless they ask for their "
-            "own with --memory.",
+            "A bucket is a separate key space, like a database in Redis. Commands such as put and "
+            "get take --bucket NAME. Without it they use the bucket named default, which every "
+            "cluster has.\n\nBuckets with the same service, replicas, hash and durability share "
+            "partitions and their memory. A bucket with other settings gets partitions of its own, "
+            "and so does a bucket with --evict oldest. For these, raise memory.partitions in the "
+            "configuration of each node. If the default bucket evicts keys itself, other evicting "
+            "buckets share its memory, unless they are created with --memory.",
         .words = CLI_ITEMS({"list", "shows all buckets"}, {"show", "shows one, and how full it is"},
             {"create", "makes a bucket; --part cannot change later"},
-            {"change", "changes what a bucket was created with"},
+            {"change", "changes the settings of a bucket"},
             {"remove", "removes a bucket with all its keys; its name can be used again"}),
         .fields = CLI_ITEMS({"buckets", "list: one object for each, as show prints it"},
             {"name, id", "the bucket; an id is never used again"},
@@ -289,7 +291,8 @@ const struct cli_verb cli_verbs_bucket[] = {
         .examples = CLI_ITEMS({"bucket create sessions --read local", "makes a bucket"},
             {"bucket create cache --evict oldest --memory 4GiB", "makes a cache"},
             {"put user1 on --bucket sessions", "stores a value in it"},
-            {"bucket create pages --service visits", "makes one for a service of yours"}),
+            {"bucket create pages --service visits",
+                "makes a bucket whose keys your service visits handles"}),
         .also = "buckets namespace table database",
         .options = CLI_CLUSTER,
         .own = rows,

@@ -171,8 +171,8 @@ static int run_call(struct cli *cli)
     torc_client_close(client);
     if (code != 0) {
         cli_say(cli, "%s",
-            code == -TORC_EINVAL ? "an operation, --to, --level or --argument that do not go "
-                                   "together; torc call --help"
+            code == -TORC_EINVAL ? "the operation does not go with this --to, --level or "
+                                   "--argument; see torc call --help"
                                  : torc_strerror(code));
         return CLI_USAGE;
     }
@@ -182,7 +182,7 @@ static int run_call(struct cli *cli)
 const struct cli_verb cli_verbs_call[] = {
     {.name = "call",
         .usage = "OPERATION KEY [VALUE]\n--hex DIGITS OPERATION [VALUE]",
-        .what = "send a command to the service that serves the key",
+        .what = "send a command to a service (your own code on the nodes)",
         .more = "The service says what its operations mean: 16 to 127 are writes, 129 to 239 "
                 "reads; 128 reads the value as torc get does.",
         .fields = CLI_ITEMS({"key", "the key; null if it is not UTF-8"},

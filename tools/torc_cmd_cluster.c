@@ -69,7 +69,7 @@ static int stage_all(const struct cli *cli, uint32_t joins, uint32_t goes, enum 
         exit = stage(cli, client, &join);
         if (goes != 0 && exit != CLI_DONE)
             cli_say(
-                cli, "node %u is staged to go; if it is to stay: torc cluster join %u", goes, goes);
+                cli, "node %u is staged to leave; to keep it: torc cluster join %u", goes, goes);
     }
     torc_client_close(client);
     if (exit == CLI_DONE)
@@ -187,19 +187,20 @@ const struct cli_verb cli_verbs_cluster[] = {
     {.name = "cluster",
         .usage = "join N --address ADDRESS[:PORT]\nleave N\nremove N\nreplace N M --address "
                  "ADDRESS[:PORT]\nplan\ncommit NUMBER\nclear",
-        .what = "plan changes of members, and carry them out together",
+        .what = "add and remove several nodes in one planned step",
         .more = "Stage the changes, look at the plan, and commit it. No data moves before the "
                 "commit, and then it moves once, not once for each node that comes or goes. "
                 "Every operator sees what is staged. torc member changes one node at once.",
         .words = CLI_ITEMS(
-            {"join", "node N is to hold data; --address, --name, --workers, --rack and --capacity "
-                     "describe it, as for torc member add. Start its torcd before the plan"},
-            {"leave", "node N is to hand over its data, and stays a member without data"},
-            {"remove", "node N is to hand over its data, and is then no longer a member"},
-            {"replace", "node M is to join, and node N to be removed"},
+            {"join",
+                "stages that node N gets data; --address, --name, --workers, --rack and --capacity "
+                "describe it, as for torc member add. Start its torcd before the plan"},
+            {"leave", "stages that node N hands over its data and stays a member without data"},
+            {"remove", "stages that node N hands over its data and is then no longer a member"},
+            {"replace", "stages that node M joins and node N is removed"},
             {"plan", "shows which replicas are copied, how much data that is, how long it takes, "
                      "and what each node holds before and after"},
-            {"commit", "carries out the plan with that number. If the plan is another one by now, "
+            {"commit", "carries out the plan with that number. If the plan has changed meanwhile, "
                        "nothing is done, and the new plan is shown"},
             {"clear", "drops what is staged; nodes that were to join are no longer members"}),
         .fields = CLI_ITEMS({"plan", "plan: its number, for commit"},

@@ -159,7 +159,7 @@ static int check(struct cli *cli, const char *path)
         return status;
     torc_client_close(client);
     if (!cli->json)
-        printf("%s: takes packets that are signed with it\n", cli->seed);
+        printf("%s: accepts packets that are signed with it\n", cli->seed);
     return CLI_DONE;
 }
 
@@ -174,7 +174,7 @@ static int run_key(struct cli *cli)
 const struct cli_verb cli_verbs_key[] = {
     {.name = "key",
         .usage = "new|show|check [FILE]",
-        .what = "make and compare the key file that packets are signed with",
+        .what = "create and check the secret key file that signs packets",
         .more = "FILE is " CLI_KEYS_DEFAULT " if none is named. Nodes read the file `keys` beside "
                 "their torc.yaml, and read it again when it changes. Programs with libtorc, torc "
                 "and torc-redis read the file that the environment variable TORC_KEYS names; torc "
@@ -182,8 +182,8 @@ const struct cli_verb cli_verbs_key[] = {
                 "docs/SECURITY.md says what signatures protect, and how a running cluster gets "
                 "them.",
         .words = CLI_ITEMS({"new", "make the file, or add the next key to it"},
-            {"show", "print what it asks for, and a fingerprint of each key"},
-            {"check", "the same, and ask the cluster whether it takes these signatures"}),
+            {"show", "print the file's protect setting, and a fingerprint of each key"},
+            {"check", "the same, and ask the cluster whether it accepts these signatures"}),
         .exits =
             CLI_ITEMS({"0", "done"}, {"1", "the file is missing, wrong, or open to other users"},
                 {"2", "the command line is wrong"}, {"4", "check: the cluster does not answer"}),
@@ -191,7 +191,7 @@ const struct cli_verb cli_verbs_key[] = {
             {"keys", "number, fingerprint of each key"}),
         .examples = CLI_ITEMS({"key new", "make " CLI_KEYS_DEFAULT},
             {"key show", "its fingerprints, to compare with those of another node"},
-            {"key check --seed n1", "does n1 take what this file signs?"}),
+            {"key check --seed n1", "checks that n1 accepts packets signed with this file"}),
         .also = "keys secret sign encrypt protect auth",
         .options = CLI_CLUSTER,
         .arguments_min = 1,

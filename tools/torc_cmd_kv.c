@@ -187,7 +187,7 @@ static int run_get(struct cli *cli)
 {
     struct call call = {.cli = cli, .is_read = true};
     if (cli->raw && cli->json) {
-        cli_say(cli, "--raw or --json, not both");
+        cli_say(cli, "--raw and --json cannot be combined");
         return CLI_USAGE;
     }
     call.key = cli_key(cli, &call.key_bytes);
@@ -368,7 +368,8 @@ static const char *take_ttl(struct cli *cli, const char *value)
 }
 
 static const struct cli_row put_rows[] = {
-    {"--ttl", "TIME", "the key is gone so long after; also 400ms, 10m or 24h (never)", 0, take_ttl},
+    {"--ttl", "TIME", "the key expires after this many seconds; also 400ms, 10m or 24h (never)", 0,
+        take_ttl},
     {0}};
 
 static const char *take_version(struct cli *cli, const char *value)
@@ -390,7 +391,7 @@ const struct cli_verb cli_verbs_kv[] = {
             CLI_ITEMS({"put greeting hello", "stores the value hello under the key greeting"},
                 {"put photo - < photo.jpg", "stores the content of a file"},
                 {"put note -- --done", "stores --done"},
-                {"put --ttl 30m session alice", "stores a value that is gone after half an hour"}),
+                {"put --ttl 30m session alice", "stores a value that expires after half an hour"}),
         .also = "set store write insert update",
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
         .own = put_rows,
@@ -456,11 +457,11 @@ const struct cli_verb cli_verbs_kv[] = {
         .run = run_add},
     {.name = "expire",
         .usage = "KEY TIME\n--hex DIGITS TIME",
-        .what = "let a key be gone after TIME, or never",
-        .more = "TIME counts from now on. A new value ends it, unless it comes with a time of its "
-                "own.",
+        .what = "make a key expire after TIME, or never",
+        .more = "TIME counts from now. As with SET in Redis, a later put removes the expiry, "
+                "unless it has --ttl.",
         .fields = CLI_ITEMS(RESULT_FIELDS),
-        .examples = CLI_ITEMS({"expire session 10m", "the key session is gone in ten minutes"},
+        .examples = CLI_ITEMS({"expire session 10m", "the key session expires in ten minutes"},
             {"expire session never", "it stays"}),
         .also = "persist touch timeout",
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
@@ -469,12 +470,13 @@ const struct cli_verb cli_verbs_kv[] = {
         .run = run_expire},
     {.name = "ttl",
         .usage = "KEY\n--hex DIGITS",
-        .what = "print how long a key will still be there",
-        .more = "By the clock of this machine; the cluster's nodes go by their own.",
+        .what = "print the time until a key expires",
+        .more = "The time is computed with the clock of this machine. The nodes expire keys by "
+                "their own clocks.",
         .fields = CLI_ITEMS({"key, key_hex, version", "as torc get prints them"},
             {"value_bytes", "length of the value"},
-            {"expiry_ms", "when the key will be gone, in ms since 1970; null: never"},
-            {"left_ms", "how long that is from now; null: for ever"}),
+            {"expiry_ms", "when the key expires, in ms since 1970; null: never"},
+            {"left_ms", "the time until then; null: never"}),
         .examples = CLI_ITEMS({"ttl session", "prints 598.201 s, or never"}),
         .also = "expiry lifetime",
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,

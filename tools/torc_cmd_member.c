@@ -19,9 +19,9 @@ static void print_given_up(
     const struct cli *cli, const struct torc_change *what, const struct torc_changed *result)
 {
     if (what->first == what->last)
-        printf("partition %u starts anew", what->first);
+        printf("partition %u is reset", what->first);
     else
-        printf("%u partitions of %s start anew", result->lost_count, cli->argument[1]);
+        printf("%u partitions of %s are reset", result->lost_count, cli->argument[1]);
     puts(": data that no running node has is lost");
 }
 

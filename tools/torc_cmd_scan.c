@@ -290,12 +290,13 @@ static const struct cli_row count_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW, {0
 static const struct cli_row walk_rows[] = {PREFIX_ROW, FROM_ROW, {0}};
 
 #define ONCE_TEXT                                                                                  \
-    "A key that exists all the time comes exactly once, whatever happens to the cluster "          \
-    "meanwhile. Keys come in no particular order."
+    "A key that exists during the whole scan is listed exactly once, even if nodes fail or join. " \
+    "Keys are in no particular order."
 #define END_FIELDS                                                                                 \
     {"keys", "in the last line: how many keys there were"},                                        \
     {                                                                                              \
-        "cursor", "in the last line: for --from; 0: these were all"                                \
+        "cursor",                                                                                  \
+            "in the last line: the value for --from to continue with; 0: the scan is complete"     \
     }
 
 const struct cli_verb cli_verbs_scan[] = {
@@ -341,7 +342,8 @@ const struct cli_verb cli_verbs_scan[] = {
         .more = "An empty TEXT deletes all keys of the bucket. Keys that are written meanwhile may "
                 "remain.",
         .fields = CLI_ITEMS(END_FIELDS),
-        .examples = CLI_ITEMS({"delete --prefix session:", "deletes all keys that begin so"}),
+        .examples =
+            CLI_ITEMS({"delete --prefix session:", "deletes all keys that begin with session:"}),
         .options = CLI_CLUSTER | CLI_BUCKET,
         .own = walk_rows,
         .arguments_max = 0,

@@ -98,7 +98,8 @@ static int report(const struct cli *cli, const struct snapshot *list, uint32_t c
                 one->member.id, one->member.name);
             status = status == CLI_DONE ? CLI_UNKNOWN : status;
         } else if (!cli->json) {
-            printf("node %u (%s): all of it is written anew\n", one->member.id, one->member.name);
+            printf(
+                "node %u (%s): all snapshots are written anew\n", one->member.id, one->member.name);
         }
     }
     if (cli->json)

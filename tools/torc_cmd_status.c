@@ -122,7 +122,7 @@ static int run_status(struct cli *cli)
         return status_show(cli, status_print);
     if (!cli->json)
         return run_check(cli);
-    cli_say(cli, "--check or --json, not both");
+    cli_say(cli, "--check and --json cannot be combined");
     return CLI_USAGE;
 }
 

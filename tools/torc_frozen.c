@@ -182,9 +182,8 @@ static int go_on(struct reader *reader, uint64_t now_ns)
     struct frozen_scan *scan = reader->run->scan;
     if (reader->again >= AGAIN_MOST) {
         cli_say(scan->cli,
-            "partition %u changes faster than the cluster can keep its past, or its replicas "
-            "change "
-            "all the time; try again when fewer clients write",
+            "partition %u cannot be read as of one moment, since too many of its keys change "
+            "during the scan, or its replicas keep changing; try again when fewer clients write",
             reader->partition.number);
         return CLI_NO;
     }

@@ -205,7 +205,7 @@ static void print_transfers(const json_t *plan)
         time_text(status_number(plan, "plan.ms"), time),
         json_is_true(json_object_get(plan, "plan.measured"))
             ? ""
-            : ", a guess of 50 MB a second for each node, as the present leader has seen no copy "
+            : ", assuming 50 MB a second for each node, as the present leader has measured no copy "
               "yet");
     if (json_array_size(transfers) > PLAN_LINES) {
         print_pairs(transfers);

@@ -393,7 +393,7 @@ static void report(const struct restore *restore)
     if (!restore->cli->json) {
         printf("restored %" PRIu64 " keys", restore->keys);
         if (restore->ended != 0)
-            printf("; the time of %" PRIu64 " others was over", restore->ended);
+            printf("; %" PRIu64 " others had expired", restore->ended);
         putchar('\n');
         return;
     }

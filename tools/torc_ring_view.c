@@ -21,7 +21,7 @@ static struct ring *build(const struct cli *cli, const struct ring_member *membe
         .class = {.session_window = 1, .sessions = 1, .window = 1},
         .member = member};
     const size_t bytes = ring_bytes(&spec);
-    const char *why = "that is no ring";
+    const char *why = "these options do not give a valid ring";
     struct ring *ring = NULL;
     if (spec.replicas > spec.members) {
         why = "there must not be more replicas than nodes";

@@ -150,8 +150,8 @@ static void print_clock(const json_t *member)
     const long long ahead = status_number(member, "clock_ahead_ms");
     const long long behind = status_number(member, "clock_behind_ms");
     if (ahead + behind != 0)
-        printf("%6s  its clock is %lld ms %s the others': set it by NTP, since keys with an expiry "
-               "end by it\n",
+        printf("%6s  its clock is %lld ms %s the others': set it by NTP, since keys expire by this "
+               "clock\n",
             "", ahead + behind, ahead != 0 ? "ahead of" : "behind");
 }
 
@@ -171,7 +171,7 @@ static void print_member(const struct status *status, const json_t *member)
         : json_is_true(json_object_get(member, "vote_needed")) ? "  its vote is needed"
                                                                : "");
     if (json_object_get(member, "unheard_by") != NULL)
-        printf("%6s  packets of data do not pass between it and node %s: check firewall, MTU and "
+        printf("%6s  data packets do not pass between it and node %s: check firewall, MTU and "
                "cabling\n",
             "", status_text(member, "unheard_by"));
     print_health(member);

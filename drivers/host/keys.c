@@ -53,13 +53,14 @@ static bool take_digits(const char *text, uint8_t bytes[SEAL_SECRET_BYTES])
 static int take_mode(const struct line *line, const char *value, struct seal_policy *policy)
 {
     if (policy->mode != UINT32_MAX)
-        return wrong(line, "protect stands there twice; keep one of the lines");
+        return wrong(line, "protect is given twice; keep one of the lines");
     for (unsigned mode = SEAL_NONE; mode <= SEAL_ENCRYPT; mode++)
         if (value != NULL && strcmp(value, seal_mode_name((enum seal_mode)mode)) == 0)
             policy->mode = mode;
     return policy->mode != UINT32_MAX
                ? 0
-               : wrong(line, "protect is none, offer, sign or encrypt: \"protect: sign\"");
+               : wrong(
+                     line, "protect must be none, offer, sign or encrypt, as in \"protect: sign\"");
 }
 
 static int take_key(
@@ -69,7 +70,7 @@ static int take_key(
     const unsigned long value = number != NULL ? strtoul(number, &end, 10) : 0;
     struct seal_secret *secret = &policy->secret[policy->secret[0].number != 0];
     if (value == 0 || value > SEAL_NUMBER_MAX || *end != 0 || digits == NULL)
-        return wrong(line, "a key is \"key NUMBER DIGITS\"; torc key new makes one");
+        return wrong(line, "expected \"key NUMBER DIGITS\"; torc key new makes such a line");
     if (secret->number != 0)
         return wrong(line, "a third key; remove the line with the lowest number");
     if (!take_digits(digits, secret->bytes))
@@ -91,7 +92,7 @@ static int take_line(const struct line *line, char *text, struct seal_policy *po
     if (!is_mode && strcmp(word, "key") != 0)
         return wrong(line, "expected \"protect: ...\" or \"key NUMBER DIGITS\"");
     if (strtok_r(NULL, space, &rest) != NULL)
-        return wrong(line, "there is more on the line than belongs there");
+        return wrong(line, "unexpected text at the end of the line");
     return is_mode ? take_mode(line, first, policy) : take_key(line, first, second, policy);
 }
 
@@ -150,7 +151,7 @@ static int read_text(
     if (fstat(file, &stat) != 0)
         return refuse(path, -TORC_EIO, strerror(errno), error);
     if (!S_ISREG(stat.st_mode))
-        return refuse(path, -TORC_ECONFIG, "is no file", error);
+        return refuse(path, -TORC_ECONFIG, "is not a regular file", error);
     if ((stat.st_mode & OTHERS) != 0)
         return refuse(path, -TORC_EPERM,
             "other users can read or change the keys; chmod 600 (or 640, for a group) makes it "
@@ -160,7 +161,7 @@ static int read_text(
     if (bytes < 0)
         return refuse(path, -TORC_EIO, strerror(errno), error);
     if (bytes > (ssize_t)FILE_BYTES_MAX || memchr(text, 0, (size_t)bytes) != NULL)
-        return refuse(path, -TORC_ECONFIG, "is no key file", error);
+        return refuse(path, -TORC_ECONFIG, "is not a key file", error);
     text[bytes] = 0;
     return 0;
 }
@@ -174,7 +175,8 @@ int host_keys_read(const char *path, struct seal_policy *policy, char error[HOST
                          : errno == EACCES ? -TORC_EPERM
                                            : -TORC_EIO;
         return refuse(path, code,
-            errno == EACCES ? "this user may not read the key file; use one who may"
+            errno == EACCES ? "this user may not read the key file; run as its owner, or as a "
+                              "member of its group"
                             : strerror(errno),
             error);
     }

@@ -128,7 +128,7 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
         host_trace(&node->trace, "protect: the key file says: %s", text);
     } else if (result != -TORC_ENOTFOUND || protect->wanted.mode != SEAL_NONE) {
         describe(&protect->wanted, text, sizeof text);
-        host_trace(&node->trace, "%s; the node goes on with what it had: protect: %s", error, text);
+        host_trace(&node->trace, "%s; the node keeps its former keys and protect: %s", error, text);
     }
 }
 

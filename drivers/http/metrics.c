@@ -250,7 +250,7 @@ static void write_groups(FILE *out, const struct facts *stats)
         const char *fact, *name, *type, *help;
     } metrics[] = {
         {"keys", "torc_group_keys", "gauge",
-            "Keys of buckets that share partitions, where the node leads them."},
+            "Keys in each group of buckets, in partitions whose head is on this node."},
         {"bytes", "torc_group_memory_used_bytes", "gauge", "Memory that those keys use."},
         {"quota", "torc_group_memory_limit_bytes", "gauge", "Memory that they may use."},
         {"evicted", "torc_group_evicted_total", "counter",

@@ -63,7 +63,8 @@ static struct answer plain(unsigned status, const char *text)
 
 static struct answer no_answer(void)
 {
-    return plain(MHD_HTTP_SERVICE_UNAVAILABLE, "the node does not answer: it starts or stops\n");
+    return plain(
+        MHD_HTTP_SERVICE_UNAVAILABLE, "the node does not answer: it is starting or stopping\n");
 }
 
 static struct answer json_answer(json_t *json)
@@ -179,7 +180,7 @@ static struct answer answer_to(const struct http *http, const char *path, const 
         if (strcmp(path, pages[i].path) == 0)
             return pages[i].answer(http);
     return plain(MHD_HTTP_NOT_FOUND,
-        "not found: there are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
+        "not found: the paths are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
 }
 
 /* libmicrohttpd calls it once for the head of a request, then for each piece of its body. */

@@ -68,12 +68,12 @@ static void create(
         refuse_named(result, TORC_STATUS_OK, asked->name, " exists already");
     else if (same != NULL)
         refuse_named(result, TORC_STATUS_MISMATCH, asked->name,
-            " exists already, and is another: torc bucket show tells what it is");
+            " exists already with other settings: torc bucket show lists them");
     else if (is_mixed(state, asked->class, NULL, asked->eviction, result))
         return;
     else if (state->buckets == RING_BUCKETS_MAX || state->bucket_next == UINT16_MAX)
         state_refuse(result, TORC_STATUS_FULL,
-            "there are as many buckets as a cluster can have: remove one that is not needed");
+            "the cluster has its maximum number of buckets: remove one that is not needed");
     else {
         state->bucket[state->buckets++] = bucket;
         state->bucket_next += !MUTANT(bucket_id_again);
@@ -139,7 +139,7 @@ void state_apply_bucket(
         change(state, command, bucket, result);
     else if (bucket->id == 0)
         refuse_named(result, TORC_STATUS_INVALID, bucket->name,
-            " is there for ever: it has the keys of calls that name no bucket");
+            " cannot be removed: it holds the keys of calls that name no bucket");
     else {
         bucket->state = RING_BUCKET_GOES;
         result->ring = true;

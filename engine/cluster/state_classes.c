@@ -202,12 +202,13 @@ const char *state_class_fault(const struct state *state, const struct ring_class
     if (class->min_members < 1 || class->min_members > class->replicas)
         return "min_members must be from 1 to the number of replicas";
     if (class->kv_blocks == 0)
-        return "partitions of the class must be allowed to hold something";
+        return "the memory limit of the partitions must not be 0";
     if (state->more + 1u >= RING_CLASSES_MAX)
-        return "the cluster has 64 classes already: use the kind of a bucket that exists";
+        return "the cluster has 64 groups of buckets with partitions of their own, the maximum: "
+               "use the settings of an existing bucket";
     if (class->replicas > state->replicas_room ||
         class->partitions > state->partitions_room - state->places)
-        return "the cluster has too many partitions for one class more: ask for fewer";
+        return "the cluster would have too many partitions: ask for fewer with --partitions";
     return NULL;
 }
 
@@ -228,7 +229,8 @@ void state_apply_class(
         return;
     }
     if (command->number != state->more + 1u && !MUTANT(class_twice)) {
-        state_refuse(result, TORC_STATUS_MISMATCH, "another class was made meanwhile: try again");
+        state_refuse(result, TORC_STATUS_MISMATCH,
+            "another bucket got partitions at the same time: try again");
         return;
     }
     state->other[state->more++] = class;

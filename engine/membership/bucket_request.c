@@ -123,8 +123,8 @@ bool bucket_request_answered(
     memcpy(&bucket, admin->bucket, sizeof bucket);
     if ((row.needs | row.cell_bits) != 0 || row.reserved != 0 ||
         memchr(row.service, 0, sizeof row.service) == NULL)
-        fault = "this release does not know all that is asked for: update the nodes, or use a torc "
-                "of the cluster's release";
+        fault = "this release does not know one of the requested settings: update the nodes, or "
+                "use a torc of the cluster's release";
     else if (bucket.memory != 0)
         fault = "buckets with the replicas, hash, durability and eviction of the cluster share its "
                 "memory: leave --memory out, and give the nodes more memory.kv";

@@ -68,9 +68,11 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     if (*why == NULL)
         *why = services_fault(m, service);
     if (*why == NULL && wanted->durability == RING_DURABILITY_DISK && m->leader.recovered == NULL)
-        *why = "this node has no room for logs of buckets: set memory.partitions on each node";
+        *why = "this node is not configured for buckets with partitions of their own: set "
+               "memory.partitions on each node";
     if (*why == NULL && !releases_all_apply(m))
-        *why = "a member runs a release without classes: update all nodes first";
+        *why = "a member runs a release in which buckets cannot have partitions of their own: "
+               "update all nodes first";
     if (*why == NULL && !capacity_takes_class(m, wanted))
         *why =
             "the nodes have too little memory.kv or memory.partitions for it: raise these on each "
@@ -99,7 +101,8 @@ static const char *resize_fault(
     if (blocks == 0 || blocks > UINT32_MAX)
         return "--memory must be at least 128 bytes for each partition, and at most 512 GiB";
     if (blocks < class->kv_blocks && bucket != NULL && !ring_bucket_evicts(bucket))
-        return "only a bucket that evicts can get less memory: make another one, and copy the keys";
+        return "--memory can be lowered only for a bucket that evicts keys: create a smaller "
+               "bucket, and copy the keys";
     changed.kv_blocks = (uint32_t)blocks;
     if (blocks > class->kv_blocks && !capacity_takes_change(m, &changed))
         return "the nodes have too little memory.kv for it: raise that on each node, add a node, "

@@ -25,13 +25,13 @@ static const char *trouble_text(enum peer_fault trouble)
     case PEER_SMALL_MTU:
         return " has a network port with an MTU below 1500: raise the MTU";
     case PEER_NO_MEMBER:
-        return " is no member: torc member add makes it one";
+        return " is not a member: torc member add adds it";
     case PEER_OTHER_VERSION:
         return " speaks another version of the protocol: install the same release on every node, "
                "and the same release of libtorc";
     case PEER_ISOLATED:
-        return " is isolated, since it answers heartbeats but packets of data do not reach it or "
-               "the others: check its firewall (one UDP port a worker), MTU and cabling";
+        return " is isolated, since it answers heartbeats but data packets do not reach it or the "
+               "others: check its firewall (one UDP port a worker), MTU and cabling";
     case PEER_NO_DISK:
         return " has stopped serving, since its disk failed or its data_dir does not fit: its log "
                "names the cause and what to do";
@@ -97,7 +97,7 @@ static void name_removed(struct membership *m)
         text_add_number(&text, m->outside.removed_epoch);
         text_add(&text, ": this node serves no data; stop it, or add it again (torc member add)");
     } else {
-        text_add(&text, "this node is no member: torc member add adds it to the cluster");
+        text_add(&text, "this node is not a member: torc member add adds it to the cluster");
     }
     trouble_name(&m->control->facts, buffer, 0);
 }

@@ -29,7 +29,7 @@ struct control;
  * this class have together, in one replica. X(name, what a person reads). As class.NUMBER.NAME.
  */
 #define CONTROL_CLASS(X)                                                                           \
-    X(keys, "keys of buckets that share partitions, where the node leads them")                    \
+    X(keys, "keys in a group of buckets, in partitions whose head is on the node")                 \
     X(bytes, "memory that they use, in one replica")                                               \
     X(quota, "memory that they may use, in one replica")                                           \
     X(evicted, "keys that were removed to make room for others")

@@ -31,7 +31,7 @@ const char *ring_bucket_fault(const struct ring_bucket *bucket)
     if (bucket->read >= WIRE_READ_LEVELS)
         return "read must be linearizable, tail or local";
     if (bucket->ttl_ms > RING_TTL_MAX_MS)
-        return "a bucket's keys may stay for up to 1000 years, or for ever";
+        return "a bucket's ttl must be at most 1000 years, or never";
     if (bucket->eviction > RING_EVICTION_OLDEST)
         return "evict must be oldest or none";
     return NULL;

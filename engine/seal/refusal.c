@@ -12,7 +12,7 @@
 
 static const char *const reasons[] = {
     [SEAL_REFUSED_UNSIGNED] =
-        "the cluster takes signed packets only: name its key file in TORC_KEYS",
+        "the cluster accepts only signed packets: name its key file in TORC_KEYS",
     [SEAL_REFUSED_OTHER_KEY] = "the cluster has another key than this client: copy its key file",
 };
 #define ANSWER_BYTES_MAX (WIRE_PACKET_MIN + sizeof(struct wire_chunk) + 72)

@@ -70,10 +70,10 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
         "the partition has fewer replicas than cluster.min_members; start the nodes that are "     \
         "down")                                                                                    \
     X(WAITING, 20,                                                                                 \
-        "no member that kept what the chain held is up; torc status names the nodes to start")     \
+        "no node that has the partition's data is up; torc status names the nodes to start")       \
     X(SETTLING, 21, "the partition's replicas have just changed; try again after the delay")       \
     X(NO_SPACE, 22, "a replica's disk is full; writes are refused until it has free space")        \
-    X(NO_MEMBER, 23, "the node is no member of its cluster; torc member add adds it")              \
+    X(NO_MEMBER, 23, "the node is not a member of its cluster; torc member add adds it")           \
     X(NOT_A_NUMBER, 26, "the value is not a decimal number of 64 bits")                            \
     X(DENIED, 27,                                                                                  \
         "the node does not take this client's packets: use the cluster's key file (torc key)")     \

@@ -119,7 +119,7 @@ static void test_a_client_without_the_key_hears_why(void **state)
         assert_true(torcd_says(&cluster, node, ": protect: sign, key 1"));
     struct torc_client *client = connect_with(&cluster, "");
     assert_int_not_equal(torc_client_ring(client, SECOND, &info), 0);
-    assert_non_null(strstr(torc_client_trouble(client), "takes signed packets only"));
+    assert_non_null(strstr(torc_client_trouble(client), "accepts only signed packets"));
     torc_client_close(client);
     end_all(&cluster);
 }
@@ -140,7 +140,7 @@ static void test_a_file_that_is_not_safe_changes_nothing_and_starts_nothing(void
     assert_int_equal(torcd_run(again, text, sizeof text), 1);
     assert_non_null(strstr(text, "other users can read or change the keys"));
     unlink(keys_path(&cluster));
-    write_until(&cluster, client, "the node goes on with what it had: protect: sign, key 1");
+    write_until(&cluster, client, "the node keeps its former keys and protect: sign, key 1");
     torc_client_close(client);
     end_all(&cluster);
 }

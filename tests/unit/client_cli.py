@@ -143,7 +143,7 @@ def wrong_usage():
     fails(2, "seed \"no such host\": neither an IPv4 address", "get", "k", "--seed", "no such host")
     fails(2, "the port must be a number", "get", "k", "--seed", "127.0.0.1:x")
     fails(1, "there is no node 4", "peer", "4", *REFERENCE)
-    fails(2, "--raw or --json, not both", "get", "k", "--raw", "--json")
+    fails(2, "--raw and --json cannot be combined", "get", "k", "--raw", "--json")
     fails(2, "--timeout 5x: must be a time", "get", "k", "--timeout", "5x")
     fails(2, "--value 2MiB: must be a number of bytes or a size, up to 1MiB", "load", "--value", "2MiB")
     same("no verb", run().returncode, 2)

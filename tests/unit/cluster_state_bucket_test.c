@@ -56,7 +56,7 @@ static void a_cluster_begins_with_one_bucket_that_stays(void **unused)
     const struct state_result *result =
         ask(&states, WIRE_BUCKET_REMOVE, "default", (struct ring_bucket){0}, 0);
     assert_int_equal(result->status, TORC_STATUS_INVALID);
-    assert_non_null(strstr(result->text, "is there for ever"));
+    assert_non_null(strstr(result->text, "cannot be removed"));
     states_end(&states);
 }
 

@@ -109,7 +109,7 @@ static void one_that_takes_a_members_place_is_refused(void **unused)
     sim_end(sim);
     refused(&present, 2, elsewhere, "at 10.0.0.254:7000 sends from another address",
         PEER_OTHER_ADDRESS);
-    refused(&present, 9, elsewhere, "is no member: torc member add", PEER_NO_MEMBER);
+    refused(&present, 9, elsewhere, "is not a member: torc member add", PEER_NO_MEMBER);
     present.name[0] = 'X';
     refused(&present, 2, sim_address(1), "(Xode2) at 10.0.0.2:7000 runs under another name",
         PEER_OTHER_NAME);
@@ -406,10 +406,10 @@ static void one_that_was_never_a_member_is_told_and_can_become_one(void **unused
     struct sim *sim = served(5, 6);
     sim_start(sim, 5);
     (void)SIM_UNTIL(sim,
-        strstr(trouble_of(sim, 5), "this node is no member: torc member add") != NULL, 200 * MS);
+        strstr(trouble_of(sim, 5), "this node is not a member: torc member add") != NULL, 200 * MS);
     assert_int_equal(ring_status(sim, 5), TORC_STATUS_NO_MEMBER);
-    (void)SIM_UNTIL(
-        sim, strstr(trouble_of(sim, 0), "node 6 (node6) at 10.0.0.6:7000 is no member"), 200 * MS);
+    (void)SIM_UNTIL(sim,
+        strstr(trouble_of(sim, 0), "node 6 (node6) at 10.0.0.6:7000 is not a member"), 200 * MS);
     assert_int_equal(sim_ask(sim, WIRE_VERB_ADD, 6, 0), TORC_STATUS_OK);
     (void)SIM_UNTIL(sim, sim_balanced(sim, 3) && sim_holds(sim, 5), 2000 * MS);
     assert_string_equal(trouble_of(sim, 5), "");

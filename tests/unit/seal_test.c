@@ -396,7 +396,7 @@ static void a_client_without_key_hears_why(void **state)
     assert_int_equal(wire_open(two.b->tx[0].data, two.b->tx[0].bytes, 0, &view), WIRE_TAKEN);
     const struct wire_chunk *chunk = (const struct wire_chunk *)view.frames;
     assert_int_equal(chunk->status, TORC_STATUS_DENIED);
-    assert_memory_equal(chunk + 1, "the cluster takes signed packets only", 37);
+    assert_memory_equal(chunk + 1, "the cluster accepts only signed packets", 37);
     /* One who signs lets it pass, and nothing else that is unsigned. */
     seal_end_policy(two.a, SEAL_SIGN, 1, 0);
     assert_int_equal(
