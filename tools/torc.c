@@ -53,7 +53,12 @@ static const struct cli_verb *find(const char *name)
 
 static void usage(FILE *to)
 {
-    fputs("usage: torc [OPTIONS] VERB [ARGUMENTS] [OPTIONS]\n\n", to);
+    fputs("usage: torc [OPTIONS] VERB [ARGUMENTS] [OPTIONS]\n\n"
+          "Reads and writes the keys of a torc cluster, and manages its nodes. A key's hash\n"
+          "selects its partition (like a hash slot of Redis Cluster). Several nodes hold a\n"
+          "replica of each partition: the first, its head, accepts writes, and the last, its\n"
+          "tail, answers them. The ring is the table of all partitions and their nodes.\n\n",
+        to);
     for (unsigned i = 0; i < FAMILIES; i++)
         for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++)
             fprintf(to, "  %-10s %s\n", verb->name, verb->what);
