@@ -169,6 +169,7 @@ static uint16_t command_of(const struct membership *m, const struct wire_admin *
         return bytes;
     case WIRE_VERB_BUCKET:
         return command_bucket_of(admin, out);
+    case WIRE_VERB_ACCOUNT:
     case WIRE_VERB_TRANSFER:
     case WIRE_VERB_PLAN_COMMIT:
         break;

@@ -22,6 +22,7 @@ enum wire_present_flag {
     WIRE_PRESENT_SMALL_MTU = 32, /* or as the MTU of its port is too small */
     WIRE_PRESENT_FAILED = 64,    /* the sender's disk failed: it takes part in nothing */
     WIRE_PRESENT_APPLIES = 128,  /* the sender applies all commands; older releases refuse some */
+    WIRE_PRESENT_ACCOUNTS = 0x8000, /* the sender knows accounts */
 };
 #define WIRE_SERVICES 14u
 /* Later releases use what is 0 here, and older ones ignore it. */
@@ -130,7 +131,10 @@ enum wire_verb {
     WIRE_VERB_PLAN_REMOVE = 9,
     WIRE_VERB_PLAN_COMMIT = 10, /* `first`: the number of the plan that the operator saw */
     WIRE_VERB_PLAN_CLEAR = 11,
+    WIRE_VERB_ACCOUNT = 16, /* `first`: enum wire_account_verb; a struct account follows */
 };
+enum wire_account_verb { WIRE_ACCOUNT_ADD = 1, WIRE_ACCOUNT_RENEW = 2, WIRE_ACCOUNT_REMOVE = 3 };
+#define WIRE_ACCOUNT_BYTES 320u /* of a struct account (engine/seal/account.h) */
 enum wire_bucket_verb {
     WIRE_BUCKET_CREATE = 1,
     WIRE_BUCKET_CHANGE = 2, /* `last`: which fields of the row: enum wire_bucket_field */

@@ -86,12 +86,12 @@ struct WIRE_PACKED wire_packet {
     uint16_t length; /* bytes of the packet, this header and all frames */
     uint16_t frames; /* how many */
     uint16_t flags;  /* 0; 1 (sealed) and 2 (encrypted) are kept */
-    uint32_t sender; /* node id; of a client its account, which is 0 */
+    uint32_t sender; /* node id; of a client its account, or 0 */
     uint16_t sender_worker;
     uint16_t receiver_worker;
     uint64_t sender_incarnation;   /* of a client its life: random, not 0, new for each client */
-    uint64_t receiver_incarnation; /* 0 only in HELLO and INFO (to one not heard yet), REPLY, CHUNK,
-                                      REFUSE to clients */
+    uint64_t receiver_incarnation; /* 0 only in HELLO and INFO (to one not heard yet), REPLY and
+                                      REFUSE; in CHUNK and ANSWER the client's account, or 0 */
     uint64_t number; /* packet number of the link, never reused; clients: echoed in CHUNK, REFUSE */
 };
 static_assert(sizeof(struct wire_packet) == WIRE_PACKET_MIN, "packet header");
@@ -163,7 +163,7 @@ static_assert(sizeof(struct wire_frame) == 16, "frame head");
  */
 enum wire_operation {
     WIRE_OP_SESSION_OPEN = 1,  /* argument: a nonce of the client's; session: its life, and its
-                                  account, which is 0; number 0 */
+                                  account or 0; number 0 */
     WIRE_OP_SESSION_CLOSE = 2, /* ends the session it names: written by the head for one that is
                                   unused, or asked for by a client that leaves; not answered */
     WIRE_OP_NOOP = 3,          /* session and number 0 */
@@ -217,13 +217,33 @@ struct WIRE_PACKED wire_session {
 };
 
 /*
+ * Requests and answers name their account in the upper 16 bits of the session's epoch; 0: none. So
+ * a session belongs to one account, and a tail knows whose key signs the answer to a client that it
+ * never met. Reads of an account have the session wire_no_session, and so have refusals of a
+ * SESSION_OPEN.
+ */
+#define WIRE_ACCOUNT_SHIFT 48u
+static inline uint16_t wire_session_account(const struct wire_session *session)
+{
+    return (uint16_t)(session->epoch >> WIRE_ACCOUNT_SHIFT);
+}
+static inline struct wire_session wire_no_session(uint64_t account)
+{
+    return (struct wire_session){.epoch = account << WIRE_ACCOUNT_SHIFT};
+}
+static inline bool wire_is_no_session(const struct wire_session *session)
+{
+    return (session->epoch << (64 - WIRE_ACCOUNT_SHIFT) | session->number) == 0;
+}
+
+/*
  * A client's request: this header, key_bytes of key, then the value up to `length`. The CRC covers
  * everything from `length` to the end (not the zero padding of a frame).
  */
 struct WIRE_PACKED wire_request {
     uint32_t crc;
     uint32_t length;             /* bytes of the request, this header included */
-    struct wire_session session; /* reads: {0,0} */
+    struct wire_session session; /* reads: wire_no_session */
     uint64_t number;             /* in the session, from 1; reads: the client's own */
     uint16_t awaited_behind;     /* number - awaited_behind is the lowest number still awaited; less
                                     than number, 0 where that is 0; in reads the most bytes of value
@@ -489,7 +509,7 @@ struct WIRE_PACKED wire_read_down {
     uint32_t client_ip;
     uint16_t client_port; /* not 0 */
     uint16_t reserved;
-    uint32_t account; /* of the client: 0 */
+    uint32_t account; /* 0: the request names it */
     uint32_t reserved_too;
     uint64_t life; /* of the client */
     /* struct wire_request, a read, with its payload */

@@ -49,12 +49,15 @@ struct torc_client_options {
     uint32_t partitions_max; /* largest ring that is accepted; default 65,536 */
     struct torc_addr local;  /* address for answers; default: any address, a free port */
     /*
-     * The cluster's key file, for a cluster that takes signed packets: see torc key --help. NULL:
-     * the file that the environment variable TORC_KEYS names, if it is set; "": none. It is read
-     * here, and again whenever it changes.
+     * For a cluster that takes signed packets: an account's file (torc account --help), or the
+     * cluster's key file (torc key --help). NULL: the file that the environment variable TORC_KEYS
+     * names, if it is set; "": none. It is read here, and again whenever it changes.
      */
     const char *keys;
-    uint64_t reserved[7]; /* 0 */
+    /* In place of a file: the name and the secret of an account (torc/account.h). Both or none; the
+     * client keeps no pointer to them. */
+    const char *account, *secret;
+    uint64_t reserved[5]; /* 0 */
 };
 
 /*
@@ -64,7 +67,7 @@ struct torc_client_options {
  * -TORC_EINVAL: a seed is no address, or an option is out of range; -TORC_ENOMEM; -TORC_EINUSE,
  * -TORC_ENODEV, -TORC_EIO: the socket cannot be opened; -TORC_ENOTFOUND, -TORC_EPERM,
  * -TORC_ECONFIG: the key file is missing, not for this user to read or not safe from others, or
- * wrong.
+ * wrong; -TORC_EPERM also: `account` or `secret` does not have the form of one.
  */
 int torc_client_create(const char *seeds, const struct torc_client_options *options,
     struct torc_client **client, char *error, size_t error_bytes);
