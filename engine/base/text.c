@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/base/text.h"
 
+#include <string.h>
+
 #include "engine/base/assert.h"
 
 void text_init(struct text *text, char *buffer, size_t bytes)
@@ -20,8 +22,11 @@ static void text_add_char(struct text *text, char c)
 
 void text_add(struct text *text, const char *string)
 {
-    while (*string != 0)
-        text_add_char(text, *string++);
+    const size_t free_bytes = text->room - 1 - text->bytes, length = strlen(string);
+    const size_t bytes = length < free_bytes ? length : free_bytes;
+    memcpy(text->at + text->bytes, string, bytes);
+    text->bytes += bytes;
+    text->at[text->bytes] = 0;
 }
 
 void text_add_number(struct text *text, uint64_t number)
