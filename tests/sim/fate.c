@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/node/internal.h"
+#include "tests/sim/changes.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/run.h"
 
@@ -18,6 +19,7 @@ struct fate_loss {
 
 struct fate {
     struct world *world;
+    FILE *trace; /* or NULL */
     void *memory;
     struct state state;
     struct state_chain *before; /* [places] chains before a command */
@@ -36,11 +38,12 @@ static void take(struct fate *fate, struct arena *arena, const struct world_conf
     fate->alone = ARENA_ARRAY(arena, uint16_t, places);
 }
 
-struct fate *fate_create(struct world *world, const struct world_config *config)
+struct fate *fate_create(struct world *world, const struct world_config *config, FILE *trace)
 {
     struct fate *fate = calloc(1, sizeof *fate);
     struct arena arena;
     fate->world = world;
+    fate->trace = trace;
     arena_init(&arena, NULL, 0);
     take(fate, &arena, config);
     size_t bytes = (arena.used + 63) & ~(size_t)63;
@@ -137,6 +140,10 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
     memcpy(members, fate->state.member, sizeof members);
     remember(fate);
     state_apply(&fate->state, entry->data, entry->bytes, &result);
+    if (fate->trace != NULL)
+        changes_tell(fate->trace, (world_now_ns(fate->world) - RUN_BEGIN_NS) / 1000,
+            command_type(entry->data), &(struct changes_before){members, fate->before},
+            &fate->state);
     if (result.ring)
         look(fate, command_type(entry->data), members);
 }

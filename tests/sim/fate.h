@@ -20,7 +20,8 @@
 
 struct fate;
 
-struct fate *fate_create(struct world *world, const struct world_config *config);
+/* Each command is printed to `trace`, unless that is NULL. */
+struct fate *fate_create(struct world *world, const struct world_config *config, FILE *trace);
 void fate_destroy(struct fate *fate);
 
 /* After a step of that node's control. */

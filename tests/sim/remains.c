@@ -2,7 +2,7 @@
 #include "tests/sim/remains.h"
 
 #include "engine/node/internal.h"
-#include "tests/cluster/story.h"
+#include "tests/sim/changes.h"
 
 static void tell_member(struct world *world, const struct state_member *member, FILE *out)
 {
@@ -53,19 +53,12 @@ static void tell_kept(struct world *world, const struct state *state, uint32_t p
 static void tell_chain(struct world *world, const struct state *state, uint32_t place, FILE *out)
 {
     const struct state_chain *chain = &state->chain[place];
-    const uint32_t known = state_name_of(state, place);
-    char name[STORY_NAME_BYTES];
     if (chain->length == state_class_of(state, place)->replicas && chain->joined == 0 &&
         chain->leaver == 0 && chain->restarted == 0)
         return;
-    fprintf(out, "  p%s: epoch %llu, members",
-        story_partition((uint16_t)(known >> 16), (uint16_t)known, name),
-        (unsigned long long)chain->epoch);
-    for (unsigned i = 0; i < chain->length + chain->joined; i++)
-        fprintf(out, " %u%s%s", state->member[state_places(state, place)[i].member].id,
-            (chain->restarted >> i & 1) != 0 ? " (restarted)" : "",
-            i == chain->length ? " (joins)" : "");
-    fprintf(out, ", leaver %u, flags %u\n", chain->leaver, chain->flags);
+    fputs("  ", out);
+    changes_tell_chain(out, state, place);
+    fprintf(out, "in epoch %llu, flags %u\n", (unsigned long long)chain->epoch, chain->flags);
     tell_kept(world, state, place, out);
 }
 

@@ -506,7 +506,7 @@ static void run_count(struct run *run)
 static void run_begin_checks(struct run *run)
 {
     const struct world_config *config = &run->plan.world;
-    run->fate = fate_create(run->world, config);
+    run->fate = fate_create(run->world, config, run->options->trace);
     run->rules = rules_create(run->world, config, run->fate);
     run->echo = echo_create(run->world, config->nodes, config->workers);
     world_watch_control(run->world, run_watch_control, run);
