@@ -22,12 +22,10 @@ uint32_t quota_aim(uint32_t current, uint32_t fits)
     return is_worth_raising(current, fits) ? fits : current;
 }
 
-static uint32_t decide_lower(const struct quota_facts *facts)
+uint32_t quota_lowered(const struct quota_facts *facts)
 {
     const uint32_t floor = MUTANT(quota_below_used) ? 1 : quota_floor(facts->fullest);
     const uint32_t lower = facts->fits > floor ? facts->fits : floor;
-    if (!facts->urgent && facts->lacks_ns < facts->wait_ns)
-        return facts->current;
     if (lower >= facts->current)
         return facts->current;
     /* If even this quota is too high for all replicas, it follows the fullest vnode in steps. */
@@ -37,8 +35,10 @@ static uint32_t decide_lower(const struct quota_facts *facts)
 
 uint32_t quota_decide(const struct quota_facts *facts)
 {
-    if (facts->fits < facts->current)
-        return decide_lower(facts);
+    if (facts->fits < facts->current) {
+        const bool waits = !facts->urgent && facts->lacks_ns < facts->wait_ns;
+        return waits ? facts->current : quota_lowered(facts);
+    }
     uint32_t higher = facts->fits < facts->held ? facts->fits : facts->held;
     bool rests = facts->rests;
     if (MUTANT(quota_while_moving)) {

@@ -31,7 +31,11 @@ struct quota_facts {
 /* Returns the new quota, or `current` if it is to stay. */
 uint32_t quota_decide(const struct quota_facts *facts);
 
-/* The same before there are chains. `held` is for the chains as they will be created. */
+/* Returns the quota that quota_decide chooses once it has waited, or `current` if that is not
+ * lower. Uses `current`, `fits` and `fullest`. */
+uint32_t quota_lowered(const struct quota_facts *facts);
+
+/* quota_decide before there are chains. `held` is for the chains as they will be created. */
 uint32_t quota_begin(const struct quota_facts *facts);
 
 /* Returns the lowest quota: what the fullest vnode uses, and an eighth more. */

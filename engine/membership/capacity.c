@@ -359,6 +359,14 @@ static struct quota_facts facts_of(struct membership *m)
         .wait_ns = m->config.voter_away_ns < ROOM_AWAY_NS ? m->config.voter_away_ns : ROOM_AWAY_NS};
 }
 
+bool capacity_quota_will_fall(const struct membership *m)
+{
+    const struct quota_facts facts = {.current = m->state.shape.class.kv_blocks,
+        .fits = m->capacity.fits,
+        .fullest = m->capacity.fullest};
+    return capacity_is_configured(m) && facts.fits > 0 && quota_lowered(&facts) < facts.current;
+}
+
 bool capacity_propose_quota(struct membership *m)
 {
     if (!capacity_is_configured(m) || !capacity_update(m) || m->capacity.fits == 0)

@@ -217,6 +217,9 @@ bool capacity_suffices_without(struct membership *m, uint16_t slot);
 bool capacity_all_said_since(struct membership *m, uint64_t at_ns);
 /* Proposes another quota if one is due. True if it did. */
 bool capacity_propose_quota(struct membership *m);
+/* True if the quota is to be lowered, at once or when the wait for a member ends. Call it after
+ * capacity_update. */
+bool capacity_quota_will_fall(const struct membership *m);
 
 static inline struct worker_load *worker_load(
     const struct membership *m, uint16_t slot, uint16_t worker)

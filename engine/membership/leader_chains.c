@@ -311,10 +311,12 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     /* Even heads are worth a replica less for a while, but not where members are missing already.
      */
     const bool whole = m->plan.report.usable >= class->replicas;
+    /* No chain gives up a replica for memory that a lower quota is about to provide. */
+    const bool keeps = capacity_quota_will_fall(m) && !MUTANT(replicas_go_before_quota);
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
         .joins_member = m->config.joins_member,
         .reorders = whole ? 1 : 0,
-        .min_members = (uint8_t) class->min_members};
+        .min_members = (uint8_t)(keeps ? class->replicas : class->min_members)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MOST - steps->count, &progress);
     for (uint32_t i = 0; i < count; i++) {

@@ -10,6 +10,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/replication/vnode_journal.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
 #define SNAPSHOT_TX_KEPT     8u /* send buffers that pieces leave to others */
@@ -42,13 +43,27 @@ void vnode_frozen_end(struct vnode_set *set, uint32_t vnode)
         vnode_frozen_give(set, frozen);
 }
 
-/* A free place for such a snapshot. NULL: there is none, or the vnode is frozen. A scan's snapshot
- * makes way, since its client can begin again. */
+/*
+ * True for the first snapshot of a vnode on disk. A joiner acknowledges only after that one, and
+ * its tail keeps a place until then. If it waited for the places of joiners, two workers that feed
+ * each other would wait for each other.
+ */
+static bool is_awaited(const struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
+{
+    return for_whom == VNODE_FOR_DISK && !set->disk->vnode[vnode].vouches &&
+           !MUTANT(first_snapshot_waits_for_joins);
+}
+
+/*
+ * Returns a free place for such a snapshot. NULL: there is none, or the vnode is frozen. One place
+ * is for scans, the others for joiners and the disk. A scan's snapshot makes way, since its client
+ * can begin again.
+ */
 static struct vnode_frozen *frozen_place(
     struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
 {
     const bool scans = for_whom == VNODE_FOR_SCAN;
-    struct vnode_frozen *place = NULL;
+    struct vnode_frozen *place = NULL, *of_scan = NULL;
     uint32_t used = 0;
     for (uint32_t i = 0; i < VNODE_FROZEN; i++) {
         struct vnode_frozen *other = &set->frozen[i];
@@ -61,9 +76,14 @@ static struct vnode_frozen *frozen_place(
                 vnode_frozen_give(set, other);
             return NULL; /* it can be frozen again once it has thawed */
         }
+        of_scan = other->for_whom == VNODE_FOR_SCAN ? other : of_scan;
         used += (other->for_whom == VNODE_FOR_SCAN) == scans;
     }
-    return used < (scans ? 1 : VNODE_FROZEN - 1) ? place : NULL;
+    if (!is_awaited(set, vnode, for_whom))
+        return used < (scans ? 1 : VNODE_FROZEN - 1) ? place : NULL;
+    if (place == NULL && of_scan != NULL)
+        vnode_frozen_give(set, of_scan);
+    return place;
 }
 
 struct vnode_frozen *vnode_frozen_begin(

@@ -62,7 +62,7 @@ enum session_verdict {
     SESSION_UNKNOWN,   /* no such session: never opened here, ended, or another client's */
 };
 
-#define SESSION_FROZEN_MOST 2u /* for joiners and the disk; frozen scans leave sessions alone */
+#define SESSION_FROZEN_MOST TORC_FROZEN_MOST
 
 /*
  * `sessions` a vnode, `window` (power of 2) answers kept for each. NULL when the arena only counts.

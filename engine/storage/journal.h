@@ -175,6 +175,8 @@ struct journal_latency {
     uint64_t probe_ns; /* when to test a slow disk with an empty batch; 0: never */
     uint64_t pause_ns; /* between the last two tests */
     uint64_t probe;    /* batch number of the last test */
+    uint64_t closed;   /* the newest batch that has its time in closed_ns */
+    uint64_t closed_ns[DISK_WRITER_BUFFERS_MAX]; /* of batches in flight, by their number */
 };
 
 struct journal {

@@ -25,16 +25,19 @@ void journal_latency_look(struct journal *journal, uint64_t now_ns)
     struct journal_latency *latency = &journal->latency;
     const bool full = disk_writer_proven(writer) == DISK_WRITER_NO_SPACE && !MUTANT(full_disk_slow);
     const bool waits = writer->closed > writer->synced && !full;
-    if (latency->synced != writer->synced) {
+    const bool has_ended = latency->synced != writer->synced;
+    if (has_ended) {
         latency->synced = writer->synced;
         if (latency->since_ns != 0)
             latency_ended(latency, now_ns - latency->since_ns);
-        latency->since_ns = 0;
     }
-    if (!waits)
-        latency->since_ns = 0;
-    else if (latency->since_ns == 0)
-        latency->since_ns = now_ns;
+    /* Each batch counts from its own start, also if it was submitted behind another one. */
+    if (!waits || latency->closed < writer->synced || (has_ended && MUTANT(sync_timed_from_last)))
+        latency->closed = writer->synced;
+    while (waits && latency->closed < writer->closed)
+        latency->closed_ns[++latency->closed % DISK_WRITER_BUFFERS_MAX] = now_ns;
+    latency->since_ns =
+        waits ? latency->closed_ns[(writer->synced + 1) % DISK_WRITER_BUFFERS_MAX] : 0;
 }
 
 uint64_t journal_latency_probe(struct journal *journal, uint64_t now_ns)

@@ -208,6 +208,40 @@ static void a_sync_that_does_not_end_shows(void **state)
     free(gather.memory);
 }
 
+/* Completes the one request. */
+static void gather_complete(struct gather *gather, const struct torc_disk_request *request)
+{
+    const struct torc_disk_completion done = {.what = request->what,
+        .stream = request->stream,
+        .segment = request->segment,
+        .batch = request->batch};
+    assert_true(journal_complete(gather->journal, &done));
+    (void)journal_gather(gather->journal, gather->now_ns);
+}
+
+/* A batch does not wait for an empty one in flight. It ends soon after that one, and is slow, too.
+ */
+static void syncs_that_overlap_count_in_full(void **state)
+{
+    struct gather gather;
+    struct torc_disk_request empty, full;
+    (void)state;
+    gather_begin(&gather);
+    gather_rounds(&gather, 1, 20);
+    gather.now_ns = journal_gather(gather.journal, gather.now_ns);
+    (void)journal_gather(gather.journal, gather.now_ns);
+    assert_int_equal(journal_requests(gather.journal, &empty, 1), 1);
+    gather_add(&gather, 1);
+    (void)journal_gather(gather.journal, gather.now_ns);
+    assert_int_equal(journal_requests(gather.journal, &full, 1), 1);
+    gather.now_ns += 300 * MS;
+    gather_complete(&gather, &empty);
+    gather.now_ns += MS;
+    gather_complete(&gather, &full);
+    assert_true(journal_latency(gather.journal, gather.now_ns) > 200 * MS);
+    free(gather.memory);
+}
+
 /* Nobody writes: what was slow once is tried again, ever more seldom, until it is fast. */
 static void a_slow_disk_is_tried_until_it_is_fast(void **state)
 {
@@ -277,6 +311,7 @@ TEST_GROUP(log_gather)
         cmocka_unit_test(the_first_of_many_waits_for_the_others),
         cmocka_unit_test(who_does_not_come_is_waited_for_once),
         cmocka_unit_test(a_sync_that_does_not_end_shows),
+        cmocka_unit_test(syncs_that_overlap_count_in_full),
         cmocka_unit_test(a_slow_disk_is_tried_until_it_is_fast),
         cmocka_unit_test(a_full_disk_is_not_a_slow_one),
     };
