@@ -33,6 +33,7 @@ static const char *const command_names[] = {[COMMAND_FORM] = "form",
     [COMMAND_SEVER] = "sever",
     [COMMAND_MOVE] = "move",
     [COMMAND_TUNE] = "tune",
+    [COMMAND_TRANSFERS] = "transfers",
     [COMMAND_QUOTA] = "quota"};
 
 static void raft_command(json_t *json, const uint8_t *bytes, uint32_t count)

@@ -37,6 +37,8 @@ static size_t command_bytes(uint8_t type, unsigned count)
         return sizeof(struct command_quota);
     case COMMAND_BUCKET:
         return sizeof(struct command_bucket);
+    case COMMAND_TRANSFERS:
+        return sizeof(struct command_transfers);
     case COMMAND_MOVE:
         return sizeof(struct command_move) + count * sizeof(struct command_place);
     }
@@ -144,6 +146,9 @@ bool command_sound(const void *bytes, size_t count)
         return ((const struct command_member *)bytes)->on <= COMMAND_DRAIN_LEAVE;
     if (head->type == COMMAND_PLAN)
         return plan_sound(bytes);
+    if (head->type == COMMAND_TRANSFERS)
+        return ((const struct command_transfers *)bytes)->limits.fields <
+               2 * (uint64_t)WIRE_TRANSFERS_RESUME;
     if (head->type == COMMAND_SEVER)
         return ((const struct command_sever *)bytes)->on <= 1;
     if (head->type == COMMAND_REASON)

@@ -39,15 +39,16 @@ enum command_type {
     COMMAND_CLASS = 14,  /* a class more, and its chains */
     COMMAND_BUCKET = 15, /* a bucket comes, changes or goes */
     COMMAND_PLAN = 17,   /* members whose changes are staged, and their commit */
-    /* Kept: 16 an account, 18 limits of transfers, 19 which new operations heads may
+    COMMAND_TRANSFERS = 18, /* limits on transfers */
+    /* Kept: 16 an account, 19 which new operations heads may
      * write, 20 a log that begins behind a number. */
     COMMAND_QUOTA = 21, /* how much a vnode may hold */
 };
 
 /*
- * Older releases refuse MOVE, TUNE, PLAN, a staged ADD, UP with a lease and CLAIM_SPREADS, so these
- * are proposed only while there are no members of such a release (membership/releases.c). They
- * refuse REASON, too, which does no harm.
+ * Older releases refuse MOVE, TUNE, PLAN, TRANSFERS, a staged ADD, UP with a lease and
+ * CLAIM_SPREADS, so these are proposed only while there are no members of such a release
+ * (membership/releases.c). They refuse REASON, too, which does no harm.
  */
 struct COMMAND_PACKED command_head {
     uint8_t type;  /* enum command_type */
@@ -229,6 +230,12 @@ struct COMMAND_PACKED command_quota {
     uint32_t kv_blocks; /* that each vnode of the class may hold; not 0 */
 };
 static_assert(sizeof(struct command_quota) == 16, "quota");
+
+struct COMMAND_PACKED command_transfers {
+    struct command_head head;
+    struct wire_transfer_limits limits;
+};
+static_assert(sizeof(struct command_transfers) == 40, "transfers");
 
 /* The leader's own, beside those of enum wire_bucket_verb: the bucket of that id has no keys. */
 #define COMMAND_BUCKET_CLEARED 4u

@@ -167,6 +167,9 @@ static void apply_formed(struct state *state, const void *command, struct state_
     case COMMAND_PLAN:
         state_apply_plan(state, command, result);
         break;
+    case COMMAND_TRANSFERS:
+        state_apply_transfers(state, command, result);
+        break;
     case COMMAND_CLAIM:
         state_apply_claim(state, command, result);
         break;

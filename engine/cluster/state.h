@@ -9,6 +9,7 @@
  *   state_image.c    snapshots, digest                            members come and go
  *   state_classes.c  classes, and their first chains
  *   state_plan.c     changes of members that are staged, and committed together
+ *   state_transfers.c  limits on transfers
  *
  * A command that does not fit the state changes nothing and says why. Each command that changes the
  * ring raises the epoch by one. This becomes the chain epoch of every chain whose list of (node,
@@ -80,6 +81,14 @@ struct state_shape {
     struct ring_class class; /* class 0, whole */
 };
 
+/* Limits on transfers, as in struct wire_transfer_limits. Each is 1 + what an operator set; 0: the
+ * default. */
+struct COMMAND_PACKED state_transfers {
+    uint16_t count, per_node;
+    uint32_t paused; /* 1: by an operator, whatever the limits are */
+    uint64_t bandwidth;
+};
+
 struct state {
     struct state_shape shape; /* once formed */
     uint32_t places;          /* partitions of all classes: that many chains there are */
@@ -98,8 +107,9 @@ struct state {
     struct ring_replica *place;  /* [partitions_room * (replicas_room + 2)] at `stride` */
     struct ring_bucket *bucket;  /* [RING_BUCKETS_MAX] by rising id; the first is 0 */
     uint16_t buckets;
-    uint16_t bucket_next;     /* id of the next one that is made */
-    uint32_t committed;       /* number of the plan that was committed last; 0: none was */
+    uint16_t bucket_next; /* id of the next one that is made */
+    uint32_t committed;   /* number of the plan that was committed last; 0: none was */
+    struct state_transfers transfers;
     uint16_t *owner;          /* [partitions_room] scratch of the claim */
     struct ring_replica *row; /* [partitions_room * replicas_room] likewise */
 };
@@ -155,6 +165,9 @@ void state_apply(
 
 /* What a commit of the staged changes makes of a member. */
 struct state_member state_member_committed(const struct state_member *member);
+
+/* True if an operator paused transfers, or set one of their limits to 0. */
+bool state_transfers_paused(const struct state *state);
 
 struct command_move;
 /* Would every member have an address and ports of its own after that? */

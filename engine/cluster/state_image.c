@@ -40,7 +40,8 @@ struct COMMAND_PACKED image_class {
     uint16_t bucket_next; /* of the first class: the id of the next bucket; else 0 */
     uint16_t reserved;
     uint32_t committed; /* of the first class: the plan that was committed last; else 0 */
-    uint64_t reserved_too[3];
+    struct state_transfers transfers; /* of the first class; else 0 */
+    uint64_t reserved_too[1];
     char service[32];
 };
 static_assert(sizeof(struct image_class) == 96, "image class");
@@ -141,6 +142,8 @@ static struct image_class class_of(const struct state *state, uint16_t number)
         .kv_first = class->kv_first,
         .bucket_next = number == 0 ? state->bucket_next : 0,
         .committed = number == 0 ? state->committed : 0};
+    if (number == 0)
+        record.transfers = state->transfers;
     memcpy(record.service, class->service, sizeof record.service);
     return record;
 }
@@ -249,6 +252,7 @@ struct image {
     const uint8_t *members, *chains, *classes, *buckets;
     uint16_t bucket_next;
     uint32_t committed;
+    struct state_transfers transfers;
     uint16_t count;                            /* classes, the first included */
     struct ring_class class[RING_CLASSES_MAX]; /* without what all have in common */
 };
@@ -291,7 +295,9 @@ static bool class_is_known(const struct image_class *record)
     return (record->hash == TORC_HASH_XXH3 || record->hash == TORC_HASH_SHA1) &&
            record->on_loss <= RING_ON_LOSS_EMPTY && record->durability <= RING_DURABILITY_DISK &&
            record->min_members <= record->replicas && record->cell_bits == 0 &&
-           record->flags == 0 && record->reserved == 0 &&
+           record->flags == 0 && record->reserved == 0 && record->transfers.paused <= 1 &&
+           (record->number == 0 ||
+               memcmp(&record->transfers, &zero.transfers, sizeof zero.transfers) == 0) &&
            memcmp(record->reserved_too, zero.reserved_too, sizeof zero.reserved_too) == 0;
 }
 
@@ -302,6 +308,7 @@ static bool classes_open(const struct state *state, struct image *image)
     uint64_t places = 0;
     image->count = image->head.classes > 0 ? image->head.classes : 1;
     image->committed = 0;
+    image->transfers = (struct state_transfers){0};
     image->class[0] = (struct ring_class){.partitions = form->partitions,
         .replicas = (uint8_t)form->replicas,
         .hash = form->hash,
@@ -331,6 +338,7 @@ static bool classes_open(const struct state *state, struct image *image)
         places += record.partitions;
         image->bucket_next = i == 0 ? record.bucket_next : image->bucket_next;
         image->committed = i == 0 ? record.committed : image->committed;
+        image->transfers = i == 0 ? record.transfers : image->transfers;
     }
     return places <= state->partitions_room;
 }
@@ -495,6 +503,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     memset(state->member, 0, sizeof *state->member * state->members_room);
     state_shape_set(state, &head->form);
     state->committed = image.committed;
+    state->transfers = image.transfers;
     read_rows(state, &image);
     state->claimed = head->claimed != 0;
     state->slots = head->slots;

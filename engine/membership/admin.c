@@ -169,6 +169,11 @@ static uint16_t command_of(const struct membership *m, const struct wire_admin *
         return bytes;
     case WIRE_VERB_BUCKET:
         return command_bucket_of(admin, out);
+    case WIRE_VERB_TRANSFER_LIMITS:
+        bytes = command_start(out, COMMAND_TRANSFERS, 0);
+        memcpy(&((struct command_transfers *)out)->limits, admin->bucket,
+            sizeof(struct wire_transfer_limits));
+        return bytes;
     case WIRE_VERB_ACCOUNT:
     case WIRE_VERB_TRANSFER:
     case WIRE_VERB_PLAN_COMMIT:
@@ -327,7 +332,10 @@ static void lead_admin(
         return;
     if (admin->verb >= WIRE_VERB_PLAN_ADD && !releases_all_apply(m)) {
         operator_answer(m, from, TORC_STATUS_INVALID,
-            "a member runs a release without plans: update all nodes first, or use torc member");
+            admin->verb == WIRE_VERB_TRANSFER_LIMITS
+                ? "a member runs a release without limits on transfers: update all nodes first"
+                : "a member runs a release without plans: update all nodes first, or use torc "
+                  "member");
         return;
     }
     if (has_nowhere_to_go(m, from, admin))

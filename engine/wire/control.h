@@ -131,7 +131,8 @@ enum wire_verb {
     WIRE_VERB_PLAN_REMOVE = 9,
     WIRE_VERB_PLAN_COMMIT = 10, /* `first`: the number of the plan that the operator saw */
     WIRE_VERB_PLAN_CLEAR = 11,
-    WIRE_VERB_ACCOUNT = 16, /* `first`: enum wire_account_verb; a struct account follows */
+    WIRE_VERB_TRANSFER_LIMITS = 12, /* `bucket` holds a struct wire_transfer_limits */
+    WIRE_VERB_ACCOUNT = 16,         /* `first`: enum wire_account_verb; a struct account follows */
 };
 enum wire_account_verb { WIRE_ACCOUNT_ADD = 1, WIRE_ACCOUNT_RENEW = 2, WIRE_ACCOUNT_REMOVE = 3 };
 #define WIRE_ACCOUNT_BYTES 320u /* of a struct account (engine/seal/account.h) */
@@ -146,6 +147,25 @@ enum wire_bucket_field {
     WIRE_BUCKET_MEMORY = 4,
     WIRE_BUCKET_EVICTION = 8,
 };
+
+enum wire_transfer_field {
+    WIRE_TRANSFERS_COUNT = 1,
+    WIRE_TRANSFERS_PER_NODE = 2,
+    WIRE_TRANSFERS_BANDWIDTH = 4,
+    WIRE_TRANSFERS_PAUSE = 8,
+    WIRE_TRANSFERS_RESUME = 16, /* also sets each limit that is 0 back to its default */
+};
+#define WIRE_TRANSFERS_DEFAULT       UINT64_MAX
+#define WIRE_TRANSFERS_MAX           1024u
+#define WIRE_TRANSFERS_BANDWIDTH_MIN 65536u
+/* New limits on transfers. A limit of 0 pauses them. Fields that are not named are 0. */
+struct WIRE_PACKED wire_transfer_limits {
+    uint64_t fields;    /* enum wire_transfer_field: what changes */
+    uint64_t count;     /* transfers at a time in the cluster */
+    uint64_t per_node;  /* that one node receives at a time, and that it sends */
+    uint64_t bandwidth; /* bytes a second that one node receives, and that it sends */
+};
+static_assert(sizeof(struct wire_transfer_limits) == 32, "transfer limits");
 
 /* Changes something. Padded with zeros by the sender to sizeof(struct wire_answer) at least. */
 struct WIRE_PACKED wire_admin {
@@ -164,7 +184,7 @@ struct WIRE_PACKED wire_admin {
     uint16_t reserved;
     char name[32];
     uint64_t epoch;     /* of the ring that the operator looked at */
-    uint8_t bucket[64]; /* with WIRE_VERB_BUCKET: its struct ring_bucket; else 0 */
+    uint8_t bucket[64]; /* with WIRE_VERB_BUCKET: its struct ring_bucket; TRANSFER_LIMITS; else 0 */
     uint8_t class[64];  /* 0; kept for the struct ring_image_class that it is to lie in */
 };
 static_assert(sizeof(struct wire_admin) == 232, "admin");

@@ -8,7 +8,7 @@
 static void what_does_not_exist_is_invalid_and_has_no_bytes(void **state)
 {
     (void)state;
-    static const uint32_t kinds[] = {0, WIRE_INFO_PLAN + 1, 77, UINT32_MAX};
+    static const uint32_t kinds[] = {0, 32, 77, UINT32_MAX};
     struct control_fixture *fixture = fixture_control(2, 1);
     fixture_serve(fixture);
     for (unsigned i = 0; i < sizeof kinds / sizeof *kinds; i++)
