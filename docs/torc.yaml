@@ -32,6 +32,7 @@ cluster:                      # the same on all nodes, with members in the same 
   voter_away: 1m              # default; a voter that is down for this long is replaced by another member
   data_away: 3s               # default; a member that data does not reach, or whose disk hangs, for this long is isolated
   form_wait: 5s               # default; how long a new cluster waits for all its members
+  compare_every: 1h           # default; the replicas of each partition are compared this often; 0s: only by torc compare
   members:                    # a node that is added later may list only itself and some of the others
                               # address: IPv4 or a host name, which is looked up at start; port: 7400 by default,
                               # also written 10.77.0.1:7400; worker i listens on UDP port + i

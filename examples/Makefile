@@ -6,8 +6,9 @@ CFLAGS ?= -O2 -Wall -Wextra
 HEADERS := $(shell $(PKG_CONFIG) --cflags torc)
 
 CLIENTS := hello import book list logstats
+WITH_NODES := appliance cache
 
-all: $(CLIENTS) visits.so stats.so appliance
+all: $(CLIENTS) visits.so stats.so $(WITH_NODES)
 
 %.so: %.c
 	$(CC) $(CFLAGS) -shared -fPIC $(HEADERS) $< -o $@
@@ -17,10 +18,10 @@ stats.so logstats: stats.h
 $(CLIENTS): %: %.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc)
 
-appliance: appliance.c
+$(WITH_NODES): %: %.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-node torc)
 
 clean:
-	rm -f $(CLIENTS) visits.so stats.so appliance
+	rm -f $(CLIENTS) visits.so stats.so $(WITH_NODES)
 
 .PHONY: all clean

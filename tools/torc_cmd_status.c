@@ -60,7 +60,7 @@ static enum health check(const struct status *status)
     const long long waiting = status_number(json, "chains.waiting");
     char text[STATUS_TEXT_BYTES] = "";
     enum health health = HEALTHY;
-    if (few > 0 || members.up < members.all)
+    if (few > 0 || members.up < members.all || status_unrepaired(json) > 0)
         health = DEGRADED;
     if (!status->leads || waiting > 0 || refuses_writes(json))
         health = NOT_SERVING;
@@ -68,9 +68,11 @@ static enum health check(const struct status *status)
         status_no_leader(status, text);
     else
         snprintf(text, sizeof text,
-            "%lld of %lld members up; of %lld partitions %lld short of replicas, %lld not served%s",
+            "%lld of %lld members up; of %lld partitions %lld short of replicas, %lld not "
+            "served%s%s",
             members.up, members.all, partitions, few, waiting,
-            refuses_writes(json) ? "; some refuse writes: fewer replicas than min_members" : "");
+            refuses_writes(json) ? "; some refuse writes: fewer replicas than min_members" : "",
+            status_unrepaired(json) > 0 ? "; replicas differ: see torc status" : "");
     printf("%s: %s | members=%lld;;;0;%lld short=%lld;;;0;%lld waiting=%lld;;;0;%lld\n",
         words[health], text, members.up, members.all, few, partitions, waiting, partitions);
     return health;
@@ -133,7 +135,8 @@ const struct cli_verb cli_verbs_status[] = {
         .more = "Each partition that lacks a replica is listed with the reason and what to do.\n\n"
                 "--check prints one line for monitoring systems, as monitoring plugins do (text, a "
                 "bar, figures). It exits with 0 if all members are up and all partitions have all "
-                "replicas; 1 if something is missing but everything is served; 2 if there is no "
+                "replicas; 1 if something is missing or replicas differ, but everything is served; "
+                "2 if there is no "
                 "leader, no answer, or a partition that refuses reads or writes; 3 if the state is "
                 "unknown.",
         .exits =
@@ -154,6 +157,12 @@ const struct cli_verb cli_verbs_status[] = {
             {"chains",
                 "partitions that lack a replica or are changing: partition, has, of, why, member"},
             {"chains.unlisted", "how many such partitions the list leaves out"},
+            {"digests.*",
+                "comparisons of replicas: partitions by their last outcome, as torc compare names "
+                "them; compared (partitions) and differed (replicas) since the leader started"},
+            {"differences", "the last 16 partitions whose replicas differed: partition, class, "
+                            "outcome, nodes (that differ), age_s, replicas (node:state:keys of "
+                            "each, such as \"1:a:500,2:b:499\")"},
             {"store", "memory for keys and values, of the cluster (each partition counts once) and "
                       "of each member (all its replicas): keys, bytes, quota, fullest_percent, "
                       "fullest_partition, refused (writes refused as FULL); complete: true if all "

@@ -51,6 +51,18 @@ const char *status_text(const json_t *json, const char *name); /* "-" where ther
 /* Asks, and prints JSON or, for people, what `print` does. What to exit with. */
 int status_show(const struct cli *cli, void (*print)(const struct status *status));
 
+/* ---- torc_differences.c ---- */
+
+/* Prints the lines of the status about comparisons of replicas. */
+void status_print_comparisons(const json_t *status);
+/* Prints how many partitions had each outcome, without a line's end, and returns their sum.
+ * `prefix`: "digests" for the last comparison of each; "compare" for an operator's request. */
+long long status_print_outcomes(const json_t *status, const char *prefix);
+/* Prints the partitions whose replicas were found to differ at most so long ago. */
+void status_print_differences(const json_t *status, long long max_age_s);
+/* Number of partitions whose replicas differ until an operator acts. */
+long long status_unrepaired(const json_t *status);
+
 /* ---- torc_status_view.c ---- */
 
 void status_print(const struct status *status);

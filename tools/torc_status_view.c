@@ -361,6 +361,7 @@ void status_print(const struct status *status)
         status_number(json, "chains.leaving"));
     status_print_members(status);
     print_stores(json);
+    status_print_comparisons(json);
     if (json_array_size(json_object_get(json, "chains")) > 0)
         putchar('\n');
     print_chains(json);

@@ -52,3 +52,15 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} returned damaged data"
           description: "torc has repaired its log from other replicas. Replace the disk if this happens again."
+      - alert: TorcReplicaDiffered
+        expr: increase(torc_replicas_differed_total{job="torc"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica on {{ $labels.instance }} differed from the others"
+          description: "torc copies it anew. Test the machine's memory if this happens again."
+      - alert: TorcReplicasDiffer
+        expr: max(torc_partitions_no_majority{job="torc"} + torc_partitions_needs_restart{job="torc"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of {{ $value }} partitions differ, and torc cannot repair them alone"
+          description: "torc status names them, and what to do."

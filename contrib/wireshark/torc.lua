@@ -81,6 +81,8 @@ local structs = {
     report = { bytes = 16 },
     fact = { bytes = 16, {0, 4, "partition"}, {4, 1, "what"}, {5, 1, "doubt"}, {6, 2, "worker"},
         {8, 8, "chain_epoch"} },
+    digest = { bytes = 56, {16, 8, "comparison"}, {24, 8, "number"}, {32, 8, "sum"}, {40, 8, "keys"},
+        {48, 2, "worker"}, {50, 2, "what"} },
     raft = { bytes = 24, {16, 4, "from"}, {20, 4, "to"} },
     present = { bytes = 264, {16, 8, "cluster"}, {24, 8, "config_hash"}, {32, 8, "disk"},
         {40, 8, "nonce"}, {48, 8, "echo"}, {56, 8, "epoch"}, {64, 4, "leader"}, {68, 2, "flags"},

@@ -85,6 +85,7 @@ static void node_live(const struct host_config *config, struct node_config *node
         .lease_ns = cluster->lease_ns,
         .voter_away_ns = cluster->voter_away_ns,
         .data_away_ns = cluster->data_away_ns,
+        .compare_ns = cluster->compare_ns,
         .form_wait_ns = is_static ? UINT64_MAX : cluster->form_wait_ns};
 }
 

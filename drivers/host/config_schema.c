@@ -62,6 +62,7 @@ static const struct config_field cluster_fields[] = {
     {"voter_away", AT(cluster.voter_away_ns), CONFIG_DURATION, MSEC, DAY, NULL, "1m"},
     {"data_away", AT(cluster.data_away_ns), CONFIG_DURATION, 100 * MSEC, DAY, NULL, "3s"},
     {"form_wait", AT(cluster.form_wait_ns), CONFIG_DURATION, MSEC, DAY, NULL, "5s"},
+    {"compare_every", AT(cluster.compare_ns), CONFIG_DURATION, 0, 365 * DAY, NULL, "1h"},
     {0},
 };
 static const struct config_field member_fields[] = {

@@ -239,6 +239,12 @@ static void write_cluster(FILE *out, const struct facts *stats, const struct fac
         "Partitions with fewer replicas than configured.");
     one(out, status, "chains.waiting", "torc_partitions_waiting", "gauge",
         "Partitions without a replica that serves them.");
+    one(out, status, "digests.compared", "torc_comparisons_total", "counter",
+        "Comparisons of a partition's replicas that this node completed as leader.");
+    one(out, status, "digests.no_majority", "torc_partitions_no_majority", "gauge",
+        "Partitions whose replicas differ without a majority; only the leader has it.");
+    one(out, status, "digests.needs_restart", "torc_partitions_needs_restart", "gauge",
+        "Partitions in which min_members keeps a replica that differs; only the leader has it.");
     write_members(out, status);
 }
 

@@ -64,12 +64,25 @@ static void take_chains(json_t *status, const char *number, char *fields)
     json_decref(one);
 }
 
+static void take_difference(json_t *status, const char *number, char *fields)
+{
+    json_t *one = json_object();
+    json_object_set_new(one, "partition", status_json_value(number));
+    status_json_fields(one, fields);
+    const json_t *node = json_object_get(one, "nodes");
+    if (json_is_integer(node)) /* a list of one */
+        json_object_set_new(one, "nodes", json_sprintf("%lld", json_integer_value(node)));
+    json_array_append_new(json_object_get(status, "differences"), one);
+}
+
 static void take_line(json_t *status, char *name, char *value)
 {
     if (strncmp(name, "member.", 7) == 0)
         take_member(status, name + 7, value);
     else if (strncmp(name, "chain.", 6) == 0)
         take_chains(status, name + 6, value);
+    else if (strncmp(name, "differs.", 8) == 0)
+        take_difference(status, name + 8, value);
     else
         json_object_set_new(status, name, status_json_value(value));
 }
@@ -89,6 +102,7 @@ json_t *status_json(char *text)
     char *next = NULL;
     json_object_set_new(status, "members", json_array());
     json_object_set_new(status, "chains", json_array());
+    json_object_set_new(status, "differences", json_array());
     for (char *line = strtok_r(text, "\n", &next); line != NULL;
          line = strtok_r(NULL, "\n", &next)) {
         char *value = strchr(line, ' ');

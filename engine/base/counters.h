@@ -75,6 +75,9 @@
     X(snapshot_pieces, "packets of snapshots sent")                                                \
     X(snapshot_bytes, "bytes sent of whole snapshots")                                             \
     X(delta_bytes, "bytes sent of changes since a replica's last state")                           \
+    X(digests_made, "digests of replicas that were computed for a comparison")                     \
+    X(digests_given_up, "digests that gave way to a snapshot, a scan or a change of replicas")     \
+    X(replicas_differed, "replicas on this node that differed from the others")                    \
     X(busy_reads, "refused BUSY: too many reads wait for the tail")                                \
     X(reads_refused_lease, "refused: reads, while this node has no lease")                         \
     X(refused_no_lease, "refused: writes, while this node has no lease (on_loss: empty)")          \

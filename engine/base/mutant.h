@@ -340,6 +340,18 @@
     X(reflection_taken, "a node takes the packets that it signed itself")                          \
     X(command_to_anybody, "an operator's signed command is carried out by any member")             \
     X(nonce_again, "one nonce serves for all packets")                                             \
+    X(digest_of_later, "a member sums up what was applied in the same burst as the mark")          \
+    X(digest_of_now, "a sum of a state that is not frozen goes on behind a write")                 \
+    X(digest_without_expiry, "a digest leaves out when a key ends")                                \
+    X(digest_holds_on, "a digest keeps its vnode frozen while a snapshot is wanted")               \
+    X(digest_of_older, "members of an older release are asked for digests")                        \
+    X(half_is_majority, "half of the replicas decide which ones differ")                           \
+    X(differing_builds_on, "a replica that differs joins with the state that it has")              \
+    X(differing_is_source, "a replica that differs is copied to a joiner")                         \
+    X(differing_unwritten, "the disk does not learn that a replica differs")                       \
+    X(differing_unsynced, "a replica is reported as differing before its disk has that")           \
+    X(differing_overtaken, "a chain gets a joiner while a member is told that it differs")         \
+    X(differing_for_ever, "the last replica of a chain is never copied if it differed")            \
     X(one_set_of_places, "a sender may have a place in one set only")                              \
     X(first_snapshot_waits_for_joins, "a joiner's snapshot on disk waits for other joins")         \
     X(sync_timed_from_last, "a sync is timed from the end of the one before")                      \

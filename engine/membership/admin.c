@@ -177,6 +177,7 @@ static uint16_t command_of(const struct membership *m, const struct wire_admin *
     case WIRE_VERB_ACCOUNT:
     case WIRE_VERB_TRANSFER:
     case WIRE_VERB_PLAN_COMMIT:
+    case WIRE_VERB_COMPARE:
         break;
     }
     return 0;
@@ -420,6 +421,8 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         transfer(m, &to, admin->id);
     else if (admin->verb == WIRE_VERB_PLAN_COMMIT)
         commit_plan(m, &to, admin->first);
+    else if (admin->verb == WIRE_VERB_COMPARE)
+        digests_request(m, &to, admin);
     else
         lead_admin(m, &to, admin);
 }

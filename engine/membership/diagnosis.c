@@ -281,6 +281,7 @@ void diagnosis_update(struct membership *m)
     trouble |= refusal != NULL;
     name_severed(m);
     name_strangers(m);
+    digests_name(m);
     if (m->control->link != TORC_LINK_UP)
         trouble_name(facts,
             m->control->link == TORC_LINK_MTU_SMALL

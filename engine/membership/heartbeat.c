@@ -111,6 +111,12 @@ static void report_vnode(struct reporting *reporting, const struct meeting_repor
         reporting_add(reporting, &fact);
         fact.worker = 0;
     }
+    /* A leader of an older release would drop the whole report. */
+    if (__atomic_load_n(&report->differs, __ATOMIC_ACQUIRE) == chain->epoch &&
+        (reporting->leader == NULL || reporting->leader->has_digests)) {
+        fact.what = WIRE_FACT_DIFFERS;
+        reporting_add(reporting, &fact);
+    }
     if (gave_up == chain->epoch && chain->leaver != 0) {
         fact.what = WIRE_FACT_GAVE_UP;
         reporting_add(reporting, &fact);

@@ -31,6 +31,7 @@ void leader_begin(struct membership *m)
     m->leader.handed_ns = 0;
     memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_most);
     isolated_begin(m);
+    digests_begin(m);
 }
 
 void leader_end(struct membership *m)
@@ -394,5 +395,7 @@ uint64_t leader_step(struct membership *m)
     }
     if (m->leader.leading && raft_may_lead(m->consensus.raft) && m->consensus.phase != PHASE_FAILED)
         voters_propose(m);
-    return membership_now(m) + m->config.heartbeat_ns / 2;
+    const uint64_t wake_ns = membership_now(m) + m->config.heartbeat_ns / 2;
+    const uint64_t digests_ns = digests_step(m);
+    return digests_ns < wake_ns ? digests_ns : wake_ns;
 }

@@ -8,6 +8,7 @@
  *   tail reported it   -> PROMOTE
  *   plan says leave    -> LEAVER for a full member, DROP for a joiner
  *   leaver gave up     -> LEAVE
+ *   replica differs    -> LEAVER
  *   nobody is left     -> RESTART, once that is allowed, with the first of the chain to be
  */
 #include <string.h>
@@ -29,6 +30,8 @@ static bool fact_counts(const struct state *state, const struct chain_fact *fact
         return false;
     if (fact->what == WIRE_FACT_CAUGHT_UP)
         return chain->joined != 0 && place == chain->length - 1;
+    if (fact->what == WIRE_FACT_DIFFERS)
+        return place >= 0 && chain->leaver == 0;
     return chain->leaver != 0 && place == chain->leaver - 1;
 }
 
@@ -55,6 +58,8 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
         fact.partition == RING_NO_PLACE || !fact_counts(&m->state, &fact) ||
         m->leader.facts == CHAIN_FACTS_MAX)
         return; /* it is said again as long as it counts */
+    if (fact.what == WIRE_FACT_DIFFERS && !digests_may_leave(m, fact.partition, fact.slot))
+        return;
     for (uint32_t i = 0; i < m->leader.facts; i++)
         if (m->leader.fact[i].partition == fact.partition && m->leader.fact[i].what == fact.what)
             return;
@@ -124,7 +129,8 @@ static bool steps_of_facts(struct membership *m)
             steps_add(&steps, COMMAND_PROMOTE, fact->partition, place[chain->length].member, 0);
             pace_note_joined(m, fact->slot);
         } else {
-            steps_add(&steps, COMMAND_LEAVE, fact->partition, fact->slot, 0);
+            const uint8_t type = fact->what == WIRE_FACT_DIFFERS ? COMMAND_LEAVER : COMMAND_LEAVE;
+            steps_add(&steps, type, fact->partition, fact->slot, 0);
         }
     }
     m->leader.facts = kept; /* what found no room is said again */
@@ -269,6 +275,8 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
     const struct state_chain *chain = &m->state.chain[place];
     if (state_halted(&m->state, place))
         return; /* it waits for a log */
+    if (digests_hold(m, place))
+        return; /* the replica that differs leaves first */
     if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
         return; /* leave.c decides which chains it leaves */
     if (step->action == PLAN_JOIN && !recovered_is_said(m, place, step->member))

@@ -102,6 +102,7 @@ static void take(struct membership *m, struct arena *arena, const struct control
     take_raft(m, arena, control);
     take_plan(m, arena, places);
     staged_create(m, arena, places);
+    digests_create(m, arena, places);
     if (control->config.logs || spec->class.durability == RING_DURABILITY_DISK)
         m->leader.recovered =
             ARENA_ARRAY(arena, struct recovered_chain, (size_t)places * (replicas + 2u));

@@ -15,6 +15,7 @@
  *   address_change.c  members that restart at another address
  *   lease_length.c    members whose lease and heartbeat differ
  *   releases.c        members of two releases
+ *   digests_member.c  answers to the leader that compares replicas
  *   fixed_config.c    what no restart may change
  *   non_members.c     nodes that are no members, or not any more
  * the leader:
@@ -31,10 +32,12 @@
  *   buckets.c         buckets that were removed
  *   staged.c          what staged changes would do, and their commit
  *   pace.c            how fast replicas are copied
+ *   digests.c         comparisons of replicas
  * operators:
  *   admin.c           their commands
  *   status.c          what they are told
  *   staged_text.c     the same of the plan of staged changes
+ *   digests_text.c    the same of comparisons
  *   diagnosis.c       what stands in the way
  *
  * Context: control's thread.
@@ -46,6 +49,7 @@
 #include "engine/cluster/lease.h"
 #include "engine/cluster/slow_disk.h"
 #include "engine/cluster/state.h"
+#include "engine/membership/digests.h"
 #include "engine/raft/raft.h"
 #include "engine/ring/plan.h"
 #include "engine/ring/room.h"
@@ -89,6 +93,7 @@ struct membership_config {
     uint64_t data_away_ns;  /* 0: 3 s; without an answer on the data path for so long, a member may
                                be severed */
     uint64_t form_wait_ns;  /* 0: 5 s; then chains are claimed without those not heard yet */
+    uint64_t compare_ns;    /* between two comparisons of a chain's replicas; 0: only on request */
     uint32_t drift_ppm;     /* 0: 500 */
     uint64_t restart_wait_ns; /* 0: data_away_ns; a member that went down shortly after it had got
                                  its chains back has to be up for so long before it gets them */
@@ -159,6 +164,7 @@ struct peer {
     uint8_t trouble;  /* enum peer_fault */
     bool state;       /* proven: its disk holds a part in a cluster */
     bool applies_all; /* likewise: no command is refused as unknown (releases.c) */
+    bool has_digests; /* likewise: it takes part in comparisons of replicas */
     struct torc_addr address;
     struct torc_addr other; /* where it may be as well: address_change.c */
     uint64_t nonce;         /* of our question that is open; grows with each that was answered */
@@ -516,6 +522,7 @@ struct membership {
     struct staged_plan staged; /* staged.c */
     struct pace pace;          /* pace.c */
     struct capacity capacity;  /* capacity.c */
+    struct digests digests;    /* digests.c, digests_member.c */
     char service_fault[STATE_TEXT];
     struct operator_request request[OPERATOR_REQUESTS_MAX];
 
@@ -523,7 +530,7 @@ struct membership {
     struct status_text text; /* status.c */
     struct membership_counters counters;
 };
-#define STATUS_COMMON_BYTES 8192u
+#define STATUS_COMMON_BYTES (8192u + DIGESTS_STATUS_BYTES)
 #define STATUS_MEMBER_BYTES 400u
 
 #define STAGED_COMMON_BYTES   1024u

@@ -99,6 +99,9 @@ static void receive_frame(
     case WIRE_FRAME_REPORT:
         receive_report(m, peer->id, frame);
         break;
+    case WIRE_FRAME_DIGEST:
+        digests_receive(m, peer, (const struct wire_digest *)frame);
+        break;
     default:
         break; /* wire_open lets no others through */
     }

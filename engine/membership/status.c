@@ -367,6 +367,7 @@ static void status_lines(struct membership *m, struct text *text)
         return;
     status_rooms(m, text);
     status_chains(m, text);
+    digests_tell(m, text);
     for (uint16_t i = 0; i < state->slots; i++)
         if (state->member[i].state != STATE_FREE)
             status_member(m, text, i);

@@ -401,7 +401,8 @@ static inline bool is_reported(
            report->last == log_last(set->chains.log, vnode) &&
            report->chain_epoch == chain->epoch && state->use == VNODE_IN_CHAIN &&
            report->place == state->place && report->caught_up == caught_up &&
-           report->gave_up == state->gave_up && (report->cleared | state->cleared) == 0;
+           report->gave_up == state->gave_up &&
+           (report->cleared | state->cleared | report->differs | state->differs) == 0;
 }
 
 /* Adds the keys that the vnode evicted since its last report: at its head, so once in the cluster.
@@ -432,6 +433,7 @@ static void adopt_report(void *context, uint32_t vnode)
         .caught_up = worker->vnodes.chains.live[vnode].reported ? chain->epoch : 0,
         .gave_up = state->gave_up,
         .cleared = here && state->cleared != 0 ? vnode_cleared(&worker->vnodes, vnode) : 0,
+        .differs = here && vnode_asks_to_leave(&worker->vnodes, vnode) ? chain->epoch : 0,
         .last = log_last(worker->vnodes.chains.log, vnode),
         .committed = chain->committed,
         .applied = state->applied};
@@ -440,13 +442,15 @@ static void adopt_report(void *context, uint32_t vnode)
         service->ops->usage(service, vnode, &usage);
     count_evicted(worker, vnode, usage.evicted);
     bool news = now.caught_up != report->caught_up || now.gave_up != report->gave_up ||
-                now.cleared != report->cleared || now.chain_epoch != report->chain_epoch;
+                now.cleared != report->cleared || now.differs != report->differs ||
+                now.chain_epoch != report->chain_epoch;
     if (news)
         __atomic_store_n(&report->chain_epoch, 0, __ATOMIC_RELEASE);
     __atomic_store_n(&report->place, now.place, __ATOMIC_RELEASE);
     __atomic_store_n(&report->caught_up, now.caught_up, __ATOMIC_RELEASE);
     __atomic_store_n(&report->gave_up, now.gave_up, __ATOMIC_RELEASE);
     __atomic_store_n(&report->cleared, now.cleared, __ATOMIC_RELEASE);
+    __atomic_store_n(&report->differs, now.differs, __ATOMIC_RELEASE);
     __atomic_store_n(&report->last, now.last, __ATOMIC_RELAXED);
     __atomic_store_n(&report->committed, now.committed, __ATOMIC_RELAXED);
     __atomic_store_n(&report->applied, now.applied, __ATOMIC_RELAXED);
@@ -455,7 +459,7 @@ static void adopt_report(void *context, uint32_t vnode)
     __atomic_store_n(&report->bytes, usage.bytes, __ATOMIC_RELAXED);
     __atomic_store_n(&report->quota, usage.quota, __ATOMIC_RELAXED);
     __atomic_store_n(&report->chain_epoch, now.chain_epoch, __ATOMIC_RELEASE);
-    if (news && (now.caught_up != 0 || now.gave_up != 0 || now.cleared != 0))
+    if (news && (now.caught_up | now.gave_up | now.cleared | now.differs) != 0)
         __atomic_store_n(&worker->side->reports, worker->side->reports + 1, __ATOMIC_RELEASE);
 }
 

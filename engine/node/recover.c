@@ -448,7 +448,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     node->meeting.kept[kept] = (struct meeting_kept){.last = log_last(set->chains.log, vnode->slot),
         .here = 1,
         .worker = vnode->worker,
-        .doubt = set->disk->vnode[vnode->slot].doubt};
+        .doubt = set->disk->vnode[vnode->slot].doubt & (JOURNAL_TORN | JOURNAL_DAMAGED)};
     set->disk->vnode[vnode->slot].kept = kept;
     restore->report.vnodes_damaged += (set->disk->vnode[vnode->slot].doubt & JOURNAL_DAMAGED) != 0;
 }

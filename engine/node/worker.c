@@ -349,6 +349,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker->next_scan_ns = now_ns + WORKER_SCAN_NS;
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
     worker_listen(worker);
+    worker_digests(worker);
     if (worker->vnodes.disk != NULL) {
         worker_tell_disk(worker);
         worker_renew(worker);

@@ -7,6 +7,7 @@
  *   adopt.c    a new ring: vnodes that come, change and go, links to peers
  *   timed.c    how long things take
  *   silence.c  who does not answer on the data path
+ *   digests.c  what control wants for comparisons of replicas, and what it gets
  */
 #ifndef NODE_WORKER_H
 #define NODE_WORKER_H
@@ -113,6 +114,9 @@ void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns);
 
 /* silence.c: now and then. */
 void worker_listen(struct worker *worker);
+
+/* digests.c: now and then. */
+void worker_digests(struct worker *worker);
 
 /* receive.c: takes the received packets of the burst, `count` of them, at most TORC_RX_BURST. */
 void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t count);

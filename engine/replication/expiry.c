@@ -9,10 +9,10 @@
 
 #define VNODE_TIME_MS 10u
 
-static bool time_may_pass(struct vnode_set *set, uint32_t vnode)
+bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
-    return state->gave_up == 0 && !MUTANT(time_never_added) &&
+    return state->gave_up == 0 &&
            (state->refuses == 0 || (state->refuses == VNODE_LEASED && set->chains.lease)) &&
            vnode_may_append(set, vnode);
 }
@@ -31,7 +31,8 @@ static uint64_t time_of_vnode(struct vnode_set *set, uint32_t vnode)
     if (at_ms > set->time_ms)
         return at_ms;
     const bool under_way = log_last(set->chains.log, vnode) > state->applied;
-    if ((under_way && state->made_ms >= due_ms) || !time_may_pass(set, vnode))
+    if ((under_way && state->made_ms >= due_ms) || !vnode_may_append_unasked(set, vnode) ||
+        MUTANT(time_never_added))
         return set->time_ms + VNODE_TIME_MS;
     struct wire_request request = {.length = sizeof request, .operation = WIRE_OP_TIME};
     vnode_append_own(set, vnode, &request);

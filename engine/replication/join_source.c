@@ -29,7 +29,7 @@ static struct vnode_frozen *frozen_of(struct vnode_set *set, uint32_t vnode)
 
 void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen)
 {
-    if (!frozen->thawing && frozen->for_whom != VNODE_FOR_SCAN)
+    if (!frozen->thawing && !vnode_frozen_yields(frozen->for_whom))
         session_thaw(set->sessions, frozen->vnode);
     frozen->thawing = true;
     if (set->service->ops->thaw(set->service, frozen->vnode, SNAPSHOT_THAW_BUDGET))
@@ -77,7 +77,7 @@ static struct vnode_frozen *frozen_place(
             return NULL; /* it can be frozen again once it has thawed */
         }
         of_scan = other->for_whom == VNODE_FOR_SCAN ? other : of_scan;
-        used += (other->for_whom == VNODE_FOR_SCAN) == scans;
+        used += vnode_frozen_yields(other->for_whom) == scans;
     }
     if (!is_awaited(set, vnode, for_whom))
         return used < (scans ? 1 : VNODE_FROZEN - 1) ? place : NULL;
@@ -89,6 +89,7 @@ static struct vnode_frozen *frozen_place(
 struct vnode_frozen *vnode_frozen_begin(
     struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
 {
+    vnode_digest_make_way(set, vnode, for_whom);
     struct vnode_frozen *frozen = frozen_place(set, vnode, for_whom);
     const uint64_t number = set->vnode[vnode].applied;
     const uint64_t known = vnode_service_number(set, vnode, number);
@@ -279,6 +280,8 @@ enum chain_result vnode_join_ask(
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
+    if (set->vnode[vnode].differs && !MUTANT(differing_is_source))
+        return CHAIN_TAKEN; /* the joiner asks the next tail, once this one has left */
     if (ask->serial < live->serial || (ask->serial > live->serial && live->counted))
         return CHAIN_TAKEN; /* an old one; or commits already wait for this joiner */
     if (ask->serial == live->serial) {

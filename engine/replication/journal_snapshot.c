@@ -59,7 +59,7 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode)
 {
     if (!set->vnode[vnode].durable)
         return;
-    if (set->vnode[vnode].use == VNODE_IN_CHAIN)
+    if (set->vnode[vnode].use == VNODE_IN_CHAIN && !set->vnode[vnode].differs)
         set->disk->vnode[vnode].doubt = 0; /* its chain has what it may have lacked */
     if (!set->disk->vnode[vnode].vouches)
         set->disk->unbased = 2; /* turns: the one under way may have passed it */

@@ -130,6 +130,7 @@ static bool written_doubt(struct vnode_set *set, uint32_t vnode)
     if (head == NULL)
         return false;
     head->number = stored->doubt_written = stored->doubt;
+    stored->doubted = disk_writer_batch(set->disk->journal->writer);
     return true;
 }
 
@@ -280,6 +281,23 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     disk->vnode[vnode].based = disk->vnode[vnode].vouches = false;
     disk->vnode[vnode].cut = STORED_NO_CUT;
     set->chains.live[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
+}
+
+void vnode_disk_differs(struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->vnode[vnode].durable || MUTANT(differing_unwritten))
+        return;
+    set->disk->vnode[vnode].doubt |= JOURNAL_DAMAGED | JOURNAL_DIFFERS;
+    chain_unwritten(&set->chains, vnode);
+}
+
+bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->vnode[vnode].durable || MUTANT(differing_unwritten) || MUTANT(differing_unsynced))
+        return true;
+    const struct vnode_stored *stored = &set->disk->vnode[vnode];
+    return (stored->doubt_written & JOURNAL_DIFFERS) != 0 &&
+           stored->doubted <= disk_writer_synced(set->disk->journal->writer);
 }
 
 bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)

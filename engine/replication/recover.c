@@ -167,7 +167,7 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
         return restore_cut(set, vnode, head->number);
     case JOURNAL_DOUBT:
         stored->doubt = stored->doubt_written =
-            (uint8_t)(head->number & (JOURNAL_TORN | JOURNAL_DAMAGED));
+            (uint8_t)(head->number & (JOURNAL_TORN | JOURNAL_DAMAGED | JOURNAL_DIFFERS));
         return 0;
     case JOURNAL_ANEW: /* the snapshot that was begun then never became whole */
         stored->ended = !MUTANT(anew_goes_on);
@@ -214,6 +214,7 @@ void vnode_restore_end(
     stored->doubt |= (uint8_t)(doubt | (stored->gap ? JOURNAL_DAMAGED : 0));
     const bool damaged = (stored->doubt & JOURNAL_DAMAGED) != 0;
     const bool anew = !here || damaged || stored->ended;
+    set->vnode[vnode].differs = (stored->doubt & JOURNAL_DIFFERS) != 0;
     stored->gap = stored->ended = false;
     stored->known = here;
     if (anew)

@@ -64,6 +64,7 @@ struct vnode {
     bool rests;                     /* its quota is not in force: limits.c */
     bool empty;                     /* nothing was ever applied or restored since it was cleared */
     bool durable;                   /* its class is on disk: the journal has what it has */
+    bool differs;                   /* its state, from that of the other replicas: digest.c */
     uint64_t ahead;       /* the service knows an entry by its number and this: restored.c */
     uint64_t gave_up;     /* chain epoch in which it gave the chain up; 0: none (rule 6) */
     uint64_t read_asked;  /* number of the newest question to the tail */
@@ -86,10 +87,16 @@ static_assert(sizeof(struct vnode) == sizeof(struct chain), "found by the same o
 #define VNODE_PREFETCH_MOST 64u /* entries, for one commit number: a packet says up to 64 */
 
 /* Whom a snapshot is for. */
-enum vnode_frozen_for { VNODE_FOR_JOINER, VNODE_FOR_DISK, VNODE_FOR_SCAN };
+enum vnode_frozen_for { VNODE_FOR_JOINER, VNODE_FOR_DISK, VNODE_FOR_SCAN, VNODE_FOR_DIGEST };
 
-/* A snapshot that a tail gives out. One of a worker's is for scans, so that no joiner waits for a
- * client. */
+/* True if such a snapshot makes way for others. It has the service's state, but no sessions. */
+static inline bool vnode_frozen_yields(uint8_t for_whom)
+{
+    return for_whom >= VNODE_FOR_SCAN;
+}
+
+/* A snapshot that a tail gives out. One of a worker's is for scans and digests, so that no joiner
+ * waits for them. */
 #define VNODE_FROZEN TORC_FROZEN_MOST
 struct vnode_frozen {
     uint64_t id; /* 0: none */
@@ -136,6 +143,20 @@ struct vnode_early {
     uint8_t frame[sizeof(struct wire_snapshot_piece) + WIRE_SNAPSHOT_BYTES_MAX];
 };
 #define VNODE_FETCH_GAP_NS 500000u /* for a piece that others overtook, before it is asked for */
+
+/* The replica that was summed up last, for a comparison (digest.c). A worker has one at a time. */
+struct vnode_digest {
+    uint64_t comparison; /* 0: none */
+    uint64_t number;     /* of its entry */
+    uint64_t sum, keys;
+    uint64_t step_ns; /* when to go on; UINT64_MAX: no sum is in progress */
+    uint64_t marked;  /* the last comparison for which a head here appended the entry */
+    uint64_t judged;  /* the last one whose verdict came */
+    struct torc_cursor at;
+    struct vnode_frozen *frozen; /* NULL: the sum is of the present state */
+    uint32_t vnode;              /* VNODE_NONE: the state that was summed up is gone */
+    uint16_t what;               /* enum wire_digest_what, of answers */
+};
 
 /* A read that waits. */
 #define VNODE_READ_WAIT_NS 2000000u /* for the tail's word, before it is asked again */
@@ -208,6 +229,7 @@ struct vnode_set {
     uint32_t scan;          /* next vnode to look at in vnode_scan */
     uint32_t scan_rare;     /* vnodes still to be looked at for what is rare */
     uint64_t scan_revision; /* of the ring at the last scan */
+    struct vnode_digest digest;
     uint32_t ahead_count;
     struct torc_ahead ahead[TORC_AHEAD_MOST]; /* keys of vnode_prefetch, for the service */
 };
@@ -394,6 +416,17 @@ static inline void vnode_time(struct vnode_set *set, uint64_t *wake_ns)
     if (TORC_UNLIKELY(set->due_ms != UINT64_MAX))
         vnode_time_look(set, wake_ns);
 }
+
+/* ---- digest.c ---- */
+
+/* Appends the entry of a comparison if the head of its chain is here and may append. */
+void vnode_digest_mark(struct vnode_set *set, uint64_t comparison);
+
+/* The replica that was summed up for this comparison differs from the others. */
+void vnode_digest_differs(struct vnode_set *set, uint64_t comparison);
+
+/* True if the vnode differs, and is ready to be taken out of its chain. */
+bool vnode_asks_to_leave(const struct vnode_set *set, uint32_t vnode);
 
 /* ---- housekeeping.c ---- */
 

@@ -18,6 +18,7 @@ void vnode_slots_init(struct vnode_set *set, uint32_t vnodes)
     set->chains.timed_ns = UINT64_MAX;
     set->join_first = set->clear_first = set->free_first = VNODE_NONE;
     set->join_ns = UINT64_MAX;
+    set->digest = (struct vnode_digest){.vnode = VNODE_NONE, .step_ns = UINT64_MAX};
     for (uint32_t i = vnodes; i-- > 0;) {
         set->vnode[i] = (struct vnode){.join_next = set->free_first,
             .read_first = VNODE_NONE,
@@ -147,6 +148,7 @@ void vnode_change(
     vnode_drop_requests(set, vnode);
     vnode_frozen_end(set, vnode);
     vnode_frozen_scan_end(set, vnode);
+    vnode_digest_change(set, vnode, place);
     if (place->position != place->length)
         vnode_join_end(set, vnode);
     state->use = VNODE_IN_CHAIN; /* or was kept on disk until now */
@@ -222,6 +224,7 @@ void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
     vnode_drop_requests(set, vnode);
     vnode_frozen_end(set, vnode);
     vnode_frozen_scan_end(set, vnode);
+    vnode_digest_change(set, vnode, NULL);
     vnode_join_end(set, vnode);
     chain_leave(&set->chains, vnode);
     vnode_disk_void(set, vnode);
@@ -286,9 +289,13 @@ void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns)
         chain_timers(&set->chains);
     if (set->chains.now_ns >= set->join_ns)
         vnode_join_timers(set);
+    if (set->chains.now_ns >= set->digest.step_ns)
+        vnode_digest_step(set);
     uint64_t wake = set->clear_first != VNODE_NONE ? set->chains.now_ns : set->join_ns;
     if (set->chains.timed_ns < wake)
         wake = set->chains.timed_ns;
+    if (set->digest.step_ns < wake)
+        wake = set->digest.step_ns;
     if (wake < *wake_ns)
         *wake_ns = wake;
 }

@@ -130,6 +130,17 @@ struct vnode_frozen *vnode_frozen_begin(
     struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen);
 
+/* digest.c */
+
+/* The entry of a comparison is applied: the sum of the vnode's state begins. */
+void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
+/* Goes on with the sum. Call once digest.step_ns has come. */
+void vnode_digest_step(struct vnode_set *set);
+/* Gives up the sum in progress, if it is in the way of such a snapshot of the vnode. */
+void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
+/* Call before the vnode's chain changes; `place` is NULL if the vnode leaves it. */
+void vnode_digest_change(struct vnode_set *set, uint32_t vnode, const struct chain_place *place);
+
 /* frozen_scan.c */
 
 /* Is it a read of a snapshot that clients have? Only the tail answers it. */
@@ -221,6 +232,8 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
 
 /* expiry.c */
 
+/* vnode_may_append, and the chain takes writes now. */
+bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode);
 /* A key of the vnode may end by then. */
 static inline void vnode_due_at(struct vnode_set *set, uint64_t expiry_ms)
 {

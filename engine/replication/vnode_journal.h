@@ -24,6 +24,7 @@ struct vnode_stored {
     uint64_t cut;       /* the log was cut to it, and the disk does not know yet; STORED_NO_CUT */
     uint64_t whole;     /* batch in which its newest snapshot became whole, until that is synced */
     uint64_t full_ns;   /* a head: when it last heard that a disk behind it is full */
+    uint64_t doubted;   /* batch that has `doubt_written` */
     uint32_t kept;      /* restored: its index in what control knows of it (meeting.kept) */
     uint32_t next;      /* in the list of those with a newer commit number */
     bool listed;
@@ -82,6 +83,10 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode);
 void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number);
 /* What it had is void: it begins anew, with another snapshot. */
 void vnode_disk_void(struct vnode_set *set, uint32_t vnode);
+/* Its state differs from that of the others: a restart must not build on it. */
+void vnode_disk_differs(struct vnode_set *set, uint32_t vnode);
+/* True once the disk has synced that. */
+bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode);
 /* It knows of a newer commit number. */
 void vnode_disk_committed(struct vnode_set *set, uint32_t vnode);
 /* It is none of this worker's any more. False: no room to write that now. */

@@ -61,6 +61,7 @@ struct meeting_report {
     uint64_t caught_up;   /* as tail: chain epoch in which the joiner was reported; 0: none */
     uint64_t gave_up;     /* as leaver: chain epoch in which it gave the chain up; 0: none */
     uint64_t cleared;     /* as head: the removed bucket that has no keys any more; 0: none */
+    uint64_t differs;     /* chain epoch in which it asks to be taken out, as it differs; 0: none */
     uint64_t last, committed, applied; /* refreshed now and then; for people */
     uint64_t keys, bytes, quota;       /* likewise: struct torc_usage */
     uint64_t evicted;                  /* likewise */
@@ -76,6 +77,19 @@ struct meeting_kept {
     uint32_t here;   /* 1: there is something */
     uint16_t worker; /* that has it */
     uint16_t doubt;  /* enum wire_kept_doubt; DAMAGED without `here`: a snapshot may be lost */
+};
+
+/*
+ * A worker's part in comparisons of replicas, each of which a number names (struct wire_digest).
+ * The worker writes the fields behind `serial` under a sequence lock.
+ */
+struct meeting_digest {
+    uint64_t mark;    /* written by control: the head here is to append this comparison's entry */
+    uint64_t differs; /* likewise: the replica that was summed up for this one differs */
+    uint64_t serial;  /* odd while the worker writes */
+    uint64_t comparison;
+    uint64_t what; /* enum wire_digest_what, of answers */
+    uint64_t number, sum, keys;
 };
 
 /* What a worker says of a member on the data path: 0: it has nothing to do with it; */
@@ -100,6 +114,7 @@ struct meeting_worker {
     uint32_t report_count;
     uint32_t silent_count; /* [members] by place in the ring; set before the first step */
     uint32_t *silent;
+    struct meeting_digest digest;
     struct counters counters;
     uint64_t drops[WIRE_DROP_COUNT];
     struct durations durations;

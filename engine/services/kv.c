@@ -426,6 +426,7 @@ const struct torc_service_ops kv_ops = {
     .restore_end = kv_restore_end,
     .clear = kv_clear,
     .digest = kv_digest,
+    .frozen_digest = kv_frozen_digest,
     .usage = kv_usage,
     .limit = kv_limit,
     .due = kv_due,

@@ -23,7 +23,6 @@
 
 #define KV_FROZEN_LOOKS      512u /* home buckets and unchanged items that one read looks at */
 #define KV_FROZEN_SCAN_LOOKS 128u /* the same of a scan, which looks at all items */
-#define KV_FROZEN_FOUND      32u  /* items that one look at a home bucket finds, at most */
 #define KV_PART_BYTES_MIN    32u  /* of a value, in a record that does not hold the whole */
 #define KV_SWEEP_GIVE        16u  /* cost of freeing a block, compared with reading a home bucket */
 #define KV_SWEEP_DONE        128u /* steps of one frozen_done */
@@ -319,13 +318,6 @@ struct kv_reader {
     uint32_t keys;                   /* that a scan found */
 };
 
-/* Items of the snapshot, the ones with the lowest versions first. */
-struct kv_found {
-    uint32_t count;
-    uint32_t item[KV_FROZEN_FOUND];
-    uint64_t version[KV_FROZEN_FOUND];
-};
-
 static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint32_t number)
 {
     uint64_t version = kv_item_at(reader->kv, number)->version;
@@ -386,6 +378,18 @@ static void kv_reader_prefetch(const struct kv_reader *reader)
             __builtin_prefetch((const uint8_t *)kv_item_at(kv, bucket->block[i]) + 64);
         }
     }
+}
+
+int kv_frozen_find(struct kv_store *kv, uint32_t vnode, struct kv_mark mark, struct kv_found *found)
+{
+    struct kv_reader reader = {.kv = kv, .frozen = kv_frozen_of(kv, vnode), .mark = mark};
+    if (reader.frozen == NULL || reader.frozen->thawing)
+        return -TORC_EINVAL;
+    if (reader.frozen->broken)
+        return -TORC_ENOMEM;
+    kv_reader_prefetch(&reader);
+    kv_reader_find(&reader, found);
+    return 0;
 }
 
 /* Writes the item that the mark names, or as much of it as there is room for. True: to its end. */

@@ -1,17 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Whole states: taken in from another member's records, dropped, summed up. And deltas, which make
+ * Whole states: taken in from another member's records, and dropped. And deltas, which make
  * of an older state the one that was frozen.
  *
  * Records are another node's bytes. An item whose value comes in several is put together where it
  * will stay, and is in the index from its last byte on.
  */
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include "engine/services/kv_store.h"
-
-#define KV_DIGEST_HOMES 64u /* home buckets of a bounded stretch */
 
 /* ---- restore ---- */
 
@@ -315,52 +310,4 @@ bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)
     moving->told = false;
     owner->restored = 0;
     return true;
-}
-
-/* ---- digest ---- */
-
-/* Of version, lengths, key, value and expiry, which lie in blocks cut alike everywhere. */
-static uint64_t kv_item_digest(const struct kv_store *kv, const struct kv_item *item)
-{
-    const size_t head = offsetof(struct kv_item, version);
-    const uint64_t expiry = kv_item_expiry(item);
-    uint32_t left = kv_item_key_bytes(item) + item->value_bytes;
-    uint32_t part = left < kv_item_payload(item) ? left : kv_item_payload(item);
-    uint64_t digest =
-        XXH3_64bits((const uint8_t *)item + head, offsetof(struct kv_item, bytes) - head + part);
-    if (expiry != 0)
-        digest = XXH3_64bits_withSeed(&expiry, sizeof expiry, digest);
-    uint32_t next = item->next;
-    for (left -= part; left != 0; left -= part) {
-        const struct kv_block *block = kv_block_at(kv, next);
-        __builtin_prefetch(kv_block_at(kv, block->next));
-        part = left < KV_BLOCK_PAYLOAD ? left : KV_BLOCK_PAYLOAD;
-        digest = XXH3_64bits_withSeed(block->bytes, part, digest);
-        next = block->next;
-    }
-    return digest;
-}
-
-static uint64_t kv_part_digest(const struct kv_store *kv, const struct kv_bucket *bucket)
-{
-    uint64_t sum = 0;
-    for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket))
-        for (uint32_t slot = 0; slot < KV_BUCKET_SLOTS && bucket->tag[slot] != 0; slot++)
-            sum += kv_item_digest(kv, kv_item_at(kv, bucket->block[slot]));
-    return sum;
-}
-
-bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
-{
-    const struct kv_store *kv = kv_of(service);
-    struct kv_mark mark;
-    memcpy(&mark, at, sizeof mark);
-    for (uint32_t i = 0; i < KV_DIGEST_HOMES && mark.home < kv->homes; i++, mark.home++) {
-        const uint32_t parts = kv_home_parts(kv, vnode, mark.home);
-        for (uint32_t part = 0; part < parts; part++)
-            *sum += kv_part_digest(kv, kv_home_part(kv, vnode, mark.home, part));
-        i += parts - 1;
-    }
-    memcpy(at, &mark, sizeof mark);
-    return mark.home == kv->homes;
 }

@@ -2,8 +2,8 @@
  *
  * What the files of the key-value store share: its memory, items (kv_item.c), index (kv_index.c),
  * quotas and how the index grows with them (kv_segments.c), which key ends next (kv_due.c), which
- * goes if there is no room (kv_evict.c), frozen snapshots (kv_frozen.c), and what takes and drops
- * whole states (kv_restore.c).
+ * goes if there is no room (kv_evict.c), frozen snapshots (kv_frozen.c), what takes and drops
+ * whole states (kv_restore.c), and their digests (kv_digest.c).
  *
  *   index   home buckets, chosen by hash ──► overflow bucket ──► ...     per vnode
  *             slot: 16-bit tag, block ─┐
@@ -505,6 +505,18 @@ void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahea
 /* Breaks the vnode's snapshot, if there is one. */
 void kv_frozen_break(struct kv_store *kv, uint32_t vnode);
 
+#define KV_FROZEN_FOUND 32u /* items that one look at a home bucket finds, at most */
+/* Items of the snapshot, the ones with the lowest versions first. */
+struct kv_found {
+    uint32_t count;
+    uint32_t item[KV_FROZEN_FOUND];
+    uint64_t version[KV_FROZEN_FOUND];
+};
+
+/* Finds the snapshot's items in a home bucket, from the mark on. 0, or an error of frozen_read. */
+int kv_frozen_find(
+    struct kv_store *kv, uint32_t vnode, struct kv_mark mark, struct kv_found *found);
+
 int kv_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence);
 int kv_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since);
 int kv_frozen_read(struct torc_service *service, uint32_t vnode, const struct torc_cursor *from,
@@ -558,5 +570,7 @@ void kv_restore_since(struct torc_service *service, uint32_t vnode, uint64_t sin
 int kv_restore_end(struct torc_service *service, uint32_t vnode);
 bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget);
 bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
+int kv_frozen_digest(
+    struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
 
 #endif

@@ -179,6 +179,15 @@ static void user_frozen_yields(struct torc_service *service, uint32_t vnode)
     user_leave();
 }
 
+static int user_frozen_digest(
+    struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
+{
+    struct torc_service *inner = enter(service, "frozen_digest");
+    const int result = inner->ops->frozen_digest(inner, vnode, at, sum);
+    user_leave();
+    return result;
+}
+
 /* What the service lacks the engine must not find here. */
 #define PASS(operation) .operation = inner->ops->operation != NULL ? user_##operation : NULL
 
@@ -211,6 +220,7 @@ void user_init(
             PASS(due),
             PASS(evict),
             PASS(frozen_yields),
+            PASS(frozen_digest),
         }};
     user->service.ops = &user->ops;
 }

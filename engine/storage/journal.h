@@ -107,6 +107,7 @@ static_assert(sizeof(struct journal_place) == 8, "place");
 enum journal_doubt {
     JOURNAL_TORN = 1,    /* the end of the stream was cut */
     JOURNAL_DAMAGED = 2, /* what was synced could not be read */
+    JOURNAL_DIFFERS = 8, /* with DAMAGED: the state differs from that of the other replicas */
 };
 
 /*

@@ -22,6 +22,7 @@ enum wire_present_flag {
     WIRE_PRESENT_SMALL_MTU = 32, /* or as the MTU of its port is too small */
     WIRE_PRESENT_FAILED = 64,    /* the sender's disk failed: it takes part in nothing */
     WIRE_PRESENT_APPLIES = 128,  /* the sender applies all commands; older releases refuse some */
+    WIRE_PRESENT_DIGESTS = 1024, /* the sender takes DIGEST frames, and the fact DIFFERS */
     WIRE_PRESENT_ACCOUNTS = 0x8000, /* the sender knows accounts */
 };
 #define WIRE_SERVICES 14u
@@ -89,6 +90,7 @@ enum wire_fact_what {
     WIRE_FACT_STOPPING = 4,  /* the sender is about to stop: take it out of its chains */
     WIRE_FACT_DIVIDED = 5,   /* kept, and refused: the sender divided the vnode */
     WIRE_FACT_CLEARED = 6,   /* the head says: a removed bucket has no keys here any more */
+    WIRE_FACT_DIFFERS = 7,   /* a full member says: my replica differs, so take it out */
 };
 /* Why what was kept may not be all that was acknowledged: bits of wire_fact.doubt. */
 enum wire_kept_doubt {
@@ -109,6 +111,32 @@ struct WIRE_PACKED wire_report {
 };
 #define WIRE_FACTS_MAX                                                                             \
     ((WIRE_FRAMES_BYTES - sizeof(struct wire_report)) / sizeof(struct wire_fact)) /* 86 */
+
+/* DIGEST: between the leader and a full member, about one comparison of a chain's replicas. */
+enum wire_digest_what {
+    /* from the leader */
+    WIRE_DIGEST_MARK = 1,    /* to the head: append the comparison's entry, once; else as ASK */
+    WIRE_DIGEST_ASK = 2,     /* how far is the sum? */
+    WIRE_DIGEST_DIFFERS = 3, /* the sum differs from that of the majority */
+    /* answers; a member that has not applied the entry sends none */
+    WIRE_DIGEST_WORKING = 4,
+    WIRE_DIGEST_SUM = 5,
+    WIRE_DIGEST_GAVE_WAY = 6, /* to a snapshot, a scan or a change of the chain: there is no sum */
+    WIRE_DIGEST_UNABLE = 7,   /* the service computes no digests */
+    WIRE_DIGEST_WHATS
+};
+struct WIRE_PACKED wire_digest {
+    struct wire_frame frame;
+    uint64_t comparison; /* not 0; its lower 16 bits are the partition's place in the ring */
+    uint64_t number;     /* in answers: of the entry; else 0, like the next two */
+    uint64_t sum;        /* SUM: of the state at that entry */
+    uint64_t keys;       /* in that state, for people */
+    uint16_t worker;     /* that has the replica */
+    uint16_t what;       /* enum wire_digest_what */
+    uint32_t reserved;
+};
+static_assert(sizeof(struct wire_digest) == 56, "digest");
+#define WIRE_DIGEST_PLACE(comparison) ((uint32_t)(uint16_t)(comparison))
 
 /* RAFT: this, then a message of engine/raft/message.h. */
 struct WIRE_PACKED wire_raft {
@@ -132,7 +160,9 @@ enum wire_verb {
     WIRE_VERB_PLAN_COMMIT = 10, /* `first`: the number of the plan that the operator saw */
     WIRE_VERB_PLAN_CLEAR = 11,
     WIRE_VERB_TRANSFER_LIMITS = 12, /* `bucket` holds a struct wire_transfer_limits */
-    WIRE_VERB_ACCOUNT = 16,         /* `first`: enum wire_account_verb; a struct account follows */
+    WIRE_VERB_COMPARE = 15, /* the replicas of partitions first..last, now; `id`: the member whose
+                               replicas count as right; 0: the majority's */
+    WIRE_VERB_ACCOUNT = 16, /* `first`: enum wire_account_verb; a struct account follows */
 };
 enum wire_account_verb { WIRE_ACCOUNT_ADD = 1, WIRE_ACCOUNT_RENEW = 2, WIRE_ACCOUNT_REMOVE = 3 };
 #define WIRE_ACCOUNT_BYTES 320u /* of a struct account (engine/seal/account.h) */

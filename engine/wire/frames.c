@@ -54,6 +54,7 @@ const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
     [WIRE_FRAME_STORED]       = {sizeof(struct wire_stored),       sizeof(struct wire_stored),      IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_DISK_FULL]    = {sizeof(struct wire_frame),        sizeof(struct wire_frame),       IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_PROBE]        = {sizeof(struct wire_frame),        LONGEST,                         IN(WIRE_DATA),    true, 0},
+    [WIRE_FRAME_DIGEST]       = {sizeof(struct wire_digest),       sizeof(struct wire_digest),      IN(WIRE_CONTROL), true, 0},
 };
 /* clang-format on */
 
@@ -313,7 +314,7 @@ static bool fact_sound(const struct wire_fact *fact)
     if (fact->what == WIRE_FACT_STOPPING && (fact->partition != 0 || fact->chain_epoch != 0))
         return false;
     return (fact->what == WIRE_FACT_STOPPING || fact->what == WIRE_FACT_CAUGHT_UP ||
-               fact->what == WIRE_FACT_GAVE_UP) &&
+               fact->what == WIRE_FACT_GAVE_UP || fact->what == WIRE_FACT_DIFFERS) &&
            fact->doubt == 0 && fact->worker == 0;
 }
 
@@ -327,6 +328,17 @@ static enum wire_drop check_report(const struct wire_frame *frame)
         if (!fact_sound(&fact[i]))
             return WIRE_DROP_bad_request;
     return WIRE_TAKEN;
+}
+
+static enum wire_drop check_digest(const struct wire_frame *frame)
+{
+    const struct wire_digest *digest = (const struct wire_digest *)frame;
+    if (digest->reserved != 0)
+        return WIRE_DROP_bad_flags;
+    return digest->comparison != 0 && digest->what != 0 && digest->what < WIRE_DIGEST_WHATS &&
+                   digest->worker < TORC_WORKERS_MAX
+               ? WIRE_TAKEN
+               : WIRE_DROP_bad_request;
 }
 
 static enum wire_drop check_probe(const struct wire_frame *frame)
@@ -400,6 +412,8 @@ static inline enum wire_drop check_body(const struct wire_frame *frame, uint32_t
         return check_answer(frame);
     case WIRE_FRAME_PROBE:
         return check_probe(frame);
+    case WIRE_FRAME_DIGEST:
+        return check_digest(frame);
     case WIRE_FRAME_BEAT:
     case WIRE_FRAME_GRANT:
     case WIRE_FRAME_RAFT: /* raft_message_decode checks it */
@@ -415,7 +429,6 @@ static inline enum wire_drop check_body(const struct wire_frame *frame, uint32_t
     case WIRE_FRAME_WELCOME:
     case WIRE_FRAME_COOKIE:
     case WIRE_FRAME_WHO:
-    case WIRE_FRAME_DIGEST:
         break; /* any value of any field is well formed, or the type belongs in no packet */
     }
     return WIRE_TAKEN;

@@ -8,7 +8,7 @@
 #include "engine/wire/control.h"
 #include "engine/wire/wire.h"
 
-#define WIRE_FRAME_TYPES 35u /* 1..34; 0 stands for those that do not exist */
+#define WIRE_FRAME_TYPES 40u /* 1..39; 0 stands for those that do not exist */
 
 struct wire_frame_rule {
     uint16_t min;     /* bytes, head included */

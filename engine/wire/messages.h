@@ -137,7 +137,7 @@ enum wire_frame_type {
     WIRE_FRAME_WELCOME = 36,
     WIRE_FRAME_COOKIE = 37,
     WIRE_FRAME_WHO = 38,
-    WIRE_FRAME_DIGEST = 39, /* kept: what a member's state adds up to, as of a DIGEST entry */
+    WIRE_FRAME_DIGEST = 39, /* leader and member: a comparison of replicas */
 };
 
 /* Head of every frame. For LINK_ACK, HELLO, INFO, CHUNK, REFUSE class, partition and epoch are 0.
@@ -166,10 +166,11 @@ enum wire_operation {
                                   account or 0; number 0 */
     WIRE_OP_SESSION_CLOSE = 2, /* ends the session it names: written by the head for one that is
                                   unused, or asked for by a client that leaves; not answered */
-    WIRE_OP_NOOP = 3,          /* session and number 0 */
+    WIRE_OP_NOOP = 3,          /* session and number 0. Without a client: members sum up their state
+                                  for the comparison that the argument names */
     WIRE_OP_TIME = 4,          /* written by the head: time passes although nobody writes. Session,
                                   number and argument 0 */
-    WIRE_OP_DIGEST = 5,        /* kept: each member sums up its state */
+    WIRE_OP_DIGEST = 5,        /* kept */
     WIRE_OP_DIVIDE = 6,        /* kept: the last entry of a vnode that is divided */
     WIRE_OP_LIMITS = 7,        /* written by the head: another quota of the vnode. Argument: blocks,
                                   not 0, and perhaps WIRE_LIMITS_EVICTS; the other upper bits

@@ -533,6 +533,11 @@ enum torc_verb {
     TORC_PLAN_REMOVE = 9,  /* as TORC_MEMBER_REMOVE */
     TORC_PLAN_COMMIT = 10, /* first: the plan's number. Refused if the plan is another one by now */
     TORC_PLAN_CLEAR = 11,  /* nothing is staged any more */
+    /*
+     * first to last: their replicas are compared now; torc_client_status of the leader has the
+     * outcome. node: the member whose replicas count as right; 0: those of the majority.
+     */
+    TORC_PARTITION_COMPARE = 15,
 };
 
 struct torc_change {

@@ -327,6 +327,10 @@ struct torc_service_ops {
      * *at behind this part. True: the end is reached. Start with a zeroed cursor and pass back only
      * cursors from this call. Vnodes with the same state get the same sum, provided that nothing is
      * applied meanwhile. May be NULL.
+     *
+     * Replicas are compared by this sum, unless the service has frozen_digest. A sum that needs
+     * several calls is then given up when a write comes in between. Members must compute the same
+     * function: raise the service's revision if you change it.
      */
     bool (*digest)(
         struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
@@ -380,6 +384,13 @@ struct torc_service_ops {
      * fails before one for a joiner or for the disk lacks any. Called after freeze. May be NULL.
      */
     void (*frozen_yields)(struct torc_service *service, uint32_t vnode);
+    /*
+     * Like digest, of the state that was frozen: replicas are compared while writes continue. *at
+     * is a position as frozen_done takes it, and a call should take a few microseconds. 1: the end
+     * is reached; 0: call again; errors as of frozen_read. May be NULL.
+     */
+    int (*frozen_digest)(
+        struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
 };
 
 /*

@@ -140,7 +140,7 @@ void tale_at_rest(struct world *world)
 void tale_operate(struct world *world, const struct wire_admin *word)
 {
     uint8_t packet[WIRE_PACKET_BYTES];
-    for (unsigned id = 1; id <= 3; id++) {
+    for (unsigned id = 1; id <= 3 || id <= world_leader(world); id++) {
         struct wire_builder builder;
         const struct wire_packet header = {.type = WIRE_ADMIN,
             .sender_incarnation = 9,

@@ -54,7 +54,7 @@ void tale_is(const struct world *world, const char *expected);
 /* So many of its lines hold these words, and were not lost. */
 unsigned tale_told(const struct world *world, const char *words);
 
-/* An operator's word, said to nodes 1 to 3: whoever leads does it. */
+/* An operator's word, said to nodes 1 to 3, or up to the leader: whoever leads does it. */
 struct wire_admin;
 void tale_operate(struct world *world, const struct wire_admin *word);
 

@@ -56,6 +56,7 @@ struct world_config {
     uint64_t heartbeat_ns; /* 0: the default, and so on */
     uint64_t lease_ns;
     uint64_t data_away_ns;
+    uint64_t compare_ns;                     /* between comparisons of replicas; 0: none */
     uint64_t restart_wait_ns;                /* 0: whoever restarts gets its chains at once */
     const struct torc_service_type *service; /* that serves the keys; NULL: the key-value store */
     const struct torc_service_type *other;   /* that nodes have besides; NULL: none */

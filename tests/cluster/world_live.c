@@ -40,6 +40,7 @@ void world_live_add(struct world *world, unsigned id)
     node->config.membership.heartbeat_ns = world->config.heartbeat_ns;
     node->config.membership.lease_ns = world->config.lease_ns;
     node->config.membership.data_away_ns = world->config.data_away_ns;
+    node->config.membership.compare_ns = world->config.compare_ns;
     node->config.membership.restart_wait_ns =
         world->config.restart_wait_ns != 0 ? world->config.restart_wait_ns : 1;
     if (id <= world->config.members) /* later ones know of all */

@@ -6,6 +6,7 @@
 #include "engine/base/prng.h"
 #include "engine/replication/log.h"
 #include "tests/sim/buckets.h"
+#include "tests/sim/digests.h"
 
 #define PLAN_LARGE_BYTES_S 4000000ull /* of large values, so that no world takes for ever */
 #define MS                 1000000ull
@@ -244,6 +245,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
         plan_for_scans(&plan);
     draw_paths(&plan);
     buckets_draw(&plan);
+    sim_digests_draw(&plan, options->digests);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;

@@ -76,6 +76,7 @@ struct plan_options {
     bool disk;      /* durability disk: any number of them at once */
     int protect;    /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
     bool scans;     /* a client more, which scans all the time */
+    bool digests;   /* replicas are compared, whatever the seed draws */
     bool benchmark; /* three nodes, 1,000 calls a second, no faults */
 };
 

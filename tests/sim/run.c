@@ -9,6 +9,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/checker.h"
+#include "tests/sim/digests.h"
 #include "tests/sim/echo.h"
 #include "tests/sim/fate.h"
 #include "tests/sim/remains.h"
@@ -44,6 +45,7 @@ struct run {
     struct echo *echo;
     struct scans *scans; /* NULL: nobody scans */
     struct stranger stranger;
+    struct sim_digests digests;
     uint64_t whole_ns; /* all chains were at full strength for the first time */
     uint64_t moments;
     uint64_t healed_ns; /* everything healed then, and all nodes served */
@@ -82,6 +84,8 @@ static void run_look(struct run *run)
         run_fail(run, "outcome", crew_broken(run->crew));
     if (scans_broken(run->scans) != NULL)
         run_fail(run, "scan", scans_broken(run->scans));
+    if (run->digests.broken != NULL)
+        run_fail(run, "digest", run->digests.broken);
 }
 
 static void run_watch(void *context, unsigned id, unsigned worker)
@@ -96,6 +100,8 @@ static void run_watch_control(void *context, unsigned id)
     struct run *run = context;
     fate_follow(run->fate, id);
     weather_reported(run->weather, id);
+    if (run->plan.world.compare_ns != 0)
+        sim_digests_follow(&run->digests, run->world, id);
     if (run->whole_ns == 0 && world_whole(run->world))
         run->whole_ns = world_now_ns(run->world);
 }
@@ -367,6 +373,8 @@ static void run_finish(struct run *run)
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
     run_look(run);
+    if (run->result.held && sim_digests_damage(&run->digests, run->world, &run->plan))
+        run_settle(run);
     const uint64_t over_ns = crew_over_ns(run->crew);
     if (over_ns > world_now_ns(run->world))
         world_run(run->world, over_ns - world_now_ns(run->world) + 1);
@@ -501,6 +509,8 @@ static void run_count(struct run *run)
     result->virtual_ns = world_now_ns(run->world);
     result->pieces = scans_pieces(run->scans);
     result->moments = scans_moments(run->scans);
+    result->compared = run->digests.compared;
+    result->repaired = run->digests.repaired;
 }
 
 static void run_begin_checks(struct run *run)

@@ -26,7 +26,8 @@ struct run_result {
     uint64_t hash;      /* of all packets and outcomes: the same seed gives the same, everywhere */
     uint64_t calls, done, refused, unknown, never;
     uint64_t packets, entries, virtual_ns;
-    uint64_t pieces, moments; /* that a client that scans got */
+    uint64_t pieces, moments;    /* that a client that scans got */
+    uint64_t compared, repaired; /* chains; replicas that were changed on purpose */
     uint64_t
         failed_ns; /* world time of the failure; of a history: when the last call of it ended */
 };

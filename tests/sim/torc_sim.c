@@ -30,7 +30,7 @@ struct options {
 static void usage(FILE *out)
 {
     fputs("usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
-          "                [--trace] [--json]\n"
+          "                [--digests] [--trace] [--json]\n"
           "                [--protect HOW] [--mutant NAME|all|list [--search]] [--benchmark]\n"
           "\n"
           "  --seed N      the world to run; the same seed is the same world everywhere\n"
@@ -39,6 +39,8 @@ static void usage(FILE *out)
           "  --minutes V   virtual minutes of work before everything heals (default 1)\n"
           "  --disk        data is on disk, and any number of members crash at once\n"
           "  --scans       another client scans all buckets, again and again\n"
+          "  --digests     replicas are compared, and one is damaged; else in a quarter of the "
+          "worlds\n"
           "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
           "                all the time. A stranger sends recorded packets again\n"
           "  --live        accepted, and changes nothing: older seed files have it\n"
@@ -161,6 +163,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --disk");
     if (options->run.plan.scans)
         printf(" --scans");
+    if (options->run.plan.digests)
+        printf(" --digests");
     if (options->protect != NULL)
         printf(" --protect %s", options->protect);
     if (options->run.plan.nodes > 0)
@@ -175,6 +179,7 @@ static void print_failure(uint64_t seed, const struct options *options, const st
 static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
+    uint64_t compared = 0, repaired = 0;
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
         struct run_result r = run_seed(options->seed + i, &options->run);
@@ -184,6 +189,8 @@ static int run_all(const struct options *options)
         hash = hash * 31 + r.hash;
         pieces += r.pieces;
         moments += r.moments;
+        compared += r.compared;
+        repaired += r.repaired;
         if (options->json)
             print_json(options->seed + i, &r);
         else if (!r.held)
@@ -194,6 +201,9 @@ static int run_all(const struct options *options)
     if (!options->json && options->run.plan.scans)
         printf("%" PRIu64 " pieces of scans, %" PRIu64 " partitions at one moment each\n", pieces,
             moments);
+    if (!options->json && options->run.plan.digests)
+        printf("%" PRIu64 " comparisons of chains, %" PRIu64 " damaged replicas repaired\n",
+            compared, repaired);
     if (!options->json)
         printf("%" PRIu64 " seeds from %" PRIu64 ": %" PRIu64 " failed; %" PRIu64
                " calls, %.0f virtual s in %.2f s (%.0f times real time, %.0f times that of its "
@@ -216,6 +226,7 @@ enum {
     OPTION_LIVE,
     OPTION_DISK,
     OPTION_SCANS,
+    OPTION_DIGESTS,
     OPTION_PROTECT,
     OPTION_HELP
 };
@@ -284,6 +295,9 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_SCANS:
         options->run.plan.scans = true;
         return 0;
+    case OPTION_DIGESTS:
+        options->run.plan.digests = true;
+        return 0;
     case OPTION_PROTECT:
         return take_protect(options, text);
     case OPTION_HELP:
@@ -327,7 +341,7 @@ int main(int argc, char **argv)
         {"search", 0, NULL, OPTION_SEARCH}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
         {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
         {"scans", 0, NULL, OPTION_SCANS}, {"protect", 1, NULL, OPTION_PROTECT},
-        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"digests", 0, NULL, OPTION_DIGESTS}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

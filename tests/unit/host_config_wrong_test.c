@@ -23,7 +23,7 @@
     "the keys name, partitions, replicas, service, hash, claim, window, sessions, "                \
     "session_window, "                                                                             \
     "session_idle, durability, membership, voters, on_loss, min_members, heartbeat, lease, "       \
-    "voter_away, data_away, form_wait, members"
+    "voter_away, data_away, form_wait, compare_every, members"
 #define MEMBER_KEYS "the keys id, name, address, port, workers, rack"
 
 static const struct {

@@ -10,7 +10,7 @@ raft_sim = static_library('raft_sim', files('raft_sim.c', 'raft_disk.c'), depend
 
 unit_groups = [
   # What a worker keeps: log, sessions, the key-value store; and the engine's base.
-  'base_histogram', 'base_mailbox', 'base_parts', 'former_entry', 'kv_delta', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan',
+  'base_histogram', 'base_mailbox', 'base_parts', 'former_entry', 'kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan',
   'kv_limit', 'kv_model', 'kv_restore', 'kv_scan', 'log_clean', 'log_edges', 'log_gather', 'log_model', 'log_progress',
   'log_record', 'service_type', 'session_edges', 'session_model', 'session_snapshot',
   # The ring. Big integers and digests to compare with come from libcrypto.

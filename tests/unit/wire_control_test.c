@@ -99,6 +99,27 @@ static void a_report_holds_whole_facts_that_exist(void **state)
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_length);
 }
 
+static void a_digest_names_a_comparison_and_what_is_wanted(void **state)
+{
+    (void)state;
+    struct built built;
+    struct wire_digest *digest =
+        (struct wire_digest *)begin(&built, WIRE_CONTROL, WIRE_FRAME_DIGEST, sizeof *digest);
+    digest->what = WIRE_DIGEST_UNABLE;
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
+    digest->comparison = 1;
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN);
+    digest->worker = TORC_WORKERS_MAX;
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
+    digest->worker = 0;
+    digest->what = WIRE_DIGEST_WHATS;
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
+    digest->reserved = 1;
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_flags);
+    (void)begin(&built, WIRE_DATA, WIRE_FRAME_DIGEST, sizeof *digest);
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_type);
+}
+
 static void a_heartbeat_names_some_of_the_silent(void **state)
 {
     (void)state;
@@ -150,6 +171,7 @@ TEST_GROUP(wire_control)
         cmocka_unit_test(control_is_for_one_cluster_and_the_others_name_theirs),
         cmocka_unit_test(frames_stay_in_their_packets),
         cmocka_unit_test(a_report_holds_whole_facts_that_exist),
+        cmocka_unit_test(a_digest_names_a_comparison_and_what_is_wanted),
         cmocka_unit_test(a_heartbeat_names_some_of_the_silent),
         cmocka_unit_test(a_probe_says_nothing),
         cmocka_unit_test(names_end_and_padding_is_zero),

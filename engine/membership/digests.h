@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What control keeps of comparisons of replicas (digests.c). Nothing of it is in the cluster state:
+ * a new leader begins without outcomes.
+ *
+ * Context: control's thread.
+ */
+#ifndef MEMBERSHIP_DIGESTS_H
+#define MEMBERSHIP_DIGESTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <torc/types.h>
+
+#define DIGESTS_RUNNING      64u                      /* comparisons in the cluster at a time */
+#define DIGESTS_FINDINGS     16u                      /* that the status lists */
+#define DIGESTS_MEMBERS      (TORC_REPLICAS_MAX + 1u) /* full members of a chain */
+#define DIGESTS_STATUS_BYTES (1024u + DIGESTS_FINDINGS * 512u)
+
+/* X(outcome, its name in the status) */
+#define DIGEST_OUTCOMES(X)                                                                         \
+    X(EQUAL, equal)                                                                                \
+    X(REPAIRED, repaired)     /* a minority differed, and joins anew */                            \
+    X(UNDECIDED, no_majority) /* replicas differ, and an operator has to choose */                 \
+    X(NEEDED, needs_restart)  /* a minority differs, and min_members keeps it in the chain */      \
+    X(CHANGING, changing)     /* not compared: the chain changes, or has one member */             \
+    X(BUSY, busy)             /* not compared: a member gave up its sum, or did not answer */      \
+    X(OLDER, older_release)   /* not compared: a member runs a release without digests */          \
+    X(NO_DIGEST, no_digest)   /* not compared: the service computes none */
+
+#define DIGEST_OUTCOME(outcome, name) DIGEST_##outcome,
+enum digest_outcome { DIGEST_NONE, DIGEST_OUTCOMES(DIGEST_OUTCOME) DIGEST_OUTCOME_COUNT };
+#undef DIGEST_OUTCOME
+
+/* Where an operator's request for a chain stands. */
+enum digest_request { DIGEST_UNASKED, DIGEST_ASKED, DIGEST_ASKED_RUNS };
+
+struct digest_chain {
+    uint64_t due_ns;  /* earliest time of the next attempt */
+    uint64_t epoch;   /* DIGEST_NEEDED: the chain epoch in which that holds */
+    uint32_t trusted; /* id of the member that is right by the operator's request; 0: none */
+    uint8_t tries;    /* attempts that are left; 0: no comparison is due */
+    uint8_t outcome;  /* enum digest_outcome, of the last comparison */
+    uint8_t request;  /* enum digest_request */
+    bool is_held;     /* a member is being told that it differs */
+};
+
+struct digest_member {
+    uint64_t number, sum, keys; /* as in its answer */
+    uint64_t heard_ns;          /* its last answer, or the beginning of the phase */
+    uint32_t id;
+    uint16_t slot, worker;
+    bool is_done; /* it has sent its sum; after the verdict: it does not have to be told */
+    bool differs;
+};
+
+enum digest_phase { DIGEST_SUMS, DIGEST_VERDICT };
+
+struct digest_comparison {
+    uint64_t id;    /* as DIGEST frames name it */
+    uint64_t epoch; /* of the chain */
+    uint64_t begun_ns, ask_ns;
+    uint32_t place;
+    uint32_t trusted; /* as in struct digest_chain */
+    uint8_t phase;    /* enum digest_phase */
+    uint8_t failed;   /* enum digest_outcome: why there will be no verdict; DIGEST_NONE */
+    uint8_t members;
+    struct digest_member member[DIGESTS_MEMBERS];
+};
+
+/* A chain whose replicas differed. */
+struct digest_finding {
+    uint64_t found_ns; /* 0: none */
+    uint32_t place;
+    uint8_t outcome; /* enum digest_outcome: REPAIRED, UNDECIDED or NEEDED */
+    uint8_t members;
+    struct digest_member member[DIGESTS_MEMBERS];
+};
+
+struct digests {
+    struct digest_chain *chain; /* [places] */
+    uint64_t *summing;          /* [members_most] by slot: bit of each worker in a comparison */
+    struct digest_comparison *running; /* [DIGESTS_RUNNING] the first `count` */
+    uint32_t count;
+    uint32_t next;                           /* place at which the search for due chains goes on */
+    uint32_t serial;                         /* of the newest comparison */
+    uint32_t tick_places;                    /* how many chains there were at `tick` */
+    uint64_t tick;                           /* of the schedule: with each, the next chain is due */
+    uint64_t look_ns;                        /* when to search for due chains */
+    uint32_t asked;                          /* chains that operators still wait for */
+    uint32_t answered[DIGEST_OUTCOME_COUNT]; /* the other chains of their requests, by outcome */
+    uint64_t compared, differed;             /* chains and replicas, since this node started */
+    struct digest_finding finding[DIGESTS_FINDINGS];
+    uint32_t findings; /* the first so many are in use */
+    /* As a member: the last replica of this node that differed. */
+    uint64_t own_ns; /* 0: none */
+    uint32_t own_place;
+};
+
+#endif
