@@ -17,7 +17,7 @@ torc_verbs = static_library('torc_verbs', files('torc_bench_clients.c', 'torc_be
   'torc_bench_report.c', 'torc_bench_trial.c', 'torc_check_device.c', 'torc_check_facts.c',
   'torc_check_host.c', 'torc_check_net.c', 'torc_change.c', 'torc_backup.c', 'torc_cmd_backup.c', 'torc_cmd_bench.c', 'torc_bucket_view.c', 'torc_cmd_bucket.c', 'torc_cmd_call.c', 'torc_cmd_check.c', 'torc_cmd_cluster.c',
   'torc_cmd_compare.c', 'torc_differences.c', 'torc_cmd_kv.c',
-  'torc_cmd_key.c', 'torc_cmd_load.c', 'torc_cmd_log.c', 'torc_cmd_member.c', 'torc_cmd_ring.c', 'torc_cmd_scan.c', 'torc_cmd_snapshot.c',
+  'torc_cmd_account.c', 'torc_cmd_key.c', 'torc_cmd_load.c', 'torc_cmd_log.c', 'torc_cmd_member.c', 'torc_cmd_ring.c', 'torc_cmd_scan.c', 'torc_cmd_snapshot.c',
   'torc_cmd_stats.c', 'torc_cmd_status.c', 'torc_load_mix.c', 'torc_log.c', 'torc_log_raft.c',
   'torc_log_records.c', 'torc_log_worker.c', 'torc_frozen.c', 'torc_plan.c', 'torc_restore.c', 'torc_ring_view.c', 'torc_scan_frozen.c', 'torc_stats_view.c',
   'torc_status.c', 'torc_status_view.c'), c_args: '-D_GNU_SOURCE',

@@ -86,7 +86,12 @@ static struct held ask_held(
     struct torc_member_info member;
     char *text = malloc(STATS_BYTES);
     for (uint32_t i = 0; text != NULL && torc_client_member(client, i, &member) == 0; i++) {
-        if (torc_client_stats(client, member.id, cli->timeout_ns, text, STATS_BYTES) < 0) {
+        const int code = torc_client_stats(client, member.id, cli->timeout_ns, text, STATS_BYTES);
+        if (code == -TORC_EPERM) {
+            cli_say(cli, "keys and bytes are not counted, since the account lacks the right admin");
+            break;
+        }
+        if (code < 0) {
             cli_say(cli,
                 "node %u (%s) does not answer: partitions whose head it is are not counted",
                 member.id, member.name);

@@ -54,7 +54,7 @@ int change_exit(const struct cli *cli, int code, const struct torc_changed *resu
 
 struct torc_client *change_connect(const struct cli *cli, int *exit)
 {
-    struct torc_client *client = cli_connect(cli, exit);
+    struct torc_client *client = cli_connect_admin(cli, exit);
     if (client == NULL)
         return NULL;
     struct status status = status_ask(client, cli->timeout_ns);

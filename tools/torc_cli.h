@@ -134,7 +134,8 @@ struct cli_verb {
 extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[],
     cli_verbs_stats[], cli_verbs_load[], cli_verbs_check[], cli_verbs_member[], cli_verbs_log[],
     cli_verbs_snapshot[], cli_verbs_compare[], cli_verbs_bench[], cli_verbs_call[],
-    cli_verbs_bucket[], cli_verbs_cluster[], cli_verbs_scan[], cli_verbs_backup[], cli_verbs_key[];
+    cli_verbs_bucket[], cli_verbs_cluster[], cli_verbs_scan[], cli_verbs_backup[], cli_verbs_key[],
+    cli_verbs_account[];
 
 /* ---- torc_options.c ---- */
 
@@ -179,6 +180,8 @@ __attribute__((format(printf, 2, 3))) void cli_say(const struct cli *cli, const 
  * A client that has the ring, or NULL after one line on stderr, with what to exit with in *status.
  */
 struct torc_client *cli_connect(const struct cli *cli, int *status);
+/* The same for verbs that an account may use only with the right admin. */
+struct torc_client *cli_connect_admin(const struct cli *cli, int *status);
 /* The same, with options that the public header lacks (drivers/host/client_host.h). */
 struct client_extras;
 struct torc_client *cli_connect_with(
@@ -215,6 +218,13 @@ json_t *cli_json_hex(const void *bytes, size_t count);
 json_t *cli_json_text(const void *bytes, size_t count);
 /* A number; past 2^63 - 1, which jansson and many a reader do not hold, its decimal digits. */
 json_t *cli_json_u64(uint64_t value);
+
+/* ---- torc_cmd_key.c ---- */
+
+/* Replaces a file in one step, by one with the owner and mode of `like`. If that is NULL, only this
+ * user can read the file. False, with errno: nothing was changed. */
+struct stat;
+bool cli_write_private(const char *path, const char *text, const struct stat *like);
 
 /* ---- torc_ring_view.c ---- */
 

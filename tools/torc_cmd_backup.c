@@ -7,6 +7,8 @@
 #include <string.h>
 #include <time.h>
 
+#include <torc/account.h>
+
 #include "drivers/host/client_host.h"
 #include "tools/torc_backup.h"
 #include "tools/torc_frozen.h"
@@ -15,6 +17,8 @@
 struct backup {
     struct cli *cli;
     struct torc_client *client;
+    struct torc_account account; /* of the client; all 0 if it has none */
+    uint16_t only;               /* the bucket that is read now, if the account has only some */
     struct backup_writer writer;
     struct backup_bar bar;
     struct backup_end end;
@@ -90,7 +94,8 @@ static bool choose_bucket(void *context)
     for (uint16_t i = 0; i < ring->buckets; i++) {
         const struct ring_bucket *bucket = &ring->bucket[i];
         if (bucket->class == backup->class && bucket->state == RING_BUCKET_SERVES &&
-            is_known(backup, bucket->id)) {
+            is_known(backup, bucket->id) &&
+            (backup->account.buckets == 0 || bucket->id == backup->only)) {
             backup->bucket = bucket->id;
             return torc_client_use(backup->client, bucket->id) == 0;
         }
@@ -98,17 +103,30 @@ static bool choose_bucket(void *context)
     return false;
 }
 
-/* All buckets that share partitions. */
-static int read_class(struct backup *backup, uint16_t class)
+/* Chooses what scan number `i` reads: all buckets of class i, or bucket i of an account that has
+ * only some. False: there is nothing to read. */
+static bool choose_scan(struct backup *backup, uint16_t i)
+{
+    const struct ring *ring = client_ring_table(backup->client);
+    backup->class = i;
+    if (backup->account.buckets != 0) {
+        backup->only = backup->account.bucket[i];
+        const struct ring_bucket *bucket =
+            ring_bucket_find(ring->bucket, ring->buckets, backup->only);
+        backup->class = bucket != NULL ? bucket->class : 0;
+    }
+    return choose_bucket(backup);
+}
+
+static int read_scan(struct backup *backup, uint16_t i)
 {
     struct frozen_scan scan = {.cli = backup->cli,
         .client = backup->client,
-        .scan = {.records = true, .all_buckets = true},
+        .scan = {.records = true, .all_buckets = backup->account.buckets == 0},
         .take = take_partition,
         .removed = choose_bucket,
         .context = backup};
-    backup->class = class;
-    return choose_bucket(backup) ? frozen_run(&scan) : CLI_DONE;
+    return choose_scan(backup, i) ? frozen_run(&scan) : CLI_DONE;
 }
 
 /* ---- buckets ---- */
@@ -128,13 +146,21 @@ static uint8_t differs(const struct torc_bucket_info *first, const struct torc_b
     return bits;
 }
 
+static bool may_read(const struct torc_account *account, uint16_t bucket)
+{
+    for (uint32_t i = 0; i < account->buckets; i++)
+        if (account->bucket[i] == bucket)
+            return true;
+    return account->buckets == 0;
+}
+
 static bool write_buckets(struct backup *backup)
 {
     const struct ring *ring = client_ring_table(backup->client);
     struct torc_bucket_info first, info;
     (void)torc_client_bucket_info(backup->client, 0, &first);
     for (uint32_t i = 0; torc_client_bucket_info(backup->client, i, &info) == 0; i++) {
-        if (ring->bucket[i].state != RING_BUCKET_SERVES)
+        if (ring->bucket[i].state != RING_BUCKET_SERVES || !may_read(&backup->account, info.id))
             continue;
         struct backup_bucket bucket = {.id = info.id,
             .part = (uint8_t)info.part,
@@ -160,21 +186,45 @@ static bool write_buckets(struct backup *backup)
 
 /* ---- the whole ---- */
 
+/* Finds out what the client's account may read, if it has one. Returns what to exit with. */
+static int learn_account(struct backup *backup)
+{
+    const struct torc_account *account = &backup->account;
+    const int code = torc_client_account(backup->client, backup->cli->timeout_ns, &backup->account);
+    if (code == -TORC_ENOTFOUND)
+        return CLI_DONE;
+    if (code != 0) {
+        cli_say(backup->cli, "the account cannot be looked up: %s", torc_strerror(code));
+        return CLI_UNREACHABLE;
+    }
+    if ((account->rights & TORC_RIGHT_READ) == 0 || account->prefixes > 1) {
+        cli_say(backup->cli,
+            "account %s cannot make a backup: that needs the right read, and at most one prefix",
+            account->name);
+        return CLI_NO;
+    }
+    if (account->prefixes != 0 || account->buckets != 0)
+        cli_say(
+            backup->cli, "the backup has only the keys that account %s may read", account->name);
+    return CLI_DONE;
+}
+
 static int write_file(struct backup *backup)
 {
+    int status = learn_account(backup);
+    if (status != CLI_DONE)
+        return status;
     const struct ring *ring = client_ring_table(backup->client);
     const struct backup_head head = {.cluster = ring->cluster, .begun_ms = now_ms()};
-    const uint16_t classes = ring->classes;
+    const uint32_t scans = backup->account.buckets != 0 ? backup->account.buckets : ring->classes;
     if (!backup_write(&backup->writer, BACKUP_HEAD, &head, sizeof head, NULL, 0) ||
         !write_buckets(backup))
         return CLI_NO;
-    for (uint16_t i = 0; i < classes; i++) {
-        backup->class = i;
-        backup->partitions += choose_bucket(backup) ? ring->class[i].partitions : 0;
-    }
-    int status = CLI_DONE;
-    for (uint16_t i = 0; i < classes && status == CLI_DONE; i++)
-        status = read_class(backup, i);
+    for (uint32_t i = 0; i < scans; i++)
+        if (choose_scan(backup, (uint16_t)i))
+            backup->partitions += ring->class[backup->class].partitions;
+    for (uint32_t i = 0; i < scans && status == CLI_DONE; i++)
+        status = read_scan(backup, (uint16_t)i);
     backup->end.ended_ms = now_ms();
     if (status == CLI_DONE &&
         (!backup_write(&backup->writer, BACKUP_END, &backup->end, sizeof backup->end, NULL, 0) ||

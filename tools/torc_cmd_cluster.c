@@ -99,7 +99,7 @@ static int show(const struct cli *cli, struct torc_client *client)
 static int run_plan(const struct cli *cli)
 {
     int exit = CLI_DONE;
-    struct torc_client *client = cli_connect(cli, &exit);
+    struct torc_client *client = cli_connect_admin(cli, &exit);
     if (client == NULL)
         return exit;
     exit = show(cli, client);

@@ -43,7 +43,7 @@ static bool add_key(uint32_t number, char *text)
 }
 
 /* Beside the file first, then in its place: a node never reads half of it. */
-static bool write_file(const char *path, const char *text, const struct stat *like)
+bool cli_write_private(const char *path, const char *text, const struct stat *like)
 {
     char temporary[HOST_KEYS_PATH_BYTES + 8];
     snprintf(temporary, sizeof temporary, "%s.new", path);
@@ -91,6 +91,10 @@ static int make(const struct cli *cli, const char *path)
         cli_say(cli, "%s", error);
         return CLI_NO;
     }
+    if (found == 0 && policy.account != 0) {
+        cli_say(cli, "%s: is an account's file; torc account renew gives it a new secret", path);
+        return CLI_NO;
+    }
     if (found == 0 && (policy.secret[1].number != 0 || number > SEAL_NUMBER_MAX)) {
         cli_say(cli, "%s: has two keys: remove the line of key %u once all nodes have key %u", path,
             policy.secret[0].number, policy.secret[1].number);
@@ -99,7 +103,7 @@ static int make(const struct cli *cli, const char *path)
     if (found != 0)
         memcpy(text, first_lines, sizeof first_lines);
     const bool done = (found != 0 || read_file(path, text, &stat)) && add_key(number, text) &&
-                      write_file(path, text, found == 0 ? &stat : NULL);
+                      cli_write_private(path, text, found == 0 ? &stat : NULL);
     explicit_bzero(text, sizeof text);
     if (!done) {
         cli_say(cli, "%s: cannot be written: %s", path, strerror(errno));
@@ -119,7 +123,9 @@ static void print(const struct cli *cli, const struct seal_policy *policy)
 {
     char digits[17];
     json_t *keys = json_array();
-    if (!cli->json)
+    if (!cli->json && policy->account != 0)
+        printf("account: %u\n", policy->account);
+    else if (!cli->json)
         printf("protect: %s\n", seal_mode_name((enum seal_mode)policy->mode));
     for (unsigned i = 0; i < SEAL_SECRETS && policy->secret[i].number != 0; i++) {
         host_keys_print(&policy->secret[i], digits);

@@ -113,7 +113,7 @@ static int run_snapshot(struct cli *cli)
     uint32_t count = 0;
     struct torc_member_info member;
     const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
-    struct torc_client *client = cli_connect(cli, &status);
+    struct torc_client *client = cli_connect_admin(cli, &status);
     if (client == NULL)
         return status;
     struct snapshot *list = calloc(TORC_NODES_MAX, sizeof *list);

@@ -174,7 +174,7 @@ static int watch(
 static int run_stats(struct cli *cli)
 {
     int status = CLI_DONE;
-    struct torc_client *client = cli_connect(cli, &status);
+    struct torc_client *client = cli_connect_admin(cli, &status);
     if (client == NULL)
         return status;
     struct node_stats *nodes = calloc(TORC_NODES_MAX, sizeof *nodes);

@@ -83,7 +83,7 @@ static enum health check(const struct status *status)
 int status_show(const struct cli *cli, void (*print)(const struct status *status))
 {
     int exit = CLI_DONE;
-    struct torc_client *client = cli_connect(cli, &exit);
+    struct torc_client *client = cli_connect_admin(cli, &exit);
     if (client == NULL)
         return exit;
     struct status status = status_ask(client, cli->timeout_ns);
@@ -104,7 +104,7 @@ int status_show(const struct cli *cli, void (*print)(const struct status *status
 static int run_check(const struct cli *cli)
 {
     int exit = CLI_DONE;
-    struct torc_client *client = cli_connect(cli, &exit);
+    struct torc_client *client = cli_connect_admin(cli, &exit);
     if (client != NULL) {
         struct status status = status_ask(client, cli->timeout_ns);
         const bool known = status_check(cli, &status, &exit);

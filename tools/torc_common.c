@@ -6,6 +6,8 @@
 #include <string.h>
 #include <time.h>
 
+#include <torc/account.h>
+
 #include "drivers/host/client_host.h"
 #include "tools/torc_cli.h"
 
@@ -31,7 +33,9 @@ void cli_say(const struct cli *cli, const char *format, ...)
 static void say_unreachable(const struct cli *cli, const struct torc_client *client, int error)
 {
     const char *trouble = torc_client_trouble(client);
-    if (error == -TORC_EVERSION)
+    if (error == -TORC_EPERM)
+        cli_say(cli, "%s: %s", cli->keys_file, trouble);
+    else if (error == -TORC_EVERSION)
         cli_say(cli, "%s: %s", cli->seed, trouble);
     else if (*trouble != 0)
         cli_say(cli, "%s: the cluster did not answer within %g s: %s; try other nodes with --seed",
@@ -47,6 +51,22 @@ struct torc_client *cli_connect(const struct cli *cli, int *status)
 {
     const struct client_extras none = {0};
     return cli_connect_with(cli, &none, status);
+}
+
+struct torc_client *cli_connect_admin(const struct cli *cli, int *status)
+{
+    struct torc_client *client = cli_connect(cli, status);
+    struct torc_account account;
+    if (client == NULL || torc_client_account(client, cli->timeout_ns, &account) != 0 ||
+        (account.rights & TORC_RIGHT_ADMIN) != 0)
+        return client;
+    cli_say(cli,
+        "account %s lacks the right admin: set TORC_KEYS to the file of an account that has it, or "
+        "to the cluster's key file",
+        account.name);
+    torc_client_close(client);
+    *status = CLI_NO;
+    return NULL;
 }
 
 /* That of --bucket. */
@@ -97,6 +117,8 @@ const char *cli_waited_for(enum torc_status status)
                "to end";
     case TORC_STATUS_NOT_READY:
         return "the node that serves the key is starting";
+    case TORC_STATUS_RATE_LIMIT:
+        return "the account is over its rate";
     case TORC_STATUS_BUSY:
         return "the node that serves the key is overloaded";
     default:

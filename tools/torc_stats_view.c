@@ -238,6 +238,9 @@ const char *stats_meaning(const char *name)
 #define STATS_PROTECT(field, text) {"protect." #field, text},
                             SEAL_COUNTERS(STATS_PROTECT)
 #undef STATS_PROTECT
+#define STATS_ACCOUNT(field, text) {"account.refused_" #field, text},
+                                ACCOUNT_REFUSALS(STATS_ACCOUNT)
+#undef STATS_ACCOUNT
     };
     static const struct {
         const char *name, *meaning;

@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "drivers/host/account.h"
 #include "drivers/host/client_host.h"
 #include "drivers/net/path_mtu.h"
 #include "drivers/net/socket.h"
@@ -88,37 +89,54 @@ static int fill_config(const char *seeds, const struct torc_client_options *opti
 
 /* ---- signed packets ---- */
 
-#define LOOK_NS 1000000000u
+#define LOOK_NS         1000000000u
+#define ACCOUNT_LOOK_NS 20000000u /* a renewal ends the former secret at once */
 
-/* Of the key file that options or environment name, if any. */
-static int read_keys(struct torc_client *client, const char *path, char *error, size_t error_bytes)
+/* Sets the policy by the account or the file that options or environment name, if any. */
+static int read_policy(struct torc_client *client, const struct torc_client_options *options,
+    char *error, size_t error_bytes)
 {
     char why[HOST_KEYS_ERROR_BYTES];
-    struct seal_policy policy;
+    const char *path = options->keys != NULL ? options->keys : getenv("TORC_KEYS");
     int status = 0;
+    if ((options->account != NULL) != (options->secret != NULL))
+        return say(error, error_bytes, -TORC_EINVAL, "an account needs its name and its secret");
+    if (options->account != NULL) {
+        const char *fault = host_account_policy(options->account, options->secret, &client->policy);
+        return fault != NULL ? say(error, error_bytes, -TORC_EPERM, fault) : 0;
+    }
+    if (path == NULL || *path == 0)
+        return 0;
     if (snprintf(client->watch.path, sizeof client->watch.path, "%s", path) >=
         (int)sizeof client->watch.path)
         return say(error, error_bytes, -TORC_EINVAL, "the path of the key file is too long");
-    (void)host_keys_changed(&client->watch, &status, &policy, why);
-    if (status != 0)
-        return say(error, error_bytes, status, why);
-    seal_keys_write(&client->keys, &policy);
+    (void)host_keys_changed(&client->watch, &status, &client->policy, why);
+    return status != 0 ? say(error, error_bytes, status, why) : 0;
+}
+
+static int open_seal(struct torc_client *client, char *error, size_t error_bytes)
+{
+    seal_keys_write(&client->keys, &client->policy);
     if (!host_seal_make(&client->seal, &client->keys, client_core_life(client->core), 0))
         return say(error, error_bytes, -TORC_ENOMEM, "not enough memory to sign packets");
     return 0;
 }
 
-/* A file that cannot be read changes nothing: the client goes on with what it had. */
+/* A file that cannot be read changes nothing. Nor does the file of another account, since the
+ * client's sessions belong to the first. */
 static void look_at_keys(struct torc_client *client, uint64_t now_ns)
 {
     char why[HOST_KEYS_ERROR_BYTES];
     struct seal_policy policy;
     int status;
-    if (now_ns < client->look_ns)
+    if (now_ns < client->look_ns || client->watch.path[0] == 0)
         return;
-    client->look_ns = now_ns + LOOK_NS;
-    if (host_keys_changed(&client->watch, &status, &policy, why) && status == 0)
-        seal_keys_write(&client->keys, &policy);
+    client->look_ns = now_ns + (client->policy.account != 0 ? ACCOUNT_LOOK_NS : LOOK_NS);
+    if (!host_keys_changed(&client->watch, &status, &policy, why) || status != 0 ||
+        policy.account != client->policy.account)
+        return;
+    client->policy = policy;
+    seal_keys_write(&client->keys, &policy);
 }
 
 static void step(struct torc_client *client, struct torc_burst *burst)
@@ -151,11 +169,13 @@ int client_create(const char *seeds, const struct torc_client_options *options,
         mmap(NULL, sizeof *client, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (client == MAP_FAILED)
         return say(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
-    const char *keys = options->keys != NULL ? options->keys : getenv("TORC_KEYS");
-    config.is_signed = keys != NULL && *keys != 0;
-    status = open_memory(client, &config, error, error_bytes);
+    status = read_policy(client, options, error, error_bytes);
+    config.account = (uint16_t)client->policy.account;
+    config.is_signed = config.account != 0 || client->watch.path[0] != 0;
+    if (status == 0)
+        status = open_memory(client, &config, error, error_bytes);
     if (status == 0 && config.is_signed)
-        status = read_keys(client, keys, error, error_bytes);
+        status = open_seal(client, error, error_bytes);
     client->net = status == 0 ? extras->net : NULL;
     client->descriptor = -1;
     if (status == 0 && client->net == NULL)
@@ -206,6 +226,7 @@ void torc_client_close(struct torc_client *client)
     if (client->net != NULL)
         client->net->ops->close(client->net);
     host_seal_free(&client->seal);
+    explicit_bzero(&client->policy, sizeof client->policy);
     explicit_bzero(&client->keys, sizeof client->keys);
     if (client->memory != NULL)
         munmap(client->memory, client->memory_bytes);

@@ -34,6 +34,16 @@ struct client_call_slot {
 };
 #define CLIENT_NO_SLOT UINT32_MAX
 
+/* What a client fetched of the cluster's accounts (client_account.c). */
+struct client_accounts {
+    bool is_asking, has_answer;
+    enum torc_status status;    /* of the answer */
+    uint16_t member;            /* that was asked last */
+    struct account own;         /* id 0: not known */
+    struct account_table table; /* of the answer; its rows are not by slot if it has only `own` */
+    struct account row[ACCOUNTS_MAX];
+};
+
 struct torc_client {
     struct client_core *core;
     void *memory;
@@ -47,12 +57,14 @@ struct torc_client {
     bool inside;     /* a callback runs */
     uint16_t bucket; /* of calls that name none */
     uint64_t wake_ns;
-    /* Where the client has a key file. */
+    /* Where the client has a key file or an account. */
+    struct seal_policy policy;
     struct seal_keys keys;
     struct host_seal seal;
     struct host_keys_watch watch;
     uint64_t look_ns; /* the next look at it */
     struct torc_tx tx[TORC_TX_BURST];
+    struct client_accounts accounts;
 };
 
 uint64_t client_now_ns(void);

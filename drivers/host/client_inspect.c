@@ -32,6 +32,8 @@ static void describe(const struct ring *ring, struct torc_ring_info *info)
 /* Why there is no ring; after the time has passed. */
 static int no_ring(const struct torc_client *client)
 {
+    if (client_core_is_denied(client->core))
+        return -TORC_EPERM;
     return client_core_counters(client->core)->version_refusals != 0 ? -TORC_EVERSION
                                                                      : -TORC_ETIMEDOUT;
 }
@@ -152,6 +154,9 @@ static int stats_error(const struct stats_wait *wait)
         return -TORC_ETIMEDOUT;
     case TORC_STATUS_FULL:
         return -TORC_ETOOBIG;
+    case TORC_STATUS_DENIED:
+    case TORC_STATUS_FORBIDDEN:
+        return -TORC_EPERM;
     default:
         return -TORC_EREFUSED;
     }
@@ -285,6 +290,8 @@ int torc_client_change(struct torc_client *client, const struct torc_change *cha
 {
     if (change == NULL || result == NULL ||
         (change->name != NULL && strlen(change->name) >= TORC_MEMBER_NAME_BYTES))
+        return -TORC_EINVAL;
+    if ((uint32_t)change->verb == WIRE_VERB_ACCOUNT) /* its question is longer */
         return -TORC_EINVAL;
     struct wire_admin question = {.verb = (uint32_t)change->verb,
         .id = change->node,

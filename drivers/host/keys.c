@@ -11,6 +11,7 @@
 #include <torc/error.h>
 
 #include "drivers/crypt/crypt.h"
+#include "drivers/host/account.h"
 
 #define FILE_BYTES_MAX 4096u
 #define OTHERS         (S_IROTH | S_IWOTH | S_IWGRP)
@@ -37,7 +38,7 @@ static int digit_of(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-static bool take_digits(const char *text, uint8_t bytes[SEAL_SECRET_BYTES])
+bool host_keys_digits(const char *text, uint8_t bytes[SEAL_SECRET_BYTES])
 {
     if (strlen(text) != 2 * (size_t)SEAL_SECRET_BYTES)
         return false;
@@ -73,10 +74,19 @@ static int take_key(
         return wrong(line, "expected \"key NUMBER DIGITS\"; torc key new makes such a line");
     if (secret->number != 0)
         return wrong(line, "a third key; remove the line with the lowest number");
-    if (!take_digits(digits, secret->bytes))
+    if (!host_keys_digits(digits, secret->bytes))
         return wrong(line, "a key has 64 hexadecimal digits; copy the line again");
     secret->number = (uint32_t)value;
     return 0;
+}
+
+static int take_account(
+    const struct line *line, const char *name, const char *secret, struct seal_policy *policy)
+{
+    const char *fault =
+        secret != NULL ? host_account_policy(name, secret, policy)
+                       : "an account is \"account NAME SECRET\"; torc account secret prints it";
+    return fault != NULL ? wrong(line, fault) : 0;
 }
 
 static int take_line(const struct line *line, char *text, struct seal_policy *policy)
@@ -89,10 +99,17 @@ static int take_line(const struct line *line, char *text, struct seal_policy *po
     const char *first = strtok_r(NULL, space, &rest);
     const bool is_mode = strcmp(word, "protect:") == 0;
     const char *second = is_mode || first == NULL ? NULL : strtok_r(NULL, space, &rest);
-    if (!is_mode && strcmp(word, "key") != 0)
-        return wrong(line, "expected \"protect: ...\" or \"key NUMBER DIGITS\"");
+    const bool is_account = strcmp(word, "account") == 0;
+    if (!is_mode && !is_account && strcmp(word, "key") != 0)
+        return wrong(
+            line, "expected \"protect: ...\" or \"key NUMBER DIGITS\", or \"account NAME SECRET\"");
+    if (policy->account != 0 ||
+        (is_account && (policy->mode != UINT32_MAX || policy->secret[0].number != 0)))
+        return wrong(line, "an account's file has only the line \"account NAME SECRET\"");
     if (strtok_r(NULL, space, &rest) != NULL)
         return wrong(line, "unexpected text at the end of the line");
+    if (is_account)
+        return take_account(line, first, second, policy);
     return is_mode ? take_mode(line, first, policy) : take_key(line, first, second, policy);
 }
 

@@ -3,8 +3,11 @@
  * The key file: whether packets are protected, and by which secrets (docs/SECURITY.md).
  *
  *   protect: sign
- *   key 1 7b6f...       64 hexadecimal digits; or two such lines, with numbers that follow each
- * other
+ *   key 1 7b6f...       64 hexadecimal digits; or two such lines, with consecutive numbers
+ *
+ * An account's file is read in the same way. It has one line, and sets the policy's `account`:
+ *
+ *   account NAME SECRET
  */
 #ifndef HOST_KEYS_H
 #define HOST_KEYS_H
@@ -46,6 +49,9 @@ struct host_keys_watch {
  */
 bool host_keys_changed(struct host_keys_watch *watch, int *result, struct seal_policy *policy,
     char error[HOST_KEYS_ERROR_BYTES]);
+
+/* Reads exactly 64 hexadecimal digits. False: the text is something else. */
+bool host_keys_digits(const char *text, uint8_t bytes[SEAL_SECRET_BYTES]);
 
 /* 16 digits by which people compare secrets; they say nothing of it. */
 void host_keys_print(const struct seal_secret *secret, char digits[17]);

@@ -40,7 +40,7 @@ endif
 host_text = static_library('torc_host_text', files('endpoint.c', 'nearest.c', 'units.c'),
   c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
 # The key file, and what signs packets by it.
-host_seal = static_library('torc_host_seal', files('keys.c', 'seal.c'), c_args: '-D_GNU_SOURCE',
+host_seal = static_library('torc_host_seal', files('account.c', 'keys.c', 'seal.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], pic: true)
 # The configuration by itself, for those who run no node.
 host_config = static_library('torc_host_config', files('config.c', 'config_check.c',
@@ -73,7 +73,7 @@ import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-no
 # libtorc: the client library, shared and static; the engine's parts that it needs are inside.
 client_map = meson.current_source_dir() / 'client.map'
 libtorc = both_libraries('torc',
-  files('client.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c', 'client_scan.c', 'client_seeds.c', 'client_sync.c'),
+  files('client.c', 'client_account.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c', 'client_scan.c', 'client_seeds.c', 'client_sync.c'),
   c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   dependencies: [engine_deps, crypt_deps], link_whole: [engine, net_socket, host_text, host_seal, crypt],
   link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed'], link_depends: client_map,

@@ -444,6 +444,16 @@ static int ask(struct torc_node *node, enum host_question_about about, char *tex
     return host_question_ask(&node->question, about, text, bytes);
 }
 
+int torc_node_account(
+    struct torc_node *node, const char *name, const char *secret, struct torc_account *account)
+{
+    struct host_login login = {.name = name, .secret = secret, .account = account};
+    if (name == NULL || secret == NULL)
+        return -TORC_EINVAL;
+    const int code = ask(node, HOST_QUESTION_LOGIN, (char *)&login, sizeof login);
+    return code != 0 ? code : login.result;
+}
+
 int torc_node_stats(struct torc_node *node, char *text, size_t bytes)
 {
     return ask(node, HOST_QUESTION_STATS, text, bytes);

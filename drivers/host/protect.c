@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/host/protect.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include <torc/error.h>
 
 #include "drivers/crypt/crypt.h"
+#include "drivers/host/account.h"
 #include "drivers/host/host.h"
 #include "engine/membership/control.h"
 #include "engine/node/protect.h"
@@ -66,7 +68,56 @@ static void tell_refused(struct torc_node *node, struct host_protect *protect, u
     protect->refuse_ns = now_ns + REFUSE_NS;
 }
 
+/* Names the last refusal of each kind, at most once in REFUSE_NS. */
+static void tell_refused_accounts(struct torc_node *node, struct host_protect *protect,
+    const struct account_refusals *refusals, uint64_t now_ns)
+{
+    const struct ring *ring = node_ring(node->engine);
+    for (enum account_refusal why = 0; why < ACCOUNT_TAKEN; why++) {
+        if (refusals->count[why] == protect->told[why] || now_ns < protect->tell_ns[why])
+            continue;
+        const uint64_t last = refusals->last[why];
+        const struct account *account =
+            ring != NULL ? account_find(&ring->accounts, (uint16_t)last) : NULL;
+        char from[32];
+        address_text((struct torc_addr){(uint32_t)(last >> 32), (uint16_t)(last >> 16)}, from);
+        host_trace(&node->trace,
+            "account: %s: %" PRIu64 " more, the last of account %u (%s) from %s: %s",
+            account_refusal_name(why), refusals->count[why] - protect->told[why], (uint16_t)last,
+            account != NULL ? account->name : "no name", from, account_refusal_text(why));
+        protect->told[why] = refusals->count[why];
+        protect->tell_ns[why] = now_ns + REFUSE_NS;
+    }
+}
+
+void host_protect_login(const struct torc_node *node, struct host_login *login)
+{
+    const struct ring *ring = node_ring(node->engine);
+    const struct account *account = ring != NULL && node->protect != NULL
+                                        ? host_account_check(&node->protect->running,
+                                              &ring->accounts, login->name, login->secret)
+                                        : NULL;
+    login->result = account != NULL ? 0 : ring == NULL ? -TORC_EAGAIN : -TORC_EPERM;
+    if (account != NULL && login->account != NULL)
+        host_account_describe(account, login->account);
+}
+
 /* ---- the file ---- */
+
+/* host_keys_changed for a node, which cannot use an account's file. */
+static bool keys_changed(struct host_protect *protect, int *result, struct seal_policy *policy,
+    char error[HOST_KEYS_ERROR_BYTES])
+{
+    if (!host_keys_changed(&protect->watch, result, policy, error))
+        return false;
+    if (*result == 0 && policy->account != 0) {
+        snprintf(error, HOST_KEYS_ERROR_BYTES,
+            "%.300s: is an account's file; a node needs the cluster's key file",
+            protect->watch.path);
+        *result = -TORC_ECONFIG;
+    }
+    return true;
+}
 
 static bool make_seals(struct torc_node *node, struct host_protect *protect)
 {
@@ -120,7 +171,7 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
     char error[HOST_KEYS_ERROR_BYTES], text[96];
     struct seal_policy read;
     int result;
-    if (!host_keys_changed(&protect->watch, &result, &read, error))
+    if (!keys_changed(protect, &result, &read, error))
         return;
     if (result == 0) {
         protect->wanted = read;
@@ -132,7 +183,7 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
     }
 }
 
-static void tell_stats(struct torc_node *node, const struct host_protect *protect)
+static void tell_stats(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
     struct control_protect stats = {.there = true,
         .mode = seal_mode_name((enum seal_mode)protect->running.mode),
@@ -142,7 +193,10 @@ static void tell_stats(struct torc_node *node, const struct host_protect *protec
 #define TELL_SUM(name, text) stats.counters.name += COUNT_READ(counters->name);
         SEAL_COUNTERS(TELL_SUM)
 #undef TELL_SUM
+        account_refusals_add(&stats.refusals, &protect->seal[i].seal->refusals);
     }
+    node_account_refusals(node->engine, &stats.refusals);
+    tell_refused_accounts(node, protect, &stats.refusals, now_ns);
     node_protect_stats(node->engine, &stats);
 }
 
@@ -161,7 +215,7 @@ void host_protect_tick(struct torc_node *node, uint64_t now_ns)
         return;
     approach(node, protect);
     tell_refused(node, protect, now_ns);
-    tell_stats(node, protect);
+    tell_stats(node, protect, now_ns);
 }
 
 /* ---- begin and end ---- */
@@ -180,7 +234,7 @@ int host_protect_open(struct torc_node *node, char *error, size_t error_bytes)
     memset(protect, 0, sizeof *protect);
     snprintf(protect->watch.path, sizeof protect->watch.path, "%s", node->keys_path);
     node->protect = protect;
-    if (!host_keys_changed(&protect->watch, &result, &protect->wanted, why))
+    if (!keys_changed(protect, &result, &protect->wanted, why))
         return 0;
     if (result == 0 || result == -TORC_ENOTFOUND) {
         if (result != 0)

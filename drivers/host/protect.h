@@ -7,7 +7,7 @@
 #ifndef HOST_PROTECT_H
 #define HOST_PROTECT_H
 
-#include <torc/types.h>
+#include <torc/account.h>
 
 #include "drivers/host/keys.h"
 #include "drivers/host/seal.h"
@@ -20,11 +20,13 @@ struct host_protect {
     struct seal_policy wanted;    /* as the file had it when it was last right */
     struct seal_policy running;   /* what the seals do */
     struct host_seal seal[TORC_WORKERS_MAX];
-    bool made;          /* the seals are there */
-    uint64_t look_ns;   /* the next look at the file and at other members */
-    uint64_t refused;   /* seal.refused as it was last told */
-    uint64_t refuse_ns; /* the next time that one is told */
-    char said[160];     /* what the node waits for, as it was last told */
+    bool made;                       /* the seals are there */
+    uint64_t look_ns;                /* the next look at the file and at other members */
+    uint64_t refused;                /* seal.refused as it was last told */
+    uint64_t refuse_ns;              /* the next time that one is told */
+    uint64_t told[ACCOUNT_TAKEN];    /* refusals of accounts when the log last named one */
+    uint64_t tell_ns[ACCOUNT_TAKEN]; /* the next time that it may */
+    char said[160];                  /* what the node waits for, as it was last told */
 };
 
 /*
@@ -36,6 +38,15 @@ int host_protect_open(struct torc_node *node, char *error, size_t error_bytes);
 int host_protect_start(struct torc_node *node, char *error, size_t error_bytes);
 /* Control's thread, now and then. */
 void host_protect_tick(struct torc_node *node, uint64_t now_ns);
+
+/* The question of torc_node_account. Control's thread answers it. */
+struct host_login {
+    const char *name, *secret;
+    struct torc_account *account; /* may be NULL */
+    int result;
+};
+void host_protect_login(const struct torc_node *node, struct host_login *login);
+
 /* No thread runs any more. */
 void host_protect_close(struct torc_node *node);
 

@@ -10,6 +10,7 @@
 #include <torc/error.h>
 
 #include "drivers/host/host.h"
+#include "drivers/host/protect.h"
 
 #define PATIENCE_S 1 /* a control thread that does not answer for this long is busy or hangs */
 
@@ -91,6 +92,9 @@ void host_question_answer(struct torc_node *node)
     if (question->is_open) {
         if (question->about == HOST_QUESTION_RING) {
             question->bytes = write_ring(question, node_ring(node->engine));
+        } else if (question->about == HOST_QUESTION_LOGIN) {
+            host_protect_login(node, (struct host_login *)(void *)question->text);
+            question->bytes = 0;
         } else {
             const char *text = question->about == HOST_QUESTION_STATS
                                    ? node_stats_text(node->engine, &bytes)

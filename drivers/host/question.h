@@ -12,7 +12,12 @@
 
 struct torc_node;
 
-enum host_question_about { HOST_QUESTION_STATS, HOST_QUESTION_STATUS, HOST_QUESTION_RING };
+enum host_question_about {
+    HOST_QUESTION_STATS,
+    HOST_QUESTION_STATUS,
+    HOST_QUESTION_RING,
+    HOST_QUESTION_LOGIN /* `text` is a struct host_login */
+};
 
 struct host_question {
     pthread_mutex_t turn; /* held by the thread that asks */

@@ -9,6 +9,7 @@
 
 #include "drivers/host/crash.h"
 #include "engine/base/assert.h"
+#include "engine/node/protect.h"
 #include "engine/ring/publish.h"
 
 /* Packets from other workers' queues that one loop takes before those of its own queue. */
@@ -47,8 +48,10 @@ static void step(struct host_worker *worker, uint32_t rx_count, uint32_t tx_coun
         (burst->now_ns < worker->until_ns ? burst->now_ns : worker->until_ns) - worker->asleep_ns;
     worker->asleep_ns = worker->until_ns = 0;
     struct seal *seal = __atomic_load_n(&worker->seal, __ATOMIC_ACQUIRE);
-    if (seal != NULL)
+    if (seal != NULL) {
+        node_seal_accounts(worker->engine, seal);
         seal_receive(seal, burst);
+    }
     const bool disk = worker->disk.disk != NULL;
     if (disk)
         (void)host_disk_fetch(&worker->disk, worker->engine);

@@ -39,6 +39,12 @@ void mailbox_init(struct mailbox *mailbox, struct arena *arena, uint32_t slots);
 bool mailbox_put(
     struct mailbox *mailbox, const void *data, uint32_t bytes, struct torc_addr address);
 
+/* Producer. Returns the number of packets that were not taken yet. */
+static inline uint64_t mailbox_used(const struct mailbox *mailbox)
+{
+    return mailbox->put - __atomic_load_n(&mailbox->taken, __ATOMIC_RELAXED);
+}
+
 /* Consumer. The oldest packet, which stays in its place until mailbox_pop; NULL if there is none.
  */
 const struct mailbox_packet *mailbox_peek(struct mailbox *mailbox);

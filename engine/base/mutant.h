@@ -362,6 +362,34 @@
     X(control_by_all_workers, "a packet for control counts once for each worker")                  \
     X(old_command_taken, "an operator's command counts whenever it comes")                         \
     X(refusal_measures_path, "a refusal that anybody may have sent counts as an answer")           \
+    X(time_runs_away, "ends that take over each other's time speed it up")                         \
+    /* accounts (engine/seal/account.h) */                                                         \
+    X(account_as_member, "an account's key signs packets of any type")                             \
+    X(account_sets_time, "nodes take over the time of an account's packets")                       \
+    X(account_in_any_place, "an account's sender is found by its life alone")                      \
+    X(account_takes_all_places, "one account may have all places of a set")                        \
+    X(dead_account_keeps_places, "senders of a removed account keep their places")                 \
+    X(renewal_keeps_secret, "an account's secret does not depend on its salt")                     \
+    X(account_key_kept, "a worker keeps the key of an account that was renewed")                   \
+    X(answer_by_cluster_key, "answers to accounts are signed with the cluster's key")              \
+    X(answers_mixed, "answers for several accounts share a packet")                                \
+    X(account_never_encrypts, "an account's client does not encrypt although nodes do")            \
+    X(session_of_any_account, "a request may name the session of another account")                 \
+    X(opener_of_any_account, "an opening finds the session of another account")                    \
+    X(frozen_scan_of_any_account, "an account continues the frozen scan of another")               \
+    X(rights_unchecked, "every account may read and write")                                        \
+    X(anybody_restores, "an account without the right admin may raise versions")                   \
+    X(prefix_unchecked, "an account may use keys outside its prefixes")                            \
+    X(large_key_unchecked, "the key of a write in fragments is not checked")                       \
+    X(bucket_of_anybody, "an account may use all buckets")                                         \
+    X(scan_of_all_prefixes, "an account's scan lists keys outside its prefixes")                   \
+    X(backup_of_all_buckets, "an account's frozen scan may read all buckets")                      \
+    X(rate_unlimited, "an account's rate is not kept")                                             \
+    X(accounts_fill_mailbox, "accounts may fill the mailbox of control")                           \
+    X(anybody_administers, "every account has the right admin")                                    \
+    X(accounts_make_accounts, "an account with the right admin may change accounts")               \
+    X(old_renewal_taken, "a renewal that comes late brings its secret back")                       \
+    X(older_gets_accounts, "accounts are added while a member runs a release without them")        \
     X(time_unheard, "ends do not take over the time of whoever is ahead")
 
 #define MUTANT_NAME(name, what) MUTANT_##name,

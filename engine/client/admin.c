@@ -39,15 +39,20 @@ static void admin_send(struct client_core *core)
     if (tx == NULL)
         return;
     const struct wire_packet header = {.type = WIRE_ADMIN,
+        .sender = core->config.account,
         .sender_incarnation = core->life,
         .receiver_incarnation = receiver(core, admin->to),
         .number = core->packet_number++};
     struct wire_builder builder;
     wire_start(&builder, tx->data, core->packet_bytes, &header);
     /* As long as the answer: no node sends more than it was sent. */
-    struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_ADMIN, sizeof(struct wire_answer));
+    const uint32_t used = wire_admin_bytes(&admin->question);
+    struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_ADMIN,
+        used > sizeof(struct wire_answer) ? used : sizeof(struct wire_answer));
     memset(frame + 1, 0, sizeof(struct wire_answer) - sizeof *frame);
     memcpy(frame + 1, &admin->question.frame + 1, sizeof admin->question - sizeof *frame);
+    memcpy(
+        (uint8_t *)frame + sizeof admin->question, admin->account, used - sizeof admin->question);
     tx->bytes = wire_seal(&builder, core->ring->cluster);
     tx->to = admin->to;
 }
@@ -69,6 +74,7 @@ int client_core_admin(struct client_core *core, const struct wire_admin *questio
         .deadline_ns = deadline_ns,
         .done = done,
         .context = context};
+    memcpy(admin->account, question + 1, wire_admin_bytes(question) - sizeof *question);
     admin->question.cluster = core->ring->cluster;
     if (admin->question.epoch == 0)
         admin->question.epoch = core->ring->epoch;

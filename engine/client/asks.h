@@ -56,6 +56,7 @@ struct client_admin {
     uint8_t hint;
     uint32_t redirects;
     struct wire_admin question;
+    uint8_t account[WIRE_ACCOUNT_BYTES]; /* follows it, with WIRE_VERB_ACCOUNT */
     struct torc_addr to;
     uint64_t due_ns, deadline_ns;
     client_admin_done done;

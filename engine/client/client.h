@@ -44,6 +44,7 @@ struct client_config {
     uint64_t rto_max_ns;     /* bound of the exponential backoff */
     uint64_t fetch_retry_ns; /* before the next seed is asked for the ring */
     uint64_t ring_poll_ns;   /* between looks for a newer ring, at first; up to a few times that */
+    uint16_t account;        /* id, as the secret says; 0: none */
     bool is_signed;          /* its packets may be: an answer to another client must not pass */
     bool spread_reads;       /* over all full members of a chain; else its tail answers them */
 };
@@ -151,6 +152,8 @@ const char *client_core_trouble(const struct client_core *core);
 
 /* There is no ring, and waiting will not bring one: trouble says why. */
 bool client_core_is_stuck(const struct client_core *core);
+/* Nodes refuse this client's account, and none has answered since: trouble says why. */
+bool client_core_is_denied(const struct client_core *core);
 
 /*
  * The caller's port could not send a packet to `to`: the way there has that MTU. What was too long
@@ -166,7 +169,8 @@ void client_core_look(struct client_core *core);
  * Tells control to change something (engine/wire/control.h): `request` and `cluster` are filled in
  * here, and `epoch` where it is 0. done() gets the answer, valid during the call, or NULL and
  * TIMED_OUT, or NOT_READY where no leader was found: it may have been done. 0; -TORC_EAGAIN:
- * another is under way; -TORC_EINVAL: no ring yet; -TORC_ESTOPPED.
+ * another is under way; -TORC_EINVAL: no ring yet; -TORC_ESTOPPED. With WIRE_VERB_ACCOUNT, a struct
+ * account follows *question in memory.
  */
 typedef void (*client_admin_done)(
     void *context, enum torc_status status, const struct wire_answer *answer);

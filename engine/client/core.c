@@ -267,8 +267,8 @@ const struct ring *client_core_ring(const struct client_core *core)
 
 bool client_core_is_stuck(const struct client_core *core)
 {
-    return core->ring == NULL &&
-           (core->version_refused || core->ring_too_large || core->mtu.narrow);
+    return core->ring == NULL && (core->version_refused || core->ring_too_large ||
+                                     core->mtu.narrow || client_core_is_denied(core));
 }
 
 void client_core_look(struct client_core *core)
@@ -341,12 +341,17 @@ void client_core_stop(struct client_core *core)
         if (core->requests[i].state != CLIENT_FREE)
             client_end(core, &core->requests[i], 0, TORC_STATUS_STOPPED);
     core->submitted_taken = core->submitted_put;
+    client_end_asks(core, TORC_STATUS_STOPPED);
+}
+
+void client_end_asks(struct client_core *core, enum torc_status status)
+{
     if (core->info_fetch.active) {
         core->info_fetch.active = false;
-        core->info_done(core->info_context, TORC_STATUS_STOPPED, 0);
+        core->info_done(core->info_context, status, 0);
     }
     if (core->admin.active) {
         core->admin.active = false;
-        core->admin.done(core->admin.context, TORC_STATUS_STOPPED, NULL);
+        core->admin.done(core->admin.context, status, NULL);
     }
 }

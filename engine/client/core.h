@@ -226,7 +226,9 @@ struct client_core {
     bool version_refused;     /* none of the seeds does */
     uint32_t ring_unanswered; /* questions for the ring in a row */
     bool ring_too_large;      /* for this configuration */
-    uint8_t seed_status; /* last enum torc_status that a node gave instead of the ring; 0: none */
+    uint8_t seed_status;  /* last enum torc_status that a node gave instead of the ring; 0: none */
+    uint8_t denials;      /* refusals of this client's packets in a row (denied.c) */
+    uint64_t denied_done; /* counters.done at the last of them */
     const char *trouble;
     char reason[1024]; /* why a node has no ring, as it says */
     struct client_fetch ring_fetch, info_fetch;
@@ -561,6 +563,14 @@ void client_fetch_again(struct client_core *core);
 
 void client_fetch_step(struct client_core *core);
 void client_chunk(struct client_core *core, uint64_t number, const struct wire_chunk *chunk);
+/* Copies a node's reason to `reason` from that byte on, and makes it the client's trouble. */
+void client_take_reason(struct client_core *core, uint32_t from, const struct wire_chunk *chunk);
+/* A node refused the packets of a fetch; or it answered one. */
+void client_denied(
+    struct client_core *core, const struct client_fetch *fetch, const struct wire_chunk *chunk);
+void client_accepted(struct client_core *core);
+/* Ends the questions for texts and the operator's command, if there are any. */
+void client_end_asks(struct client_core *core, enum torc_status status);
 void client_refused_version(struct client_core *core, uint64_t number);
 /* Asks for a newer ring, soon; how soon depends on how often that was in vain. */
 void client_ring_want(struct client_core *core);

@@ -47,6 +47,7 @@ bool client_ask_control(struct client_core *core, const struct wire_packet *head
 static bool send_info(struct client_core *core, const struct client_fetch *fetch, uint32_t offset)
 {
     const struct wire_packet header = {.type = WIRE_INFO,
+        .sender = core->config.account,
         .sender_incarnation = core->life,
         .receiver_incarnation = fetch->incarnation,
         .number = fetch->nonce + offset / CLIENT_PIECE_MIN};
@@ -465,14 +466,14 @@ static bool is_news(struct client_core *core, const struct wire_chunk *chunk)
 }
 
 /* Why there is no ring: in the node's own words, if it has some. They may end up on a terminal. */
-static void take_reason(struct client_core *core, const struct wire_chunk *chunk)
+void client_take_reason(struct client_core *core, uint32_t from, const struct wire_chunk *chunk)
 {
     const char *text = (const char *)(chunk + 1);
-    const size_t room = sizeof core->reason - 1;
+    const size_t room = sizeof core->reason - 1 - from;
     const size_t bytes = chunk->bytes < room ? chunk->bytes : room;
     for (size_t i = 0; i < bytes; i++)
-        core->reason[i] = (char)(text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
-    core->reason[bytes] = 0;
+        core->reason[from + i] = (char)(text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
+    core->reason[from + bytes] = 0;
     core->trouble = bytes > 0 ? core->reason : torc_status_text(chunk->status);
 }
 
@@ -486,8 +487,10 @@ static void ring_chunk(struct client_core *core, const struct wire_chunk *chunk)
         if (chunk_problem(core, fetch, chunk) == TORC_STATUS_WRONG_EPOCH)
             return;
         core->seed_status = (uint8_t)chunk->status; /* waits its time, then asks the next */
-        if (core->ring == NULL && !core->ring_too_large)
-            take_reason(core, chunk);
+        if (chunk->status == TORC_STATUS_DENIED)
+            client_denied(core, fetch, chunk);
+        else if (core->ring == NULL && !core->ring_too_large)
+            client_take_reason(core, 0, chunk);
         return;
     }
     if (fetch->first && chunk->total > fetch->capacity) {
@@ -526,15 +529,22 @@ static bool is_answer(const struct client_fetch *fetch, uint32_t kind, uint64_t 
 
 /*
  * A refusal of packets that are not signed as they should be (engine/seal/refusal.c) is not signed,
- * so anybody may have sent it. It only says why there is no ring.
+ * so anybody may have sent it. It says why there is no ring, or why an account gets no answers.
  */
 void client_chunk(struct client_core *core, uint64_t number, const struct wire_chunk *chunk)
 {
     const bool is_hint = chunk->status == TORC_STATUS_DENIED && !MUTANT(refusal_measures_path);
     if (is_hint && core->ring != NULL) {
-        core->counters.drop_unasked++;
+        if (is_answer(&core->ring_fetch, WIRE_INFO_RING, number))
+            client_denied(core, &core->ring_fetch, chunk);
+        else if (is_answer(&core->info_fetch, core->info_fetch.kind, number))
+            client_denied(core, &core->info_fetch, chunk);
+        else
+            core->counters.drop_unasked++;
         return;
     }
+    if (!is_hint)
+        client_accepted(core);
     if (!is_hint && client_mtu_chunk(core, number))
         return;
     if (is_answer(&core->ring_fetch, chunk->kind, number))

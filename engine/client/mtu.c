@@ -157,8 +157,10 @@ static void ask(struct client_core *core)
     else if (mtu->rounds > 1 && mtu->answered == 0)
         mtu->to = client_draw_member(core); /* the first may be down */
     for (uint32_t i = 0; i < end; i++) {
-        const struct wire_packet header = {
-            .type = WIRE_INFO, .sender_incarnation = core->life, .number = mtu->nonce | i};
+        const struct wire_packet header = {.type = WIRE_INFO,
+            .sender = core->config.account,
+            .sender_incarnation = core->life,
+            .number = mtu->nonce | i};
         if (!client_ask_control(
                 core, &header, &info, client_mtu_packet_bytes(core, mtu_of[i]), mtu->to))
             return;

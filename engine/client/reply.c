@@ -22,6 +22,7 @@ enum client_advice client_advice_on(uint16_t status)
     case TORC_STATUS_SETTLING:
     case TORC_STATUS_NO_SPACE:
     case TORC_STATUS_SESSIONS_FULL:
+    case TORC_STATUS_RATE_LIMIT:
         return CLIENT_TRY_AGAIN;
     case TORC_STATUS_WRONG_NODE:
     case TORC_STATUS_WRONG_EPOCH:
@@ -166,6 +167,7 @@ static __attribute__((noinline)) void not_ok(
     case TORC_STATUS_OUT_OF_RANGE:
     case TORC_STATUS_INVALID:
     case TORC_STATUS_NO_SERVICE:
+    case TORC_STATUS_FORBIDDEN:
         end_with(core, request, TORC_REFUSED, reply);
         return;
     case TORC_STATUS_CHANGED:
@@ -235,7 +237,7 @@ __attribute__((flatten)) void client_reply(
         client_session_opened(core, partition, reply);
         return;
     }
-    const bool write = (reply->session.epoch | reply->session.number) != 0;
+    const bool write = reply->session.number != 0;
     struct client_request *request =
         write ? answered_write(core, partition, reply) : answered_read(core, partition, reply);
     if (request == NULL || !request->sent) {

@@ -170,6 +170,7 @@ static void add_member(struct client_core *core, const struct ring *ring, uint16
         *destination = (struct client_destination){
             .address = member->address,
             .header = {.type = WIRE_REQUEST,
+                .sender = core->config.account,
                 .sender_incarnation = core->life,
                 .receiver_worker = worker,
                 .receiver_incarnation = member->incarnation},

@@ -152,7 +152,7 @@ void client_wire_read(const struct client_core *core, const struct client_reques
     describe(request, bytes, wire);
     wire->number ^= core->read_mask;
     wire->argument &= ~(uint64_t)UINT32_MAX;
-    wire->session = (struct wire_session){0};
+    wire->session = wire_no_session(core->config.account);
     wire->awaited_behind = (uint16_t)answer_bytes(core, request);
 }
 
@@ -238,7 +238,8 @@ static bool add_opening(struct client_core *core, struct client_destination *des
     const struct client_request *request)
 {
     const struct client_session *session = client_session_of(core, request);
-    const struct wire_request open = {.session = {.epoch = core->life},
+    const struct wire_request open = {
+        .session = {.epoch = core->life, .number = core->config.account},
         .operation = WIRE_OP_SESSION_OPEN,
         .argument = session->nonce};
     if (session->id.number != 0 && !client_send_close(core, request->partition))

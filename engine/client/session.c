@@ -229,7 +229,7 @@ __attribute__((noinline)) void client_session_opened(
         not_opened(core, session, reply);
         return;
     }
-    if ((id.epoch | id.number) == 0) {
+    if (wire_is_no_session(&id)) {
         core->counters.drop_bad_reply++;
         return;
     }

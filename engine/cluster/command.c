@@ -39,6 +39,8 @@ static size_t command_bytes(uint8_t type, unsigned count)
         return sizeof(struct command_bucket);
     case COMMAND_TRANSFERS:
         return sizeof(struct command_transfers);
+    case COMMAND_ACCOUNT:
+        return sizeof(struct command_account);
     case COMMAND_MOVE:
         return sizeof(struct command_move) + count * sizeof(struct command_place);
     }
@@ -142,6 +144,8 @@ bool command_sound(const void *bytes, size_t count)
         return class_sound(bytes);
     if (head->type == COMMAND_BUCKET)
         return bucket_sound(bytes);
+    if (head->type == COMMAND_ACCOUNT)
+        return ((const struct command_account *)bytes)->what - 1 < WIRE_ACCOUNT_REMOVE;
     if (head->type == COMMAND_DRAIN)
         return ((const struct command_member *)bytes)->on <= COMMAND_DRAIN_LEAVE;
     if (head->type == COMMAND_PLAN)

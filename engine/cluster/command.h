@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "engine/ring/bucket.h"
+#include "engine/seal/account.h"
 #include "engine/wire/control.h"
 
 #define COMMAND_BYTES 1024u
@@ -23,24 +24,25 @@
 #define COMMAND_PACKED __attribute__((packed))
 
 enum command_type {
-    COMMAND_FORM = 1,    /* an empty cluster, its shape */
-    COMMAND_ADD = 2,     /* a member that has not been heard yet */
-    COMMAND_UP = 3,      /* a member runs, as this incarnation */
-    COMMAND_DOWN = 4,    /* members whose leases have surely ended */
-    COMMAND_DRAIN = 5,   /* a member is to be emptied, or no longer */
-    COMMAND_REMOVE = 6,  /* a member is to go */
-    COMMAND_CLAIM = 7,   /* the first chains, over the members that are up; `count`: below */
-    COMMAND_STEPS = 8,   /* steps of single chains */
-    COMMAND_RESET = 9,   /* chains that wait may start empty */
-    COMMAND_SEVER = 10,  /* a member out of reach of data, or within it again */
-    COMMAND_REASON = 11, /* why a member is about to be isolated: changes no chain */
-    COMMAND_MOVE = 12,   /* members have other addresses */
-    COMMAND_TUNE = 13,   /* what the leader's configuration says of the cluster, and may change */
-    COMMAND_CLASS = 14,  /* a class more, and its chains */
-    COMMAND_BUCKET = 15, /* a bucket comes, changes or goes */
-    COMMAND_PLAN = 17,   /* members whose changes are staged, and their commit */
+    COMMAND_FORM = 1,     /* an empty cluster, its shape */
+    COMMAND_ADD = 2,      /* a member that has not been heard yet */
+    COMMAND_UP = 3,       /* a member runs, as this incarnation */
+    COMMAND_DOWN = 4,     /* members whose leases have surely ended */
+    COMMAND_DRAIN = 5,    /* a member is to be emptied, or no longer */
+    COMMAND_REMOVE = 6,   /* a member is to go */
+    COMMAND_CLAIM = 7,    /* the first chains, over the members that are up; `count`: below */
+    COMMAND_STEPS = 8,    /* steps of single chains */
+    COMMAND_RESET = 9,    /* chains that wait may start empty */
+    COMMAND_SEVER = 10,   /* a member out of reach of data, or within it again */
+    COMMAND_REASON = 11,  /* why a member is about to be isolated: changes no chain */
+    COMMAND_MOVE = 12,    /* members have other addresses */
+    COMMAND_TUNE = 13,    /* what the leader's configuration says of the cluster, and may change */
+    COMMAND_CLASS = 14,   /* a class more, and its chains */
+    COMMAND_BUCKET = 15,  /* a bucket comes, changes or goes */
+    COMMAND_ACCOUNT = 16, /* an account comes, gets another salt, or goes */
+    COMMAND_PLAN = 17,    /* members whose changes are staged, and their commit */
     COMMAND_TRANSFERS = 18, /* limits on transfers */
-    /* Kept: 16 an account, 19 which new operations heads may
+    /* Kept: 19 which new operations heads may
      * write, 20 a log that begins behind a number. */
     COMMAND_QUOTA = 21, /* how much a vnode may hold */
 };
@@ -249,6 +251,15 @@ struct COMMAND_PACKED command_bucket {
     struct ring_bucket bucket; /* id 0: the state gives it one; CLEARED: its id alone */
 };
 static_assert(sizeof(struct command_bucket) == 80, "bucket");
+
+/* ADD ignores id and renewals. RENEW and REMOVE have the row as the operator saw it, RENEW with the
+ * new salt. */
+struct COMMAND_PACKED command_account {
+    struct command_head head;
+    uint64_t what; /* enum wire_account_verb */
+    struct account account;
+};
+static_assert(sizeof(struct command_account) == 336, "account");
 
 enum command_step_type {
     COMMAND_JOIN = 1,    /* member is to join behind the tail */

@@ -18,6 +18,7 @@ void state_create(struct state *state, struct arena *arena, uint32_t partitions,
     state->chain = ARENA_ARRAY(arena, struct state_chain, partitions);
     state->place = ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * stride);
     state->bucket = ARENA_ARRAY(arena, struct ring_bucket, RING_BUCKETS_MAX);
+    state->accounts.row = ARENA_ARRAY(arena, struct account, ACCOUNTS_MAX);
     state->owner = ARENA_ARRAY(arena, uint16_t, partitions);
     state->row = ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * replicas);
 }
@@ -190,6 +191,9 @@ static void apply_formed(struct state *state, const void *command, struct state_
         break;
     case COMMAND_BUCKET:
         state_apply_bucket(state, command, result);
+        break;
+    case COMMAND_ACCOUNT:
+        state_apply_account(state, command, result);
         break;
     case COMMAND_MOVE:
         state_apply_move(state, command, result);

@@ -8,6 +8,7 @@
  *   state.c          apply; form                 state_chains.c   steps of chains, and chains whose
  *   state_image.c    snapshots, digest                            members come and go
  *   state_classes.c  classes, and their first chains
+ *   state_accounts.c accounts
  *   state_plan.c     changes of members that are staged, and committed together
  *   state_transfers.c  limits on transfers
  *
@@ -110,8 +111,10 @@ struct state {
     uint16_t bucket_next; /* id of the next one that is made */
     uint32_t committed;   /* number of the plan that was committed last; 0: none was */
     struct state_transfers transfers;
-    uint16_t *owner;          /* [partitions_room] scratch of the claim */
-    struct ring_replica *row; /* [partitions_room * replicas_room] likewise */
+    struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
+    uint16_t account_last;         /* id of the account that was added last */
+    uint16_t *owner;               /* [partitions_room] scratch of the claim */
+    struct ring_replica *row;      /* [partitions_room * replicas_room] likewise */
 };
 
 /* What a command did. */

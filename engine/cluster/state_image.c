@@ -2,8 +2,9 @@
  *
  * The cluster state as bytes: head | members | chains | classes | buckets, each record of fixed
  * size, so that a piece can be found by its number. Little-endian, packed. Version 1, which older
- * releases left on disks, has the same bytes without the last two. What is read back is believed
- * only once the state that it gives is sound.
+ * releases left on disks, has the same bytes without the last two. Version 3 is 2 with accounts
+ * behind it, and is written only once there was an account. What is read back is believed only once
+ * the state that it gives is sound.
  */
 #include <string.h>
 
@@ -11,9 +12,10 @@
 
 #include "engine/cluster/state_internal.h"
 
-#define IMAGE_MAGIC   0x54535443u /* "CTST" */
-#define IMAGE_VERSION 2u
-#define IMAGE_FORMER  1u
+#define IMAGE_MAGIC    0x54535443u /* "CTST" */
+#define IMAGE_VERSION  2u
+#define IMAGE_FORMER   1u
+#define IMAGE_ACCOUNTS 3u
 
 struct COMMAND_PACKED image_head {
     uint32_t magic;
@@ -94,14 +96,14 @@ size_t state_image_bytes(const struct state *state)
     size_t bytes = rows_bytes(state->slots, state->more + 1u, state->buckets);
     for (uint16_t i = 0; i <= state->more && state->formed; i++)
         bytes += chain_bytes(state_class(state, i)) * state_class(state, i)->partitions;
-    return bytes;
+    return bytes + (state->accounts.changes != 0 ? state_accounts_bytes(state->accounts.slots) : 0);
 }
 
 size_t state_image_bytes_most(const struct state *state)
 {
     const struct ring_class longest = {.replicas = (uint8_t)state->replicas_room};
     return rows_bytes(state->members_room, RING_CLASSES_MAX, RING_BUCKETS_MAX) +
-           chain_bytes(&longest) * state->partitions_room;
+           chain_bytes(&longest) * state->partitions_room + state_accounts_bytes(ACCOUNTS_MAX);
 }
 
 /* ---- writing ---- */
@@ -151,7 +153,7 @@ static struct image_class class_of(const struct state *state, uint16_t number)
 static struct image_head head_of(const struct state *state)
 {
     return (struct image_head){.magic = IMAGE_MAGIC,
-        .version = IMAGE_VERSION,
+        .version = state->accounts.changes != 0 ? IMAGE_ACCOUNTS : IMAGE_VERSION,
         .slots = state->slots,
         .epoch = state->epoch,
         .changes = state->changes,
@@ -221,7 +223,8 @@ uint64_t state_digest(const struct state *state)
         const struct image_class class = class_of(state, i);
         digest = XXH3_64bits_withSeed(&class, sizeof class, digest);
     }
-    return XXH3_64bits_withSeed(state->bucket, sizeof *state->bucket * state->buckets, digest);
+    digest = XXH3_64bits_withSeed(state->bucket, sizeof *state->bucket * state->buckets, digest);
+    return state_accounts_digest(state, digest);
 }
 
 void state_image_write(const struct state *state, uint8_t *out)
@@ -242,6 +245,8 @@ void state_image_write(const struct state *state, uint8_t *out)
         memcpy(out, &class, sizeof class);
     }
     memcpy(out, state->bucket, sizeof *state->bucket * state->buckets);
+    if (head.version == IMAGE_ACCOUNTS)
+        state_accounts_write(state, out + sizeof *state->bucket * state->buckets);
 }
 
 /* ---- reading ---- */
@@ -249,7 +254,8 @@ void state_image_write(const struct state *state, uint8_t *out)
 /* An image, and where its parts are. */
 struct image {
     struct image_head head; /* a copy */
-    const uint8_t *members, *chains, *classes, *buckets;
+    const uint8_t *members, *chains, *classes, *buckets, *accounts;
+    size_t accounts_bytes;
     uint16_t bucket_next;
     uint32_t committed;
     struct state_transfers transfers;
@@ -273,9 +279,10 @@ static uint64_t image_digest(const struct image *image)
     }
     for (uint16_t i = 0; i < head.classes; i++, at += sizeof(struct image_class))
         digest = XXH3_64bits_withSeed(at, sizeof(struct image_class), digest);
-    return head.version == IMAGE_FORMER
-               ? digest
-               : XXH3_64bits_withSeed(at, sizeof(struct ring_bucket) * head.buckets, digest);
+    if (head.version == IMAGE_FORMER)
+        return digest;
+    digest = XXH3_64bits_withSeed(at, sizeof(struct ring_bucket) * head.buckets, digest);
+    return state_accounts_digest_of(image->accounts, image->accounts_bytes, digest);
 }
 
 /* What each version has of classes and buckets. */
@@ -283,8 +290,8 @@ static bool counts_sound(const struct image_head *head)
 {
     if (head->version == IMAGE_FORMER)
         return (head->classes | head->buckets | head->level) == 0;
-    return head->version == IMAGE_VERSION && head->classes >= 1 &&
-           head->classes <= RING_CLASSES_MAX && head->buckets >= 1 &&
+    return (head->version == IMAGE_VERSION || head->version == IMAGE_ACCOUNTS) &&
+           head->classes >= 1 && head->classes <= RING_CLASSES_MAX && head->buckets >= 1 &&
            head->buckets <= RING_BUCKETS_MAX && head->level == 0;
 }
 
@@ -351,7 +358,11 @@ static bool image_open(
     if (count < sizeof *head)
         return false;
     memcpy(head, bytes, sizeof *head);
-    if (head->magic != IMAGE_MAGIC || !counts_sound(head) || head->formed != 1 ||
+    image->accounts_bytes = head->version == IMAGE_ACCOUNTS ? state_accounts_open(bytes, count) : 0;
+    count -= image->accounts_bytes;
+    image->accounts = bytes + count;
+    if ((head->version == IMAGE_ACCOUNTS && image->accounts_bytes == 0) ||
+        head->magic != IMAGE_MAGIC || !counts_sound(head) || head->formed != 1 ||
         head->claimed > 1 || state_form_fault(state, &head->form) != NULL ||
         head->slots > head->form.members_most ||
         count < rows_bytes(head->slots, head->classes, head->buckets))
@@ -375,8 +386,8 @@ bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *f
         return false;
     memcpy(&head, image, sizeof head);
     *form = head.form;
-    return head.magic == IMAGE_MAGIC &&
-           (head.version == IMAGE_VERSION || head.version == IMAGE_FORMER);
+    return head.magic == IMAGE_MAGIC && head.version >= IMAGE_FORMER &&
+           head.version <= IMAGE_ACCOUNTS;
 }
 
 static void read_member(struct state_member *member, const uint8_t *at)
@@ -505,6 +516,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->committed = image.committed;
     state->transfers = image.transfers;
     read_rows(state, &image);
+    state_accounts_read(state, image.accounts, image.accounts_bytes);
     state->claimed = head->claimed != 0;
     state->slots = head->slots;
     state->epoch = head->epoch;

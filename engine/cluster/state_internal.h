@@ -66,5 +66,17 @@ void state_apply_class(
     struct state *state, const struct command_class *command, struct state_result *result);
 void state_apply_claim(
     struct state *state, const struct command_head *claim, struct state_result *result);
+void state_apply_account(
+    struct state *state, const struct command_account *command, struct state_result *result);
+
+/* The accounts' part of an image, which is its end. A state that never had an account has none. */
+size_t state_accounts_bytes(uint32_t slots);
+uint64_t state_accounts_digest(const struct state *state, uint64_t digest);
+void state_accounts_write(const struct state *state, uint8_t *out);
+/* Returns the length of the part with which an image ends; 0 if it is not sound. */
+size_t state_accounts_open(const uint8_t *image, size_t bytes);
+/* Of a part that was opened; `bytes` 0: the image has none. */
+uint64_t state_accounts_digest_of(const uint8_t *part, size_t bytes, uint64_t digest);
+void state_accounts_read(struct state *state, const uint8_t *part, size_t bytes);
 
 #endif

@@ -21,6 +21,7 @@ static void answer_send(
     struct wire_packet header = control_header(m->control, WIRE_ANSWER);
     header.number = to->number;
     header.receiver_worker = to->worker;
+    header.receiver_incarnation = to->account;
     wire_start(&builder, buffer, sizeof buffer, &header);
     struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_ANSWER, sizeof *answer);
     answer->frame = *frame;
@@ -343,7 +344,11 @@ static void lead_admin(
         return;
     if (admin->verb == WIRE_VERB_BUCKET && bucket_request_answered(m, from, &named))
         return;
-    uint16_t bytes = command_of(m, admin, command);
+    const bool of_account = admin->verb == WIRE_VERB_ACCOUNT;
+    if (of_account && accounts_request_answered(m, from, admin))
+        return;
+    uint16_t bytes =
+        of_account ? accounts_command_of(asked, command) : command_of(m, admin, command);
     if (bytes == 0 || !command_sound(command, bytes)) {
         operator_answer(m, from, TORC_STATUS_INVALID,
             "the request is malformed, or from another release: use a torc of the cluster's "
@@ -405,11 +410,15 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
     struct operator_request to = {.request = admin->request,
         .from = from,
         .number = view->header.number,
-        .worker = view->header.sender_worker};
+        .worker = view->header.sender_worker,
+        .account = view->header.sender};
     m->counters.admin_received++;
     if (admin->request == 0)
         return;
-    if (admin->cluster != 0 && admin->cluster != m->control->cluster)
+    if (!accounts_is_admin(m, to.account, from))
+        operator_answer(m, &to, TORC_STATUS_FORBIDDEN,
+            "this account lacks the right admin: use one that has it, or the cluster's key file");
+    else if (admin->cluster != 0 && admin->cluster != m->control->cluster)
         operator_answer(
             m, &to, TORC_STATUS_INVALID, "this node belongs to another cluster: check --seed");
     else if (!m->leader.leading || m->consensus.phase == PHASE_FAILED)

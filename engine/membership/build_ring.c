@@ -63,7 +63,8 @@ struct ring *build_ring(struct membership *m, void *memory)
         .other = state->other,
         .member = m->ring.member,
         .bucket = state->bucket,
-        .buckets = state->buckets};
+        .buckets = state->buckets,
+        .accounts = state->accounts};
     const char *why = NULL;
     for (uint16_t i = 0; i < state->slots; i++)
         m->ring.member[i] = ring_member_of(&state->member[i]);

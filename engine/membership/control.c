@@ -16,6 +16,7 @@ static struct ring_spec control_largest(const struct control_config *config)
     membership_config_defaults(&m);
     spec.members = m.members_most;
     spec.buckets = RING_BUCKETS_MAX;
+    spec.accounts.slots = ACCOUNTS_MAX;
     spec.partitions = control_places(config);
     spec.replicas = control_replicas(config);
     return spec;

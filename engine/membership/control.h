@@ -56,6 +56,7 @@ struct control_protect {
     const char *mode; /* not copied */
     uint64_t key;     /* number of the newest */
     struct seal_counters counters;
+    struct account_refusals refusals; /* of seals, workers and control together */
 };
 
 /* A service of this node beside the key-value store. */
@@ -146,6 +147,7 @@ struct control {
     uint64_t store_refused_ns; /* and when the last of them was seen */
     struct control_disk disk;
     struct control_protect protect;
+    struct account_refusals refusals;
     struct control_counters counters;
     struct steady clock;
     uint64_t now_ns;

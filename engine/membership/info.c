@@ -104,9 +104,21 @@ static struct info_source info_snapshot(struct control *control, uint32_t offset
         (const uint8_t *)control->renewal, (uint32_t)text.bytes, meeting->renew};
 }
 
-/* What a question is about; nothing for a kind that does not exist. */
-static struct info_source info_source(struct control *control, const struct wire_info *info)
+static struct info_source info_accounts(const struct control *control, uint32_t account)
 {
+    if (control->current == NULL)
+        return (struct info_source){.bytes = (const uint8_t *)""};
+    const struct account_table table = accounts_seen_by(control, account);
+    return (struct info_source){(const uint8_t *)table.row,
+        table.slots * (uint32_t)sizeof *table.row, table.changes + UINT64_C(1)};
+}
+
+/* What a question is about; nothing for a kind that does not exist. */
+static struct info_source info_source(
+    struct control *control, const struct wire_info *info, uint32_t account)
+{
+    if (info->kind == WIRE_INFO_ACCOUNTS)
+        return info_accounts(control, account);
     if (info->kind == WIRE_INFO_STATS)
         return info_stats(control, info->offset);
     if (info->kind == WIRE_INFO_STATUS)
@@ -151,11 +163,16 @@ void control_info(struct control *control, const struct wire_view *view, struct 
     control->counters.info_received++;
     if (view->header.length < WIRE_PACKET_MIN + sizeof(struct wire_chunk))
         return; /* no room for any answer */
-    struct info_source source = info_source(control, info);
+    const uint32_t account = view->header.sender;
+    const bool may_ask = info->kind == WIRE_INFO_RING || info->kind == WIRE_INFO_ACCOUNTS ||
+                         accounts_is_admin(control->membership, account, from);
+    struct info_source source =
+        may_ask ? info_source(control, info, account) : (struct info_source){0};
+    header.receiver_incarnation = account;
     header.number = view->header.number;
     header.receiver_worker = view->header.sender_worker;
     wire_start(&builder, buffer, sizeof buffer, &header);
-    uint16_t status = info_status(&source, info);
+    uint16_t status = may_ask ? info_status(&source, info) : TORC_STATUS_FORBIDDEN;
     if (status == TORC_STATUS_NOT_READY && control->membership->outside.removed_epoch != 0)
         status = TORC_STATUS_NO_MEMBER; /* no waiting brings it a ring */
     const bool excused = status == TORC_STATUS_NOT_READY && info->offset == 0;

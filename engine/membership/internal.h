@@ -523,4 +523,15 @@ void diagnosis_update(struct membership *m);
 /* State of this node's log disks: the worst of them. */
 enum disk_health diagnosis_disk(const struct membership *m);
 
+/* ---- accounts.c ---- */
+
+/* True if a client has no account (id 0), or one with the right admin. Counts a refusal. */
+bool accounts_is_admin(struct membership *m, uint32_t id, struct torc_addr from);
+/* Returns the rows of the published ring that a client may see. There must be such a ring. */
+struct account_table accounts_seen_by(const struct control *control, uint32_t id);
+/* Of a request with WIRE_VERB_ACCOUNT: true if it was refused; and its command. */
+bool accounts_request_answered(
+    struct membership *m, const struct operator_request *from, const struct wire_admin *admin);
+uint16_t accounts_command_of(const struct wire_admin *admin, uint8_t *out);
+
 #endif

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-engine_sources += files('address_change.c', 'admin.c', 'bucket_request.c', 'buckets.c', 'build_ring.c',
+engine_sources += files('accounts.c', 'address_change.c', 'admin.c', 'bucket_request.c', 'buckets.c', 'build_ring.c',
   'capacity.c',   'classes.c', 'clocks.c', 'control.c', 'packets.c', 'diagnosis.c',
   'digests.c', 'digests_member.c', 'digests_text.c', 'disks.c', 'fixed_config.c',
   'health.c', 'heartbeat.c', 'info.c', 'isolated.c', 'leader.c', 'leader_chains.c',

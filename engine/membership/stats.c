@@ -151,6 +151,9 @@ void control_stats_write(struct control *control)
         text_add(&text, "\n");
         stats_line(&text, "protect.", "key", control->protect.key);
         SEAL_COUNTERS(STATS_PROTECT)
+        for (enum account_refusal why = 0; why < ACCOUNT_TAKEN; why++)
+            stats_line(
+                &text, "account.", account_refusal_name(why), control->protect.refusals.count[why]);
     }
 #undef STATS_PROTECT
 #define STATS_DURATION(name, what)                                                                 \

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/node/protect.h"
 
+#include "engine/node/internal.h"
+
 static bool is_behind(const struct seal_policy *wanted, uint32_t peer)
 {
     const uint32_t newest = wanted->secret[wanted->secret[1].number != 0].number;
@@ -30,4 +32,18 @@ struct seal_others node_others(const struct ring *ring, uint32_t self, const str
             *behind = i;
     }
     return others;
+}
+
+void node_seal_accounts(const struct node *node, struct seal *seal)
+{
+    const struct ring *ring = ring_read(&node->meeting.ring);
+    seal->accounts = ring != NULL ? &ring->accounts : NULL;
+    seal->cluster = ring != NULL ? ring->cluster : 0;
+}
+
+void node_account_refusals(const struct node *node, struct account_refusals *sum)
+{
+    for (uint32_t i = 0; i < node->meeting.workers; i++)
+        account_refusals_add(sum, &node->meeting.worker[i].refusals);
+    account_refusals_add(sum, &node->control->refusals);
 }

@@ -13,4 +13,12 @@
 struct seal_others node_others(const struct ring *ring, uint32_t self, const struct seal *seal,
     const struct seal_policy *wanted, uint16_t *behind);
 
+/* Gives a worker's seal the accounts of the published ring. The worker calls it before each
+ * seal_receive. */
+struct node;
+void node_seal_accounts(const struct node *node, struct seal *seal);
+
+/* Adds the refusals of accounts by the node's workers and control to *sum. Control's thread. */
+void node_account_refusals(const struct node *node, struct account_refusals *sum);
+
 #endif

@@ -6,6 +6,7 @@
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/node/accounts.h"
 #include "engine/node/worker.h"
 #include "engine/replication/datagram.h"
 #include "engine/replication/vnode_journal.h"
@@ -285,24 +286,53 @@ static void receive_request_frame(
         vnode_read(&worker->vnodes, frame, client);
 }
 
-/* A packet of a client. */
-static void receive_request(
+/* False, and answered, if a client's packet is not for this node as it is now. */
+static inline bool receive_is_ready(
     struct worker *worker, const struct wire_view *view, struct torc_addr from)
 {
     struct counters *counters = &worker->side->counters;
-    const struct vnode_client client = {from, view->header.sender_incarnation};
     if (worker->ring == NULL) {
         COUNT(counters->drop_not_ready);
         vnode_refuse_packet(
             &worker->vnodes, view, from, TORC_STATUS_NOT_READY, 100 * VNODE_BUSY_DELAY_US);
-        return;
+        return false;
     }
     if (view->header.receiver_incarnation != worker->incarnation &&
         !MUTANT(request_incarnation_unchecked)) {
         COUNT(counters->drop_stale_receiver);
         vnode_refuse_packet(&worker->vnodes, view, from, TORC_STATUS_WRONG_EPOCH, 0);
+        return false;
+    }
+    return true;
+}
+
+/* A packet of a client with an account. */
+static __attribute__((noinline)) void receive_account_request(
+    struct worker *worker, const struct wire_view *view, struct torc_addr from)
+{
+    const struct vnode_client client = {from, view->header.sender_incarnation};
+    const struct account *account = accounts_sender(worker, view, from);
+    struct accounts_scan scan;
+    if (account == NULL || !receive_is_ready(worker, view, from))
+        return;
+    const uint8_t *cursor = view->frames;
+    const struct wire_frame *frame;
+    while ((frame = wire_next(view, &cursor)) != NULL)
+        if ((frame = accounts_admit(worker, account, frame, from, &scan)) != NULL)
+            receive_request_frame(worker, frame, client);
+}
+
+/* A packet of a client. */
+static void receive_request(
+    struct worker *worker, const struct wire_view *view, struct torc_addr from)
+{
+    const struct vnode_client client = {from, view->header.sender_incarnation};
+    if (TORC_UNLIKELY(view->header.sender != 0)) {
+        receive_account_request(worker, view, from);
         return;
     }
+    if (!receive_is_ready(worker, view, from))
+        return;
     const uint8_t *cursor = view->frames;
     const struct wire_frame *frame;
     while ((frame = wire_next(view, &cursor)) != NULL)
@@ -343,11 +373,14 @@ static void receive_packet(
     case WIRE_HELLO:
         COUNT(worker->side->counters.drop_retired);
         break;
-    case WIRE_REFUSE:
     case WIRE_INFO:
+    case WIRE_ADMIN:
+        if (view->header.sender == 0 || accounts_may_ask_control(worker, view, rx->from))
+            receive_to_control(worker, rx);
+        break;
+    case WIRE_REFUSE:
     case WIRE_CONTROL:
     case WIRE_PRESENT:
-    case WIRE_ADMIN:
         receive_to_control(worker, rx);
         break;
     default:

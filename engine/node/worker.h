@@ -3,6 +3,7 @@
  * A worker: one core's poll loop, as a function of the packets that came and the time.
  *
  *   receive.c  packets in: check, fence, hand each frame to its vnode
+ *   accounts.c what an account may ask for
  *   worker.c   the loop itself
  *   adopt.c    a new ring: vnodes that come, change and go, links to peers
  *   timed.c    how long things take

@@ -81,9 +81,9 @@ static void vnode_apply_own(struct vnode_set *set, uint32_t vnode, const struct 
     struct torc_answer answer = {.status = TORC_STATUS_OK};
     switch (request->operation) {
     case WIRE_OP_SESSION_OPEN:
-        session = (struct wire_session){0, 0};
-        answer.status = session_open(set->sessions, vnode, entry->epoch, session_number(entry),
-            session_opener(request), &session);
+        session = wire_no_session(request->session.number);
+        answer.status = session_open(set->sessions, vnode, session_epoch(entry),
+            session_number(entry), session_opener(request), &session);
         answer.version = request->argument; /* the nonce: by it the client knows the answer */
         break;
     case WIRE_OP_SESSION_CLOSE:

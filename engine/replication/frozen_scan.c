@@ -33,11 +33,14 @@ static struct vnode_frozen *scan_under_way(struct vnode_set *set)
 /* The snapshot that the client's first question begins, or began if it is asked again. NULL: the
  * worker has no place for one now. */
 static struct vnode_frozen *scan_begin(
-    struct vnode_set *set, uint32_t vnode, uint64_t life, uint64_t number)
+    struct vnode_set *set, uint32_t vnode, uint64_t life, const struct wire_request *request)
 {
+    const uint64_t number = request->number;
+    const uint16_t account = wire_session_account(&request->session);
     struct vnode_frozen *frozen = scan_under_way(set);
     if (frozen != NULL && !frozen->thawing) {
-        if (frozen->vnode == vnode && frozen->scan_life == life && frozen->scan_number == number)
+        if (frozen->vnode == vnode && frozen->scan_life == life && frozen->scan_number == number &&
+            frozen->scan_account == account)
             return frozen;
         if (!frozen->ended && set->chains.now_ns - frozen->touched_ns < SCAN_SLOW_NS)
             return NULL;
@@ -53,14 +56,17 @@ static struct vnode_frozen *scan_begin(
         set->service->ops->frozen_yields(set->service, vnode);
     frozen->scan_life = life;
     frozen->scan_number = number;
+    frozen->scan_account = account;
     return frozen;
 }
 
-/* The one that a later question names; NULL: it is gone. */
-static struct vnode_frozen *scan_named(struct vnode_set *set, uint32_t vnode, uint64_t id)
+/* The one that a later question names; NULL: it is gone, or another account's. */
+static struct vnode_frozen *scan_named(
+    struct vnode_set *set, uint32_t vnode, uint64_t id, uint16_t account)
 {
     struct vnode_frozen *frozen = scan_under_way(set);
-    const bool is_it = frozen != NULL && !frozen->thawing && frozen->vnode == vnode;
+    const bool is_it = frozen != NULL && !frozen->thawing && frozen->vnode == vnode &&
+                       (frozen->scan_account == account || MUTANT(frozen_scan_of_any_account));
     return is_it && frozen->id == id ? frozen : NULL;
 }
 
@@ -101,11 +107,12 @@ void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_
     const struct vnode_caller caller = vnode_caller_of(frame, request, client.address);
     struct torc_scan_frozen asked;
     memcpy(&asked, wire_request_key(request), sizeof asked);
-    struct vnode_frozen *frozen = asked.snapshot == 0
-                                      ? scan_begin(set, vnode, client.life, request->number)
-                                      : scan_named(set, vnode, asked.snapshot);
+    struct vnode_frozen *frozen =
+        asked.snapshot == 0
+            ? scan_begin(set, vnode, client.life, request)
+            : scan_named(set, vnode, asked.snapshot, wire_session_account(&request->session));
     if (frozen == NULL && MUTANT(frozen_scan_of_another))
-        frozen = scan_begin(set, vnode, client.life, request->number);
+        frozen = scan_begin(set, vnode, client.life, request);
     if (frozen == NULL) {
         const bool waits = asked.snapshot == 0;
         vnode_reply(set, &caller, waits ? TORC_STATUS_BUSY : TORC_STATUS_MISMATCH, 0,

@@ -77,7 +77,7 @@ static bool vnode_open_in_flight(
     for (uint64_t i = set->vnode[vnode].applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_request *request = &log_entry(log, vnode, i)->request;
         if (request->operation == WIRE_OP_SESSION_OPEN && request->argument == open->argument &&
-            request->session.epoch == open->session.epoch)
+            memcmp(&request->session, &open->session, sizeof open->session) == 0)
             return true;
     }
     return false;
@@ -188,8 +188,8 @@ static bool vnode_session_to_come(
     if (sequence <= set->vnode[vnode].applied || sequence > log_last(log, vnode))
         return false;
     const struct wire_entry *entry = log_entry(log, vnode, sequence);
-    return entry->epoch == session->epoch && entry->request.operation == WIRE_OP_SESSION_OPEN &&
-           session_number(entry) == session->number;
+    return entry->request.operation == WIRE_OP_SESSION_OPEN &&
+           session_epoch(entry) == session->epoch && session_number(entry) == session->number;
 }
 
 /* What a session's verdict on a request that is no news means to its client. */

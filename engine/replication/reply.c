@@ -46,12 +46,11 @@ struct vnode_caller vnode_caller_of(
     return (struct vnode_caller){.address = address,
         .class = frame->class,
         .partition = frame->partition,
-        .session = opens ? (struct wire_session){0, 0} : request->session,
+        .session = opens ? wire_no_session(request->session.number) : request->session,
         .number = request->number};
 }
 
-/* Answers one frame of a client's packet, if it is a request. */
-static void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
+void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
     struct torc_addr client, uint16_t status, uint32_t delay_us)
 {
     struct vnode_caller caller = {

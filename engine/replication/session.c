@@ -124,7 +124,9 @@ static const struct session *session_opened_by(
         if (table->nonce[i] != opener.nonce || table->where[i] == SESSION_NOWHERE)
             continue;
         const struct session *session = &session_vnode_places(table, vnode)[table->where[i]];
-        if (session->life == opener.life)
+        const struct wire_session id = session_id(session);
+        if (session->life == opener.life &&
+            (wire_session_account(&id) == opener.account || MUTANT(opener_of_any_account)))
             return session;
     }
     return NULL;

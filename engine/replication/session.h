@@ -45,12 +45,21 @@ static inline uint64_t session_number(const struct wire_entry *open)
 /* Who opened a session. Only packets of that life write in it: its id travels in the clear, and can
  * be guessed. */
 struct session_opener {
-    uint64_t life;  /* of the client; 0: of one that spoke version 1, and so nobody's any more */
-    uint64_t nonce; /* tells its openings apart */
+    uint64_t life;    /* of the client; 0: of one that spoke version 1, and so nobody's any more */
+    uint64_t nonce;   /* tells its openings apart */
+    uint16_t account; /* of the client; 0: none. The session's id has it, too */
 };
 static inline struct session_opener session_opener(const struct wire_request *open)
 {
-    return (struct session_opener){.life = open->session.epoch, .nonce = open->argument};
+    return (struct session_opener){.life = open->session.epoch,
+        .nonce = open->argument,
+        .account = (uint16_t)open->session.number};
+}
+
+/* The other half of the id of the session that an entry opens. */
+static inline uint64_t session_epoch(const struct wire_entry *open)
+{
+    return open->epoch | wire_no_session(open->request.session.number).epoch;
 }
 
 enum session_verdict {

@@ -18,7 +18,7 @@ struct session_record {
     uint64_t life;
     uint64_t nonce;
     uint64_t applied; /* session_span */
-    uint32_t account; /* 0 */
+    uint32_t account; /* 0: `epoch` has it */
     uint16_t answers;
     uint16_t first;
     uint16_t results;

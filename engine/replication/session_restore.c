@@ -28,7 +28,7 @@ static int session_restore_first(
 {
     struct session_moving *moving = &table->moving[vnode];
     const struct wire_session id = {.epoch = record->epoch, .number = record->number};
-    const struct session_opener opener = {record->life, record->nonce};
+    const struct session_opener opener = {record->life, record->nonce, wire_session_account(&id)};
     struct wire_session other;
     if (session_look_up(table, vnode, &id) != NULL ||
         session_by_opener(table, vnode, opener, &other))

@@ -53,7 +53,7 @@ struct session_kept session_live(const struct session_table *table, uint32_t vno
     return (struct session_kept){.epoch = session->epoch,
         .number = session->number,
         .applied = session->highest == 0 ? 0 : session_span(session->lowest, session->highest),
-        .opener = {session->life, table->nonce[number]}};
+        .opener = {.life = session->life, .nonce = table->nonce[number]}};
 }
 
 void session_keep(struct session_table *table, uint32_t vnode, uint32_t index)

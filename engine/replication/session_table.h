@@ -208,7 +208,7 @@ static inline struct session *session_of_request(
         session_find(table, vnode, id) == NULL) {
         struct wire_session made = *id;
         session_open(table, vnode, id->epoch, id->number,
-            (struct session_opener){life, id->number * 2654435761u}, &made);
+            (struct session_opener){.life = life, .nonce = id->number * 2654435761u}, &made);
         return session_find(table, vnode, &made);
     }
     return session_find(table, vnode, id);

@@ -114,6 +114,7 @@ struct vnode_frozen {
     bool ended; /* a scan was given all of it */
     /* The question with which a scan began it. */
     uint64_t scan_life, scan_number;
+    uint16_t scan_account;
 };
 #define VNODE_FROZEN_IDLE_NS 2000000000u /* of a joiner, or a scan, that asks no more */
 
@@ -450,6 +451,9 @@ struct vnode_caller {
 void vnode_reply(struct vnode_set *set, const struct vnode_caller *caller, uint16_t status,
     uint64_t version, uint32_t delay_us);
 
+/* Answers one frame of a client's packet. */
+void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
+    struct torc_addr client, uint16_t status, uint32_t delay_us);
 /* Answers every request in a packet of a client with the same status: no ring, wrong incarnation.
  */
 void vnode_refuse_packet(struct vnode_set *set, const struct wire_view *view,

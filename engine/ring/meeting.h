@@ -118,6 +118,7 @@ struct meeting_worker {
     struct counters counters;
     uint64_t drops[WIRE_DROP_COUNT];
     struct durations durations;
+    struct account_refusals refusals;
 } __attribute__((aligned(64)));
 
 /* How far a node that is about to stop has left its chains (membership/leave.c). */
@@ -147,6 +148,8 @@ struct meeting {
     uint16_t kept_else; /* doubt about what is not named: enum wire_kept_doubt */
     uint32_t workers;
     struct meeting_worker *worker; /* [workers] */
+    /* By slot, written by all workers: the time up to which an account has used its rate. */
+    uint64_t account_used_ns[ACCOUNTS_MAX] __attribute__((aligned(64)));
 } __attribute__((aligned(64)));
 
 #endif

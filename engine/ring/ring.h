@@ -24,6 +24,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/ring/bucket.h"
+#include "engine/seal/account.h"
 
 #define RING_NAME_BYTES 32u /* a member's name with its terminating 0 */
 #define RING_NO_MEMBER  0xffffu
@@ -128,6 +129,7 @@ struct ring_spec {
     const struct ring_member *member; /* `members` of them, ids distinct, in ring order */
     const struct ring_bucket *bucket; /* [buckets] by rising id; NULL: bucket 0 alone */
     uint16_t buckets;                 /* 0 counts as 1 */
+    struct account_table accounts;
 };
 
 /* What a packet needs comes first: one cache line. */
@@ -162,6 +164,7 @@ struct ring {
     uint16_t buckets;
     uint16_t buckets_gone; /* of these, how many were removed */
     struct ring_class class[RING_CLASSES_MAX];
+    struct account_table accounts; /* none in a ring read from an image */
 };
 
 /* The row of a class; NULL: the ring has no class of that number. */

@@ -48,6 +48,7 @@ static void shape_cut(const struct ring_shape *shape, struct arena *arena, struc
     ring->by_id = ARENA_ARRAY(arena, uint16_t, 1u << ring->by_id_bits);
     ring->owner = ARENA_ARRAY(arena, uint16_t, partitions);
     ring->bucket = ARENA_ARRAY(arena, struct ring_bucket, shape->buckets);
+    ring->accounts.row = ARENA_ARRAY(arena, struct account, shape->account_slots);
 }
 
 size_t ring_shape_bytes(const struct ring_shape *shape)
@@ -154,6 +155,7 @@ static struct ring_shape shape_of(const struct ring_spec *spec)
         .classes = (uint16_t)(1u + spec->more),
         .claim = spec->claim,
         .buckets = spec->buckets != 0 ? spec->buckets : 1,
+        .account_slots = (uint16_t)spec->accounts.slots,
         .class = {spec->class}};
     shape.class[0].partitions = spec->partitions;
     shape.class[0].replicas = spec->replicas <= TORC_REPLICAS_MAX ? (uint8_t)spec->replicas : 0;
@@ -185,6 +187,10 @@ static struct ring *begin(
     memcpy(ring->member, spec->member, sizeof *ring->member * spec->members);
     if (spec->bucket != NULL)
         memcpy(ring->bucket, spec->bucket, sizeof *ring->bucket * spec->buckets);
+    for (uint32_t i = 0; i < spec->accounts.slots; i++)
+        ring->accounts.row[i] = spec->accounts.row[i];
+    ring->accounts.slots = spec->accounts.slots;
+    ring->accounts.changes = spec->accounts.changes;
     for (uint16_t i = 0; i < ring->buckets; i++) {
         ring->buckets_gone += ring->bucket[i].state == RING_BUCKET_GOES;
         ring->class[ring->bucket[i].class].evicts |= ring_bucket_evicts(&ring->bucket[i]);

@@ -16,6 +16,7 @@ struct ring_shape {
     uint16_t classes;
     uint8_t claim;
     uint16_t buckets; /* at least 1 */
+    uint16_t account_slots;
     struct ring_class class[RING_CLASSES_MAX];
 };
 

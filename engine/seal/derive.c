@@ -7,12 +7,13 @@
 #include "engine/seal/hkdf.h"
 #include "engine/seal/inside.h"
 
-struct seal_derived seal_derive(
-    const struct seal *seal, const struct seal_key *key, uint64_t life, uint16_t core)
+struct seal_derived seal_derive(const struct seal *seal, const struct seal_key *key,
+    enum seal_use use, uint64_t life, uint16_t core)
 {
     struct seal_derived derived;
     uint8_t bytes[sizeof derived.key + sizeof derived.salt];
-    uint8_t info[16] = "packet";
+    uint8_t info[16];
+    memcpy(info, use == SEAL_FOR_ANSWERS ? "answer" : "packet", 6);
     memcpy(info + 6, &life, sizeof life);
     memcpy(info + 14, &core, sizeof core);
     hkdf_expand(seal->config.crypt, key->prk, info, sizeof info, bytes, sizeof bytes);
@@ -32,9 +33,39 @@ static void key_take(struct seal *seal, const struct seal_secret *secret)
         return;
     *key = (struct seal_key){.number = secret->number, .id = ++seal->ids};
     memcpy(key->prk, prk, sizeof prk);
-    const struct seal_derived own = seal_derive(seal, key, seal->config.life, seal->config.core);
+    const struct seal_derived own =
+        seal_derive(seal, key, SEAL_FOR_PACKETS, seal->config.life, seal->config.core);
     key->salt = own.salt;
     crypt->set_key(crypt->context, SEAL_PLACE_OWN + odd, own.key);
+}
+
+static __attribute__((noinline)) void account_key_derive(struct seal *seal,
+    const struct account *account, const struct seal_key *from, struct seal_account_key *made)
+{
+    const struct torc_crypt *crypt = seal->config.crypt;
+    uint8_t secret[SEAL_SECRET_BYTES], client[SEAL_SECRET_BYTES];
+    *made = (struct seal_account_key){.key = {.number = from->number, .id = ++seal->ids},
+        .issue = account->salt,
+        .from = from->id,
+        .account = account->id};
+    account_secret(crypt, from->prk, account, secret);
+    account_client_secret(crypt, account->name, secret, client);
+    hkdf_extract(crypt, NULL, 0, client, sizeof client, made->key.prk);
+    const struct seal_derived answers =
+        seal_derive(seal, &made->key, SEAL_FOR_ANSWERS, seal->config.life, seal->config.core);
+    made->key.salt = answers.salt;
+    crypt->set_key(crypt->context, seal_answer_place(account->id, from->number & 1), answers.key);
+}
+
+const struct seal_key *seal_account_key(
+    struct seal *seal, const struct account *account, const struct seal_key *from)
+{
+    struct seal_account_key *known =
+        &seal->account_key[account->id % ACCOUNTS_MAX][from->number & 1];
+    if (TORC_UNLIKELY(known->from != from->id || known->account != account->id ||
+                      (known->issue != account->salt && !MUTANT(account_key_kept))))
+        account_key_derive(seal, account, from, known);
+    return &known->key;
 }
 
 void seal_refresh(struct seal *seal)
@@ -44,7 +75,10 @@ void seal_refresh(struct seal *seal)
         return;
     bool has[2] = {false, false};
     uint32_t secrets = 0;
-    seal->mode = (enum seal_mode)policy.mode;
+    seal->mode = seal->hears_encrypted ? SEAL_ENCRYPT : (enum seal_mode)policy.mode;
+    if (policy.account != 0 && seal->account == 0) /* its time begins at 0 */
+        __atomic_store_n(&seal->config.keys->ahead, 0 - seal->now_ns, __ATOMIC_RELAXED);
+    seal->account = (uint16_t)policy.account;
     seal->newest = 0;
     for (unsigned i = 0; i < SEAL_SECRETS; i++) {
         const struct seal_secret *secret = &policy.secret[i];

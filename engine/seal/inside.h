@@ -12,7 +12,12 @@
 #define SEAL_COUNT_UP(counter) __atomic_store_n(&(counter), (counter) + 1, __ATOMIC_RELAXED)
 
 /* Places for keys. */
-enum { SEAL_PLACE_OWN = 0, SEAL_PLACE_TRIAL = 2, SEAL_PLACE_SENDERS = 3 };
+enum {
+    SEAL_PLACE_OWN = 0,
+    SEAL_PLACE_TRIAL = 2,
+    SEAL_PLACE_ANSWERS = 3,
+    SEAL_PLACE_SENDERS = SEAL_PLACE_ANSWERS + 2 * ACCOUNTS_MAX
+};
 
 /* The key of one sender from one secret. */
 struct seal_derived {
@@ -31,21 +36,49 @@ static inline seal_nonce seal_nonce_of(uint32_t salt, uint64_t word)
 static inline uint64_t seal_time(const struct seal *seal)
 {
     const uint64_t ahead = __atomic_load_n(&seal->config.keys->ahead, __ATOMIC_RELAXED);
-    return (seal->now_ns >> SEAL_TIME_BITS) + ahead;
+    return (seal->now_ns + ahead) >> SEAL_TIME_BITS;
 }
 
 /* Takes over a new policy and derives its keys. */
 void seal_refresh(struct seal *seal);
-struct seal_derived seal_derive(
-    const struct seal *seal, const struct seal_key *key, uint64_t life, uint16_t core);
+/* Nodes' answers to an account have keys of their own, so no client's packet passes for one. */
+enum seal_use { SEAL_FOR_PACKETS, SEAL_FOR_ANSWERS };
+struct seal_derived seal_derive(const struct seal *seal, const struct seal_key *key,
+    enum seal_use use, uint64_t life, uint16_t core);
+
+/* Returns an account's key from one of the node's. The key for answers is then in its place. */
+const struct seal_key *seal_account_key(
+    struct seal *seal, const struct account *account, const struct seal_key *from);
+static inline uint32_t seal_answer_place(uint32_t account, uint32_t odd)
+{
+    return SEAL_PLACE_ANSWERS + 2 * (account % ACCOUNTS_MAX) + odd;
+}
+
+static inline const struct account *seal_account(const struct seal *seal, uint32_t id)
+{
+    return seal->accounts != NULL ? account_find(seal->accounts, id) : NULL;
+}
+
+/* ---- answers.c ---- */
+
+/* Returns the account that a packet to send is for, or 0. Moves answers for other accounts to a
+ * packet at the end of the burst. */
+uint16_t seal_answer_account(const struct seal *seal, struct torc_burst *burst, struct torc_tx *tx);
 
 /* ---- senders.c ---- */
 
+struct seal_name {
+    uint64_t life;
+    uint64_t issue; /* as in seal_sender */
+    uint16_t core;
+    uint16_t account;
+};
+
 /* Returns the place of a sender, or NULL. */
-struct seal_sender *seal_sender_find(struct seal *seal, uint64_t life, uint16_t core);
+struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name);
 /* Gives a place to a sender that has none. Returns NULL if no place is free and none may be taken.
  */
-struct seal_sender *seal_sender_add(struct seal *seal, uint64_t life, uint16_t core);
+struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *name);
 /* True if no packet with this count arrived, and the count is within the window or above it. */
 bool seal_sender_awaits(const struct seal_sender *sender, uint64_t count);
 void seal_sender_heard(struct seal_sender *sender, uint64_t count);
@@ -61,6 +94,8 @@ void seal_address_forget(struct seal *seal);
 /* Call for a dropped packet. Notes its sender for the operator if the sender may be a node.
  * Prepares an answer if it is a client's question for the ring. */
 void seal_refuse(struct seal *seal, const struct torc_rx *rx, enum seal_refused why);
+/* The same for a packet of an account. */
+void seal_refuse_account(struct seal *seal, const struct torc_rx *rx, enum account_refusal why);
 void seal_refusal_send(struct seal *seal, struct torc_burst *burst);
 
 #endif

@@ -29,13 +29,14 @@ struct seal_secret {
 struct seal_policy {
     uint32_t mode; /* enum seal_mode */
     struct seal_secret secret[SEAL_SECRETS];
+    uint32_t account; /* not 0: a client of this account; its secret is account_client_secret */
 };
 #define SEAL_POLICY_WORDS ((sizeof(struct seal_policy) + 7) / 8)
 
 struct seal_keys {
     uint64_t serial; /* odd while `policy` is being written */
     uint64_t policy[SEAL_POLICY_WORDS];
-    /* The latest time that was received, less this machine's clock (seal.h); never below 0. */
+    /* Added to this machine's clock, modulo 2^64, it gives the time for counts in ns (seal.h). */
     uint64_t ahead __attribute__((aligned(64)));
 } __attribute__((aligned(64)));
 

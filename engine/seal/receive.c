@@ -12,6 +12,7 @@ struct received {
     struct wire_packet header;
     uint64_t word;
     bool commands; /* is_command */
+    struct seal_name name;
     const struct seal_key *key;
     struct seal_sender *sender;  /* NULL: the sender has no place */
     struct seal_derived derived; /* the key, if the sender has no place */
@@ -44,7 +45,6 @@ static bool is_question(const struct received *packet)
 static bool find_key(struct seal *seal, struct received *packet, uint32_t *place, uint32_t *salt)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
-    const struct wire_packet *header = &packet->header;
     struct seal_sender *sender = packet->sender;
     const uint32_t odd = packet->key->number & 1;
     if (TORC_LIKELY(sender != NULL)) {
@@ -61,7 +61,8 @@ static bool find_key(struct seal *seal, struct received *packet, uint32_t *place
         }
     }
     packet->derived =
-        seal_derive(seal, packet->key, header->sender_incarnation, header->sender_worker);
+        seal_derive(seal, packet->key, seal->account != 0 ? SEAL_FOR_ANSWERS : SEAL_FOR_PACKETS,
+            packet->name.life, packet->name.core);
     crypt->set_key(crypt->context, *place, packet->derived.key);
     *salt = packet->derived.salt;
     if (sender != NULL) {
@@ -76,16 +77,15 @@ static bool find_key(struct seal *seal, struct received *packet, uint32_t *place
 static bool settle(struct seal *seal, struct received *packet)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
-    const struct wire_packet *header = &packet->header;
+    const uint64_t floor = packet->name.account != 0 ? seal->account_floor : seal->floor;
     const uint64_t time = (packet->word & SEAL_COUNT) >> SEAL_TIME_BITS;
     const uint32_t odd = packet->key->number & 1;
-    if (time <= seal->floor && seal->floor != 0) {
+    if (time <= floor && floor != 0) {
         if (!is_question(packet))
             SEAL_COUNT_UP(seal->counters.drop_repeated);
         return is_question(packet);
     }
-    struct seal_sender *sender =
-        seal_sender_add(seal, header->sender_incarnation, header->sender_worker);
+    struct seal_sender *sender = seal_sender_add(seal, &packet->name);
     if (sender == NULL) {
         if (!is_question(packet))
             SEAL_COUNT_UP(seal->counters.drop_unplaced);
@@ -99,14 +99,18 @@ static bool settle(struct seal *seal, struct received *packet)
     return true;
 }
 
-/* Adopts a later time than this end's, for all ends of the process. If two workers do so at once,
- * one time may be lost until the next packet brings it again. */
+/*
+ * Adopts a later time than this end's, for all ends of the process. It takes the beginning of that
+ * unit, and so is never ahead of the sender. Otherwise ends would drive each other's time up. If
+ * two workers do this at once, one time may be lost until the next packet brings it again.
+ */
 static void learn_time(struct seal *seal, uint64_t count)
 {
     const uint64_t time = count >> SEAL_TIME_BITS;
+    const uint64_t phase = MUTANT(time_runs_away) ? (uint32_t)seal->now_ns : 0;
     if (TORC_UNLIKELY(time > seal_time(seal)) && !MUTANT(time_unheard))
-        __atomic_store_n(
-            &seal->config.keys->ahead, time - (seal->now_ns >> SEAL_TIME_BITS), __ATOMIC_RELAXED);
+        __atomic_store_n(&seal->config.keys->ahead, (time << SEAL_TIME_BITS) + phase - seal->now_ns,
+            __ATOMIC_RELAXED);
 }
 
 /* True if the tag is correct. Decrypts an encrypted packet into opened[at], and points out->data
@@ -162,13 +166,15 @@ static bool control_may_hear(struct seal *seal, const struct received *packet)
 static bool take_proven(struct seal *seal, struct received *packet, struct torc_addr from)
 {
     const uint64_t count = packet->word & SEAL_COUNT;
-    learn_time(seal, count);
+    const bool is_trusted = packet->name.account == 0;
+    if (is_trusted || MUTANT(account_sets_time))
+        learn_time(seal, count);
     if (TORC_UNLIKELY(packet->sender == NULL) && !settle(seal, packet))
         return false;
     if (TORC_LIKELY(packet->sender != NULL))
         seal_sender_heard(packet->sender, count);
     /* A question without a place may be old, and come from anywhere. */
-    if (TORC_UNLIKELY(seal->several) &&
+    if (TORC_UNLIKELY(seal->several) && is_trusted &&
         (packet->sender != NULL || seal_peer(seal, from) == SEAL_PEER_UNKNOWN ||
             MUTANT(old_question_noted)))
         seal_address_note(seal, from,
@@ -178,6 +184,50 @@ static bool take_proven(struct seal *seal, struct received *packet, struct torc_
            control_may_hear(seal, packet);
 }
 
+/* Returns the account that a packet claims to be from; 0 if it claims the cluster's key. */
+static uint32_t account_claimed(const struct wire_packet *header)
+{
+    const bool of_client =
+        header->type == WIRE_REQUEST || header->type == WIRE_INFO || header->type == WIRE_ADMIN;
+    return (of_client && header->version == WIRE_VERSION) || MUTANT(account_as_member)
+               ? header->sender
+               : 0;
+}
+
+/* Replaces the packet's key by that of its account. False, and counted, if there is none. */
+static bool find_account(struct seal *seal, struct received *packet, const struct torc_rx *rx)
+{
+    const struct account *account = seal_account(seal, packet->header.sender);
+    if (account == NULL || packet->key->number == 0 || packet->name.life == 0) {
+        seal_refuse_account(
+            seal, rx, account == NULL ? ACCOUNT_REFUSED_unknown : ACCOUNT_REFUSED_old_key);
+        return false;
+    }
+    packet->key = seal_account_key(seal, account, packet->key);
+    packet->name.issue = account->salt;
+    packet->name.account = account->id;
+    return true;
+}
+
+static void refuse_tag(struct seal *seal, const struct received *packet, const struct torc_rx *rx)
+{
+    if (packet->name.account != 0) {
+        seal_refuse_account(seal, rx, ACCOUNT_REFUSED_secret);
+        return;
+    }
+    SEAL_COUNT_UP(seal->counters.drop_bad_tag);
+    seal_refuse(seal, rx, SEAL_REFUSED_OTHER_KEY);
+}
+
+/* A client of an account has no policy of its own. It encrypts once a node has done so. */
+static void follow_encryption(struct seal *seal, uint64_t word)
+{
+    if ((word & SEAL_ENCRYPTED) == 0 || MUTANT(account_never_encrypts))
+        return;
+    seal->hears_encrypted = true;
+    seal->mode = SEAL_ENCRYPT;
+}
+
 static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
 {
     struct received packet;
@@ -185,6 +235,10 @@ static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
     memcpy(&packet.header, out->data, sizeof packet.header);
     memcpy(&packet.word, out->data + packet.header.length, sizeof packet.word);
     packet.key = &seal->key[(packet.word & SEAL_KEY_ODD) != 0];
+    packet.name = (struct seal_name){
+        .life = packet.header.sender_incarnation, .core = packet.header.sender_worker};
+    if (account_claimed(&packet.header) != 0 && !find_account(seal, &packet, out))
+        return false;
     if (TORC_UNLIKELY(packet.key->number == 0)) {
         SEAL_COUNT_UP(seal->counters.drop_other_key);
         seal_refuse(seal, out, SEAL_REFUSED_OTHER_KEY);
@@ -194,8 +248,7 @@ static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
         SEAL_COUNT_UP(seal->counters.drop_reflected);
         return false;
     }
-    packet.sender =
-        seal_sender_find(seal, packet.header.sender_incarnation, packet.header.sender_worker);
+    packet.sender = seal_sender_find(seal, &packet.name);
     if (packet.sender != NULL && !seal_sender_awaits(packet.sender, packet.word & SEAL_COUNT)) {
         SEAL_COUNT_UP(seal->counters.drop_repeated);
         return false;
@@ -203,10 +256,11 @@ static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
     if (!find_key(seal, &packet, &place, &salt))
         return false;
     if (TORC_UNLIKELY(!check_tag(seal, &packet, place, salt, at, out)) && !MUTANT(tag_unchecked)) {
-        SEAL_COUNT_UP(seal->counters.drop_bad_tag);
-        seal_refuse(seal, out, SEAL_REFUSED_OTHER_KEY);
+        refuse_tag(seal, &packet, out);
         return false;
     }
+    if (seal->account != 0)
+        follow_encryption(seal, packet.word);
     SEAL_COUNT_UP(seal->counters.received);
     out->bytes = packet.header.length;
     packet.commands = is_command(out->data, out->bytes);
@@ -224,7 +278,9 @@ static bool is_refusal(const struct torc_rx *rx)
 
 static bool take_plain(struct seal *seal, const struct torc_rx *rx)
 {
-    if (seal->mode <= SEAL_OFFER) {
+    const bool claims_account =
+        rx->bytes >= WIRE_PACKET_MIN && account_claimed((const struct wire_packet *)rx->data) != 0;
+    if (seal->mode <= SEAL_OFFER && !claims_account) {
         SEAL_COUNT_UP(seal->counters.received_unsigned);
         if (seal->several)
             seal_address_note(seal, rx->from, 0);
@@ -250,8 +306,8 @@ void seal_receive(struct seal *seal, struct torc_burst *burst)
 {
     uint32_t taken = 0;
     TORC_ASSERT(burst->rx_count <= TORC_RX_BURST);
-    seal_refresh(seal);
     seal->now_ns = burst->now_ns;
+    seal_refresh(seal);
     seal->trials = 0;
     for (uint32_t i = 0; i < burst->rx_count; i++) {
         seal->rx[taken] = burst->rx[i];

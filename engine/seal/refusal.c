@@ -11,25 +11,44 @@
 #define REFUSE_EVERY_NS 1000000u
 
 static const char *const reasons[] = {
-    [SEAL_REFUSED_UNSIGNED] =
-        "the cluster accepts only signed packets: name its key file in TORC_KEYS",
+    [SEAL_REFUSED_UNSIGNED] = "the cluster accepts only signed packets: name an account's file or "
+                              "its key file in TORC_KEYS",
     [SEAL_REFUSED_OTHER_KEY] = "the cluster has another key than this client: copy its key file",
 };
-#define ANSWER_BYTES_MAX (WIRE_PACKET_MIN + sizeof(struct wire_chunk) + 72)
+#define ANSWER_HEAD_BYTES (WIRE_PACKET_MIN + (uint32_t)sizeof(struct wire_chunk))
+
+/* Prepares the answer to an INFO. Its kind may be encrypted, so all kinds are answered. */
+static void prepare(struct seal *seal, const struct torc_rx *rx, const char *why)
+{
+    const struct wire_packet *header = (const struct wire_packet *)rx->data;
+    if (header->type == WIRE_INFO && rx->bytes > ANSWER_HEAD_BYTES && seal->refusal.to.port == 0 &&
+        seal->now_ns >= seal->refuse_ns)
+        seal->refusal = (struct seal_refusal){.to = rx->from,
+            .number = header->number,
+            .why = why,
+            .bytes_max = (rx->bytes - ANSWER_HEAD_BYTES) & ~(WIRE_ALIGN - 1)};
+}
 
 void seal_refuse(struct seal *seal, const struct torc_rx *rx, enum seal_refused why)
 {
     const struct wire_packet *header = (const struct wire_packet *)rx->data;
-    const struct wire_info *info = (const struct wire_info *)(header + 1);
     if (rx->bytes < WIRE_PACKET_MIN || header->magic != WIRE_MAGIC)
         return;
     if (header->type == WIRE_PRESENT)
         __atomic_store_n(&seal->refused,
             (uint64_t)rx->from.ip << 32 | (uint64_t)rx->from.port << 16 | why, __ATOMIC_RELAXED);
-    if (header->type != WIRE_INFO || rx->bytes < ANSWER_BYTES_MAX || info->kind != WIRE_INFO_RING ||
-        seal->refusal.to.port != 0 || seal->now_ns < seal->refuse_ns)
+    prepare(seal, rx, reasons[why]);
+}
+
+void seal_refuse_account(struct seal *seal, const struct torc_rx *rx, enum account_refusal why)
+{
+    const struct wire_packet *header = (const struct wire_packet *)rx->data;
+    if (seal->accounts == NULL) { /* a starting node cannot judge */
+        SEAL_COUNT_UP(seal->counters.drop_account_early);
         return;
-    seal->refusal = (struct seal_refusal){.to = rx->from, .number = header->number, .why = why};
+    }
+    account_refuse(&seal->refusals, why, header->sender, rx->from, seal->now_ns);
+    prepare(seal, rx, account_refusal_text(why));
 }
 
 void seal_refusal_send(struct seal *seal, struct torc_burst *burst)
@@ -42,7 +61,8 @@ void seal_refusal_send(struct seal *seal, struct torc_burst *burst)
         .sender_incarnation = seal->config.life,
         .sender_worker = seal->config.core,
         .number = refusal->number};
-    const uint32_t bytes = (uint32_t)strlen(reasons[refusal->why]);
+    const uint32_t whole = (uint32_t)strlen(refusal->why);
+    const uint32_t bytes = whole < refusal->bytes_max ? whole : refusal->bytes_max;
     struct wire_builder builder;
     wire_start(&builder, tx->data, WIRE_PACKET_BYTES, &header);
     struct wire_frame *frame =
@@ -53,7 +73,7 @@ void seal_refusal_send(struct seal *seal, struct torc_burst *burst)
         .total = bytes,
         .status = TORC_STATUS_DENIED,
         .bytes = (uint16_t)bytes};
-    memcpy(chunk + 1, reasons[refusal->why], bytes);
+    memcpy(chunk + 1, refusal->why, bytes);
     tx->bytes = wire_seal(&builder, 0);
     tx->to = refusal->to;
     seal->refusal.to.port = 0;

@@ -27,6 +27,12 @@
  * with an earlier time, or if no place can be taken, since their answers are harmless. From the
  * answer, an end whose clock is behind learns the time.
  *
+ * Accounts. A client of an account has the account's secret in place of the cluster's (account.h).
+ * A node derives it for REQUEST, INFO and ADMIN packets whose header names the account, and for no
+ * other type. It signs answers with a key from the same secret. Nothing that an account sends
+ * affects members: its senders have places and a floor of their own, and nodes ignore their time.
+ * Their time begins at 0, and follows the answers.
+ *
  * Context: the thread of the end. Other threads may read the counters and call seal_peer.
  */
 #ifndef SEAL_SEAL_H
@@ -36,6 +42,7 @@
 #include <torc/driver.h>
 
 #include "engine/base/arena.h"
+#include "engine/seal/account.h"
 #include "engine/seal/keys.h"
 #include "engine/wire/wire.h"
 
@@ -56,9 +63,9 @@
 #define SEAL_ADDRESS 4096u /* addresses whose form of packets is known */
 #define SEAL_TRY_OF  16u   /* of so many packets with the older key, one has both keys */
 
-/* Number of keys that the seal needs places for: 2 of its own, 1 of an unknown sender, and 2 of
- * each known sender. */
-#define SEAL_CRYPT_PLACES(senders) (3 + 2 * (senders))
+/* Number of keys that the seal needs places for: 2 of its own, 1 of an unknown sender, 2 for
+ * answers to each account, and 2 of each known sender, with an account or without. */
+#define SEAL_CRYPT_PLACES(senders) (3 + 2 * ACCOUNTS_MAX + 4 * (senders))
 
 /* X(name, text for operators) */
 #define SEAL_COUNTERS(X)                                                                           \
@@ -74,6 +81,8 @@
     X(drop_repeated, "dropped: signed, but received before, or too late")                          \
     X(drop_reflected, "dropped: signed by this node itself")                                       \
     X(drop_for_another, "dropped: signed, but meant for another node or worker")                   \
+    X(drop_account_early, "dropped: from an account, before this node knew the cluster")           \
+    X(unsent_no_account, "answers not sent: this node does not know their account, or no longer")  \
     X(drop_unplaced, "dropped: from more unknown senders at once than there is room for")
 
 struct seal_counters {
@@ -84,12 +93,14 @@ struct seal_counters {
 
 /* A sender of packets: a worker of a node, or a client. */
 struct seal_sender {
-    uint64_t life;    /* 0: the place is free */
-    uint64_t highest; /* count */
-    uint64_t seen[SEAL_SEEN];
+    uint64_t life;  /* 0: the place is free */
+    uint64_t issue; /* salt of its account; 0: it has none */
+    uint16_t core;
+    uint16_t account;
     uint32_t key[2]; /* ids of its keys, by whether the secret's number is odd; 0: none */
     uint32_t salt[2];
-    uint16_t core;
+    uint64_t highest; /* count */
+    uint64_t seen[SEAL_SEEN];
 };
 
 /* A secret, and the key that this end signs with. */
@@ -100,13 +111,22 @@ struct seal_key {
     uint8_t prk[TORC_CRYPT_HASH_BYTES];
 };
 
+/* What a node derived for an account from one of its secrets. */
+struct seal_account_key {
+    struct seal_key key; /* with the salt of answers */
+    uint64_t issue;      /* salt of the account */
+    uint32_t from;       /* id of the node's key */
+    uint16_t account;
+};
+
 enum seal_refused { SEAL_REFUSED_UNSIGNED = 1, SEAL_REFUSED_OTHER_KEY = 2 };
 
 /* An answer to a client whose question for the ring was dropped. */
 struct seal_refusal {
     struct torc_addr to; /* port 0: there is none */
     uint64_t number;
-    enum seal_refused why;
+    const char *why;
+    uint32_t bytes_max; /* of `why`, so that the answer is not longer than the question */
 };
 
 struct seal_config {
@@ -127,10 +147,17 @@ struct seal {
     uint32_t ids;           /* given to keys so far */
     bool several;           /* receivers may need different forms of packets */
     uint64_t now_ns;
-    uint64_t count; /* of the last packet sent */
-    uint64_t floor; /* senders without a place need a later time; 0: any */
+    uint64_t count;         /* of the last packet sent */
+    uint64_t floor;         /* senders without a place need a later time; 0: any */
+    uint64_t account_floor; /* the same for senders with an account */
     uint32_t trials;
-    struct seal_sender *sender;           /* [senders] */
+    uint16_t account;     /* of this end, if it is a client; 0: none */
+    bool hears_encrypted; /* an account's client: it encrypts, since a node did */
+    /* Of a node: set before each seal_receive, and valid until after seal_send. NULL: not known. */
+    const struct account_table *accounts;
+    uint64_t cluster;
+    struct seal_account_key (*account_key)[2]; /* [ACCOUNTS_MAX] by slot, and as `key` */
+    struct seal_sender *sender;                /* [2 * senders]: those with an account come last */
     uint64_t *address;                    /* [SEAL_ADDRESS]: ip, port, and 16 bits of seal_peer */
     uint8_t (*opened)[WIRE_PACKET_BYTES]; /* [TORC_RX_BURST] decrypted packets */
     struct torc_rx rx[TORC_RX_BURST];
@@ -140,6 +167,7 @@ struct seal {
      * seal_refused. For other threads. */
     uint64_t refused;
     struct seal_counters counters;
+    struct account_refusals refusals;
 };
 
 /* Creates a seal in the arena. Returns NULL if the arena only counts. */

@@ -31,7 +31,9 @@ static void close_encrypted(
     memcpy(crc, end, sizeof(uint32_t));
 }
 
-static void close_packet(struct seal *seal, struct torc_tx *tx, const struct seal_key *key)
+/* Signs a packet with the key in `place`. */
+static void close_in(
+    struct seal *seal, struct torc_tx *tx, const struct seal_key *key, uint32_t place)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
     const struct wire_packet *header = (const struct wire_packet *)tx->data;
@@ -47,14 +49,19 @@ static void close_packet(struct seal *seal, struct torc_tx *tx, const struct sea
                 header->sender_worker == seal->config.core);
     TORC_ASSERT(tx->bytes + WIRE_AUTH_BYTES <= tx->capacity && tx->bytes == header->length);
     if (TORC_UNLIKELY(seal->mode == SEAL_ENCRYPT))
-        close_encrypted(seal, tx, SEAL_PLACE_OWN + odd, &nonce, tag);
+        close_encrypted(seal, tx, place, &nonce, tag);
     else
-        crypt->seal(crypt->context, SEAL_PLACE_OWN + odd, (const uint8_t *)&nonce, tx->data,
-            tx->bytes, NULL, 0, tag);
+        crypt->seal(
+            crypt->context, place, (const uint8_t *)&nonce, tx->data, tx->bytes, NULL, 0, tag);
     memcpy(tx->data + tx->bytes, &word, sizeof word);
     memcpy(tx->data + tx->bytes + sizeof word, tag, sizeof tag);
     tx->bytes += WIRE_AUTH_BYTES;
     SEAL_COUNT_UP(seal->counters.sent);
+}
+
+static void close_packet(struct seal *seal, struct torc_tx *tx, const struct seal_key *key)
+{
+    close_in(seal, tx, key, SEAL_PLACE_OWN + (key->number & 1));
 }
 
 /* Returns a copy to send in another form. NULL if no buffer is free: the packet counts as lost. */
@@ -117,23 +124,87 @@ static bool tries_newest(const struct seal *seal, const struct torc_tx *tx)
     return seal->count % SEAL_TRY_OF == 0 && !is_answer(tx) && !MUTANT(older_key_for_ever);
 }
 
+/* Signs a packet for an end that has the cluster's key, or a packet of a client. */
+static void send_own(struct seal *seal, struct torc_burst *burst, uint32_t number)
+{
+    struct torc_tx *tx = &burst->tx[number];
+    const struct seal_key *key = &seal->key[seal->newest & 1];
+    if (TORC_UNLIKELY(seal->several)) {
+        key = common_key(seal, tx->to);
+        if (key != NULL && key->number != seal->newest && tries_newest(seal, tx))
+            key = NULL;
+    }
+    if (TORC_LIKELY(key != NULL))
+        close_packet(seal, tx, key);
+    else if (seal->mode != SEAL_OFFER || !is_answer(tx) || seal_peer(seal, tx->to) != 0)
+        send_each_form(seal, burst, number);
+}
+
+static void close_answer(struct seal *seal, struct torc_tx *tx, const struct account *account,
+    const struct seal_key *from)
+{
+    close_in(seal, tx, seal_account_key(seal, account, from),
+        seal_answer_place(account->id, from->number & 1));
+}
+
+/* Signs an answer for an account, with each secret: a tail does not know which one the client has.
+ * Returns false if it has no key for the account. */
+static bool send_to_account(
+    struct seal *seal, struct torc_burst *burst, struct torc_tx *tx, uint16_t id)
+{
+    const struct account *account = seal_account(seal, id);
+    const struct seal_key *older = &seal->key[~seal->newest & 1];
+    if (account == NULL || seal->newest == 0)
+        return false;
+    struct torc_tx *copy = older->number != 0 ? copy_packet(seal, burst, tx) : NULL;
+    if (copy != NULL)
+        close_answer(seal, copy, account, older);
+    close_answer(seal, tx, account, &seal->key[seal->newest & 1]);
+    return true;
+}
+
+/* Removes the packets of length 0. Each buffer stays at its index, where the driver put it. */
+static void remove_empty(struct torc_burst *burst)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < burst->tx_used; i++) {
+        if (burst->tx[i].bytes == 0)
+            continue;
+        struct torc_tx *to = &burst->tx[kept++];
+        memmove(to->data, burst->tx[i].data, burst->tx[i].bytes);
+        to->bytes = burst->tx[i].bytes;
+        to->to = burst->tx[i].to;
+    }
+    burst->tx_used = kept;
+}
+
+/* Signs a packet, and those that are split from it. */
+static void send_packet(struct seal *seal, struct torc_burst *burst, uint32_t number)
+{
+    for (;;) {
+        const uint32_t rest = burst->tx_used;
+        const uint16_t account = seal_answer_account(seal, burst, &burst->tx[number]);
+        const bool has_rest = burst->tx_used != rest;
+        if (account == 0 || MUTANT(answer_by_cluster_key)) {
+            if (seal->mode != SEAL_NONE)
+                send_own(seal, burst, number);
+        } else if (TORC_UNLIKELY(!send_to_account(seal, burst, &burst->tx[number], account))) {
+            SEAL_COUNT_UP(seal->counters.unsent_no_account);
+            burst->tx[number].bytes = 0;
+        }
+        if (TORC_LIKELY(!has_rest))
+            return;
+        number = rest;
+    }
+}
+
 void seal_send(struct seal *seal, struct torc_burst *burst)
 {
+    const uint64_t unsent = seal->counters.unsent_no_account;
     const uint32_t count = burst->tx_used;
-    if (seal->mode == SEAL_NONE)
-        return;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct seal_key *key = &seal->key[seal->newest & 1];
-        if (TORC_UNLIKELY(seal->several)) {
-            key = common_key(seal, burst->tx[i].to);
-            if (key != NULL && key->number != seal->newest && tries_newest(seal, &burst->tx[i]))
-                key = NULL;
-        }
-        if (TORC_LIKELY(key != NULL))
-            close_packet(seal, &burst->tx[i], key);
-        else if (seal->mode != SEAL_OFFER || !is_answer(&burst->tx[i]) ||
-                 seal_peer(seal, burst->tx[i].to) != 0)
-            send_each_form(seal, burst, i);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        send_packet(seal, burst, i);
+    if (TORC_UNLIKELY(seal->counters.unsent_no_account != unsent))
+        remove_empty(burst);
     seal_refusal_send(seal, burst);
 }

@@ -10,41 +10,79 @@
  * of the first or second set.
  */
 static struct seal_sender *sender_ways(
-    struct seal *seal, uint64_t life, uint16_t core, unsigned second)
+    struct seal *seal, const struct seal_name *name, unsigned second)
 {
-    const uint64_t mixed = (life ^ (uint64_t)core << 32) * 0x9e3779b97f4a7c15u;
+    const uint64_t mixed = (name->life ^ (uint64_t)name->core << 32) * 0x9e3779b97f4a7c15u;
     const uint32_t sets = seal->config.senders / SEAL_WAYS;
-    return &seal->sender[(mixed >> (second != 0 ? 52 : 40) & (sets - 1)) * SEAL_WAYS];
+    const uint32_t first = name->account != 0 ? seal->config.senders : 0;
+    return &seal->sender[first + (mixed >> (second != 0 ? 52 : 40) & (sets - 1)) * SEAL_WAYS];
 }
 
-struct seal_sender *seal_sender_find(struct seal *seal, uint64_t life, uint16_t core)
+static bool is_of_account(const struct seal_sender *sender, const struct seal_name *name)
+{
+    return sender->issue == name->issue && sender->account == name->account;
+}
+
+struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name)
 {
     for (unsigned second = 0; second < 2; second++) {
-        struct seal_sender *way = sender_ways(seal, life, core, second);
+        struct seal_sender *way = sender_ways(seal, name, second);
         for (unsigned i = 0; i < SEAL_WAYS; i++)
-            if (way[i].life == life && way[i].core == core)
+            if (way[i].life == name->life && way[i].core == name->core &&
+                (is_of_account(&way[i], name) || MUTANT(account_in_any_place)))
                 return &way[i];
     }
     return NULL;
 }
 
-struct seal_sender *seal_sender_add(struct seal *seal, uint64_t life, uint16_t core)
+/* Frees the places of a set whose account was renewed or removed. Their packets cannot count again,
+ * so the floor stays. */
+static void free_dead(const struct seal *seal, struct seal_sender *way)
 {
-    struct seal_sender *oldest = sender_ways(seal, life, core, 0);
+    for (unsigned i = 0; i < SEAL_WAYS && !MUTANT(dead_account_keeps_places); i++) {
+        const struct account *account = seal_account(seal, way[i].account);
+        if (way[i].account != 0 && (account == NULL || account->salt != way[i].issue))
+            way[i] = (struct seal_sender){0};
+    }
+}
+
+/* Returns the place of a set that was silent for longest. An account that has half of the set may
+ * only take one of its own, so that it cannot lock out other accounts. */
+static struct seal_sender *oldest_of(struct seal_sender *way, const struct seal_name *name)
+{
+    struct seal_sender *oldest = way, *own = NULL;
+    unsigned owned = 0;
+    for (unsigned i = 0; i < SEAL_WAYS; i++) {
+        if (way[i].life == 0 ? oldest->life != 0 : way[i].highest < oldest->highest)
+            oldest = &way[i];
+        if (name->account == 0 || !is_of_account(&way[i], name))
+            continue;
+        owned++;
+        own = own == NULL || way[i].highest < own->highest ? &way[i] : own;
+    }
+    return owned >= SEAL_WAYS / 2 && !MUTANT(account_takes_all_places) ? own : oldest;
+}
+
+struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *name)
+{
+    uint64_t *floor = name->account != 0 ? &seal->account_floor : &seal->floor;
+    struct seal_sender *oldest = NULL;
     for (unsigned second = 0; second < (MUTANT(one_set_of_places) ? 1 : 2); second++) {
-        struct seal_sender *way = sender_ways(seal, life, core, second);
-        for (unsigned i = 0; i < SEAL_WAYS; i++) /* a free one has the count 0 */
-            if (way[i].highest < oldest->highest)
-                oldest = &way[i];
+        struct seal_sender *way = sender_ways(seal, name, second);
+        free_dead(seal, way);
+        struct seal_sender *found = oldest_of(way, name);
+        if (oldest == NULL || found->highest < oldest->highest) /* a free one has the count 0 */
+            oldest = found;
     }
     if (oldest->life != 0) {
         const uint64_t heard = oldest->highest >> SEAL_TIME_BITS;
         if (heard + SEAL_SILENT > seal_time(seal))
             return NULL;
-        if (heard > seal->floor && !MUTANT(floor_forgotten))
-            seal->floor = heard;
+        if (heard >= *floor && !MUTANT(floor_forgotten))
+            *floor = heard != 0 ? heard : 1;
     }
-    *oldest = (struct seal_sender){.life = life, .core = core};
+    *oldest = (struct seal_sender){
+        .life = name->life, .issue = name->issue, .core = name->core, .account = name->account};
     return oldest;
 }
 

@@ -40,7 +40,8 @@ static inline bool check_engine_operation(const struct wire_request *request)
         return false;
     switch (request->operation) {
     case WIRE_OP_SESSION_OPEN: /* {life, account} */
-        return (request->session.number | request->number | request->awaited_behind) == 0;
+        return request->session.number <= UINT16_MAX &&
+               (request->number | request->awaited_behind) == 0;
     case WIRE_OP_NOOP:
         return check_no_session(&request->session) &&
                (request->number | request->awaited_behind) == 0;
@@ -71,7 +72,7 @@ static inline bool check_service_operation(const struct wire_request *request, u
         value_bytes > TORC_VALUE_BYTES_MAX)
         return false;
     if (WIRE_OP_IS_READ(request->operation))
-        return check_no_session(&request->session);
+        return wire_is_no_session(&request->session);
     return request->awaited_behind < request->number;
 }
 

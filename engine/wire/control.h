@@ -219,6 +219,12 @@ struct WIRE_PACKED wire_admin {
 };
 static_assert(sizeof(struct wire_admin) == 232, "admin");
 
+/* Bytes of an ADMIN frame without its padding. */
+static inline uint32_t wire_admin_bytes(const struct wire_admin *admin)
+{
+    return (uint32_t)sizeof *admin + (admin->verb == WIRE_VERB_ACCOUNT ? WIRE_ACCOUNT_BYTES : 0);
+}
+
 struct WIRE_PACKED wire_answer {
     struct wire_frame frame;
     uint64_t request;

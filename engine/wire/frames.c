@@ -351,7 +351,10 @@ static enum wire_drop check_probe(const struct wire_frame *frame)
 static enum wire_drop check_admin(const struct wire_frame *frame)
 {
     const struct wire_admin *admin = (const struct wire_admin *)frame;
-    if (!is_zero((const uint8_t *)frame + sizeof *admin, frame->length - sizeof *admin))
+    const size_t used = wire_admin_bytes(admin);
+    if (frame->length < used)
+        return WIRE_DROP_bad_frame_length;
+    if (!is_zero((const uint8_t *)frame + used, frame->length - used))
         return WIRE_DROP_bad_padding;
     return memchr(admin->name, 0, sizeof admin->name) != NULL ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }

@@ -16,7 +16,7 @@ enum wire_info_kind {
                                number of that request, by which the counters say when it is done */
     WIRE_INFO_PLAN = 5,     /* the leader: what the staged changes would do (membership/staged.c) */
     WIRE_INFO_TRANSFERS = 6, /* replicas that are copied, or wait for it (membership/transfers.c) */
-    WIRE_INFO_ACCOUNTS = 8,  /* the ring's epoch in 8 bytes, then each struct account */
+    WIRE_INFO_ACCOUNTS = 8,  /* a struct account (engine/seal/account.h) for each slot */
 };
 
 /*

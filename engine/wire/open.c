@@ -39,8 +39,6 @@ static enum wire_drop open_meaning(const struct wire_packet *header)
         return WIRE_DROP_bad_flags;
     const bool of_client =
         header->type == WIRE_REQUEST || header->type == WIRE_INFO || header->type == WIRE_ADMIN;
-    if (of_client && header->sender != 0)
-        return WIRE_DROP_bad_flags; /* an account */
     if (of_client && header->sender_incarnation == 0)
         return WIRE_DROP_bad_request; /* whose sessions would be anybody's */
     if (carries_one_frame(header->type) && header->frames != 1)

@@ -360,7 +360,7 @@ struct torc_ring_info {
 /*
  * Describes the ring that the client uses. Waits up to timeout_ns for the first one.
  * -TORC_ETIMEDOUT: no node answered, or none has a ring yet; -TORC_EVERSION: the nodes use another
- * protocol version.
+ * protocol version; -TORC_EPERM: they refuse the client's account.
  */
 int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct torc_ring_info *info);
 
@@ -489,7 +489,7 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
 /*
  * Writes a node's counters as lines "name value", with a final 0, and returns their length.
  * -TORC_ENOTFOUND: no such node; -TORC_ETIMEDOUT; -TORC_ETOOBIG: the text is longer than `bytes`;
- * -TORC_EREFUSED.
+ * -TORC_EREFUSED; -TORC_EPERM: the client's account lacks the right admin.
  */
 int torc_client_stats(
     struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);

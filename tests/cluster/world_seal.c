@@ -279,6 +279,8 @@ void world_seals_receive(
     struct seal *seal =
         seal_now(seals, end, end->home != NULL ? end->home->incarnation : one->seal->config.life);
     uint32_t taken = 0;
+    if (end->home != NULL)
+        node_seal_accounts(end->node, seal);
     for (uint32_t i = 0; i < burst->rx_count || i == 0; i++) {
         struct torc_burst single = {
             .rx = burst->rx + i, .rx_count = burst->rx_count > 0 ? 1 : 0, .now_ns = burst->now_ns};

@@ -90,7 +90,7 @@ static inline uint32_t seal_end_send(
     header->sender_incarnation = end->life;
     header->sender_worker = header->receiver_worker = 0;
     header->type = type != 0 ? type : header->type;
-    header->receiver_incarnation = to->life;
+    header->receiver_incarnation = header->type == WIRE_CHUNK || header->type == WIRE_ANSWER ? to->seal->account : to->life;
     if (end->asks != 0)
         ((struct wire_info *)(header + 1))->kind = end->asks;
     sample_reseal(end->buffer[0], end->tx[0].bytes);

@@ -22,13 +22,12 @@ static void thousands_talk_at_once(void **state)
     assert_true(host_seal_make(&made, keys, 1001, 0));
     made.seal->now_ns = 10 * UNIT;
     for (unsigned i = 0; i < MANY; i++) {
-        const uint64_t life = prng_next(&prng) | 1;
-        const uint16_t core = i % 2;
-        struct seal_sender *sender = seal_sender_add(made.seal, life, core);
+        const struct seal_name name = {.life = prng_next(&prng) | 1, .core = i % 2};
+        struct seal_sender *sender = seal_sender_add(made.seal, &name);
         if (sender == NULL)
             fail_msg("sender %u has no place", i);
         seal_sender_heard(sender, 10 * UNIT + 1);
-        assert_ptr_equal(seal_sender_find(made.seal, life, core), sender);
+        assert_ptr_equal(seal_sender_find(made.seal, &name), sender);
     }
     host_seal_free(&made);
     free(keys);
@@ -91,7 +90,8 @@ static void snapshots_are_not_asked_for_twice(void **state)
     assert_int_equal(seal_end_hear(other, a), 0);
     assert_int_equal(seal_end_hear(b, a), 1);
     b->seal->floor = 10; /* it forgot the sender */
-    *seal_sender_find(b->seal, a->life, 0) = (struct seal_sender){0};
+    *seal_sender_find(b->seal, &(struct seal_name){.life = a->life, .core = 0}) =
+        (struct seal_sender){0};
     assert_int_equal(seal_end_hear(b, a), 0);
     a->asks = WIRE_INFO_STATS;
     seal_end_send(a, b, SAMPLE_INFO_STATS, 0);

@@ -33,7 +33,7 @@ static inline struct wire_request fixture_request(
 
 static inline struct session_opener fixture_opener(uint64_t nonce)
 {
-    return (struct session_opener){FIXTURE_LIFE, nonce};
+    return (struct session_opener){.life = FIXTURE_LIFE, .nonce = nonce};
 }
 
 /* A session on vnode 0, opened by entry (1, sequence), whose nonce is that number too. */

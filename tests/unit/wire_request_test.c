@@ -74,7 +74,7 @@ static void operations_of_the_engine_have_one_shape(void **state)
         wire_request_sign(request);
         assert_int_equal(wire_request_check(request, sizeof *request),
             open_or_noop || kept ? WIRE_TAKEN : WIRE_DROP_bad_request);
-        request->session = (struct wire_session){1, 5};
+        request->session = (struct wire_session){1, UINT16_MAX + 1}; /* and so no account */
         wire_request_sign(request);
         assert_int_equal(wire_request_check(request, sizeof *request),
             operation == WIRE_OP_SESSION_CLOSE || kept ? WIRE_TAKEN : WIRE_DROP_bad_request);

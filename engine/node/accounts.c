@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/node/accounts.h"
+
+#include <string.h>
+
+#include "engine/base/mutant.h"
+
+#define RATE_SAVED_NS  100000000u /* an idle account saves up the requests of this time */
+#define RATE_DELAY_US  25000u     /* after which a refused client asks again, at the earliest */
+#define RATE_FRAGMENTS 64u        /* later fragments of large values that count as one request */
+
+static void count(
+    struct worker *worker, enum account_refusal why, uint32_t id, struct torc_addr from)
+{
+    account_refuse(&worker->side->refusals, why, id, from, worker->vnodes.chains.now_ns);
+}
+
+/* Returns the request that a frame begins, or NULL if it is a later fragment of a write. */
+static const struct wire_request *request_of(const struct wire_frame *frame)
+{
+    const struct wire_write_part *part = (const struct wire_write_part *)frame;
+    static_assert(
+        sizeof(struct wire_request) + WIRE_EXPIRY_BYTES + TORC_KEY_BYTES_MAX <= WIRE_PART_BYTES_MIN,
+        "the first fragment has the whole key");
+    if (frame->type != WIRE_FRAME_WRITE_PART)
+        return (const struct wire_request *)(frame + 1);
+    return part->offset == 0 ? (const struct wire_request *)(part + 1) : NULL;
+}
+
+/* ---- sessions ---- */
+
+static uint64_t account_named_by(const struct wire_frame *frame)
+{
+    if (frame->type == WIRE_FRAME_WRITE_PART)
+        return wire_session_account(&((const struct wire_write_part *)frame)->session);
+    const struct wire_request *request = request_of(frame);
+    return request->operation == WIRE_OP_SESSION_OPEN ? request->session.number
+                                                      : wire_session_account(&request->session);
+}
+
+const struct account *accounts_sender(
+    struct worker *worker, const struct wire_view *view, struct torc_addr from)
+{
+    const uint32_t id = view->header.sender;
+    const struct account *account =
+        worker->ring != NULL ? account_find(&worker->ring->accounts, id) : NULL;
+    if (account == NULL) {
+        count(worker, ACCOUNT_REFUSED_unknown, id, from);
+        return NULL;
+    }
+    const uint8_t *cursor = view->frames;
+    for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;)
+        if (account_named_by(frame) != id && !MUTANT(session_of_any_account)) {
+            count(worker, ACCOUNT_REFUSED_session, id, from);
+            return NULL;
+        }
+    return account;
+}
+
+/* ---- rights and keys ---- */
+
+/* True for the engine's own operations, other than those of sessions and scans. */
+static bool is_of_engine(uint8_t operation)
+{
+    return (operation > WIRE_OP_SESSION_CLOSE && operation < WIRE_OP_PUT) ||
+           operation > WIRE_OP_SCAN;
+}
+
+static bool has_rights(const struct account *account, const struct wire_frame *frame)
+{
+    const struct wire_request *request = request_of(frame);
+    unsigned needed = frame->type == WIRE_FRAME_READ ? ACCOUNT_READ : ACCOUNT_WRITE;
+    if (request != NULL && is_of_engine(request->operation))
+        needed = ACCOUNT_ADMIN;
+    /* A restored record raises the versions of all keys of its partition. */
+    if (request != NULL && (request->flags & WIRE_RESTORES) != 0 && !MUTANT(anybody_restores))
+        needed |= ACCOUNT_ADMIN;
+    return (account->rights & needed) == needed || MUTANT(rights_unchecked);
+}
+
+/* True if the key of a request is the account's. Nothing has checked a first fragment yet. */
+static bool has_key(const struct account *account, const struct wire_frame *frame)
+{
+    const struct wire_request *request = request_of(frame);
+    if (request == NULL || (frame->type == WIRE_FRAME_WRITE_PART && MUTANT(large_key_unchecked)))
+        return true;
+    if (request->operation < WIRE_OP_PUT || request->operation > WIRE_OP_SCAN) /* has no key */
+        return true;
+    const uint8_t *key = wire_request_key(request);
+    return key + request->key_bytes <= (const uint8_t *)frame + frame->length &&
+           account_has_bucket(account, request->bucket) &&
+           account_has_key(account, key, request->key_bytes);
+}
+
+/*
+ * Returns a scan that finds only keys of the account, or NULL. If the scan's prefix covers exactly
+ * one prefix of the account, the scan gets that one. So a scan of all keys lists the account's.
+ */
+static const struct wire_frame *scan_within(
+    const struct account *account, const struct wire_frame *frame, struct accounts_scan *scan)
+{
+    const struct wire_request *request = request_of(frame);
+    const uint8_t *key = wire_request_key(request), *text = wire_request_value(request);
+    const uint32_t bytes = wire_request_value_bytes(request);
+    const bool of_all_buckets = request->key_bytes == sizeof(struct torc_scan_frozen) &&
+                                key[offsetof(struct torc_scan_frozen, all_buckets)] != 0;
+    if (!account_has_bucket(account, request->bucket) ||
+        (of_all_buckets && account->buckets != 0 && !MUTANT(backup_of_all_buckets)))
+        return NULL;
+    if (account_has_key(account, text, bytes) || MUTANT(scan_of_all_prefixes))
+        return frame;
+    const struct account_prefix *prefix = account_prefix_under(account, text, bytes);
+    if (prefix == NULL || request->flags != 0 ||
+        request->key_bytes > sizeof(struct torc_scan_frozen))
+        return NULL;
+    *scan = (struct accounts_scan){.frame = *frame, .request = *request};
+    memcpy(scan->payload, key, request->key_bytes);
+    memcpy(scan->payload + request->key_bytes, prefix->text, prefix->bytes);
+    scan->request.length = (uint32_t)sizeof *request + request->key_bytes + prefix->bytes;
+    scan->frame.length = (uint16_t)wire_pad((uint32_t)sizeof *frame + scan->request.length);
+    wire_request_sign(&scan->request);
+    return &scan->frame;
+}
+
+/* ---- rate ---- */
+
+static uint64_t cost_ns(const struct account *account, const struct wire_frame *frame)
+{
+    const struct wire_request *request = request_of(frame);
+    const uint64_t whole_ns = 1000000000u / account->rate;
+    const bool continues =
+        request == NULL ||
+        (request->operation == WIRE_OP_GET && (uint32_t)request->argument >= TORC_KEY_BYTES_MAX);
+    return continues ? whole_ns / RATE_FRAGMENTS : whole_ns;
+}
+
+/*
+ * Charges a request to the account and returns 0, or returns the ns until the account may send one.
+ * All workers of the node share one number for each account: the time up to which it has used its
+ * rate.
+ */
+static uint64_t rate_wait_ns(
+    struct worker *worker, const struct account *account, const struct wire_frame *frame)
+{
+    uint64_t *shared = &worker->meeting->account_used_ns[account->id % ACCOUNTS_MAX];
+    const uint64_t from_ns = worker->vnodes.chains.now_ns, cost = cost_ns(account, frame);
+    uint64_t used_ns = __atomic_load_n(shared, __ATOMIC_RELAXED), next_ns;
+    do {
+        if (used_ns > from_ns + RATE_SAVED_NS && !MUTANT(rate_unlimited))
+            return used_ns - from_ns - RATE_SAVED_NS;
+        next_ns = (used_ns > from_ns ? used_ns : from_ns) + cost;
+    } while (!__atomic_compare_exchange_n(
+        shared, &used_ns, next_ns, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+    return 0;
+}
+
+/* ---- requests ---- */
+
+static const struct wire_frame *refuse(struct worker *worker, const struct account *account,
+    const struct wire_frame *frame, struct torc_addr from, enum account_refusal why,
+    uint32_t delay_us)
+{
+    const struct wire_request *request = request_of(frame);
+    const uint16_t status =
+        why == ACCOUNT_REFUSED_rate ? TORC_STATUS_RATE_LIMIT : TORC_STATUS_FORBIDDEN;
+    count(worker, why, account->id, from);
+    if (request == NULL || request->operation != WIRE_OP_SESSION_CLOSE) /* never answered */
+        vnode_refuse_frame(&worker->vnodes, frame, from, status, delay_us);
+    return NULL;
+}
+
+const struct wire_frame *accounts_admit(struct worker *worker, const struct account *account,
+    const struct wire_frame *frame, struct torc_addr from, struct accounts_scan *scan)
+{
+    const struct wire_frame *admitted = frame;
+    if (!has_rights(account, frame))
+        return refuse(worker, account, frame, from, ACCOUNT_REFUSED_right, 0);
+    if (frame->type == WIRE_FRAME_READ && request_of(frame)->operation == WIRE_OP_SCAN)
+        admitted = scan_within(account, frame, scan);
+    else if (!has_key(account, frame))
+        admitted = NULL;
+    if (admitted == NULL)
+        return refuse(worker, account, frame, from, ACCOUNT_REFUSED_key, 0);
+    const uint64_t wait_ns = account->rate != 0 ? rate_wait_ns(worker, account, frame) : 0;
+    if (wait_ns != 0)
+        return refuse(worker, account, frame, from, ACCOUNT_REFUSED_rate,
+            (uint32_t)(wait_ns / 1000) + RATE_DELAY_US);
+    return admitted;
+}
+
+bool accounts_may_ask_control(
+    struct worker *worker, const struct wire_view *view, struct torc_addr from)
+{
+    if (mailbox_used(&worker->side->to_control) < MEETING_MAILBOX_SLOTS / 2 ||
+        MUTANT(accounts_fill_mailbox))
+        return true;
+    count(worker, ACCOUNT_REFUSED_busy, view->header.sender, from);
+    return false;
+}
