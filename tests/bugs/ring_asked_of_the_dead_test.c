@@ -22,6 +22,7 @@ static uint64_t heard_after(uint64_t random)
     struct fake *fake = fake_new();
     struct fake_result opened, result;
     fake->config.random = random;
+    fake->config.large = 1;
     fake_start(fake);
     fake_run(fake, 5 * MS, 0);
     const char *key = fake_key(fake, (uint32_t)random % 12, 0);

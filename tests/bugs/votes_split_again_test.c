@@ -23,6 +23,12 @@ static uint64_t without_leader_ms(
     struct raft_sim *sim = raft_sim_new(seed, voters);
     sim->disk_ns = disk_ns;
     sim->disk_spread_ns = disk_ns;
+    for (uint32_t id = 1; id <= voters; id++) {
+        /* Elections write a few entries, and a sanitizer takes long to set up more memory. */
+        struct raft_config *config = raft_sim_config(sim, id);
+        config->log_entries = 64;
+        config->snapshot_bytes = 1024;
+    }
     raft_sim_start_all(sim, voters);
     const uint32_t first = raft_sim_leader(sim, 500 * RAFT_SIM_MS);
     assert_int_not_equal(first, 0);

@@ -11,13 +11,28 @@ struct hand hand_new(struct world *world, unsigned client)
 
 void hand_key(const struct world *world, uint32_t partition, unsigned nth, char key[16])
 {
-    const struct ring *ring = world_ring(world);
-    for (unsigned i = 0;; i++) {
-        snprintf(key, 16, "k%u", i);
-        struct ring_hash hash =
-            ring_hash_key((enum torc_hash)ring->class[0].hash, key, strlen(key));
-        if (ring_partition(&ring->class[0], &hash) == partition && nth-- == 0)
+    /* Tests ask for one key after the other, so the search goes on where the last one ended. */
+    static struct {
+        uint32_t partitions, partition;
+        uint8_t hash;
+        unsigned nth, number; /* "k" and this number is the nth key of that partition */
+    } last;
+    const struct ring_class *class = &world_ring(world)->class[0];
+    if (last.partitions != class->partitions || last.partition != partition ||
+        last.hash != class->hash || last.nth > nth) {
+        last.partitions = class->partitions;
+        last.partition = partition;
+        last.hash = class->hash;
+        last.nth = last.number = 0;
+    }
+    for (;; last.number++) {
+        snprintf(key, 16, "k%u", last.number);
+        struct ring_hash hash = ring_hash_key((enum torc_hash) class->hash, key, strlen(key));
+        if (ring_partition(class, &hash) != partition)
+            continue;
+        if (last.nth == nth)
             return;
+        last.nth++;
     }
 }
 

@@ -143,7 +143,11 @@ static void a_client_that_waited_for_long_finds_nodes_soon(void **state)
 {
     (void)state;
     struct path path = {.mtu = 1420};
-    struct world *world = tunnel(&path, 0, 4);
+    /* Minutes pass, in which nodes do nothing but send heartbeats. */
+    struct world *world = world_create(&(struct world_config){
+        .seed = path.mtu, .nodes = 3, .heartbeat_ns = 100 * MS, .lease_ns = S});
+    assert_true(world_serving(world, 20 * S));
+    world_lose_if(world, drops, &path);
     struct load_config patient = work;
     patient.deadline_ns = 1000 * S;
     for (unsigned id = 1; id <= 3; id++)

@@ -14,8 +14,6 @@
 #define PAGES_KEPT      64u    /* blocks of a size */
 #define PAGES_TOUCHED   16384u /* of a block, in use now or before: more are given back */
 
-#define PAGES_AGAIN !TESTS_SANITIZED /* who still uses the memory of the dead is to be seen */
-
 struct pages_size {
     void *free[PAGES_KEPT];
     unsigned count;
@@ -33,11 +31,22 @@ static unsigned shift_of(uint64_t bytes)
     return shift;
 }
 
+/* Under a sanitizer a block cannot be accessed while it waits, so that a use after pages_give
+ * ends the test. */
+static void protect(void *memory, unsigned shift, int access)
+{
+    if (TESTS_SANITIZED && mprotect(memory, (size_t)1 << shift, access) != 0)
+        abort();
+}
+
 void *pages_take(uint64_t bytes)
 {
     unsigned shift = shift_of(bytes);
-    if (sizes[shift].count > 0)
-        return sizes[shift].free[--sizes[shift].count];
+    if (sizes[shift].count > 0) {
+        void *kept = sizes[shift].free[--sizes[shift].count];
+        protect(kept, shift, PROT_READ | PROT_WRITE);
+        return kept;
+    }
     void *memory = mmap(NULL, (size_t)1 << shift, PROT_READ | PROT_WRITE,
         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (memory == MAP_FAILED)
@@ -71,12 +80,13 @@ static bool keep(void *memory, uint64_t bytes)
     struct pages_size *size = &sizes[shift_of(bytes)];
     if (size->count == PAGES_KEPT || !clear(memory, bytes))
         return false;
+    protect(memory, shift_of(bytes), PROT_NONE);
     size->free[size->count++] = memory;
     return true;
 }
 
 void pages_give(void *memory, uint64_t bytes)
 {
-    if (!PAGES_AGAIN || !keep(memory, bytes))
+    if (!keep(memory, bytes))
         munmap(memory, (size_t)1 << shift_of(bytes));
 }

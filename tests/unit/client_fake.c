@@ -62,6 +62,11 @@ void fake_without(struct fake *fake, uint32_t member)
     fake_ring(fake);
 }
 
+/* Buffers of a fake that was freed, for the next one: a sanitizer takes long to set up megabytes.
+ */
+static struct fake_packet *spare_in;
+static struct fake_frame *spare_frame;
+
 struct fake *fake_new(void)
 {
     struct fake *fake = calloc(1, sizeof *fake);
@@ -88,8 +93,10 @@ struct fake *fake_new(void)
     fake->config.members_max = 8;
     fake->config.destinations_max = 64;
     fake->config.large = 2;
-    fake->in = calloc(FAKE_PACKETS, sizeof *fake->in);
-    fake->frame = calloc(FAKE_FRAMES, sizeof *fake->frame);
+    fake->in = spare_in != NULL ? spare_in : calloc(FAKE_PACKETS, sizeof *fake->in);
+    fake->frame = spare_frame != NULL ? spare_frame : calloc(FAKE_FRAMES, sizeof *fake->frame);
+    spare_in = NULL;
+    spare_frame = NULL;
     fake->now_ns = 1000 * MS;
     fake->tx_limit = TORC_TX_BURST;
     fake->prng.state = 7;
@@ -115,8 +122,10 @@ void fake_free(struct fake *fake)
     free(fake->ring);
     free(fake->image);
     free(fake->chain);
-    free(fake->in);
-    free(fake->frame);
+    free(spare_in);
+    free(spare_frame);
+    spare_in = fake->in;
+    spare_frame = fake->frame;
     free(fake);
 }
 

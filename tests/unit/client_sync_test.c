@@ -68,10 +68,13 @@ static void take_frames(struct fake *fake, struct sync_disk *disk)
 
 static void call(struct fake *fake, uint32_t caller, struct fake_result *result)
 {
+    static char keys[CALLERS][16]; /* all fakes have the same ring */
     const bool get = caller >= CALLERS;
-    assert_int_equal(
-        fake_submit(fake, get ? WIRE_OP_GET : WIRE_OP_PUT, fake_key(fake, caller % CALLERS, 0),
-            get ? NULL : "v", get ? 0 : 1, 0, 10000 * MS, result),
+    char *key = keys[caller % CALLERS];
+    if (key[0] == 0)
+        memcpy(key, fake_key(fake, caller % CALLERS, 0), sizeof keys[0]);
+    assert_int_equal(fake_submit(fake, get ? WIRE_OP_GET : WIRE_OP_PUT, key, get ? NULL : "v",
+                         get ? 0 : 1, 0, 10000 * MS, result),
         0);
 }
 

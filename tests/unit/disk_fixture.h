@@ -96,9 +96,12 @@ static inline void said_record(
         *place = 0;
     assert_true(item->batch >= said->last_batch);
     assert_int_equal(item->kind, *place + 1);
-    for (uint32_t i = 0; i < item->bytes; i++)
-        assert_int_equal(
-            ((const uint8_t *)item->body)[i], 1 + (item->batch * 31 + *place * 7) % 255);
+    if (item->bytes > 0) {
+        /* The first byte is right, and each byte equals the next. */
+        const uint8_t *body = item->body;
+        assert_int_equal(body[0], 1 + (item->batch * 31 + *place * 7) % 255);
+        assert_true(memcmp(body, body + 1, item->bytes - 1) == 0);
+    }
     said->last_batch = item->batch;
     said->records++;
     (*place)++;

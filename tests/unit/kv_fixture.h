@@ -58,8 +58,14 @@ static inline uint64_t fixture_hash(const uint8_t *key, uint32_t bytes)
 /* The value that the entry `sequence` writes: `bytes` that depend on it and on their place. */
 static inline void fixture_value(uint8_t *value, uint64_t sequence, uint32_t bytes)
 {
-    for (uint32_t i = 0; i < bytes; i++)
-        value[i] = (uint8_t)(sequence * 37 + i * 11 + (i >> 8) * 3);
+    /* Each row of 256 bytes is a slice of one table: copying is fast under a sanitizer, too. */
+    static uint8_t table[512];
+    if (table[1] == 0)
+        for (uint32_t i = 0; i < sizeof table; i++)
+            table[i] = (uint8_t)(i * 11);
+    for (uint32_t at = 0; at < bytes; at += 256)
+        memcpy(value + at, table + (uint8_t)(sequence * 37 + (at >> 8) * 3),
+            bytes - at < 256 ? bytes - at : 256);
 }
 
 /* A write with the next number. */

@@ -179,6 +179,8 @@ void sim_put(
             .to = to,
             .bytes = bytes};
         memcpy(packet->data, data, bytes);
+        if (i >= sim->pipe_used)
+            sim->pipe_used = i + 1;
         return;
     }
     fail_msg("the network is full");
@@ -229,7 +231,9 @@ static void sim_answer(struct sim *sim, const struct sim_packet *packet)
 
 static void sim_deliver(struct sim *sim)
 {
-    for (uint32_t i = 0; i < SIM_PIPE; i++) {
+    while (sim->pipe_used > 0 && sim->pipe[sim->pipe_used - 1].at_ns == 0)
+        sim->pipe_used--;
+    for (uint32_t i = 0; i < sim->pipe_used; i++) {
         struct sim_packet *packet = &sim->pipe[i];
         if (packet->at_ns == 0 || packet->at_ns > sim->now_ns)
             continue;

@@ -81,7 +81,8 @@ struct sim {
     bool cut[SIM_NODES][SIM_NODES];
     bool mute[SIM_NODES][SIM_NODES]; /* no data passes from one to the other, or back */
     struct sim_node node[SIM_NODES];
-    struct sim_packet *pipe;
+    struct sim_packet *pipe; /* [SIM_PIPE] */
+    uint32_t pipe_used;      /* slots from this index on are free */
     uint64_t lives;
     struct wire_answer answer; /* the last */
     bool answered;

@@ -43,11 +43,21 @@ unit_groups = [
   'net_frame_parse', 'net_neighbours',
 ]
 unit_disk_groups = ['disk_answers', 'disk_driver', 'disk_unreadable'] # run with each driver
+# These compute so much themselves that optimising them takes less time than it saves.
+unit_busy_groups = ['kv_limit', 'link_model', 'ring_chains', 'ring_plan_flow', 'ring_plan_heirs', 'ring_plan_walk']
 unit_sources = files('host_names.c')
+unit_busy_sources = []
 foreach name : unit_groups + unit_disk_groups + ['host_storage', 'net_socket']
-  unit_sources += files(name + '_test.c')
+  if name in unit_busy_groups
+    unit_busy_sources += files(name + '_test.c')
+  else
+    unit_sources += files(name + '_test.c')
+  endif
 endforeach
+unit_busy = static_library('unit_busy', unit_busy_sources, c_args: ['-D_GNU_SOURCE', '-O1'],
+  dependencies: [engine_dep, cmocka_as_is.partial_dependency(compile_args: true, includes: true)])
 test_unit = executable('test-unit', unit_sources, link_with: [wire_samples, client_fake, membership_sim, raft_sim],
+  link_whole: unit_busy,
   dependencies: [group_dep, host_storage_dep, host_dep, http_dep, cli_dep, engine_dep, net_frame_dep, disk_sim_dep, disk_files_dep, crypt_dep])
 
 foreach name : unit_groups

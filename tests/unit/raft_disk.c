@@ -43,6 +43,19 @@ void disk_write(struct raft_sim *sim, uint32_t id, const struct raft_persist *pe
     disk->pending_end = &batch->next;
 }
 
+/* Makes entries[index] exist. Most tests write few entries, and start thousands of disks. */
+static void reserve(struct raft_sim_disk *disk, uint64_t index)
+{
+    must(index < RAFT_SIM_ENTRIES, "the test's log runs out");
+    if (index < disk->capacity)
+        return;
+    const uint64_t capacity = 2 * index + 16;
+    const size_t slot_bytes = sizeof(struct raft_sim_stored_entry *);
+    disk->entries = realloc(disk->entries, capacity * slot_bytes);
+    memset(disk->entries + disk->capacity, 0, (capacity - disk->capacity) * slot_bytes);
+    disk->capacity = capacity;
+}
+
 static void drop(struct raft_sim_disk *disk, uint64_t from)
 {
     for (; disk->last >= from && disk->last >= disk->first && disk->last > 0; disk->last--) {
@@ -59,6 +72,7 @@ static void keep_snapshot(struct raft_sim_disk *disk, const struct raft_sim_batc
     disk->snapshot = malloc(batch->image.bytes);
     memcpy(disk->snapshot, batch->snapshot, batch->image.bytes);
     disk->image = batch->image;
+    reserve(disk, index);
     for (; disk->first <= index; disk->first++) {
         free(disk->entries[disk->first]);
         disk->entries[disk->first] = NULL;
@@ -72,7 +86,7 @@ static void keep_entry(
 {
     if (index < disk->first)
         return;
-    must(index < RAFT_SIM_ENTRIES, "the test's log runs out");
+    reserve(disk, index);
     must(index == disk->last + 1, "entries that do not follow what is there");
     disk->last = index;
     disk->entries[index] = malloc(sizeof *entry);
@@ -153,6 +167,7 @@ void disk_wipe(struct raft_sim *sim, uint32_t id)
 {
     struct raft_sim_disk *disk = &sim->nodes[id].disk;
     drop(disk, disk->first);
+    free(disk->entries);
     free(disk->snapshot);
     *disk = (struct raft_sim_disk){.first = 1, .pending_end = &disk->pending};
 }

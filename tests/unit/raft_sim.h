@@ -55,7 +55,8 @@ struct raft_sim_disk {
     struct raft_image image;
     uint8_t *snapshot;
     uint64_t first, last; /* entries held: first .. last; none when last < first */
-    struct raft_sim_stored_entry *entries[RAFT_SIM_ENTRIES];
+    struct raft_sim_stored_entry **entries; /* [capacity] by index */
+    uint64_t capacity;
     struct raft_sim_batch *pending, **pending_end;
     uint64_t busy_until_ns;
     bool stuck; /* completes nothing */
