@@ -368,6 +368,15 @@ static void world_published(struct world *world, unsigned id)
     }
 }
 
+/* Lets an empty mailbox continue with its first slot. So a node uses few slots, which stay in the
+ * processor's cache. This needs both ends in one thread. */
+static void mailbox_rewind(struct mailbox *mailbox)
+{
+    if (mailbox->put == mailbox->taken)
+        mailbox->put = mailbox->taken = mailbox->put_seen = mailbox->taken_seen =
+            (mailbox->put + mailbox->mask) & ~mailbox->mask;
+}
+
 static void world_control(struct world *world, unsigned id)
 {
     struct world_node *node = &world->node[id];
@@ -391,9 +400,11 @@ static void world_control(struct world *world, unsigned id)
     control_due(world, id);
     if (!world_control_has_mail(world, id))
         world->mail &= ~((uint64_t)1 << (id - 1));
-    const struct mailbox *mailbox = &world_meeting(world, id)->from_control;
-    if (mailbox->put != mailbox->taken)
+    struct meeting *meeting = world_meeting(world, id);
+    if (meeting->from_control.put != meeting->from_control.taken)
         end_step(world, world_end(world, world_address(id, 0)));
+    mailbox_rewind(&meeting->from_control);
+    mailbox_rewind(&meeting->worker[0].to_control);
 }
 
 /* ---- time ---- */
