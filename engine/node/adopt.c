@@ -293,6 +293,7 @@ static void adopt_chain(
         /* it keeps what it has, but has no say any more: others may have gone on without it */
         if (set->vnode[vnode].use == VNODE_IN_CHAIN)
             vnode_stay_outside(set, vnode);
+        worker->keeps_unneeded |= self == RING_NO_MEMBER;
         return;
     }
     if (vnode != VNODE_NONE && set->vnode[vnode].use == VNODE_KEPT) {
@@ -327,6 +328,22 @@ static uint16_t adopt_self(const struct worker *worker, const struct ring *ring)
     return ring->member[self].incarnation == worker->incarnation ? self : RING_NO_MEMBER;
 }
 
+/*
+ * A node that restarts keeps all its data until the ring has it again. Chains that were repaired
+ * meanwhile do not need that data, but the node joins them faster with it. So the data stays until
+ * its chain changes, or until other vnodes need the memory or the slot.
+ */
+static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t self)
+{
+    struct vnode_set *set = &worker->vnodes;
+    if (self == RING_NO_MEMBER || (set->lost_slots == 0 && vnode_limits_all_fit(set)))
+        return;
+    worker->keeps_unneeded = false;
+    for (uint32_t i = 0; i < worker->vnodes_most; i++)
+        if (set->vnode[i].use == VNODE_KEPT && set->vnode[i].place != RING_NO_PLACE)
+            adopt_chain(worker, ring, set->vnode[i].place, self);
+}
+
 static void adopt_chains(struct worker *worker, const struct ring *ring)
 {
     uint16_t self = adopt_self(worker, ring);
@@ -347,6 +364,8 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
             if (ring->chain_epoch[p] != worker->seen_epoch[p])
                 adopt_chain(worker, ring, p, self);
     }
+    if (worker->keeps_unneeded && !MUTANT(kept_holds_memory))
+        adopt_kept(worker, ring, self);
 }
 
 void worker_adopt_again(struct worker *worker)

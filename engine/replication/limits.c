@@ -208,6 +208,12 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
            MUTANT(joins_beyond_memory);
 }
 
+bool vnode_limits_all_fit(const struct vnode_set *set)
+{
+    return set->service->ops->limit == NULL ||
+           limits_of_others(set, VNODE_NONE) <= set->service_blocks;
+}
+
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
 {
     if (set->service->ops->limit == NULL || MUTANT(class_begins_beyond_memory))

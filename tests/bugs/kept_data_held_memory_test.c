@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A node came back with the data of chains that had been repaired without it. It kept that data
+ * until these chains changed again, which might be never. Its joins of other chains waited for the
+ * memory.
+ */
+#include "engine/node/internal.h"
+#include "tests/cluster/durable.h"
+#include "tests/harness/group.h"
+
+#define NODES      4u
+#define PARTITIONS 12u
+
+static unsigned kept_of(struct world *world, unsigned id)
+{
+    const struct vnode_set *set = &world_node(world, id)->worker[0]->vnodes;
+    unsigned kept = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        kept += set->vnode[i].use == VNODE_KEPT;
+    return kept;
+}
+
+static void old_data_makes_way_for_joins(void **unused)
+{
+    (void)unused;
+    struct hand hand[PARTITIONS];
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = NODES,
+        .partitions = PARTITIONS,
+        .replicas = 2,
+        .claim = TORC_CLAIM_SPREAD,
+        .large_logs = true,
+        .class = {.durability = RING_DURABILITY_DISK}});
+    durable_whole(world);
+    durable_open(hand, world, PARTITIONS);
+    for (uint32_t p = 0; p < PARTITIONS; p++)
+        durable_put(&hand[p], p, 0, 0);
+    world_kill(world, NODES);
+    world_run(world, 300 * TALE_MS);
+    world_start(world, NODES);
+    /* Memory for its share of the replicas, and for nothing else. */
+    struct vnode_set *set = &world_node(world, NODES)->worker[0]->vnodes;
+    set->service_blocks = 2 * PARTITIONS / NODES * world_newest(world)->shape.class.kv_blocks;
+    assert_int_equal(kept_of(world, NODES), 2 * PARTITIONS / NODES);
+    durable_whole(world);
+    assert_int_equal(kept_of(world, NODES), 0);
+    world_destroy(world);
+}
+
+TEST_GROUP(kept_data_held_memory)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(old_data_makes_way_for_joins)};
+    return GROUP_RUN(tests);
+}
