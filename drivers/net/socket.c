@@ -293,6 +293,24 @@ static uint32_t send_some(
     return sent;
 }
 
+/*
+ * Moves the packets for each peer together, and keeps their order. So they form trains, and a peer
+ * on this host is woken once for all of them.
+ */
+static void group_by_peer(struct torc_tx *tx, uint32_t packets)
+{
+    for (uint32_t next = 1; next + 1 < packets; next++) {
+        const struct torc_addr to = tx[next - 1].to;
+        for (uint32_t i = next; i < packets; i++) {
+            if (tx[i].to.ip != to.ip || tx[i].to.port != to.port)
+                continue;
+            const struct torc_tx moved = tx[i];
+            memmove(&tx[next + 1], &tx[next], (i - next) * sizeof *tx);
+            tx[next++] = moved;
+        }
+    }
+}
+
 static void socket_send(
     struct torc_net *base, unsigned number, struct torc_tx *tx, uint32_t packets, uint64_t now_ns)
 {
@@ -300,6 +318,7 @@ static void socket_send(
     struct socket_queue *queue = &net->queue[number];
     uint64_t bytes = 0;
     queue->now_ns = now_ns;
+    group_by_peer(tx, packets);
     for (uint32_t at = 0; at < packets;)
         at += send_some(queue, net->fd[queue->first], tx + at, packets - at);
     for (uint32_t i = 0; i < packets; i++) {

@@ -371,33 +371,64 @@ static void send_train(struct torc_net *from, struct torc_addr to)
     from->ops->send(from, 0, tx, 8, 0);
 }
 
-/*
- * The kernel refuses a train to port 0, as it refuses one that leaves through IPsec. The other peer
- * reads its train as one message, which is how the test sees that it was sent as one.
- */
-static void test_a_peer_that_takes_no_trains_does_not_end_them_for_others(void **state)
+/* Returns a socket that reads a train as one message. So a test sees that it was sent as one. */
+static int open_train_reader(struct torc_addr *address)
 {
-    (void)state;
-    struct torc_net *a = open_one();
     struct sockaddr_in in = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(LOOPBACK)};
     socklen_t in_bytes = sizeof in;
     struct timeval second = {.tv_sec = 1};
     int gathers = 1;
-    uint8_t data[2048];
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(fd, (struct sockaddr *)&in, sizeof in), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&in, &in_bytes), 0);
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &second, sizeof second), 0);
+    *address = (struct torc_addr){LOOPBACK, ntohs(in.sin_port)};
     if (setsockopt(fd, SOL_UDP, UDP_GRO, &gathers, sizeof gathers) != 0) {
         close(fd);
-        a->ops->close(a);
         print_message("this kernel has no trains\n");
         skip();
     }
+    return fd;
+}
+
+/* The kernel refuses a train to port 0, as it refuses one that leaves through IPsec. */
+static void test_a_peer_that_takes_no_trains_does_not_end_them_for_others(void **state)
+{
+    (void)state;
+    struct torc_addr reader;
+    uint8_t data[2048];
+    const int fd = open_train_reader(&reader);
+    struct torc_net *a = open_one();
     send_train(a, (struct torc_addr){LOOPBACK + 1, 0});
-    send_train(a, (struct torc_addr){LOOPBACK, ntohs(in.sin_port)});
+    send_train(a, reader);
     assert_int_equal(recv(fd, data, sizeof data, 0), 800);
     close(fd);
+    a->ops->close(a);
+}
+
+static void test_packets_for_peers_in_turn_form_one_train_for_each(void **state)
+{
+    (void)state;
+    struct torc_addr reader[3];
+    struct torc_tx tx[12] = {0};
+    uint8_t data[2048];
+    int fd[3];
+    for (unsigned i = 0; i < 3; i++)
+        fd[i] = open_train_reader(&reader[i]);
+    struct torc_net *a = open_one();
+    assert_int_equal(a->ops->buffers(a, 0, tx, 12), 12);
+    for (unsigned i = 0; i < 12; i++) {
+        tx[i].bytes = 100;
+        memset(tx[i].data, (int)i, 100);
+        tx[i].to = reader[i % 3];
+    }
+    a->ops->send(a, 0, tx, 12, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(recv(fd[i], data, sizeof data, 0), 400);
+        for (unsigned j = 0; j < 4; j++)
+            assert_int_equal(data[100 * j], i + 3 * j);
+        close(fd[i]);
+    }
     a->ops->close(a);
 }
 
@@ -417,6 +448,7 @@ TEST_GROUP(net_socket)
         cmocka_unit_test(test_impossible_counts_are_refused),
         cmocka_unit_test(test_packets_in_a_row_arrive_each_as_it_was),
         cmocka_unit_test(test_a_peer_that_takes_no_trains_does_not_end_them_for_others),
+        cmocka_unit_test(test_packets_for_peers_in_turn_form_one_train_for_each),
         cmocka_unit_test(test_loopback_is_up_and_holds_a_window_of_packets),
     };
     return GROUP_RUN(tests);
