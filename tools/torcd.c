@@ -201,21 +201,39 @@ static int take_signals(struct signals *signals)
     return pthread_create(&thread, NULL, watch_signals, signals);
 }
 
+/* ---- HTTP ---- */
+
+static void log_http(struct torc_node *node, const char *line)
+{
+    host_trace(&node->trace, "%s", line);
+}
+
+static struct http_options http_options(struct torc_node *node)
+{
+    const struct host_config *config = &node->config;
+    const bool has_tls = config->tls.certificate[0] != 0;
+    const struct torc_addr at = config->http.address;
+    return (struct http_options){.node = node,
+        .address = {at.ip, at.port != 0 ? at.port : HTTP_PORT},
+        .version = TORC_VERSION,
+        .certificate = has_tls ? config->tls.certificate : NULL,
+        .key = has_tls ? config->tls.key : NULL,
+        .needs_login = config->http_login != 0,
+        .log = log_http};
+}
+
 /* The node serves its clients without it, so a failure is only told. */
 static struct http *start_http(struct torc_node *node)
 {
-    struct torc_addr at = node->config.http.address;
-    char why[128], text[256];
-    if (at.ip == 0)
+    const struct http_options options = http_options(node);
+    char why[TROUBLE_BYTES], text[2 * TROUBLE_BYTES];
+    if (options.address.ip == 0)
         return NULL;
-    at.port = at.port != 0 ? at.port : HTTP_PORT;
-    struct http *http = http_start(node, at, TORC_VERSION, why, sizeof why);
+    struct http *http = http_start(&options, why, sizeof why);
     if (http != NULL)
         return http;
     snprintf(text, sizeof text,
-        "http: cannot listen on %u.%u.%u.%u:%u: %s; the node runs without it: change http in its "
-        "configuration and start it again",
-        at.ip >> 24, at.ip >> 16 & 255, at.ip >> 8 & 255, at.ip & 255, at.port, why);
+        "http: %s; the node runs without it: correct it, and start the node again", why);
     complain(text);
     return NULL;
 }
@@ -309,9 +327,11 @@ int main(int argc, char **argv)
         complain(error);
         return EXIT_FAILURE;
     }
+    const struct http_options http = http_options(node);
     if (!arguments.check) {
         result = run(node);
-    } else if (host_services_check(node, error, sizeof error) != 0) {
+    } else if (host_services_check(node, error, sizeof error) != 0 ||
+               !http_check(&http, error, sizeof error)) {
         complain(error);
         result = EXIT_FAILURE;
     } else {

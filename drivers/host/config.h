@@ -67,6 +67,12 @@ struct host_disk {
     uint64_t scrub_bytes;    /* read to look for damage, a second; 0: none */
 };
 
+/* Of the node's HTTP server. "": it uses no TLS. */
+struct host_tls {
+    char certificate[HOST_PATH_BYTES];
+    char key[HOST_PATH_BYTES];
+};
+
 struct host_dpdk {
     char device[HOST_DEVICE_BYTES]; /* as EAL's --vdev or --allow takes it */
     uint64_t hugepages;             /* 0 or 1 */
@@ -82,8 +88,10 @@ struct host_config {
     char data_dir[HOST_PATH_BYTES]; /* "": none */
     struct host_paths services;
     struct endpoint http; /* where the node answers HTTP; address 0: nowhere; port 0: not said */
-    uint64_t kv_bytes;    /* of the whole node */
-    uint64_t log_bytes;   /* of one worker */
+    uint64_t http_login;  /* 1: required */
+    struct host_tls tls;
+    uint64_t kv_bytes;        /* of the whole node */
+    uint64_t log_bytes;       /* of one worker */
     uint64_t more_partitions; /* of other classes than the first, that this node may hold */
     struct host_disk disk;
     char driver[HOST_DRIVER_NAME_BYTES];

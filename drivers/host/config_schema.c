@@ -27,6 +27,7 @@ static const struct config_choice losses[] = {
     {"wait", RING_ON_LOSS_WAIT}, {"empty", RING_ON_LOSS_EMPTY}, {NULL, 0}};
 static const struct config_choice idles[] = {
     {"adaptive", HOST_IDLE_ADAPTIVE}, {"poll", HOST_IDLE_POLL}, {NULL, 0}};
+static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
 
 /* In host_config, or in config_member, where a value goes. */
 #define AT(field)        offsetof(struct host_config, field)
@@ -39,6 +40,12 @@ static const struct config_field root_fields[] = {
     {"data_dir", AT(data_dir), CONFIG_TEXT, 1, HOST_PATH_BYTES - 1, NULL, ""},
     {"services", AT(services), CONFIG_PATHS, 1, HOST_PATH_BYTES - 1, NULL, ""},
     {"http", AT(http), CONFIG_ENDPOINT, 0, 0, NULL, ""},
+    {"http_login", AT(http_login), CONFIG_CHOICE, 0, 0, logins, "optional"},
+    {0},
+};
+static const struct config_field tls_fields[] = {
+    {"certificate", AT(tls.certificate), CONFIG_TEXT, 1, HOST_PATH_BYTES - 1, NULL, NULL},
+    {"key", AT(tls.key), CONFIG_TEXT, 1, HOST_PATH_BYTES - 1, NULL, NULL},
     {0},
 };
 static const struct config_field cluster_fields[] = {
@@ -112,6 +119,7 @@ const struct config_section config_sections[] = {
     {.path = "disk", .fields = disk_fields},
     {.path = "net", .fields = net_fields},
     {.path = "net.dpdk", .fields = dpdk_fields},
+    {.path = "tls", .fields = tls_fields},
     {0},
 };
 

@@ -9,23 +9,37 @@
  *   /healthz      200 while the process answers
  *   /readyz       200 while the node serves, else 503 and the reason
  *
- *   server.c  requests     metrics.c, status_json.c  answers     page.html  the page
+ * If a login is required, all but the last two are only for accounts with the right ADMIN.
+ *
+ *   server.c  requests     tls.c  certificate     metrics.c, status_json.c  answers     page.html
  */
 #ifndef HTTP_HTTP_H
 #define HTTP_HTTP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include <torc/node.h>
 
 struct http;
 
-/*
- * Starts a thread that answers at `address` for a node that runs, and must run until http_stop.
- * `version` is torc's. NULL with a sentence in `error`: the address cannot be used.
- */
-struct http *http_start(struct torc_node *node, struct torc_addr address, const char *version,
-    char *error, size_t error_bytes);
+/* What the pointers refer to must stay until http_stop. */
+struct http_options {
+    struct torc_node *node; /* that runs */
+    struct torc_addr address;
+    const char *version; /* torc's */
+    const char *certificate,
+        *key; /* files; both NULL: no TLS. One server of a process may use it */
+    bool needs_login;
+    void (*log)(struct torc_node *node, const char *line); /* called by the server's thread */
+};
+
+/* False, with a line in `error`: the options name files for TLS that cannot be used. */
+bool http_check(const struct http_options *options, char *error, size_t error_bytes);
+
+/* Starts a thread that answers. NULL, with a line in `error`: the address or the files cannot be
+ * used. */
+struct http *http_start(const struct http_options *options, char *error, size_t error_bytes);
 
 /* Ends the thread and closes all connections. NULL is allowed. */
 void http_stop(struct http *http);

@@ -8,22 +8,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
+#include <torc/account.h>
 #include <torc/error.h>
 
 #include "drivers/http/metrics.h"
 #include "drivers/http/page.h"
 #include "drivers/http/status_json.h"
+#include "drivers/http/tls.h"
 
-#define CONNECTIONS    16u
+#define CONNECTIONS    32u
 #define IDLE_S         10u
 #define TEXT_BYTES_MIN (64u << 10)
 #define TEXT_BYTES_MAX (16u << 20)
+#define TLS_VERSIONS   "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA"
 
 struct http {
-    struct torc_node *node;
-    const char *version;
+    struct http_options options;
     struct MHD_Daemon *daemon;
+    struct MHD_Connection *connection[CONNECTIONS]; /* that are open, the oldest first */
+    unsigned connections;
 };
 
 struct answer {
@@ -46,7 +51,7 @@ static char *ask(const struct http *http, ask_node *question)
          room *= 4) {
         free(text);
         text = malloc(room);
-        result = text != NULL ? question(http->node, text, room) : -TORC_ENOMEM;
+        result = text != NULL ? question(http->options.node, text, room) : -TORC_ENOMEM;
     }
     if (result >= 0)
         return text;
@@ -93,7 +98,7 @@ static struct answer answer_metrics(const struct http *http)
     FILE *out =
         stats != NULL && status != NULL ? open_memstream(&answer.body, &answer.bytes) : NULL;
     if (out != NULL) {
-        const int result = metrics_write(out, stats, status, http->version);
+        const int result = metrics_write(out, stats, status, http->options.version);
         if (fclose(out) != 0 || result != 0) {
             free(answer.body);
             answer.body = NULL;
@@ -112,13 +117,13 @@ static struct answer answer_status(const struct http *http)
         return no_answer();
     json_t *status = status_json(text);
     free(text);
-    torc_node_trouble(http->node, trouble, sizeof trouble);
-    json_object_set_new(status, "node.id", json_integer(torc_node_id(http->node)));
-    json_object_set_new(status, "node.name", json_string(torc_node_name(http->node)));
-    json_object_set_new(
-        status, "node.state", json_string(torc_node_state_name(torc_node_state(http->node))));
+    torc_node_trouble(http->options.node, trouble, sizeof trouble);
+    json_object_set_new(status, "node.id", json_integer(torc_node_id(http->options.node)));
+    json_object_set_new(status, "node.name", json_string(torc_node_name(http->options.node)));
+    json_object_set_new(status, "node.state",
+        json_string(torc_node_state_name(torc_node_state(http->options.node))));
     json_object_set_new(status, "node.trouble", json_string(trouble));
-    json_object_set_new(status, "node.version", json_string(http->version));
+    json_object_set_new(status, "node.version", json_string(http->options.version));
     return json_answer(status);
 }
 
@@ -149,38 +154,68 @@ static struct answer answer_health(const struct http *http)
 static struct answer answer_ready(const struct http *http)
 {
     char text[1100], trouble[1024];
-    const enum torc_node_state state = torc_node_state(http->node);
+    const enum torc_node_state state = torc_node_state(http->options.node);
     if (state == TORC_NODE_SERVING || state == TORC_NODE_DEGRADED)
         return plain(MHD_HTTP_OK, "ok\n");
-    torc_node_trouble(http->node, trouble, sizeof trouble);
+    torc_node_trouble(http->options.node, trouble, sizeof trouble);
     snprintf(text, sizeof text, "%s%s%s\n", torc_node_state_name(state),
         trouble[0] != 0 ? ": " : "", trouble);
     return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
 }
 
-static const struct {
+/* Load balancers and container runtimes ask without a login. */
+enum page_access { PAGE_GUARDED, PAGE_OPEN };
+
+static const struct page {
     const char *path;
     struct answer (*answer)(const struct http *http);
+    enum page_access access;
 } pages[] = {
-    {"/", answer_page},
-    {"/metrics", answer_metrics},
-    {"/status.json", answer_status},
-    {"/ring.json", answer_ring},
-    {"/healthz", answer_health},
-    {"/readyz", answer_ready},
+    {"/", answer_page, PAGE_GUARDED},
+    {"/metrics", answer_metrics, PAGE_GUARDED},
+    {"/status.json", answer_status, PAGE_GUARDED},
+    {"/ring.json", answer_ring, PAGE_GUARDED},
+    {"/healthz", answer_health, PAGE_OPEN},
+    {"/readyz", answer_ready, PAGE_OPEN},
 };
 
 /* ---- requests ---- */
 
-static struct answer answer_to(const struct http *http, const char *path, const char *method)
+/* Asks the node for each request, so that a removed account is refused at once. */
+static struct answer answer_account(
+    const struct http *http, struct MHD_Connection *connection, const struct page *page)
+{
+    struct torc_account account;
+    char *secret = NULL, *name = MHD_basic_auth_get_username_password(connection, &secret);
+    const int result = name != NULL && secret != NULL
+                           ? torc_node_account(http->options.node, name, secret, &account)
+                           : -TORC_EPERM;
+    if (secret != NULL)
+        explicit_bzero(secret, strlen(secret));
+    MHD_free(secret);
+    MHD_free(name);
+    if (result == -TORC_EPERM)
+        return plain(MHD_HTTP_UNAUTHORIZED,
+            "log in with the name and the secret of an account: torc account add NAME --admin\n");
+    if (result != 0)
+        return no_answer();
+    if ((account.rights & TORC_RIGHT_ADMIN) == 0)
+        return plain(MHD_HTTP_FORBIDDEN, "this account lacks the right admin\n");
+    return page->answer(http);
+}
+
+static struct answer answer_to(const struct http *http, struct MHD_Connection *connection,
+    const char *path, const char *method)
 {
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
         return plain(MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are known here\n");
-    for (size_t i = 0; i < sizeof pages / sizeof pages[0]; i++)
-        if (strcmp(path, pages[i].path) == 0)
-            return pages[i].answer(http);
+    for (const struct page *i = pages; i < pages + sizeof pages / sizeof *pages; i++)
+        if (strcmp(path, i->path) == 0)
+            return i->access == PAGE_OPEN || !http->options.needs_login
+                       ? i->answer(http)
+                       : answer_account(http, connection, i);
     return plain(MHD_HTTP_NOT_FOUND,
-        "not found: the paths are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
+        "not found: there are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
 }
 
 /* libmicrohttpd calls it once for the head of a request, then for each piece of its body. */
@@ -198,7 +233,7 @@ static enum MHD_Result request(void *context, struct MHD_Connection *connection,
         *body_bytes = 0; /* a body says nothing here */
         return MHD_YES;
     }
-    struct answer answer = answer_to(context, path, method);
+    struct answer answer = answer_to(context, connection, path, method);
     if (answer.body == NULL)
         return MHD_NO; /* no memory: the connection is closed */
     struct MHD_Response *response =
@@ -213,30 +248,101 @@ static enum MHD_Result request(void *context, struct MHD_Connection *connection,
     MHD_add_response_header(response, "Content-Security-Policy",
         "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src "
         "'self'; frame-ancestors 'none'");
+    if (answer.status == MHD_HTTP_UNAUTHORIZED)
+        MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Basic realm=\"torc\"");
     const enum MHD_Result queued = MHD_queue_response(connection, answer.status, response);
     MHD_destroy_response(response);
     return queued;
 }
 
-struct http *http_start(struct torc_node *node, struct torc_addr address, const char *version,
-    char *error, size_t error_bytes)
+/* ---- connections ---- */
+
+static void forget(struct http *http, const struct MHD_Connection *connection)
 {
+    unsigned kept = 0;
+    for (unsigned i = 0; i < http->connections; i++)
+        if (http->connection[i] != connection)
+            http->connection[kept++] = http->connection[i];
+    http->connections = kept;
+}
+
+/*
+ * A new connection beyond CONNECTIONS ends the oldest one. So clients that send a byte now and then
+ * cannot keep a health check out.
+ */
+static void count_connection(void *context, struct MHD_Connection *connection, void **unused,
+    enum MHD_ConnectionNotificationCode event)
+{
+    struct http *http = context;
+    (void)unused;
+    if (event == MHD_CONNECTION_NOTIFY_CLOSED) {
+        forget(http, connection);
+        return;
+    }
+    if (http->connections == CONNECTIONS) {
+        struct MHD_Connection *oldest = http->connection[0];
+        const union MHD_ConnectionInfo *info =
+            MHD_get_connection_info(oldest, MHD_CONNECTION_INFO_CONNECTION_FD);
+        if (info != NULL)
+            shutdown(info->connect_fd, SHUT_RDWR);
+        forget(http, oldest);
+    }
+    http->connection[http->connections++] = connection;
+}
+
+/* ---- start and stop ---- */
+
+static bool open_tls(const struct http_options *options, char *error, size_t error_bytes)
+{
+    char why[CERTIFICATE_ERROR_BYTES];
+    if (options->certificate == NULL || http_tls_open(options, why))
+        return true;
+    snprintf(error, error_bytes, "tls: %s", why);
+    return false;
+}
+
+bool http_check(const struct http_options *options, char *error, size_t error_bytes)
+{
+    const bool is_good = open_tls(options, error, error_bytes);
+    http_tls_close();
+    return is_good;
+}
+
+static struct MHD_Daemon *start_daemon(struct http *http)
+{
+    const struct torc_addr address = http->options.address;
     const struct sockaddr_in at = {.sin_family = AF_INET,
         .sin_port = htons(address.port),
         .sin_addr.s_addr = htonl(address.ip)};
+    const bool has_tls = http->options.certificate != NULL;
+    /* Without TLS, the list of options ends before those of TLS. */
+    return MHD_start_daemon(
+        MHD_USE_POLL | MHD_USE_INTERNAL_POLLING_THREAD | (has_tls ? MHD_USE_TLS : 0), address.port,
+        NULL, NULL, request, http, MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_CONNECTION_LIMIT,
+        2 * CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, MHD_OPTION_NOTIFY_CONNECTION,
+        count_connection, http, has_tls ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END,
+        http_tls_retrieve, MHD_OPTION_HTTPS_PRIORITIES, TLS_VERSIONS, MHD_OPTION_END);
+}
+
+struct http *http_start(const struct http_options *options, char *error, size_t error_bytes)
+{
+    const uint32_t ip = options->address.ip;
     struct http *http = malloc(sizeof *http);
     if (http == NULL) {
         snprintf(error, error_bytes, "not enough memory");
         return NULL;
     }
-    *http = (struct http){.node = node, .version = version};
-    errno = 0;
-    http->daemon = MHD_start_daemon(MHD_USE_AUTO | MHD_USE_INTERNAL_POLLING_THREAD, address.port,
-        NULL, NULL, request, http, MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_CONNECTION_LIMIT,
-        CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, MHD_OPTION_END);
-    if (http->daemon != NULL)
-        return http;
-    snprintf(error, error_bytes, "%s", errno != 0 ? strerror(errno) : "no thread or socket");
+    *http = (struct http){.options = *options};
+    if (open_tls(&http->options, error, error_bytes)) {
+        errno = 0;
+        http->daemon = start_daemon(http);
+        if (http->daemon != NULL)
+            return http;
+        snprintf(error, error_bytes, "cannot listen on %u.%u.%u.%u:%u: %s", ip >> 24,
+            ip >> 16 & 255, ip >> 8 & 255, ip & 255, options->address.port,
+            errno != 0 ? strerror(errno) : "no thread or socket");
+    }
+    http_tls_close();
     free(http);
     return NULL;
 }
@@ -246,5 +352,6 @@ void http_stop(struct http *http)
     if (http == NULL)
         return;
     MHD_stop_daemon(http->daemon);
+    http_tls_close();
     free(http);
 }

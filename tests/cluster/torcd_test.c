@@ -183,7 +183,7 @@ static void test_an_unknown_key_ends_it_at_once_in_one_line(void **state)
     assert_int_equal(torcd_run(arguments, text, sizeof text), 1);
     snprintf(expected, sizeof expected,
         "torcd: %s:10:1: speed: no such key; expected the keys node, idle, data_dir, services, "
-        "http, cluster, memory, disk, net\n",
+        "http, http_login, cluster, memory, disk, net, tls\n",
         torcd_config(&cluster, 2));
     assert_string_equal(text, expected);
     torcd_cluster_end(&cluster);

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The two files that a TLS server needs: its chain of certificates and its private key, both PEM.
+ * Servers ask before each handshake whether the files have changed, so a renewed certificate needs
+ * neither a restart nor a signal.
+ *
+ * Context: one thread for each struct certificate_files.
+ */
+#ifndef HOST_CERTIFICATE_H
+#define HOST_CERTIFICATE_H
+
+#include <stdbool.h>
+#include <sys/stat.h>
+
+#define CERTIFICATE_ERROR_BYTES 1024u
+
+/* All 0 but for the paths, which the caller owns: the files were never looked at. */
+struct certificate_files {
+    const char *chain;
+    const char *key;
+    const char *authority; /* certificates that those of clients must be signed by; NULL: none */
+    struct stat seen[3];   /* of each file at the last look; all 0 if it was missing */
+};
+
+/* True if a file differs from the last time that this was asked. Costs one stat for each file. */
+bool certificate_changed(struct certificate_files *files);
+
+/*
+ * True if a TLS library may read the files: they are regular, readable and of a sane size, and the
+ * key is safe from other users. Otherwise `error` names the file, what is wrong, and what to do.
+ */
+bool certificate_readable(
+    const struct certificate_files *files, char error[CERTIFICATE_ERROR_BYTES]);
+
+#endif
