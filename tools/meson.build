@@ -11,7 +11,7 @@ cli_parts = static_library('torc_cli', files('torc_common.c', 'torc_describe.c',
   'load/report.c', 'load/run.c', 'load/search.c', 'load/value.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson)
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
-  dependencies: [libtorc_dep, jansson, cc.find_library('m')])
+  dependencies: [libtorc_dep, host_config_dep, jansson, cc.find_library('m')])
 # All but main and the ports of bench: torc has sockets, build/bench/torc-dpdk has DPDK, too.
 torc_verbs = static_library('torc_verbs', files('torc_bench_clients.c', 'torc_bench_options.c',
   'torc_bench_report.c', 'torc_bench_trial.c', 'torc_check_device.c', 'torc_check_facts.c',

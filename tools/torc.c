@@ -65,11 +65,10 @@ static void usage(FILE *to)
     fputs(
         "\n"
         "torc help VERB shows its options and examples. --seed ADDRESS[:PORT][,...] or TORC_SEED\n"
-        "names some nodes of the cluster; the default is " CLI_SEED_DEFAULT
-        ". TORC_KEYS names the\n"
-        "key file of a cluster that takes signed packets (torc help key). Words after -- are "
-        "never\n"
-        "options.\n"
+        "names some nodes of the cluster; the default is the members in /etc/torc/torc.yaml, "
+        "or\n" CLI_SEED_DEFAULT
+        ". TORC_KEYS names the key file of a cluster that takes signed packets\n"
+        "(torc help key). Words after -- are never options.\n"
         "\n"
         "Exit status:\n",
         to);

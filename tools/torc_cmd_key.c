@@ -23,8 +23,24 @@ static const char first_lines[] =
     "anything.\n"
     "# Copy the file to every node, beside torc.yaml, and to clients (TORC_KEYS).\n"
     "# offer: unsigned packets are taken, too; then sign, or encrypt. Nodes read it again by "
-    "themselves.\n"
-    "protect: offer\n";
+    "themselves.\n";
+
+static const char *wanted_mode; /* of --protect; NULL: none was given */
+
+static const char *take_protect(struct cli *cli, const char *value)
+{
+    (void)cli;
+    for (unsigned mode = SEAL_OFFER; mode <= SEAL_ENCRYPT; mode++)
+        if (strcmp(value, seal_mode_name((enum seal_mode)mode)) == 0)
+            wanted_mode = value;
+    return wanted_mode == value ? NULL : "expected offer, sign or encrypt";
+}
+
+static const struct cli_row key_rows[] = {
+    {"--protect", "MODE",
+        "what a new file asks for: offer; sign or encrypt for a new cluster (offer)", 0,
+        take_protect},
+    {0}};
 
 /* ---- new ---- */
 
@@ -100,8 +116,13 @@ static int make(const struct cli *cli, const char *path)
             policy.secret[0].number, policy.secret[1].number);
         return CLI_NO;
     }
+    if (found == 0 && wanted_mode != NULL) {
+        cli_say(cli, "%s: exists, and --protect is for a new file: edit its line protect", path);
+        return CLI_NO;
+    }
     if (found != 0)
-        memcpy(text, first_lines, sizeof first_lines);
+        snprintf(text, sizeof text, "%sprotect: %s\n", first_lines,
+            wanted_mode != NULL ? wanted_mode : "offer");
     const bool done = (found != 0 || read_file(path, text, &stat)) && add_key(number, text) &&
                       cli_write_private(path, text, found == 0 ? &stat : NULL);
     explicit_bzero(text, sizeof text);
@@ -200,6 +221,7 @@ const struct cli_verb cli_verbs_key[] = {
             {"key check --seed n1", "checks that n1 accepts packets signed with this file"}),
         .also = "keys secret sign encrypt protect auth",
         .options = CLI_CLUSTER,
+        .own = key_rows,
         .arguments_min = 1,
         .arguments_max = 2,
         .run = run_key},

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <torc/account.h>
 
@@ -33,7 +34,11 @@ void cli_say(const struct cli *cli, const char *format, ...)
 static void say_unreachable(const struct cli *cli, const struct torc_client *client, int error)
 {
     const char *trouble = torc_client_trouble(client);
-    if (error == -TORC_EPERM)
+    const bool lacks_keys =
+        *cli->keys_file == 0 && getenv("TORC_KEYS") == NULL && access(CLI_KEYS_DEFAULT, F_OK) == 0;
+    if (lacks_keys && *trouble != 0)
+        cli_say(cli, "%s. This user may not read " CLI_KEYS_DEFAULT ": try sudo", trouble);
+    else if (error == -TORC_EPERM)
         cli_say(cli, "%s: %s", cli->keys_file, trouble);
     else if (error == -TORC_EVERSION)
         cli_say(cli, "%s: %s", cli->seed, trouble);

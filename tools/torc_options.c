@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "drivers/host/config.h"
+#include "drivers/host/config_seeds.h"
 #include "drivers/host/nearest.h"
 #include "tools/torc_cli.h"
 
@@ -154,7 +155,7 @@ static int take_option(
 static void defaults(struct cli *cli)
 {
     const char *seed = getenv("TORC_SEED");
-    cli->seed = seed != NULL && *seed != 0 ? seed : CLI_SEED_DEFAULT;
+    cli->seed = seed != NULL && *seed != 0 ? seed : NULL;
     const char *keys = getenv("TORC_KEYS");
     const bool has_keys = access(CLI_KEYS_DEFAULT, R_OK) == 0;
     cli->keys_file = keys != NULL ? keys : has_keys ? CLI_KEYS_DEFAULT : "";
@@ -197,6 +198,11 @@ int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **valu
     cli->verb = verb->name;
     cli->argument = arguments; /* verbs move it on */
     int status = arguments == NULL ? CLI_NO : parse(cli, verb, count, values);
+    if (cli->seed == NULL && (verb->options & CLI_SEED) != 0) {
+        static char seeds[HOST_SEEDS_BYTES];
+        host_config_seeds(HOST_CONFIG_DEFAULT, seeds);
+        cli->seed = seeds;
+    }
     if (status == CLI_DONE && cli->help)
         cli_help(verb);
     else if (status == CLI_DONE)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "drivers/host/config.h"
+#include "drivers/host/config_seeds.h"
 #include "drivers/host/config_syntax.h"
 #include "drivers/host/config_value.h"
 #include "drivers/host/nearest.h"
@@ -29,22 +30,44 @@ static const struct config_choice orders[] = {
 
 static const struct config_choice execs[] = {{"atomic", 0}, {"split", 1}, {NULL, 0}};
 
+static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
+
 #define OUT(member) offsetof(struct redis_settings, member)
 
 static const struct setting settings_table[] = {
-    {{"seed", OUT(seed), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, "127.0.0.1"},
-        "ADDRESS[:PORT],...", "some nodes of the cluster"},
-    {{"port", OUT(port), CONFIG_NUMBER, 1, 65535, NULL, "6379"}, "PORT", "TCP port for clients"},
+    {{"seed", OUT(seed), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "ADDRESS[:PORT],...",
+        "some nodes of the cluster (those in " HOST_CONFIG_DEFAULT "; 127.0.0.1)"},
+    {{"port", OUT(port), CONFIG_NUMBER, 0, 65535, NULL, "6379"}, "PORT",
+        "TCP port for clients without TLS; 0: none"},
     {{"listen", OUT(listen), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, "127.0.0.1,-::1"},
         "ADDRESS,...",
-        "addresses for clients; * is all. Others than this host's own need a password"},
+        "addresses for clients; * is all. Others than this host's own need a password, or "
+        "--login required"},
+    {{"login", OUT(login), CONFIG_CHOICE, 0, 0, logins, "optional"}, "WHEN",
+        "required: each client logs in with AUTH, as an account of the cluster or with the "
+        "password; "
+        "optional: without a password, a client that does not log in may do anything"},
+    {{"keys", OUT(keys), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "FILE",
+        "key file or account's file for clients that use no account; or none. Without it: "
+        "TORC_KEYS, else " REDIS_KEYS_DEFAULT " if this user may read it"},
+    {{"tls_port", OUT(tls_port), CONFIG_NUMBER, 0, 65535, NULL, ""}, "PORT",
+        "TCP port for clients with TLS"},
+    {{"tls_certificate", OUT(tls_certificate), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""},
+        "FILE", "certificates for it as PEM, the server's first; read again when it changes"},
+    {{"tls_key", OUT(tls_key), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "FILE",
+        "their private key as PEM"},
+    {{"tls_clients", OUT(tls_clients), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "FILE",
+        "clients with TLS need a certificate that one of these has signed"},
     {{"order", OUT(order), CONFIG_CHOICE, 0, 0, orders, "connection"}, "WHAT",
         "connection: the commands of a connection take effect in their order; key: only those on "
         "the same key do, which is faster in pipelines"},
     {{"exec", OUT(exec), CONFIG_CHOICE, 0, 0, execs, "atomic"}, "HOW",
         "a MULTI with several keys: atomic: is refused; split: runs command by command"},
+    {{"flush", OUT(flush), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
+        "true: FLUSHDB and FLUSHALL delete keys"},
     {{"cluster", OUT(cluster), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "HOST:PORT,...",
-        "for cluster clients: all torc-redis as clients reach them, this one first"},
+        "for cluster clients: all torc-redis as clients reach them, this one first; or true: this "
+        "one alone"},
     {{"clients", OUT(clients), CONFIG_NUMBER, 1, 1000000, NULL, "10000"}, "N",
         "connections at the same time"},
     {{"memory", OUT(memory), CONFIG_SIZE, 16 << 20, UINT64_C(1) << 40, NULL, "256MiB"}, "SIZE",
@@ -95,6 +118,8 @@ static void print_help(FILE *out)
         char name[64], text[512];
         snprintf(name, sizeof name, "--%s %s", setting->field.key,
             setting->value != NULL ? setting->value : "");
+        for (char *at = strchr(name, '_'); at != NULL; at = strchr(at, '_'))
+            *at = '-';
         snprintf(text, sizeof text, "%s%s%s%s", setting->help,
             *setting->field.fallback != 0 ? " (" : "", setting->field.fallback,
             *setting->field.fallback != 0 ? ")" : "");
@@ -218,7 +243,7 @@ static int take_option(
         if (settings_table[i].value == NULL)
             continue;
         nearest_try(&nearest, settings_table[i].field.key);
-        if (strcmp(settings_table[i].field.key, name) != 0)
+        if (!words_alike(settings_table[i].field.key, name))
             continue;
         if (line->count == OPTIONS_MAX)
             return usage("too many options", "");
@@ -288,5 +313,7 @@ int redis_settings_read(int argc, char **argv, struct redis_settings *settings)
             expected);
         return EXIT_USAGE;
     }
+    if (settings->seed[0] == 0)
+        host_config_seeds(HOST_CONFIG_DEFAULT, settings->seed);
     return -1;
 }

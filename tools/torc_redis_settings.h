@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #define REDIS_CONFIG_DEFAULT "/etc/torc/redis.yaml"
+#define REDIS_KEYS_DEFAULT   "/etc/torc/keys"
 #define REDIS_TEXT_BYTES     512u
 
 struct redis_settings {
@@ -19,9 +20,15 @@ struct redis_settings {
     char listen[REDIS_TEXT_BYTES];
     char password[REDIS_TEXT_BYTES];
     char cluster[REDIS_TEXT_BYTES];
-    uint64_t port;
-    uint64_t order; /* enum door_order */
-    uint64_t exec;  /* 1: split */
+    char keys[REDIS_TEXT_BYTES];
+    char tls_certificate[REDIS_TEXT_BYTES];
+    char tls_key[REDIS_TEXT_BYTES];
+    char tls_clients[REDIS_TEXT_BYTES];
+    uint64_t port, tls_port; /* 0: none */
+    uint64_t login;          /* 1: required */
+    uint64_t flush;          /* 1: allowed */
+    uint64_t order;          /* enum door_order */
+    uint64_t exec;           /* 1: split */
     uint64_t clients;
     uint64_t memory; /* bytes */
 };

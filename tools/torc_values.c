@@ -343,8 +343,9 @@ static const char *take_prefix(struct cli *cli, const char *value)
 const struct cli_row cli_rows[] = {
     {"--json", NULL, "print one JSON object", CLI_JSON, take_json},
     {"--seed", "ADDRESS[:PORT][,...]",
-        "some nodes of the cluster, by address or name (TORC_SEED; " CLI_SEED_DEFAULT ")", CLI_SEED,
-        take_seed},
+        "some nodes of the cluster, by address or name (TORC_SEED; those in "
+        "/etc/torc/torc.yaml; " CLI_SEED_DEFAULT ")",
+        CLI_SEED, take_seed},
     {"--timeout", "SECONDS", "how long to wait for an answer; also 400ms or 2m (5)", CLI_TIMEOUT,
         take_timeout},
     {"--hex", "DIGITS", "the key in hexadecimal digits, instead of KEY", CLI_HEX, take_hex},

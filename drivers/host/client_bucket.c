@@ -47,6 +47,10 @@ int torc_client_bucket(
     do {
         found = bucket_named(client_ring_table(client), name);
     } while (found == NULL && client_ring_look(client, until));
+    if (found == NULL && timeout_ns == 0) { /* for the next call */
+        client_core_look(client->core);
+        client->wake_ns = 0;
+    }
     if (found == NULL)
         return -TORC_ENOTFOUND;
     *bucket = found->id;

@@ -38,6 +38,12 @@ static bool read_door(const char *text, size_t bytes, struct cluster_door *door)
 bool cluster_read(const char *text, struct cluster *cluster)
 {
     *cluster = (struct cluster){0};
+    if (*text == 0 || strcmp(text, "false") == 0)
+        return true;
+    if (strcmp(text, "true") == 0) {
+        *cluster = (struct cluster){.count = 1, .is_alone = true};
+        return true;
+    }
     while (*text != 0) {
         const size_t bytes = strcspn(text, ",");
         if (cluster->count == CLUSTER_DOORS_MAX ||
@@ -45,8 +51,6 @@ bool cluster_read(const char *text, struct cluster *cluster)
             return false;
         text += bytes + (text[bytes] == ',');
     }
-    if (cluster->count == 0)
-        return false;
     const struct cluster_door self = cluster->door[0];
     /* All doors name the same slots for each of them, whoever stands first. */
     qsort(cluster->door, cluster->count, sizeof *cluster->door, compare);
@@ -135,6 +139,9 @@ void answer_cluster(struct command *command)
     const struct cluster *cluster = &command->connection->door->settings->cluster;
     const struct word verb = word_at(&command->words, 1);
     struct reply *reply = &command->reply;
+    struct cluster alone;
+    if (cluster->is_alone && cluster_read(command->connection->reached_at, &alone))
+        cluster = &alone;
     if (cluster->count == 0)
         reply_error(reply, "ERR This instance has cluster support disabled");
     else if (word_is(verb, "slots"))

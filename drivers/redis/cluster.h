@@ -21,13 +21,14 @@ struct cluster_door {
 
 struct cluster {
     uint32_t count; /* 0: no cluster mode */
+    bool is_alone;  /* the only door is this one, at the address by which the client reached it */
     uint32_t self;  /* which of them is this one */
     struct cluster_door door[CLUSTER_DOORS_MAX];
 };
 
 /*
  * Reads "10.0.0.1:6379,10.0.0.2:6379": the doors' addresses as clients reach them, this one's
- * first. False: it is no such list.
+ * first; or "true": this door alone; or "false" or "": no cluster mode. False: it is none of them.
  */
 bool cluster_read(const char *text, struct cluster *cluster);
 

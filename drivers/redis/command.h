@@ -16,7 +16,7 @@ enum command_flag {
     COMMAND_FAST = 4,
     COMMAND_NO_AUTH = 8,  /* possible before AUTH */
     COMMAND_AT_ONCE = 16, /* not queued by MULTI */
-    COMMAND_ALONE = 32,   /* begins once all before it on the connection have ended */
+    COMMAND_ALONE = 32,   /* nothing else of its connection runs at the same time */
 };
 
 /* What clients see of them. */

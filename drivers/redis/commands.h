@@ -49,15 +49,24 @@ void change_del(struct change *change);
 enum command_begin begin_del(struct change *change, struct torc_call *call);
 void called_del(struct change *change, const struct torc_called *called);
 void change_delifeq(struct change *change);
+void change_delex(struct change *change);
 void change_exists(struct change *change);
 void change_touch(struct change *change);
 void change_type(struct change *change);
+void run_memory(struct command *command);
+
+/* auth_commands.c */
+void answer_acl(struct command *command);
+void answer_auth(struct command *command);
+void answer_hello(struct command *command);
+/* Of an AUTH or HELLO: its kind, or one that waits for the nodes if it names an account. */
+const struct command_kind *auth_kind(const struct command *command);
 
 /* connection_commands.c */
-void answer_auth(struct command *command);
+/* Gives the command's connection a name. False, after an error. */
+bool command_name_connection(struct command *command, struct word name);
 void answer_client(struct command *command);
 void answer_echo(struct command *command);
-void answer_hello(struct command *command);
 void answer_ok(struct command *command);
 void answer_ping(struct command *command);
 void answer_quit(struct command *command);
@@ -65,6 +74,12 @@ void answer_reset(struct command *command);
 
 void answer_subscribe(struct command *command);
 void answer_wait(struct command *command);
+
+/* database_commands.c */
+struct flush;
+/* Frees what an answered command holds. NULL is allowed. */
+void flush_free(struct flush *flush);
+void run_flush(struct command *command);
 void run_select(struct command *command);
 
 /* transaction.c */
@@ -75,8 +90,12 @@ void answer_multi(struct command *command);
 void answer_unwatch(struct command *command);
 
 /* scan_commands.c */
+struct scan;
+/* As flush_free. */
+void scan_free(struct scan *scan);
 void run_dbsize(struct command *command);
 void run_keys(struct command *command);
+void run_randomkey(struct command *command);
 void run_scan(struct command *command);
 
 /* script.c */
@@ -93,7 +112,6 @@ void answer_command(struct command *command);
 void answer_config(struct command *command);
 void answer_info(struct command *command);
 void answer_latency(struct command *command);
-void answer_randomkey(struct command *command);
 void answer_slowlog(struct command *command);
 void answer_time(struct command *command);
 

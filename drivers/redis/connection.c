@@ -9,7 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/redis/scan.h"
+#include "drivers/redis/commands.h"
+#include "drivers/redis/trouble.h"
 #include "engine/base/assert.h"
 
 static void work(struct connection *connection);
@@ -27,7 +28,7 @@ struct connection *connection_open(struct door *door, void *owner)
     connection->parser.word.budget = &door->budget;
     connection->out.budget = &door->budget;
     connection->last = &connection->first;
-    connection->is_trusted = door->settings->password[0] == 0;
+    connection->login = login_hold(door_open_login(door));
     connection->link = &door->connections;
     connection->next = door->connections;
     if (connection->next != NULL)
@@ -43,6 +44,7 @@ void connection_close(struct connection *connection)
     if (connection->input != NULL)
         input_release(connection->input);
     transaction_free(connection->transaction);
+    connection_use(connection, NULL);
     buffer_free(&connection->parser.word);
     buffer_free(&connection->out);
     *connection->link = connection->next;
@@ -50,6 +52,12 @@ void connection_close(struct connection *connection)
         connection->next->link = connection->link;
     connection->door->clients--;
     free(connection);
+}
+
+void connection_use(struct connection *connection, struct login *login)
+{
+    login_release(connection->door, connection->login);
+    connection->login = login_hold(login);
 }
 
 void connection_touch(struct connection *connection)
@@ -188,6 +196,11 @@ static void identify(struct command *command)
         command_reply_unknown(&command->words, reply);
     else if (command_fits(kind, &command->words, reply))
         command->kind = kind;
+    if (command->kind != NULL && (kind->answer == answer_auth || kind->answer == answer_hello))
+        command->kind = auth_kind(command);
+    /* A web page can make a browser send HTTP to this port, with commands in the body. */
+    if (kind == NULL && (word_is(name, "post") || word_is(name, "host:")))
+        command->connection->is_ending = true;
 }
 
 /* Reads the next request of the input. False: there is none yet. */
@@ -266,7 +279,8 @@ static bool may_begin(const struct connection *connection, const struct command 
 {
     if (connection->running == 0 || (!is_write(command) && connection->writing == 0))
         return true;
-    if (connection->door->settings->order != DOOR_ORDER_KEY)
+    if (connection->door->settings->order != DOOR_ORDER_KEY ||
+        (command->kind->flags & COMMAND_ALONE) != 0)
         return false;
     for (const struct command *i = connection->first; i != command; i = i->next)
         if (i->state == COMMAND_RUNNING && (is_write(i) || is_write(command)) &&
@@ -277,15 +291,20 @@ static bool may_begin(const struct connection *connection, const struct command 
 
 static bool is_allowed(struct command *command)
 {
-    if (command->connection->is_trusted || (command->kind->flags & COMMAND_NO_AUTH) != 0)
+    struct connection *connection = command->connection;
+    const struct login *login = connection->login;
+    if ((login != NULL && login->state == LOGIN_VALID) ||
+        (command->kind->flags & COMMAND_NO_AUTH) != 0)
         return true;
-    reply_error(&command->reply, "NOAUTH Authentication required.");
+    reply_error(&command->reply, "%s",
+        login == NULL ? "NOAUTH Authentication required." : TROUBLE_ACCOUNT_GONE);
+    connection->is_ending |= login != NULL; /* its client connects again, and logs in */
     return false;
 }
 
 static void begin_commands(struct connection *connection)
 {
-    while (connection->waiting != NULL) {
+    while (connection->waiting != NULL && !connection->is_held) {
         struct command *command = connection->waiting;
         const struct command_kind *kind = command->kind;
         command->reply.is_resp3 = connection->is_resp3;
@@ -303,6 +322,7 @@ static void begin_commands(struct connection *connection)
             command->state = COMMAND_RUNNING;
             connection->running++;
             connection->writing += is_write(command);
+            connection->is_held = (kind->flags & COMMAND_ALONE) != 0;
         } else {
             return;
         }
@@ -335,6 +355,7 @@ void connection_answered(struct command *command)
     command->state = COMMAND_DONE;
     connection->running--;
     connection->writing -= is_write(command);
+    connection->is_held = false;
     work(connection);
 }
 
@@ -363,6 +384,7 @@ void command_free(struct command *command)
     command_end(command);
     transaction_free(command->transaction);
     scan_free(command->scan);
+    flush_free(command->flush);
     buffer_free(&command->reply.buffer);
     words_release(&command->words);
     free(command);

@@ -10,9 +10,10 @@
 #include "drivers/redis/task.h"
 #include "drivers/redis/transaction.h"
 
-#define CONNECTION_COMMANDS_MAX 64u        /* under way; then the door reads no more */
-#define CONNECTION_ANSWERS_MAX  (4u << 20) /* bytes that the client has not taken; likewise */
-#define CONNECTION_NAME_BYTES   64u
+#define CONNECTION_COMMANDS_MAX  64u        /* under way; then the door reads no more */
+#define CONNECTION_ANSWERS_MAX   (4u << 20) /* bytes that the client has not taken; likewise */
+#define CONNECTION_NAME_BYTES    64u
+#define CONNECTION_ADDRESS_BYTES 56u
 
 enum command_state {
     COMMAND_WAITING = 0, /* for those before it */
@@ -32,7 +33,11 @@ struct command {
     struct task_group tasks;
     struct transaction *transaction; /* EXEC: that it runs */
     struct scan *scan;               /* of SCAN, KEYS, DBSIZE */
-    struct command *parent;          /* EXEC that this one is a part of, or NULL */
+    struct flush *flush;             /* of FLUSHDB, FLUSHALL */
+    struct login *login;             /* that AUTH or HELLO waits for */
+    struct command *next_waiting;    /* of door->waiting */
+    void (*resume)(struct command *command);
+    struct command *parent; /* EXEC that this one is a part of, or NULL */
 };
 
 struct connection {
@@ -41,6 +46,8 @@ struct connection {
     struct connection *next, **link;
     struct connection *next_touched;
     uint64_t id;
+    struct login
+        *login; /* NULL: the client has to log in. It changes only while nothing else runs */
 
     /* What comes in: `input` holds the request under way from `begin` to `end`. */
     struct input *input;
@@ -60,10 +67,11 @@ struct connection {
     size_t sent;       /* bytes of `out` that the client has taken */
 
     char name[CONNECTION_NAME_BYTES];
+    char reached_at[CONNECTION_ADDRESS_BYTES]; /* HOST:PORT of the door, if cluster.is_alone */
     uint16_t bucket;
     uint8_t database;
     bool is_resp3;
-    bool is_trusted;   /* gave the password, or there is none */
+    bool is_held;      /* a command runs that must be alone */
     bool is_ending;    /* takes no more requests; ends once all is answered */
     bool has_finished; /* the client sends no more; ends once all that came is answered */
     bool is_lost;      /* the client takes no answers any more */
@@ -77,6 +85,9 @@ void connection_touch(struct connection *connection);
 
 /* NULL: no memory. */
 struct connection *connection_open(struct door *door, void *owner);
+
+/* From now on the connection's commands use this login, which may be NULL. */
+void connection_use(struct connection *connection, struct login *login);
 
 /*
  * Returns where to receive bytes into, at least one. *bytes 0: the connection takes none at the

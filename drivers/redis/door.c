@@ -1,40 +1,70 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/redis/door.h"
 
-#include "drivers/redis/scan.h"
+#include "drivers/redis/connection.h"
 #include "drivers/redis/script.h"
-#include "drivers/redis/task.h"
 
 void door_init(struct door *door, const struct door_settings *settings, struct torc_client *client)
 {
     door->settings = settings;
-    door->client = client;
     door->budget.max = settings->memory_max;
-    door->delayed_last = &door->delayed;
+    login_init_default(&door->own, client);
+    door->logins = client != NULL ? &door->own : NULL;
 }
 
 void door_end(struct door *door)
 {
+    logins_free(door);
     scripts_free(door->scripts);
     door->scripts = NULL;
 }
 
-void door_step(struct door *door)
+struct login *door_open_login(struct door *door)
 {
-    if (door->selecting != NULL)
-        door_look_for_database(door);
-    scans_resume(door);
-    while (door->delayed != NULL) {
-        struct task *task = door->delayed;
-        door->delayed = task->next;
-        if (door->delayed == NULL)
-            door->delayed_last = &door->delayed;
+    return door->settings->password[0] == 0 && !door->settings->needs_login ? &door->own : NULL;
+}
+
+void door_wait(struct command *command, void (*resume)(struct command *command))
+{
+    struct door *door = command->connection->door;
+    command->resume = resume;
+    command->next_waiting = door->waiting;
+    door->waiting = command;
+}
+
+static void resume_commands(struct door *door)
+{
+    struct command *command = door->waiting;
+    door->waiting = NULL;
+    while (command != NULL) {
+        struct command *next = command->next_waiting;
+        command->resume(command);
+        command = next;
+    }
+}
+
+static void resume_tasks(struct login *login)
+{
+    while (login->delayed != NULL) {
+        struct task *task = login->delayed;
+        login->delayed = task->next;
+        if (login->delayed == NULL)
+            login->delayed_last = &login->delayed;
         if (task_resume(task))
             continue;
-        task->next = door->delayed;
-        door->delayed = task;
+        task->next = login->delayed;
+        login->delayed = task;
         if (task->next == NULL)
-            door->delayed_last = &task->next;
+            login->delayed_last = &task->next;
         return;
     }
+}
+
+void door_step(struct door *door)
+{
+    logins_check(door);
+    resume_commands(door);
+    for (struct login *i = door->logins; i != NULL; i = i->next)
+        resume_tasks(i);
+    logins_close_unused(door);
 }

@@ -6,7 +6,7 @@
  *   request.c -> connection.c -> command.c -> task.c -> torc_client_call
  *   bytes        order           keys         one key
  *
- * Context: one thread, the one of the event loop. Each door has a torc client of its own.
+ * Context: one thread, the one of the event loop. A door has a torc client for each user (login.h).
  */
 #ifndef REDIS_DOOR_H
 #define REDIS_DOOR_H
@@ -15,6 +15,7 @@
 
 #include "drivers/redis/buffer.h"
 #include "drivers/redis/cluster.h"
+#include "drivers/redis/login.h"
 
 /* A command is answered after this time at the latest: clients repeat what is not answered, some
  * of them after 2 s. */
@@ -30,7 +31,10 @@ enum door_order {
 struct door_settings {
     enum door_order order;
     bool exec_splits;     /* a MULTI with several keys runs command by command */
-    const char *password; /* "": none */
+    bool may_flush;       /* FLUSHDB and FLUSHALL work */
+    bool needs_login;     /* also without a password */
+    const char *password; /* of the user "default"; "": none */
+    const char *seeds;    /* for the clients of accounts: addresses, since a name would block */
     uint32_t clients_max;
     struct cluster cluster;
     uint64_t memory_max;            /* bytes of requests and answers under way */
@@ -44,16 +48,15 @@ struct door_counters {
     uint64_t refused;     /* over clients_max */
     uint64_t commands;
     uint64_t unknown; /* answers UNKNOWN */
+    uint64_t failed_logins;
+    uint64_t failed_handshakes; /* of TLS */
 };
 
 struct command;
 struct connection;
-struct scan;
 struct scripts;
-struct task;
 
 struct door {
-    struct torc_client *client;
     const struct door_settings *settings;
     struct buffer_budget budget;
     uint64_t now_ns; /* any clock that never goes back */
@@ -64,22 +67,30 @@ struct door {
     uint32_t clients;               /* how many */
     struct scripts *scripts;        /* that clients loaded; NULL: none */
     struct connection *touched;     /* with answers to send, or ended: for server.c */
-    struct command *selecting;      /* SELECT of a database that the ring does not have; or NULL */
-    uint64_t look_ns;               /* no look for such a database before */
-    struct task *delayed, **delayed_last; /* calls that the torc client had no place for */
-    struct scan *scans;                   /* that it had no place or no ring for */
+    struct command *waiting;        /* see door_wait */
+    struct login *logins;           /* all that have a client; `own` is the last */
+    struct login own;               /* of the user "default" */
 };
 
-/* `door` is all 0. The settings and the client are used until the end. */
+/*
+ * `door` is all 0. The settings and the client are used until the end. The client serves the user
+ * "default". It is NULL if there is no such user: with needs_login, and without a password.
+ */
 void door_init(struct door *door, const struct door_settings *settings, struct torc_client *client);
 
 /* All connections are closed. */
 void door_end(struct door *door);
 
-/* Looks whether the database that door->selecting asks for was made a moment ago. */
-void door_look_for_database(struct door *door);
+/* Returns the login of a connection that has sent no AUTH, or NULL if connections need one. */
+struct login *door_open_login(struct door *door);
 
-/* Call after each torc_client_poll: submits calls that had to wait for others to end. */
+/*
+ * Lets a running command wait for something that has no callback: a ring, a login, or a place for a
+ * call. The next door_step calls `resume`, outside of any callback of a torc client.
+ */
+void door_wait(struct command *command, void (*resume)(struct command *command));
+
+/* Call after the torc clients were polled: resumes commands and calls that had to wait. */
 void door_step(struct door *door);
 
 #endif

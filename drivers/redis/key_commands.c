@@ -3,6 +3,7 @@
  * Commands that work on keys of any type.
  */
 #include "drivers/redis/commands.h"
+#include "drivers/redis/connection.h"
 
 /* ---- DEL, UNLINK ---- */
 
@@ -52,4 +53,48 @@ void change_delifeq(struct change *change)
     if (is_equal)
         record_remove(&change->record);
     reply_number(change->reply, is_equal);
+}
+
+/* DELEX key [IFEQ value | IFNE value] */
+void change_delex(struct change *change)
+{
+    const uint32_t count = change->words->count;
+    const bool wants_equal = count == 4 && word_is(change_word(change, 2), "ifeq");
+    if (count != 2 && !wants_equal && !(count == 4 && word_is(change_word(change, 2), "ifne"))) {
+        reply_error(
+            change->reply, "ERR syntax error: expected DELEX key [IFEQ value | IFNE value]");
+        return;
+    }
+    const bool goes =
+        change->record.exists &&
+        (count == 2 || word_equals(change->record.value, change_word(change, 3)) == wants_equal);
+    if (goes)
+        record_remove(&change->record);
+    reply_number(change->reply, goes);
+}
+
+/* ---- MEMORY USAGE ---- */
+
+/* Key, value and expiry take one block for their first 104 bytes, and one for each further 120. */
+static void change_usage(struct change *change)
+{
+    const struct record *record = &change->record;
+    const size_t bytes = change_word(change, change->key).bytes + record->value.bytes +
+                         (record->expiry != TORC_EXPIRY_NEVER ? sizeof record->expiry : 0);
+    if (record->exists)
+        reply_number(change->reply, (int64_t)(bytes + 16 + 119) / 120 * 128);
+    else
+        reply_null(change->reply);
+}
+
+void run_memory(struct command *command)
+{
+    const struct words *words = &command->words;
+    if ((words->count == 3 || words->count == 5) && word_is(word_at(words, 1), "usage")) {
+        command_begin_on(command, words, 2, change_usage);
+        return;
+    }
+    reply_error(
+        &command->reply, "ERR only MEMORY USAGE key is possible; torc status shows all memory");
+    connection_answered(command);
 }

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define BACKLOG       511
+#define BACKLOG       4096
 #define ADDRESS_BYTES 64u
 
 union address {
@@ -65,10 +65,11 @@ static int listen_on(const union address *address, socklen_t bytes, bool is_all)
     return -1;
 }
 
-bool listen_open(const char *addresses, uint16_t port, struct listeners *listeners, char *error)
+bool listen_open(const char *addresses, uint16_t port, enum listen_protocol protocol,
+    struct listeners *listeners, char *error)
 {
     char text[ADDRESS_BYTES];
-    *listeners = (struct listeners){0};
+    const uint32_t before = listeners->count;
     *error = 0;
     while (*error == 0 && (addresses = next_address(addresses, text)) != NULL) {
         union address address;
@@ -82,15 +83,15 @@ bool listen_open(const char *addresses, uint16_t port, struct listeners *listene
         }
         const int descriptor = listen_on(&address, bytes, strcmp(text, "*") == 0);
         if (descriptor >= 0)
-            listeners->descriptor[listeners->count++] = descriptor;
+            listeners->listener[listeners->count++] = (struct listener){descriptor, protocol};
         else if (!is_optional || (errno != EADDRNOTAVAIL && errno != EAFNOSUPPORT))
             snprintf(error, LISTEN_ERROR_BYTES, "cannot listen on %s port %u: %s%s",
                 text + is_optional, port, strerror(errno),
                 errno == EADDRINUSE
-                    ? "; name another one with --port, or end the program that uses it"
+                    ? "; name another one in the settings, or end the program that uses it"
                     : "");
     }
-    if (*error == 0 && listeners->count == 0)
+    if (*error == 0 && listeners->count == before)
         snprintf(error, LISTEN_ERROR_BYTES, "listen: no address is given");
     if (*error != 0)
         listen_close(listeners);
@@ -100,8 +101,25 @@ bool listen_open(const char *addresses, uint16_t port, struct listeners *listene
 void listen_close(struct listeners *listeners)
 {
     for (uint32_t i = 0; i < listeners->count; i++)
-        close(listeners->descriptor[i]);
+        close(listeners->listener[i].descriptor);
     listeners->count = 0;
+}
+
+void listen_reached_at(int descriptor, char *text, size_t bytes)
+{
+    union address address = {0};
+    socklen_t length = sizeof address;
+    char host[INET6_ADDRSTRLEN] = "";
+    getsockname(descriptor, &address.any, &length);
+    const struct in6_addr *v6 = &address.v6.sin6_addr;
+    const bool is_v4 = address.any.sa_family == AF_INET;
+    if (is_v4)
+        inet_ntop(AF_INET, &address.v4.sin_addr, host, sizeof host);
+    else if (IN6_IS_ADDR_V4MAPPED(v6))
+        inet_ntop(AF_INET, &v6->s6_addr[12], host, sizeof host);
+    else
+        inet_ntop(AF_INET6, v6, host, sizeof host);
+    snprintf(text, bytes, "%s:%u", host, ntohs(is_v4 ? address.v4.sin_port : address.v6.sin6_port));
 }
 
 bool listen_is_local(const char *addresses)

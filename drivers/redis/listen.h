@@ -9,22 +9,34 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define LISTEN_MAX         8u
+#define LISTEN_MAX         16u
 #define LISTEN_ERROR_BYTES 256u
 
+enum listen_protocol { LISTEN_PLAIN, LISTEN_TLS };
+
+struct listener {
+    int descriptor;
+    enum listen_protocol protocol;
+};
+
+/* All 0: none. */
 struct listeners {
     uint32_t count;
-    int descriptor[LISTEN_MAX];
+    struct listener listener[LISTEN_MAX];
 };
 
 /*
- * Listens on each of `addresses`, "127.0.0.1,::1" for example, or "*" for all of the host. An
- * address with a - before it may be missing on this host. False: `error` has a line of text, and
- * nothing is open.
+ * Adds a listener on each of `addresses`, "127.0.0.1,::1" for example, or "*" for all of the host.
+ * An address with a - before it may be missing on this host. False: `error` has a line of text, and
+ * all listeners are closed.
  */
-bool listen_open(const char *addresses, uint16_t port, struct listeners *listeners, char *error);
+bool listen_open(const char *addresses, uint16_t port, enum listen_protocol protocol,
+    struct listeners *listeners, char *error);
 
 void listen_close(struct listeners *listeners);
+
+/* Writes HOST:PORT of this end of a connection. */
+void listen_reached_at(int descriptor, char *text, size_t bytes);
 
 /* True: only programs on this host reach these addresses. */
 bool listen_is_local(const char *addresses);

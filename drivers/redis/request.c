@@ -209,6 +209,8 @@ static enum request_state read_line(struct request_parser *parser, uint8_t *byte
 {
     const uint8_t *end = memchr(bytes + parser->at, '\n', count - parser->at);
     parser->in_line = true;
+    if (bytes[0] == REQUEST_TLS_BYTE) /* its client would wait for ever */
+        return BREAK(parser, "this port takes no TLS; see tls_port");
     if ((end == NULL ? count : (size_t)(end - bytes)) > REQUEST_LINE_BYTES_MAX)
         return BREAK(parser, "too big inline request");
     if (end == NULL) {

@@ -22,6 +22,8 @@
 #define REQUEST_LINE_BYTES_MAX 65536u
 #define REQUEST_STRING_MAX     (512u << 20) /* longer than Redis takes: a protocol error */
 
+#define REQUEST_TLS_BYTE 0x16u /* the first that a client of TLS sends */
+
 /* A string of a request: an offset from the request's first byte, and a length. */
 struct request_word {
     uint32_t at, bytes;

@@ -12,10 +12,10 @@
 #include <torc/scan.h>
 
 #include <stdio.h>
+#include <xxhash.h>
 
 #include "drivers/redis/commands.h"
 #include "drivers/redis/connection.h"
-#include "drivers/redis/scan.h"
 #include "drivers/redis/trouble.h"
 
 #define SCAN_COUNT       10u        /* keys that a SCAN looks for if its client does not say */
@@ -26,7 +26,6 @@
 
 struct scan {
     struct command *command;
-    struct scan *next; /* of door->scans */
     void (*finish)(struct scan *scan);
     struct torc_scan piece; /* that is asked for; its cursor moves on */
     struct word pattern;    /* that keys must match; `at` NULL: all do */
@@ -35,6 +34,8 @@ struct scan {
     uint64_t until_ns;      /* or at this time */
     struct reply found;     /* the keys */
     bool may_be_partial;    /* a failure ends it with the keys that came before */
+    bool wraps;             /* once it is at the end, it goes on from the beginning */
+    bool takes_one;         /* of all keys of a piece, only the first */
     bool has_moved;         /* a piece came */
 };
 
@@ -61,7 +62,7 @@ static void take_keys(struct scan *scan, const struct torc_scanned *piece)
         scan->keys += piece->keys;
         return;
     }
-    while (torc_scanned_next(piece, &key)) {
+    while (!(scan->takes_one && scan->keys != 0) && torc_scanned_next(piece, &key)) {
         const struct word word = {key.key, key.key_bytes};
         if (scan->pattern.at != NULL && !word_matches(word, scan->pattern))
             continue;
@@ -76,11 +77,16 @@ static void fail(struct scan *scan, const struct torc_result *result)
     if (scan->may_be_partial && scan->has_moved)
         scan->finish(scan);
     else
-        reply_scan_trouble(&command->reply, command->connection->door, command->bucket, result);
+        reply_scan_trouble(&command->reply, command, result);
     end(scan);
 }
 
 static void ask(struct scan *scan);
+
+static void ask_again(struct command *command)
+{
+    ask(command->scan);
+}
 
 static void take_piece(void *context, const struct torc_scanned *piece)
 {
@@ -93,7 +99,9 @@ static void take_piece(void *context, const struct torc_scanned *piece)
     take_keys(scan, piece);
     scan->piece.cursor = piece->cursor;
     scan->has_moved = true;
-    if (piece->cursor != 0 && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
+    const bool goes_on = piece->cursor != 0 || scan->wraps;
+    scan->wraps &= piece->cursor != 0;
+    if (goes_on && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
         connection->door->now_ns < scan->until_ns && !connection->is_lost) {
         ask(scan);
         return;
@@ -105,33 +113,22 @@ static void take_piece(void *context, const struct torc_scanned *piece)
 /* Asks for the next piece, or lets the scan wait until the torc client takes it. */
 static void ask(struct scan *scan)
 {
-    const struct command *command = scan->command;
-    struct door *door = command->connection->door;
+    struct command *command = scan->command;
+    const struct door *door = command->connection->door;
+    struct torc_client *client = command->connection->login->client;
     struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
     if (command->deadline_ns <= door->now_ns) {
         fail(scan, &refused);
         return;
     }
     scan->piece.timeout_ns = command->deadline_ns - door->now_ns;
-    torc_client_use(door->client, command->bucket);
-    const int status = torc_client_scan(door->client, &scan->piece, take_piece, scan);
+    torc_client_use(client, command->bucket);
+    const int status = torc_client_scan(client, &scan->piece, take_piece, scan);
     if (status == -TORC_EAGAIN) {
-        scan->next = door->scans;
-        door->scans = scan;
+        door_wait(command, ask_again);
     } else if (status != 0) { /* the client of the door made the cursor up */
         reply_error(&scan->command->reply, "ERR invalid cursor");
         end(scan);
-    }
-}
-
-void scans_resume(struct door *door)
-{
-    struct scan *scan = door->scans;
-    door->scans = NULL;
-    while (scan != NULL) {
-        struct scan *next = scan->next;
-        ask(scan);
-        scan = next;
     }
 }
 
@@ -284,5 +281,36 @@ void run_dbsize(struct command *command)
     if (scan == NULL)
         return;
     scan->piece.count = true;
+    ask(scan);
+}
+
+/* ---- RANDOMKEY ---- */
+
+static void finish_randomkey(struct scan *scan)
+{
+    struct reply *reply = &scan->command->reply;
+    if (scan->keys != 0)
+        reply_move(reply, &scan->found);
+    else if (scan->piece.cursor == 0)
+        reply_null(reply);
+    else
+        reply_error(reply, "ERR RANDOMKEY found no key within about a second. Use SCAN");
+}
+
+/* Answers with the first key behind a random cursor. */
+void run_randomkey(struct command *command)
+{
+    const struct connection *connection = command->connection;
+    struct scan *scan = begin(command, finish_randomkey);
+    struct torc_bucket_info bucket;
+    if (scan == NULL)
+        return;
+    const uint64_t count = connection->door->counters.commands + command->deadline_ns;
+    const uint64_t random = XXH3_64bits(&count, sizeof count);
+    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
+        if (bucket.id == command->bucket && bucket.partitions != 0)
+            scan->piece.cursor = random % (bucket.partitions * TORC_SCAN_PARTITION);
+    scan->keys_wanted = 1;
+    scan->takes_one = scan->wraps = true;
     ask(scan);
 }

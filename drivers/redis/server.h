@@ -7,13 +7,14 @@
 
 #include "drivers/redis/door.h"
 #include "drivers/redis/listen.h"
+#include "drivers/redis/tls.h"
 
 /*
  * Serves until `stop` is readable, then answers what is under way and closes all connections, which
- * takes 2 s at most. Closes the listeners and the client. False, with errno: the system refused a
- * descriptor.
+ * takes 2 s at most. Closes the listeners and the client, which is as for door_init. `tls` is
+ * needed if a listener takes TLS. False, with errno: the system refused a descriptor.
  */
 bool server_run(const struct door_settings *settings, struct torc_client *client,
-    struct listeners *listeners, int stop);
+    struct listeners *listeners, struct tls *tls, int stop);
 
 #endif

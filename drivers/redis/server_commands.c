@@ -82,6 +82,8 @@ void answer_info(struct command *command)
     line(&info, "rejected_connections:%llu", (unsigned long long)counters->refused);
     line(&info, "total_commands_processed:%llu", (unsigned long long)counters->commands);
     line(&info, "torc_unknown_outcomes:%llu", (unsigned long long)counters->unknown);
+    line(&info, "acl_access_denied_auth:%llu", (unsigned long long)counters->failed_logins);
+    line(&info, "torc_failed_handshakes:%llu", (unsigned long long)counters->failed_handshakes);
     section(&info, "Replication", "replication");
     line(&info, "role:master");
     line(&info, "connected_slaves:0");
@@ -165,7 +167,7 @@ bool database_evicts(const struct command *command)
 {
     const struct connection *connection = command->connection;
     struct torc_bucket_info bucket;
-    for (uint32_t i = 0; torc_client_bucket_info(connection->door->client, i, &bucket) == 0; i++)
+    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
         if (bucket.id == connection->bucket)
             return bucket.eviction != TORC_EVICTION_NONE;
     return false;
@@ -201,13 +203,6 @@ void answer_config(struct command *command)
 }
 
 /* ---- the others ---- */
-
-void answer_randomkey(struct command *command)
-{
-    reply_error(&command->reply,
-        "ERR torc-redis does not offer RANDOMKEY: a torc cluster cannot draw a key. SCAN lists "
-        "keys");
-}
 
 void answer_time(struct command *command)
 {

@@ -32,7 +32,7 @@ static void end(struct task *task)
 static void fail(struct task *task, const struct torc_result *result)
 {
     reply_rewind(task->change.reply, 0);
-    reply_trouble(task->change.reply, door_of(task), &task->call, result);
+    reply_trouble(task->change.reply, task->command, &task->call, result);
     task->has_failed = true;
     end(task);
 }
@@ -178,7 +178,8 @@ static bool try_to_submit(struct task *task)
         return true;
     }
     task->call.timeout_ns = deadline_ns - door->now_ns;
-    const int result = torc_client_call(door->client, &task->call, called, task);
+    const int result =
+        torc_client_call(task->command->connection->login->client, &task->call, called, task);
     if (result == -TORC_EAGAIN)
         return false;
     if (result != 0) {
@@ -191,8 +192,8 @@ static bool try_to_submit(struct task *task)
 /* Completes the call, and submits it for the time that is left. */
 static void submit(struct task *task)
 {
-    struct door *door = door_of(task);
     const struct command *command = task->command;
+    struct login *login = command->connection->login;
     const struct word key = change_word(&task->change, task->change.key);
     task->call.key = key.at;
     task->call.key_bytes = key.bytes;
@@ -200,8 +201,8 @@ static void submit(struct task *task)
     if (try_to_submit(task))
         return;
     task->next = NULL;
-    *door->delayed_last = task;
-    door->delayed_last = &task->next;
+    *login->delayed_last = task;
+    login->delayed_last = &task->next;
 }
 
 bool task_resume(struct task *task)

@@ -16,7 +16,7 @@ enum task_phase {
 
 struct task {
     struct command *command;
-    struct task *next; /* of door->delayed */
+    struct task *next; /* of login->delayed */
     enum task_phase phase;
     bool has_failed; /* its reply is an error of the cluster's */
     struct change change;
@@ -47,7 +47,7 @@ void command_begin_on(struct command *command, const struct words *words, uint32
 /* Frees what the tasks of an answered command hold. */
 void command_end(struct command *command);
 
-/* Submits a call of door->delayed. False: the torc client still has no place for it. */
+/* Submits a call of login->delayed. False: the torc client still has no place for it. */
 bool task_resume(struct task *task);
 
 #endif

@@ -6,15 +6,20 @@
 #ifndef REDIS_TROUBLE_H
 #define REDIS_TROUBLE_H
 
-#include "drivers/redis/door.h"
-#include "drivers/redis/reply.h"
+#include "drivers/redis/connection.h"
 
-/* The result is not DONE. */
-void reply_trouble(struct reply *reply, struct door *door, const struct torc_call *call,
+#define TROUBLE_ACCOUNT_GONE "NOAUTH the account was renewed or removed: log in with a valid secret"
+
+/* The result is not DONE. If nodes refused the account, the command's login is REFUSED from now on.
+ */
+void reply_trouble(struct reply *reply, const struct command *command, const struct torc_call *call,
     const struct torc_result *result);
 
-/* The same for a scan of a bucket. */
+/* The same for a scan of the command's bucket. */
 void reply_scan_trouble(
-    struct reply *reply, struct door *door, uint16_t bucket, const struct torc_result *result);
+    struct reply *reply, const struct command *command, const struct torc_result *result);
+
+/* The client has no ring yet. */
+void reply_loading(struct reply *reply, const struct torc_client *client);
 
 #endif

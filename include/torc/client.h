@@ -410,7 +410,8 @@ int torc_client_locate(const struct torc_client *client, const void *key, size_t
 
 /*
  * The number of a bucket by its name. Waits up to timeout_ns for the first ring, and half a second
- * for one that has the bucket. -TORC_ENOTFOUND: there is no such bucket; else as torc_client_ring.
+ * for one that has the bucket. With timeout_ns 0 it asks for such a ring, which a later call finds.
+ * -TORC_ENOTFOUND: there is no such bucket; else as torc_client_ring.
  */
 int torc_client_bucket(
     struct torc_client *client, const char *name, uint64_t timeout_ns, uint16_t *bucket);

@@ -111,6 +111,13 @@ function ask(store, verb, ...words) {
 
 // Libraries that work through one of the clients, by commands and scripts of their own.
 const libraries = {
+    async cluster(client) {
+        const cluster = new (load('ioredis').Cluster)([{host: '127.0.0.1', port}]);
+        for (let i = 0; i < 50; i++)
+            assert.equal(await cluster.set(`slot${i}`, i), 'OK');
+        assert.equal(await client.get('slot49'), '49');
+        await cluster.quit();
+    },
     async redlock(client) {
         const locks = new (load('redlock'))([client], {retryCount: 0});
         const lock = await locks.lock('lock:job', 5000);

@@ -17,13 +17,30 @@ from resp import Client, Refused  # noqa: E402 pylint: disable=C0413
 
 
 class Door:
-    """The process, and connections to it."""
+    """The process, and connections to it. What it says goes to the test's log: that may be why it ended."""
 
     def __init__(self, lab: Lab, *options: str) -> None:
         self.port = PORT + 200
         self.process = subprocess.Popen([BUILD / "tools/torc-redis", "--port", str(self.port), "--seed", lab.seeds(),
-                                         *options], stderr=subprocess.PIPE, text=True)
-        self.wait()
+                                         *options])
+
+    def __enter__(self) -> Door:
+        try:
+            self.wait()
+        except BaseException:
+            self.process.kill()
+            raise
+        return self
+
+    def __exit__(self, failure: object, *_: object) -> None:
+        try:
+            if failure is None:
+                self.end()
+            else:
+                print(f"torc-redis: exit status {self.process.poll()} (None: it still ran)", file=sys.stderr)
+        finally:
+            self.process.kill()
+            self.process.wait()
 
     def wait(self) -> None:
         """Until it answers for the cluster."""
@@ -35,6 +52,8 @@ class Door:
                 client.close()
                 return
             except (OSError, Refused) as error:
+                if str(error).startswith("NOAUTH"):
+                    return
                 if time.monotonic() > until or self.process.poll() is not None:
                     sys.exit(f"torc-redis does not serve: {error}")
                 time.sleep(0.05)
@@ -59,10 +78,5 @@ def door(nodes: int, *options: str, **keys: object) -> Iterator[tuple[Lab, Door]
     """A cluster that serves, and a door to it. Nothing is left behind."""
     with live(nodes, **keys) as lab:
         lab.wait_full()
-        opened = Door(lab, *options)
-        try:
+        with Door(lab, *options) as opened:
             yield lab, opened
-            opened.end()
-        finally:
-            opened.process.kill()
-            opened.process.wait()

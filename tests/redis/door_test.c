@@ -198,6 +198,17 @@ static void test_no_memory(void **state)
     clear(table);
 }
 
+/* A web page can make a browser post to the door's port. */
+static void test_the_body_of_an_http_request_is_not_run(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, "POST / HTTP/1.1\r\nHost: localhost\r\n\r\nSET k v\r\n",
+        "-ERR unknown command 'POST', with args beginning with: '/' 'HTTP/1.1' \r\n");
+    assert_true(connection_is_over(table->connection));
+    clear(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +221,7 @@ int main(void)
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_deaf_client),
         cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_the_body_of_an_http_request_is_not_run),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,12 +3,16 @@
 # The Redis door: its parser, and its commands over a store that the test plays.
 test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c',
   dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
-redis_table = static_library('redis_table', files('played_torc.c', 'table.c'),
+redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'table.c'),
   dependencies: [redis_door_dep, engine_dep, cmocka])
-foreach name : ['commands', 'door', 'scan']
+foreach name : ['commands', 'database', 'door', 'login', 'scan']
   test('unit-redis-' + name, executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
     dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
 endforeach
+# The door and libtorc in a simulated world.
+test('cluster-redis-world', executable('cluster-redis-world', 'world_test.c', c_args: '-D_GNU_SOURCE',
+  link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',
+  dependencies: [redis_door_dep, libtorc_dep, cluster_world_dep]), suite: 'cluster')
 
 # torc-redis before three torcd. The first measures memory and time, the second wants programs of others.
 if get_option('b_sanitize') == 'none'
@@ -17,6 +21,8 @@ if get_option('b_sanitize') == 'none'
 endif
 test('lab-redis-clients', files('lab_redis_clients'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], is_parallel: false, timeout: 240)
+test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [torcd, torc, torc_redis],
+  suite: ['cluster', 'lab'], timeout: 120)
 test('unit-redis-doc', python, args: [files('commands.py'), torc_redis.full_path(), files('../../docs/REDIS.md')],
   depends: torc_redis, suite: 'unit')
 test('unit-redis-settings', python, args: [files('settings.py'), torc_redis.full_path()], depends: torc_redis, suite: 'unit')

@@ -24,6 +24,7 @@ static struct {
     bool has_no_ring;
     struct torc_result trouble;
     uint32_t troubles;
+    const struct torc_client *last_client;
 } played;
 
 static uint32_t blocks = 40000;
@@ -69,6 +70,11 @@ void played_limit(uint32_t calls)
 void played_ring(bool is_there)
 {
     played.has_no_ring = !is_there;
+}
+
+const struct torc_client *played_last_client(void)
+{
+    return played.last_client;
 }
 
 void played_time(uint64_t now_ms)
@@ -175,7 +181,7 @@ uint32_t played_step(bool is_reversed)
 int torc_client_call(struct torc_client *client, const struct torc_call *call,
     torc_called_callback callback, void *context)
 {
-    assert_ptr_equal(client, &played);
+    played.last_client = client;
     assert_true(call->timeout_ns != 0 && call->key_bytes != 0);
     if (played.count == played.limit)
         return -TORC_EAGAIN;
@@ -188,7 +194,7 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     torc_scanned_callback callback, void *context)
 {
     static const uint8_t wanted[] = {TORC_SCAN_KEYS, TORC_SCAN_COUNT};
-    assert_ptr_equal(client, &played);
+    played.last_client = client;
     assert_true(scan->timeout_ns != 0 && scan->prefix_bytes <= TORC_SCAN_PREFIX_BYTES_MAX);
     if (played.count == played.limit || played.has_no_ring)
         return -TORC_EAGAIN;
@@ -257,9 +263,12 @@ int torc_client_bucket_info(
 {
     (void)client;
     *info = (struct torc_bucket_info){.id = (uint16_t)(index * 5),
+        .partitions = 1,
         .replicas = 3,
         .eviction = index == 0 ? TORC_EVICTION_NONE : TORC_EVICTION_OLDEST};
     memcpy(info->name, index == 0 ? "default" : "redis-1", 8);
+    if (played.has_no_ring)
+        return -TORC_EAGAIN;
     return index < 2 ? 0 : -TORC_ENOTFOUND;
 }
 

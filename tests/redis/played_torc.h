@@ -31,4 +31,13 @@ void played_ring(bool is_there);
 /* Milliseconds since 1970, for keys that expire. */
 void played_time(uint64_t now_ms);
 
+/* The client that the last call was submitted to. */
+const struct torc_client *played_last_client(void);
+
+/* played_accounts.c: the nodes accept this secret, of any account. NULL: they do not answer. */
+void played_secret(const char *secret);
+
+/* Number of clients of accounts that are open. */
+uint32_t played_account_clients(void);
+
 #endif

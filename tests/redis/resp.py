@@ -4,6 +4,7 @@ answer as it came."""
 from __future__ import annotations
 
 import socket
+import ssl
 from typing import Any
 
 
@@ -14,9 +15,11 @@ class Refused(Exception):
 class Client:
     """One connection. Values are bytes; errors in answers are instances of Refused."""
 
-    def __init__(self, port: int, timeout: float = 10) -> None:
+    def __init__(self, port: int, timeout: float = 10, context: ssl.SSLContext | None = None) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if context:
+            self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.file = self.socket.makefile("rb")
 
     def close(self) -> None:

@@ -89,8 +89,7 @@ static void test_answers(void **state)
         {"EXEC", "*2\r\n:1\r\n*2\r\n$1\r\n0\r\n*1\r\n$4\r\nmine"},
         {"EVAL \"return redis.call('KEYS', '*')\" 0",
             "-ERR This Redis command is not allowed from script"},
-        {"RANDOMKEY", "-ERR torc-redis does not offer RANDOMKEY: a torc cluster cannot draw a key. "
-                      "SCAN lists keys"},
+        {"RANDOMKEY", "$4\r\nmine"},
     };
     struct table *table = lay();
     CHECK_ALL(table, lines);
@@ -274,8 +273,9 @@ static void test_no_ring(void **state)
     played_ring(false);
     table->bytes = 0;
     say(table, "DBSIZE\r\nDBSIZE\r\n");
-    settle(table);
-    assert_int_equal(table->bytes, 0);
+    door_step(&table->door);
+    assert_int_equal(played_step(false), 0);
+    assert_int_equal(table->connection->out.used, 0);
     played_ring(true);
     settle(table);
     table->said[table->bytes] = 0;

@@ -12,13 +12,22 @@ from pathlib import Path
 # The file, options, the exit status, and a part of what is said.
 CASES = [
     ("port: 7000\norder: key\nmemory: 1GiB\n", [], 0, "the settings are valid"),
-    ("port: 70000\n", [], 1, "redis.yaml:1:7: port: \"70000\" is not valid; expected a whole number from 1 to 65535"),
+    ("port: 70000\n", [], 1, "redis.yaml:1:7: port: \"70000\" is not valid; expected a whole number from 0 to 65535"),
     ("port: 70000\n", ["--port", "7000"], 1, "redis.yaml:1:7"),
     ("seed: a\npasword: x\n", [], 1, "redis.yaml:2:1: pasword: unknown key; did you mean password?"),
     ("", [], 1, "empty; expected the keys seed, port"),
     ("listen: '*'\n", [], 1, "so set a password in the configuration file"),
     ("listen: '*'\n", ["--listen", "127.0.0.1"], 0, "valid"),
     ("listen: 10.0.0.1\npassword: secret\n", [], 0, "valid"),
+    ("listen: '*'\nlogin: required\n", [], 0, "valid"),
+    ("port: 0\n", [], 1, "leaves no port for clients"),
+    ("tls_port: 6379\n", [], 1, "it is the same as port"),
+    ("port: 0\n", ["--tls-port", "6379"], 1, "it needs tls_certificate and tls_key"),
+    ("tls_key: /k\n", [], 1, "tls_port: it is missing"),
+    ("tls_port: 1\ntls_certificate: /none\ntls_key: /none\n", [], 1, "/none: No such file"),
+    ("tls_port: 1\ntls_certificate: /dev/zero\ntls_key: /none\n", [], 1, "/dev/zero: expected a PEM file"),
+    ("tls_port: 1\ntls_certificate: FILE\ntls_key: FILE\n", [], 1, "other users can read or change this private key"),
+    ("cluster: true\nflush: true\n", [], 0, "valid"),
     ("cluster: 10.0.0.1\n", [], 1, "cluster: expected addresses such as 10.0.0.1:6379"),
     ("cluster: 10.0.0.1:6379,a:1\n", [], 0, "valid"),
     ("port: 1\n", ["--prot", "7000"], 2, "unknown option --prot; did you mean --port?"),
@@ -34,7 +43,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "redis.yaml")
         for text, options, status, expected in CASES:
-            file.write_text(text, encoding="ascii")
+            file.write_text(text.replace("FILE", str(file)), encoding="ascii")
+            file.chmod(0o644)
             done = subprocess.run([sys.argv[1], "--check", "--config", file, *options], capture_output=True, text=True,
                                   timeout=20, check=False)
             said = done.stdout + done.stderr

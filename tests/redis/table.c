@@ -55,10 +55,15 @@ void untouch(struct table *table)
 /* Lets all calls end, and hears the answers. */
 void settle(struct table *table)
 {
-    do {
+    for (;;) {
         door_step(&table->door);
         hear(table);
-    } while (played_step(table->is_reversed) != 0);
+        if (played_step(table->is_reversed) != 0)
+            continue;
+        if (table->door.waiting == NULL)
+            break;
+        table->door.now_ns += 50000000;
+    }
     hear(table);
 }
 

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The sockets of clients, with or without TLS. A peer moves bytes between its socket and its
+ * connection.
+ *
+ *   GREETING -> SERVING -> LEAVING -> CLOSED        without TLS a peer begins as SERVING
+ *
+ * Context: the thread of the event loop.
+ */
+#ifndef REDIS_PEER_H
+#define REDIS_PEER_H
+
+#include <sys/queue.h>
+
+#include "drivers/redis/door.h"
+#include "drivers/redis/tls.h"
+
+struct peer;
+
+/* Peers of one phase that has a time limit, the oldest first. */
+struct peer_queue {
+    TAILQ_HEAD(, peer) list;
+    uint32_t count;
+};
+
+struct peers {
+    struct door *door;
+    int epoll; /* its events for a peer have the peer as their pointer */
+    struct peer_queue greeting, leaving;
+    uint64_t next_look_ns;      /* for clients that take no answers */
+    uint64_t next_complaint_ns; /* about a failed handshake */
+};
+
+void peers_init(struct peers *peers, struct door *door, int epoll);
+
+/*
+ * True if there is a place for another handshake. If all are taken, it ends the oldest handshake,
+ * provided that this has had a second.
+ */
+bool peers_make_place_to_greet(struct peers *peers);
+
+/* Takes a socket that was accepted, or refuses and closes it. `tls` NULL: the client uses none. */
+void peers_admit(struct peers *peers, int descriptor, struct tls *tls);
+
+/* Handles what epoll says of a peer. */
+void peer_serve(struct peer *peer, uint32_t events);
+
+/* Closes the socket. Commands under way go on, and peers_settle frees the peer after them. */
+void peer_lose(struct peer *peer);
+
+/* Call at the end of each turn: sends answers, and closes what has ended or is overdue. */
+void peers_settle(struct peers *peers);
+
+/* True if a peer has a time limit: peers_settle must then be called without an event, too. */
+bool peers_have_deadline(const struct peers *peers);
+
+#endif

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * AUTH and HELLO with accounts of the cluster.
+ */
+#include "drivers/redis/trouble.h"
+#include "tests/redis/table.h"
+
+#define WRONG     "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
+#define NOAUTH    "-NOAUTH Authentication required.\r\n"
+#define SECOND_NS UINT64_C(1000000000)
+
+/* A door whose connection has yet to log in. The nodes accept the secret torc-1. */
+static struct table *lay_closed(enum door_order order)
+{
+    struct table *table = lay_with(order, "", 64 << 20);
+    table->settings.needs_login = true;
+    played_secret("torc-1");
+    check(table, "RESET\r\n", "+RESET\r\n");
+    return table;
+}
+
+static void test_only_the_right_secret_logs_in(void **state)
+{
+    (void)state;
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    check(table, "GET k\r\n", NOAUTH);
+    check(table, "AUTH x\r\nAUTH default x\r\nAUTH default ''\r\n", WRONG WRONG WRONG);
+    check(table, "AUTH shop x\r\nAUTH shop torc-2\r\nAUTH '' torc-1\r\n", WRONG WRONG WRONG);
+    check(table, "AUTH shop \"torc-1\\x00\"\r\nHELLO 3 AUTH shop torc-2\r\n", WRONG WRONG);
+    check(table, "GET k\r\n", NOAUTH);
+    assert_int_equal(played_account_clients(), 0);
+    assert_int_equal(table->door.counters.failed_logins, 8);
+    check(table, "AUTH shop torc-1\r\nACL WHOAMI\r\n", "+OK\r\n$4\r\nshop\r\n");
+    check(table, "AUTH other torc-2\r\nACL WHOAMI\r\n", WRONG "$4\r\nshop\r\n");
+    check(table, "RESET\r\nGET k\r\n", "+RESET\r\n" NOAUTH);
+    clear(table);
+    assert_int_equal(played_account_clients(), 0);
+}
+
+/* Clients send their first commands right behind the login. */
+static void test_commands_behind_a_login_wait_for_it(void **state)
+{
+    (void)state;
+    for (unsigned order = DOOR_ORDER_CONNECTION; order <= DOOR_ORDER_KEY; order++) {
+        struct table *table = lay_closed((enum door_order)order);
+        check(table, "AUTH shop torc-2\r\nSET k 1\r\nPING\r\n", WRONG NOAUTH NOAUTH);
+        say(table, "HELLO 3 AUTH shop torc-1 SETNAME it\r\nSET k 1\r\nGET none\r\n");
+        table->bytes = 0;
+        settle(table);
+        assert_memory_equal(table->said, "%7\r\n", 4);
+        assert_memory_equal(table->said + table->bytes - 8, "+OK\r\n_\r\n", 8);
+        check(table, "CLIENT GETNAME\r\n", "$2\r\nit\r\n");
+        clear(table);
+    }
+}
+
+static void test_calls_use_the_client_of_their_account(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    played_secret("torc-1");
+    check(table, "AUTH shop torc-1\r\nSET k 1\r\n", "+OK\r\n+OK\r\n");
+    assert_ptr_not_equal(played_last_client(), table->door.own.client);
+    check(table, "SET k 2\r\nRESET\r\nDBSIZE\r\n", "+OK\r\n+RESET\r\n:1\r\n");
+    assert_ptr_equal(played_last_client(), table->door.own.client);
+    check(table, "AUTH shop torc-1\r\nDBSIZE\r\n", "+OK\r\n:1\r\n");
+    assert_ptr_not_equal(played_last_client(), table->door.own.client);
+    played_trouble(TORC_REFUSED, TORC_STATUS_FORBIDDEN, 1);
+    check(table, "GET k\r\n",
+        "-NOPERM User shop has no permissions for this command, key or database; see torc account "
+        "list\r\n");
+    played_trouble(TORC_REFUSED, TORC_STATUS_RATE_LIMIT, 1);
+    check(table, "GET k\r\n",
+        "-TRYAGAIN user shop sends more than its rate allows; see torc account list\r\n");
+    clear(table);
+}
+
+static void test_connections_of_an_account_share_a_client(void **state)
+{
+    (void)state;
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    check(table, "AUTH shop torc-1\r\n", "+OK\r\n");
+    const struct login *first = table->connection->login;
+    for (unsigned i = 0; i < 3; i++, table->door.now_ns += 30 * SECOND_NS) {
+        check(table, "RESET\r\nAUTH shop torc-1\r\n", "+RESET\r\n+OK\r\n");
+        assert_ptr_equal(table->connection->login, first);
+        assert_int_equal(played_account_clients(), 1);
+    }
+    check(table, "RESET\r\n", "+RESET\r\n");
+    table->door.now_ns += 60 * SECOND_NS;
+    settle(table);
+    assert_int_equal(played_account_clients(), 0);
+    clear(table);
+}
+
+static void test_a_renewed_account_is_logged_out(void **state)
+{
+    (void)state;
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    check(table, "AUTH shop torc-1\r\n", "+OK\r\n");
+    played_secret("torc-2");
+    table->door.now_ns += SECOND_NS;
+    check(table, "AUTH shop torc-1\r\nAUTH shop torc-2\r\nPING\r\n", WRONG "+OK\r\n+PONG\r\n");
+    played_trouble(TORC_REFUSED, TORC_STATUS_DENIED, 1);
+    check(table, "GET k\r\n", "-" TROUBLE_ACCOUNT_GONE "\r\n");
+    check(table, "PING\r\n", "-" TROUBLE_ACCOUNT_GONE "\r\n");
+    assert_true(connection_is_over(table->connection));
+    clear(table);
+}
+
+static void test_a_login_without_an_answer_ends_in_time(void **state)
+{
+    (void)state;
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    check(table, "AUTH shop torc-1\r\nRESET\r\n", "+OK\r\n+RESET\r\n");
+    played_secret(NULL);
+    const uint64_t begun_ns = table->door.now_ns;
+    check(table, "AUTH other torc-1\r\n",
+        "-TRYAGAIN no node answers this login: torc is not reached, or it has no key file and so "
+        "no accounts\r\n");
+    assert_in_range(table->door.now_ns - begun_ns, DOOR_ANSWER_NS, 1500000000);
+    check(table, "AUTH shop torc-1\r\n", "+OK\r\n"); /* it was right before */
+    assert_int_equal(played_account_clients(), 1);
+    clear(table);
+}
+
+static void test_logins_in_progress_are_limited(void **state)
+{
+    (void)state;
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    struct connection *own = table->connection, *other[LOGIN_CHECKS_MAX];
+    char request[64];
+    check(table, "AUTH shop torc-1\r\n", "+OK\r\n");
+    for (unsigned i = 0; i < LOGIN_CHECKS_MAX; i++) {
+        table->connection = other[i] = connection_open(&table->door, NULL);
+        snprintf(request, sizeof request, "AUTH shop torc-0%u\r\n", i);
+        say(table, request);
+        connection_lose(other[i]);
+    }
+    table->connection = own;
+    table->door.now_ns += SECOND_NS; /* an account that is known still gets in */
+    check(table, "AUTH other torc-1\r\nAUTH shop torc-1\r\n",
+        "-TRYAGAIN torc-redis has too many logins in progress\r\n+OK\r\n");
+    assert_int_equal(played_account_clients(), 1);
+    untouch(table);
+    for (unsigned i = 0; i < LOGIN_CHECKS_MAX; i++)
+        connection_close(other[i]);
+    clear(table);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_the_right_secret_logs_in),
+        cmocka_unit_test(test_commands_behind_a_login_wait_for_it),
+        cmocka_unit_test(test_calls_use_the_client_of_their_account),
+        cmocka_unit_test(test_connections_of_an_account_share_a_client),
+        cmocka_unit_test(test_a_renewed_account_is_logged_out),
+        cmocka_unit_test(test_a_login_without_an_answer_ends_in_time),
+        cmocka_unit_test(test_logins_in_progress_are_limited),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

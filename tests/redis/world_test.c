@@ -1,0 +1,358 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The door, libtorc and three nodes in a simulated world. Connections send pipelines that are cut
+ * at any byte, while packets are lost, nodes fail, and the door is cut off for longer than its
+ * deadline. Each command gets one answer within 1.5 s, commands of a connection take effect in
+ * their order, and each increment counts once. A seed decides all of it: the linker gives libtorc
+ * the world's clock and random numbers.
+ *
+ * usage: cluster-redis-world [FIRST-SEED SEEDS]
+ */
+#include <stdio.h>
+#include <sys/types.h>
+#include <time.h>
+
+#include "drivers/host/client_host.h"
+#include "drivers/redis/connection.h"
+#include "tests/cluster/world.h"
+#include "tests/unit/memory_fixture.h"
+
+#define MS          UINT64_C(1000000)
+#define USERS       4u
+#define PIPELINE    32u /* answers that a user waits for at most */
+#define NUMBERS_MAX 65536u
+#define LARGE_BYTES 5000u
+
+enum expected { EXPECT_ANY, EXPECT_COUNT, EXPECT_STORED, EXPECT_READ };
+
+/* A client of the door. It has a key of its own, and writes growing numbers to it. */
+struct user {
+    struct connection *connection;
+    char text[PIPELINE * (LARGE_BYTES + 64)]; /* of the pipeline */
+    size_t bytes, sent;
+    enum expected expected[PIPELINE];
+    unsigned commands, answered;
+    uint64_t since_ns;            /* when it last sent a byte */
+    uint32_t written, concluded;  /* the last number that it sent; that was answered */
+    uint32_t stored;              /* the last one that was answered with OK */
+    bool is_unknown[NUMBERS_MAX]; /* such a write may take effect at any later time */
+};
+
+static struct {
+    struct world *world;
+    struct torc_burst *burst; /* of the step under way; else NULL */
+    uint32_t received;        /* of its packets */
+    struct door door;
+    struct user user[USERS];
+    bool is_ending;
+    bool is_counted[NUMBERS_MAX];
+    uint32_t counted, unknown, errors, highest;
+} sim;
+
+static uint64_t first_seed = 1, seeds = 2;
+
+/* ---- what libtorc takes from its host ---- */
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): names of the linker */
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
+ssize_t __wrap_getrandom(void *into, size_t bytes, unsigned flags);
+
+__attribute__((used)) int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+    const uint64_t ns = sim.burst != NULL ? sim.burst->now_ns : sim.door.now_ns;
+    (void)clock;
+    *now = (struct timespec){(time_t)(ns / (1000 * MS)), (long)(ns % (1000 * MS))};
+    return 0;
+}
+
+__attribute__((used)) ssize_t __wrap_getrandom(void *into, size_t bytes, unsigned flags)
+{
+    (void)flags;
+    for (size_t i = 0; i < bytes; i++)
+        ((uint8_t *)into)[i] = (uint8_t)world_random(sim.world, 256);
+    return (ssize_t)bytes;
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+static uint32_t net_receive(
+    struct torc_net *net, unsigned queue, struct torc_rx *rx, uint32_t max, uint64_t now_ns)
+{
+    uint32_t count = 0;
+    (void)net, (void)queue, (void)now_ns;
+    while (sim.burst != NULL && count < max && sim.received < sim.burst->rx_count)
+        rx[count++] = sim.burst->rx[sim.received++];
+    return count;
+}
+
+static uint32_t net_buffers(struct torc_net *net, unsigned queue, struct torc_tx *tx, uint32_t max)
+{
+    uint32_t count = 0;
+    (void)net, (void)queue;
+    for (; sim.burst != NULL && count < max && sim.burst->tx_used + count < sim.burst->tx_count;
+         count++)
+        tx[count] = sim.burst->tx[sim.burst->tx_used + count];
+    return count;
+}
+
+static void net_send(
+    struct torc_net *net, unsigned queue, struct torc_tx *tx, uint32_t count, uint64_t now_ns)
+{
+    (void)net, (void)queue, (void)now_ns;
+    for (uint32_t i = 0; i < count; i++)
+        sim.burst->tx[sim.burst->tx_used++] = tx[i];
+}
+
+static void net_release(struct torc_net *net, unsigned queue)
+{
+    (void)net, (void)queue;
+}
+
+static void net_close(struct torc_net *net)
+{
+    (void)net;
+}
+
+static uint64_t processor_ns(void)
+{
+    return 0;
+}
+
+/* ---- users ---- */
+
+static void add(struct user *user, enum expected expected, const char *line)
+{
+    user->bytes += (size_t)sprintf(user->text + user->bytes, "%s\r\n", line);
+    user->expected[user->commands++] = expected;
+}
+
+static void add_any_command(struct user *user)
+{
+    static const char *const others[] = {"MGET a b large", "MSET a 1 b 2", "GETDEL a", "APPEND b x",
+        "KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY", "SET a 1 PX 5 GET", "WATCH count",
+        "GETEX b EX 9", "DEL a b", "NOSUCH"};
+    char line[LARGE_BYTES + 32];
+    const unsigned own = (unsigned)(user - sim.user);
+    switch (world_random(sim.world, 8)) {
+    case 0:
+        add(user, EXPECT_COUNT, "INCR count");
+        return;
+    case 1:
+        add(user, EXPECT_COUNT, "EVAL \"return redis.call('INCR', KEYS[1])\" 1 count");
+        return;
+    case 2:
+        add(user, EXPECT_ANY, "MULTI");
+        add(user, EXPECT_ANY, "INCR count");
+        add(user, EXPECT_COUNT, "EXEC");
+        return;
+    case 3:
+        sprintf(line, "*3\r\n$3\r\nSET\r\n$1\r\n%u\r\n$5\r\n%05u", own, ++user->written);
+        add(user, EXPECT_STORED, line);
+        return;
+    case 4:
+        sprintf(line, "GET %u", own);
+        add(user, EXPECT_READ, line);
+        return;
+    case 5:
+        sprintf(line, "SET large %0*u", (int)world_random(sim.world, LARGE_BYTES), 1);
+        add(user, EXPECT_ANY, line);
+        return;
+    default:
+        add(user, EXPECT_ANY, others[world_random(sim.world, sizeof others / sizeof *others)]);
+    }
+}
+
+static void speak(struct user *user)
+{
+    size_t space;
+    if (user->answered == user->commands && !sim.is_ending && world_random(sim.world, 8) == 0) {
+        user->bytes = user->sent = user->commands = user->answered = 0;
+        for (uint64_t i = world_random(sim.world, 8); i < 8; i++)
+            add_any_command(user);
+    }
+    uint8_t *to = user->sent < user->bytes ? connection_space(user->connection, &space) : NULL;
+    if (to == NULL)
+        return;
+    const size_t cut = 1 + world_random(sim.world, user->bytes - user->sent);
+    const size_t bytes = cut < space ? cut : space;
+    memcpy(to, user->text + user->sent, bytes);
+    user->sent += bytes;
+    user->since_ns = sim.door.now_ns;
+    connection_received(user->connection, bytes);
+}
+
+/* Returns the end of the reply at `at`. *last is its last line, or the text of its last string. */
+static const char *skip_reply(const char *at, const char **last)
+{
+    const char type = *at;
+    const long count = type == '$' || type == '*' ? strtol(at + 1, NULL, 10) : 0;
+    *last = at;
+    while (*at++ != '\n')
+        continue;
+    if (type == '$' && count >= 0) {
+        *last = at;
+        return at + count + 2;
+    }
+    for (long i = 0; i < count; i++)
+        at = skip_reply(at, last);
+    return at;
+}
+
+static void judge(struct user *user, enum expected expected, const char *reply)
+{
+    const bool is_unknown = *reply == '-' && reply[1] == 'U';
+    sim.errors += *reply == '-' && (reply[1] == 'T' || is_unknown);
+    if (expected == EXPECT_COUNT && *reply == ':') {
+        const uint32_t number = (uint32_t)strtoul(reply + 1, NULL, 10);
+        assert_true(number < NUMBERS_MAX && !sim.is_counted[number]);
+        sim.is_counted[number] = true;
+        sim.highest = number > sim.highest ? number : sim.highest;
+        sim.counted++;
+    } else if (expected == EXPECT_COUNT) {
+        sim.unknown += is_unknown;
+    } else if (expected == EXPECT_STORED) {
+        user->is_unknown[++user->concluded] = is_unknown;
+        user->stored = *reply == '+' ? user->concluded : user->stored;
+    } else if (expected == EXPECT_READ && *reply != '-') {
+        const uint32_t number = *reply == '$' ? 0 : (uint32_t)strtoul(reply, NULL, 10);
+        assert_true(number == user->stored || user->is_unknown[number]);
+    }
+}
+
+static void hear(struct user *user)
+{
+    struct connection *connection = user->connection;
+    while (connection->sent != connection->out.used) {
+        const char *at = (const char *)connection->out.bytes + connection->sent, *last;
+        const size_t bytes = (size_t)(skip_reply(at, &last) - at);
+        assert_true(user->answered < user->commands);
+        judge(user, user->expected[user->answered++], last);
+        connection_taken(connection, bytes);
+    }
+    assert_false(connection_is_over(connection));
+    if (user->answered < user->commands && user->sent == user->bytes)
+        assert_true(sim.door.now_ns - user->since_ns < 1500 * MS);
+}
+
+/* What server.c does in a turn. */
+static void step(void *context, struct torc_burst *burst)
+{
+    struct door *door = context;
+    sim.burst = burst;
+    sim.received = burst->tx_used = 0;
+    door->now_ns = burst->now_ns;
+    door->now_ms = world_day_ms(sim.world);
+    for (unsigned i = 0; i < USERS; i++)
+        if (world_random(sim.world, 4) == 0)
+            speak(&sim.user[i]);
+    torc_client_poll(door->own.client, 0);
+    door_step(door);
+    for (unsigned i = 0; i < USERS; i++)
+        hear(&sim.user[i]);
+    for (; door->touched != NULL; door->touched = door->touched->next_touched)
+        door->touched->is_touched = false;
+    const uint64_t wake_ns = torc_client_wake_ns(door->own.client);
+    burst->wake_ns = burst->now_ns + (wake_ns < 2 * MS ? wake_ns + 1000 : 2 * MS);
+    sim.burst = NULL;
+}
+
+/* ---- the world ---- */
+
+static bool is_whole(struct world *world, void *context)
+{
+    (void)context;
+    return world_whole(world);
+}
+
+static void make_trouble(struct world *world, unsigned kind)
+{
+    const unsigned node = 1 + (unsigned)world_random(world, 3);
+    if (kind == 0)
+        world_kill(world, node);
+    else if (kind == 1)
+        world_pause(world, node, world_random(world, 300 * MS));
+    for (unsigned i = 1; i <= 3 && kind >= 2; i++) /* answers are lost, or requests */
+        world_cut(
+            world, kind == 2 ? i : WORLD_CLIENT_HOST, kind == 2 ? WORLD_CLIENT_HOST : i, true);
+    world_run(world, (kind >= 2 ? 1400 : 200) * MS + world_random(world, 200 * MS));
+    if (kind == 0)
+        world_start(world, node);
+    world_heal(world);
+    assert_true(world_run_until(world, is_whole, NULL, 20000 * MS));
+    world_run(world, 300 * MS);
+}
+
+static struct torc_client *open_client(void)
+{
+    static const struct torc_net_ops ops = {.receive = net_receive,
+        .buffers = net_buffers,
+        .send = net_send,
+        .release = net_release,
+        .close = net_close};
+    static struct torc_net net = {.ops = &ops};
+    const struct torc_client_options options = {.requests = 8, .keys = ""}; /* so that calls wait */
+    const uint32_t ip = world_address(1, 0).ip;
+    struct torc_client *client;
+    char seed[32];
+    sprintf(seed, "%u.%u.%u.%u", ip >> 24, ip >> 16 & 255, ip >> 8 & 255, ip & 255);
+    assert_int_equal(
+        client_create(seed, &options, &(struct client_extras){.net = &net}, &client, NULL, 0), 0);
+    return client;
+}
+
+static void run_world(uint64_t seed)
+{
+    const struct door_settings settings = {.order = (enum door_order)(seed % 2),
+        .password = "",
+        .memory_max = 16 << 20,
+        .processor_ns = processor_ns};
+    memset(&sim, 0, sizeof sim);
+    sim.world = world_create(&(struct world_config){.seed = seed,
+        .nodes = 3,
+        .delay_ns = 300000,
+        .jitter_ns = 300000,
+        .loss = 10,
+        .duplication = 10,
+        .heartbeat_ns = 10 * MS,
+        .lease_ns = 100 * MS,
+        .class = {.kv_blocks = 10000}});
+    door_init(&sim.door, &settings, open_client());
+    for (unsigned i = 0; i < USERS; i++)
+        sim.user[i].connection = connection_open(&sim.door, NULL);
+    world_client(sim.world, 0, step, &sim.door);
+    assert_true(world_run_until(sim.world, is_whole, NULL, 20000 * MS));
+    world_run(sim.world, 300 * MS);
+    for (unsigned i = 0; i < 4; i++)
+        make_trouble(sim.world, (unsigned)(seed + i) % 4);
+    sim.is_ending = true;
+    world_run(sim.world, 2000 * MS);
+    print_message("seed %llu: %u counted, %u unknown; %u commands timed out\n",
+        (unsigned long long)seed, sim.counted, sim.unknown, sim.errors);
+    assert_true(sim.counted > 20 && sim.errors > 0);
+    assert_in_range(sim.highest, sim.counted, sim.counted + sim.unknown);
+    for (unsigned i = 0; i < USERS; i++) {
+        assert_int_equal(sim.user[i].answered, sim.user[i].commands);
+        connection_close(sim.user[i].connection);
+    }
+    logins_stop(&sim.door);
+    door_end(&sim.door);
+    assert_int_equal(sim.door.budget.used, 0);
+    world_destroy(sim.world);
+}
+
+static void test_each_command_is_answered_once_and_in_time(void **state)
+{
+    (void)state;
+    for (uint64_t i = 0; i < seeds; i++)
+        run_world(first_seed + i);
+}
+
+int main(int count, char **values)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_command_is_answered_once_and_in_time)};
+    if (count == 3) {
+        first_seed = strtoull(values[1], NULL, 10);
+        seeds = strtoull(values[2], NULL, 10);
+    }
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
