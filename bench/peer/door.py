@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""torc behind torc-redis, driven by redis-benchmark as Redis itself is."""
+"""torc behind torc-redis, with the same program and the same commands as Redis with WAIT 2."""
 import json
 import subprocess
 
 from peer.process import Failed, Group, free_port
-from peer.redis import CONNECTIONS, ask, by_benchmark
+from peer.redis import CONNECTIONS, ask, by_wait
 from peer.row import Row
 from peer.torc import lab
 
@@ -25,12 +25,12 @@ def rows(bench):
     """Two rows."""
     for order, pipeline in (("connection", 1), ("key", 16)):
         row = Row(f"torc-redis, order: {order}", f"{CONNECTIONS} x {pipeline}", "torc", persisted="nothing",
-                  acknowledged="all 3 have it in memory", replicas=3, tool="redis-benchmark")
+                  acknowledged="all 3 have it in memory", replicas=3, tool="peer-redis-wait")
         with Group() as group:
             try:
                 port = start(group, bench, order)
-                yield row.measured(bench, lambda port=port, group=group, pipeline=pipeline: by_benchmark(
-                    bench, group, port, pipeline, lambda port: None))
+                yield row.measured(bench, lambda port=port, group=group, pipeline=pipeline: by_wait(
+                    bench, group, port, pipeline))
             except (Failed, subprocess.TimeoutExpired) as error:
                 row.error = str(error)
                 yield row
