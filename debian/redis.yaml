@@ -1,12 +1,17 @@
-# Settings of torc-redis: man torc-redis describes them.
+# Settings of torc-redis: man torc-redis describes them. After a change: systemctl restart torc-redis
 
-# Nodes of the cluster.
-seed: 127.0.0.1
+# Nodes of the cluster. Without this line: the members in /etc/torc/torc.yaml.
+#seed: 10.0.0.1,10.0.0.2,10.0.0.3
 
-# Clients reach torc-redis at 127.0.0.1, port 6379. Other addresses need a password:
-#   chown root:torc /etc/torc/redis.yaml && chmod 640 /etc/torc/redis.yaml
+# Clients reach torc-redis at 127.0.0.1, port 6379. For other addresses they have to log in, as accounts of the cluster:
+#   torc account add NAME --read --write
 #listen: "*"
-#password:
+#login: required
+
+# TLS on a second port; "port: 0" closes the first. The user torc must be able to read the files.
+#tls_port: 6380
+#tls_certificate: /etc/torc/tls/chain.pem
+#tls_key: /etc/torc/tls/key.pem
 
 # A MULTI whose commands have several keys runs command by command, since many programs send their pipelines so.
 # Others may then see it half done. With atomic it is refused.
