@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "drivers/net/refusals.h"
+#include "drivers/net/socket_train.h"
 #include <torc/error.h>
 
 #define SOCKET_BATCH          64u
@@ -26,8 +27,6 @@
 #define SOCKET_RECEIVE_BYTES  (4u << 20)
 #define SOCKET_TRUESIZE       2304u /* what the kernel charges for a full packet in a buffer */
 #define SOCKET_IP_UDP_BYTES   28u
-#define SOCKET_TRAIN_PACKETS  32u    /* that the kernel takes as one, and cuts later */
-#define SOCKET_TRAIN_BYTES    65000u /* all of them */
 
 /* Room for the one word that says where to cut. */
 union socket_cut {
@@ -194,23 +193,6 @@ static uint32_t socket_buffers(
     return max;
 }
 
-/*
- * How many packets from tx[0] on go to one peer and are of one length, but for the last, which may
- * be shorter: a train, which goes through the kernel as one packet (UDP_SEGMENT, udp(7)).
- */
-static uint32_t train_length(const struct torc_tx *tx, uint32_t packets)
-{
-    uint32_t bytes = tx[0].bytes, length = 1;
-    while (length < packets && length < SOCKET_TRAIN_PACKETS && tx[length].to.ip == tx[0].to.ip &&
-           tx[length].to.port == tx[0].to.port && tx[length].bytes <= tx[0].bytes &&
-           bytes + tx[length].bytes <= SOCKET_TRAIN_BYTES) {
-        bytes += tx[length].bytes;
-        if (tx[length++].bytes != tx[0].bytes)
-            break;
-    }
-    return length;
-}
-
 /* Says that the message is `packets` long, each of `bytes`, but for the last. */
 static void cut_message(struct msghdr *message, uint32_t packets, uint32_t bytes)
 {
@@ -291,24 +273,6 @@ static uint32_t send_some(
     const uint32_t sent = packets_of(queue, 0, done);
     refusals_add(&queue->refusals, tx[sent].to.ip, queue->now_ns);
     return sent;
-}
-
-/*
- * Moves the packets for each peer together, and keeps their order. So they form trains, and a peer
- * on this host is woken once for all of them.
- */
-static void group_by_peer(struct torc_tx *tx, uint32_t packets)
-{
-    for (uint32_t next = 1; next + 1 < packets; next++) {
-        const struct torc_addr to = tx[next - 1].to;
-        for (uint32_t i = next; i < packets; i++) {
-            if (tx[i].to.ip != to.ip || tx[i].to.port != to.port)
-                continue;
-            const struct torc_tx moved = tx[i];
-            memmove(&tx[next + 1], &tx[next], (i - next) * sizeof *tx);
-            tx[next++] = moved;
-        }
-    }
 }
 
 static void socket_send(
