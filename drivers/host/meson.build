@@ -42,9 +42,6 @@ host_text = static_library('torc_host_text', files('endpoint.c', 'nearest.c', 'u
 # The key file, and what signs packets by it.
 host_seal = static_library('torc_host_seal', files('account.c', 'keys.c', 'seal.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], pic: true)
-# The files of a TLS server.
-certificate_dep = declare_dependency(link_with: static_library('torc_certificate', files('certificate.c'),
-  c_args: '-D_GNU_SOURCE', include_directories: root, build_by_default: false))
 # The configuration by itself, for those who run no node.
 host_config = static_library('torc_host_config', files('config.c', 'config_check.c',
   'config_read.c', 'config_report.c', 'config_schema.c', 'config_seeds.c', 'config_syntax.c', 'config_value.c',

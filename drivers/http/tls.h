@@ -10,7 +10,7 @@
 
 #include <gnutls/abstract.h>
 
-#include "drivers/host/certificate.h"
+#include "drivers/crypt/certificate.h"
 #include "drivers/http/http.h"
 
 /*

@@ -9,7 +9,7 @@
 
 #include <openssl/ssl.h>
 
-#include "drivers/host/certificate.h"
+#include "drivers/crypt/certificate.h"
 
 struct tls {
     struct certificate_files files;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "drivers/host/certificate.h"
+#include "drivers/crypt/certificate.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
  *
  * Context: one thread for each struct certificate_files.
  */
-#ifndef HOST_CERTIFICATE_H
-#define HOST_CERTIFICATE_H
+#ifndef CRYPT_CERTIFICATE_H
+#define CRYPT_CERTIFICATE_H
 
 #include <stdbool.h>
 #include <sys/stat.h>
