@@ -171,6 +171,20 @@ static void micro_move(struct gbench *bench, int64_t unused)
     }
 }
 
+/* One step of a digest, as a worker takes it between two bursts. */
+static void micro_digest_step(struct gbench *bench, int64_t unused)
+{
+    struct micro_snap *snap = snap_filled();
+    uint64_t sum = 0;
+    (void)unused;
+    snap_begin(snap);
+    while (gbench_next(bench, 1)) {
+        if (snap->from->ops->frozen_digest(snap->from, 0, &snap->at, &sum) != 0)
+            snap->at = (struct torc_cursor){{0}};
+        gbench_keep(sum);
+    }
+}
+
 void micro_snapshot_register(void)
 {
     static const int64_t bursts[] = {1, 8};
@@ -179,4 +193,5 @@ void micro_snapshot_register(void)
     gbench_register("kv/snapshot/put_beside_reading", micro_put_beside, "bursts", bursts, 2);
     gbench_register("kv/snapshot/read", micro_read, NULL, NULL, 0);
     gbench_register("kv/snapshot/read_restore_clear", micro_move, NULL, NULL, 0);
+    gbench_register("kv/snapshot/digest_step", micro_digest_step, NULL, NULL, 0);
 }

@@ -65,7 +65,8 @@ void status_print_differences(const json_t *status, long long max_age_s)
     json_t *one;
     json_array_foreach(json_object_get(status, "differences"), i, one)
     {
-        if (status_number(one, "age_s") <= max_age_s)
+        if (status_number(one, "age_s") <= max_age_s ||
+            strcmp(status_text(one, "outcome"), "repaired") != 0)
             print_difference(one);
     }
 }

@@ -58,7 +58,7 @@ void status_print_comparisons(const json_t *status);
 /* Prints how many partitions had each outcome, without a line's end, and returns their sum.
  * `prefix`: "digests" for the last comparison of each; "compare" for an operator's request. */
 long long status_print_outcomes(const json_t *status, const char *prefix);
-/* Prints the partitions whose replicas were found to differ at most so long ago. */
+/* Prints the partitions whose replicas differ, or were repaired at most so long ago. */
 void status_print_differences(const json_t *status, long long max_age_s);
 /* Number of partitions whose replicas differ until an operator acts. */
 long long status_unrepaired(const json_t *status);

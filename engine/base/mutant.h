@@ -345,6 +345,7 @@
     X(digest_without_expiry, "a digest leaves out when a key ends")                                \
     X(digest_holds_on, "a digest keeps its vnode frozen while a snapshot is wanted")               \
     X(digest_of_older, "members of an older release are asked for digests")                        \
+    X(digest_starves, "a chain is compared only if its workers happen to be free at once")         \
     X(half_is_majority, "half of the replicas decide which ones differ")                           \
     X(differing_builds_on, "a replica that differs joins with the state that it has")              \
     X(differing_is_source, "a replica that differs is copied to a joiner")                         \

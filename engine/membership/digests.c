@@ -161,6 +161,7 @@ static void note_outcome(struct membership *m, uint32_t place, enum digest_outco
     if ((outcome == DIGEST_CHANGING || outcome == DIGEST_BUSY) && chain->tries > 1) {
         chain->tries--;
         chain->due_ns = membership_now(m) + m->config.data_away_ns / 4;
+        m->digests.look_ns = 0;
         chain->request = chain->request == DIGEST_ASKED_RUNS ? DIGEST_ASKED : DIGEST_UNASKED;
         return;
     }
@@ -185,6 +186,9 @@ static enum digest_outcome obstacle(struct membership *m, uint32_t place)
 {
     const struct state *state = &m->state;
     const struct state_chain *chain = &state->chain[place];
+    if (m->digests.chain[place].outcome == DIGEST_NEEDED &&
+        m->digests.chain[place].epoch == chain->epoch)
+        return DIGEST_NEEDED; /* another verdict could leave no replica that counts as right */
     if (chain->length < 2 || chain->joined != 0 || chain->leaver != 0 ||
         state_full_up(state, place) < chain->length)
         return DIGEST_CHANGING;
@@ -254,28 +258,59 @@ static void comparison_end(
     digests->look_ns = 0;
 }
 
-/* Begins comparisons of the chains that are due, as far as their workers are free. */
+/* Begins the comparison of a chain whose workers are free, or notes why there can be none. */
+static void chain_attempt(struct membership *m, uint32_t place)
+{
+    struct digest_chain *chain = &m->digests.chain[place];
+    const enum digest_outcome outcome = obstacle(m, place);
+    if (chain->request == DIGEST_ASKED)
+        chain->request = DIGEST_ASKED_RUNS;
+    if (outcome == DIGEST_NONE)
+        comparison_begin(m, place);
+    else
+        note_outcome(m, place, outcome);
+}
+
+/* True if a worker has replicas of both chains. */
+static bool share_worker(const struct state *state, uint32_t place, uint32_t other)
+{
+    const struct ring_replica *replica = state_places(state, place);
+    for (unsigned i = 0; i < state->chain[place].length; i++) {
+        const int position = state_place(state, other, replica[i].member);
+        if (position >= 0 && state_places(state, other)[position].worker == replica[i].worker)
+            return true;
+    }
+    return false;
+}
+
+/*
+ * Begins comparisons of the chains that are due, as far as their workers are free. The first chain
+ * that has to wait keeps its turn, and later ones leave its workers alone. Otherwise these might
+ * never be free at the same time.
+ */
 static void begin_due(struct membership *m)
 {
     struct digests *digests = &m->digests;
     const uint32_t places = m->state.places, first = digests->next;
+    uint32_t waiting = RING_NO_PLACE;
     digests->look_ns = UINT64_MAX;
     for (uint32_t i = 0; i < places && digests->count < DIGESTS_RUNNING; i++) {
         const uint32_t place = (first + i) % places;
         struct digest_chain *chain = &digests->chain[place];
-        if (chain->tries != 0 && chain->due_ns <= membership_now(m) && !is_occupied(m, place)) {
-            const enum digest_outcome outcome = obstacle(m, place);
-            if (chain->request == DIGEST_ASKED)
-                chain->request = DIGEST_ASKED_RUNS;
-            if (outcome == DIGEST_NONE)
-                comparison_begin(m, place);
-            else
-                note_outcome(m, place, outcome);
+        if (chain->tries == 0)
+            continue;
+        if (chain->due_ns > membership_now(m)) {
+            digests->look_ns = chain->due_ns < digests->look_ns ? chain->due_ns : digests->look_ns;
+        } else if (is_occupied(m, place)) {
+            waiting = waiting == RING_NO_PLACE ? place : waiting;
+        } else if (waiting == RING_NO_PLACE || !share_worker(&m->state, place, waiting) ||
+                   MUTANT(digest_starves)) {
+            chain_attempt(m, place);
             digests->next = place + 1;
         }
-        if (chain->due_ns > membership_now(m) && chain->due_ns < digests->look_ns)
-            digests->look_ns = chain->due_ns;
     }
+    if (waiting != RING_NO_PLACE && !MUTANT(digest_starves))
+        digests->next = waiting;
 }
 
 /* Asks the members that are not done: for their sums, or to take the verdict. */

@@ -113,6 +113,7 @@ void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire
         .judged = digest->judged,
         .vnode = vnode,
         .what = WIRE_DIGEST_WORKING};
+    set->join_ns = set->chains.now_ns; /* the timer that joiners and the digest share */
     if (ops->frozen_digest != NULL) {
         digest->frozen = digest_freeze(set, vnode, digest->number);
         if (digest->frozen == NULL)
@@ -124,7 +125,7 @@ void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire
     }
 }
 
-void vnode_digest_step(struct vnode_set *set)
+static void digest_step(struct vnode_set *set)
 {
     const struct vnode_digest *digest = &set->digest;
     TORC_ASSERT(digest->what == WIRE_DIGEST_WORKING && digest->vnode != VNODE_NONE);
@@ -133,6 +134,14 @@ void vnode_digest_step(struct vnode_set *set)
         digest_end(set, WIRE_DIGEST_GAVE_WAY);
     else
         digest_add(set);
+}
+
+void vnode_digest_timer(struct vnode_set *set)
+{
+    if (set->chains.now_ns >= set->digest.step_ns)
+        digest_step(set);
+    if (set->digest.step_ns < set->join_ns)
+        set->join_ns = set->digest.step_ns;
 }
 
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)

@@ -191,7 +191,7 @@ struct vnode_set {
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
     uint64_t unpromised;  /* blocks that are no vnode's: vnode_limits_admit_new */
-    uint64_t join_ns;     /* when the next joiner does something */
+    uint64_t join_ns;     /* when the next joiner, or the digest, does something */
     uint64_t join_serial, snapshot_id;
     struct vnode_frozen frozen[VNODE_FROZEN];
     struct vnode_fetch fetch[VNODE_FETCHES];

@@ -287,15 +287,13 @@ void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns)
     vnode_clear_first(set);
     if (set->chains.now_ns >= set->chains.timed_ns)
         chain_timers(&set->chains);
-    if (set->chains.now_ns >= set->join_ns)
+    if (set->chains.now_ns >= set->join_ns) {
         vnode_join_timers(set);
-    if (set->chains.now_ns >= set->digest.step_ns)
-        vnode_digest_step(set);
+        vnode_digest_timer(set);
+    }
     uint64_t wake = set->clear_first != VNODE_NONE ? set->chains.now_ns : set->join_ns;
     if (set->chains.timed_ns < wake)
         wake = set->chains.timed_ns;
-    if (set->digest.step_ns < wake)
-        wake = set->digest.step_ns;
     if (wake < *wake_ns)
         *wake_ns = wake;
 }

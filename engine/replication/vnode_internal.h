@@ -134,8 +134,8 @@ void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen);
 
 /* The entry of a comparison is applied: the sum of the vnode's state begins. */
 void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
-/* Goes on with the sum. Call once digest.step_ns has come. */
-void vnode_digest_step(struct vnode_set *set);
+/* Goes on with the sum if it is time, and lowers set->join_ns to its next step. */
+void vnode_digest_timer(struct vnode_set *set);
 /* Gives up the sum in progress, if it is in the way of such a snapshot of the vnode. */
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 /* Call before the vnode's chain changes; `place` is NULL if the vnode leaves it. */

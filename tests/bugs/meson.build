@@ -12,6 +12,7 @@ bugs_groups = [
   'class_begins_beyond_memory',
   'client_life_before',
   'committed_behind_entries',
+  'comparison_starves',
   'cut_end_forgotten',
   'damaged_log_wins',
   'damaged_snapshot_not_missed',

@@ -226,6 +226,8 @@ static void a_replica_that_differs_is_the_source_of_no_copy(void **state)
     damage(&scene, 2);
     compare(&scene, 0, DIGEST_NEEDED);
     assert_true(log_has(&scene, world_leader(scene.world), "restart that node"));
+    compare(&scene, scene.victim, DIGEST_NEEDED); /* it is too late to trust that replica */
+    assert_int_equal(leader_digests(scene.world)->differed, 1);
     operate(&scene, WIRE_VERB_DRAIN, tamper_member(scene.world, 0, 0));
     assert_true(status_has(&scene, "\ndigests.needs_restart 1\n"));
     assert_int_equal(world_ring(scene.world)->joined[0], 1);

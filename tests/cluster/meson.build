@@ -46,6 +46,7 @@ lab_tests = {
   'lab-plan': files('lab_plan'),
   'lab-backup': files('lab_backup'),
   'lab-services': files('lab_services'),
+  'lab-compare': files('lab_compare'),
   'lab-http': files('../http/lab_http'),
   'client-cli': files('client_cli'),
   'client-scan': files('client_scan'),
