@@ -42,13 +42,14 @@ struct host_storage *host_storage_create(struct torc_disk *disk)
     arena_init(&arena, NULL, 0);
     (void)raft_store_create(&arena, &config);
     const size_t bytes = arena.used;
-    storage->memory = aligned_alloc(ARENA_ALIGN, bytes);
+    /* calloc leaves pages untouched, and a node seldom fills all of these buffers. */
+    storage->memory = calloc(1, bytes + ARENA_ALIGN);
     if (storage->memory == NULL) {
         free(storage);
         return NULL;
     }
-    memset(storage->memory, 0, bytes);
-    arena_init(&arena, storage->memory, bytes);
+    const size_t padding = ARENA_ALIGN - (uintptr_t)storage->memory % ARENA_ALIGN;
+    arena_init(&arena, (uint8_t *)storage->memory + padding, bytes);
     storage->store = raft_store_create(&arena, &config);
     disk_twin_begin(&storage->twin, TORC_DISK_STREAM_RAFT, TORC_DISK_STREAM_COPY);
     return storage;
