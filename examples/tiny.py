@@ -12,6 +12,7 @@ import secrets
 import socket
 import struct
 import sys
+import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -19,6 +20,7 @@ REQUEST, REPLY, INFO, CHUNK = 3, 4, 5, 6  # packets
 WRITE, READ, REPLIED, ASKED = 7, 10, 11, 12  # frames
 SESSION_OPEN, PUT, GET = 1, 16, 128
 RING = 1
+TRY_AGAIN = {5, 9, 18, 21}  # statuses BUSY, NOT_READY, NO_LEASE, SETTLING
 TABLE = [0] * 256
 for _i in range(256):
     _crc = _i
@@ -115,8 +117,12 @@ class Client:
         request += bytes(-len(request) % 8)
         head = struct.pack("<BBHHHQ", READ if operation >= GET else WRITE, 0, 16 + len(request), 0,
                            chain.partition, chain.epoch)
-        answer = self.ask(chain.head, REQUEST, chain.worker, chain.incarnation, head + request, 16, self.cluster)
-        epoch, opened, _, status, count = struct.unpack_from("<QQQHH", answer, 16)
+        for _ in range(5):
+            answer = self.ask(chain.head, REQUEST, chain.worker, chain.incarnation, head + request, 16, self.cluster)
+            epoch, opened, _, status, count = struct.unpack_from("<QQQHH", answer, 16)
+            if status not in TRY_AGAIN:
+                break
+            time.sleep(0.2)
         if status != 0:
             sys.exit(f"refused: status {status}")
         return (epoch, opened), answer[64:64 + count]

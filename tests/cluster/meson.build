@@ -71,11 +71,10 @@ if get_option('b_sanitize') == 'none'
     is_parallel: false, timeout: 300)
   test('lab-stop', files('lab_stop'), env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['bench', 'timing'], is_parallel: false, timeout: 300)
-  # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer. One of the examples is a
-  # client that does not try again.
+  # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
   test('examples', files('examples'), env: lab_env,
     depends: [libtorc.get_shared_lib(), libtorc.get_static_lib(), libtorc_node, torcd, torc],
-    suite: ['cluster', 'timing'], is_parallel: false, timeout: 180)
+    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
   test('client-install', files('client_install'), env: lab_env,
     depends: [libtorc.get_shared_lib(), libtorc.get_static_lib(), libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
 endif
