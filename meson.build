@@ -25,7 +25,8 @@ endif
 
 # The engine's objects carry code and what link-time optimisation needs (engine/meson.build): who
 # does not ask for it is linked as ever, and fast.
-add_project_link_arguments(cc.get_supported_link_arguments('-fno-lto'), language: 'c')
+no_lto_args = cc.get_supported_link_arguments('-fno-lto')
+add_project_link_arguments(no_lto_args, language: 'c')
 
 # As a subproject of others torc is its two libraries, with DPDK where that is installed.
 is_whole = not meson.is_subproject()

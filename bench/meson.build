@@ -15,7 +15,7 @@ if bench_micro_wanted
   bench_micro = executable('bench-micro',
     files('micro.c', 'micro_ring.c', 'micro_plan.c', 'micro_wire.c', 'micro_state.c',
       'micro_kv.c', 'micro_snapshot.c', 'micro_mailbox.c', 'gbench.cc'), bench_memory,
-    c_args: '-D_GNU_SOURCE', cpp_args: '-std=c++17', include_directories: [include, root],
+    c_args: '-D_GNU_SOURCE', cpp_args: '-std=c++17', link_args: no_lto_args, include_directories: [include, root],
     dependencies: [engine_dep, benchmark_library, threads])
   test('bench-micro', bench_micro,
     args: ['--benchmark_min_time=0.001', '--benchmark_filter=-kv'],
@@ -44,12 +44,18 @@ if get_option('dpdk')
     c_args: ['-D_GNU_SOURCE'] + bench_callgrind + (march != '' ? ['-march=' + march] : []),
     link_args: engine_lto_args, include_directories: [include, root],
     link_with: host_seal, dependencies: [engine_dep, crypt_dep, net_dpdk_dep, libdpdk, net_ring, isal])
-  bench_cluster = executable('bench-cluster',
+  bench_cluster_deps = [engine_dep, host_dep, net_dpdk_dep, libdpdk, net_ring, isal, threads]
+  bench_cases = static_library('bench_cases',
     files('cases.c', 'case_durable.c', 'case_keys.c', 'case_reads.c', 'case_swap.c',
       'case_unloaded.c', 'case_workers.c', 'clock.c', 'cluster.c', 'cluster_disk.c', 'load.c'), bench_memory,
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
-    link_args: engine_lto_args, include_directories: [include, root],
-    dependencies: [engine_dep, host_dep, net_dpdk_dep, libdpdk, net_ring, isal, threads])
+    include_directories: [include, root], dependencies: bench_cluster_deps)
+  bench_cluster_objects = bench_cases.extract_all_objects(recursive: false)
+  executable('bench-cluster', objects: bench_cluster_objects, link_args: engine_lto_args,
+    dependencies: bench_cluster_deps)
+  # Only to see that each case works. It links in a moment, without link-time optimisation.
+  bench_cluster_check = executable('bench-cluster-check', objects: bench_cluster_objects,
+    dependencies: bench_cluster_deps)
   bench_port = executable('bench-port', files('port.c'),
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: [net_dpdk_dep, libdpdk, net_ring])
@@ -63,7 +69,7 @@ if get_option('dpdk')
   endforeach
 
   foreach case : ['reads', 'unloaded', 'swap', 'workers', 'keys', 'durable']
-    test('bench-cluster-' + case, bench_cluster,
+    test('bench-cluster-' + case, bench_cluster_check,
       args: [case, '--json', '--keys', '4000', '--seconds', '0.1', '--rounds', '1'],
       suite: 'bench', is_parallel: false, timeout: 60)
   endforeach
