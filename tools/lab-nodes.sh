@@ -6,10 +6,11 @@
 
 # process_field PID FIELD: 3 is the state, 22 the start, as proc(5) counts.
 process_field() {
-    local stat
-    stat=$(cat "/proc/$1/stat" 2>/dev/null) || return 1
+    local stat fields
+    { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 1
     # The name, in parentheses, may hold anything: count from its end.
-    awk -v field="$2" '{ print $(field - 2) }' <<<"${stat##*) }"
+    read -ra fields <<<"${stat##*) }"
+    echo "${fields[$2 - 3]}"
 }
 
 node_pid() {

@@ -41,12 +41,13 @@ def needs_dpdk(path):
 
 
 def jobs(root, dpdk, cc, cxx):
-    c_flags = ["-std=gnu17", *WARNINGS, *(dpdk_flags() if dpdk else [])]
+    c_flags = ["-std=gnu17", *WARNINGS]
+    with_dpdk = c_flags + (dpdk_flags() if dpdk else [])
     for top in ("include", "engine", "drivers"):
         for path in sorted((root / top).rglob("*.h")):
             if needs_dpdk(path) and not dpdk:
                 continue
-            yield path, cc, "alone.c", c_flags
+            yield path, cc, "alone.c", with_dpdk if needs_dpdk(path) else c_flags
             if top == "include" and cxx:
                 yield path, cxx, "alone.cpp", ["-std=c++17", *CXX_WARNINGS]
 
@@ -91,6 +92,7 @@ def main():
         sys.exit(__doc__)
     split = sys.argv.index("--")
     options, cc = sys.argv[1:split], sys.argv[split + 1:]
+    cc = [word for word in cc if pathlib.Path(word).name != "ccache"]  # it keeps nothing of -fsyntax-only
     if options and options[0] == "--self-test":
         count, found = self_test(cc)
     else:
