@@ -3,6 +3,7 @@
 # libFuzzer targets. The sources under test are compiled here once more, since only what is
 # instrumented guides the fuzzer. Inputs found stay in the build folder and are where the next run
 # starts from; a finding is written to the folder the test ran in and belongs into tests/bugs.
+# The times here are for every change; tools/test --all gives each target 30 s.
 # libFuzzer's own exit code for one, 77, is what meson takes for a test that was skipped.
 if cc.get_id() != 'clang'
   error('the libFuzzer targets need clang: CC=clang meson setup -Dfuzz=true ...')
@@ -18,7 +19,7 @@ fuzz_wire = executable('fuzz-wire',
 wire_corpus = custom_target('wire-corpus', output: 'wire-corpus.done',
   command: [executable('make-wire-corpus', files('wire_corpus.c'), link_with: wire_samples,
     dependencies: engine_dep), meson.current_build_dir(), '@OUTPUT@'])
-test('fuzz-wire', fuzz_wire, args: ['-max_total_time=8', '-max_len=1600', '-timeout=5',
+test('fuzz-wire', fuzz_wire, args: ['-max_total_time=4', '-max_len=1600', '-timeout=5',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
     meson.current_build_dir() / 'wire-found', meson.current_build_dir() / 'wire-corpus'],
   depends: wire_corpus, suite: 'fuzz', timeout: 60)
@@ -33,7 +34,7 @@ fuzz_ring_image = executable('fuzz-ring-image',
 ring_image_corpus = custom_target('ring-image-corpus', output: 'ring-image-corpus.done',
   command: [executable('make-ring-image-corpus', files('ring_image_corpus.c'),
     dependencies: engine_dep), meson.current_build_dir(), '@OUTPUT@'])
-test('fuzz-ring-image', fuzz_ring_image, args: ['-max_total_time=4', '-max_len=1024',
+test('fuzz-ring-image', fuzz_ring_image, args: ['-max_total_time=2', '-max_len=1024',
     '-timeout=5', '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
     meson.current_build_dir() / 'ring-image-found',
     meson.current_build_dir() / 'ring-image-corpus'],
@@ -49,7 +50,7 @@ fuzz_restore = executable('fuzz-restore', kv_sources,
 restore_corpus = custom_target('restore-corpus', output: 'restore-corpus.done',
   command: [executable('make-restore-corpus', files('restore_corpus.c'),
     dependencies: engine_dep), meson.current_build_dir(), '@OUTPUT@'])
-test('fuzz-restore', fuzz_restore, args: ['-max_total_time=4', '-max_len=8192', '-timeout=5',
+test('fuzz-restore', fuzz_restore, args: ['-max_total_time=2', '-max_len=8192', '-timeout=5',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
     meson.current_build_dir() / 'restore-found', meson.current_build_dir() / 'restore-corpus'],
   depends: restore_corpus, suite: 'fuzz', timeout: 60)
@@ -63,7 +64,7 @@ fuzz_disk_sources = files('../../engine/storage/batch.c', '../../engine/storage/
 fuzz_disk_scan = executable('fuzz-disk-scan', files('disk_scan_fuzz.c'), fuzz_disk_sources,
   include_directories: [include, root], dependencies: isal,
   c_args: fuzz_args, link_args: fuzz_args)
-test('fuzz-disk-scan', fuzz_disk_scan, args: ['-max_total_time=6', '-max_len=512', '-timeout=5',
+test('fuzz-disk-scan', fuzz_disk_scan, args: ['-max_total_time=3', '-max_len=512', '-timeout=5',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
     meson.current_build_dir() / 'disk-scan-found', meson.current_build_dir() / 'disk-scan-corpus'],
   depends: disk_corpus, suite: 'fuzz', timeout: 60)
@@ -73,7 +74,7 @@ fuzz_raft_store = executable('fuzz-raft-store', files('raft_store_fuzz.c'), fuzz
   raft_sources, files('../../engine/storage/writer.c', '../../engine/base/arena.c'),
   include_directories: [include, root], dependencies: [isal],
   c_args: fuzz_args, link_args: fuzz_args)
-test('fuzz-raft-store', fuzz_raft_store, args: ['-max_total_time=6', '-max_len=1024', '-timeout=5',
+test('fuzz-raft-store', fuzz_raft_store, args: ['-max_total_time=3', '-max_len=1024', '-timeout=5',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
     meson.current_build_dir() / 'raft-store-found', meson.current_build_dir() / 'raft-store-corpus'],
   depends: disk_corpus, suite: 'fuzz', timeout: 60)
@@ -81,7 +82,7 @@ test('fuzz-raft-store', fuzz_raft_store, args: ['-max_total_time=6', '-max_len=1
 fuzz_raft_message = executable('fuzz-raft-message',
   files('raft_message_fuzz.c', '../../engine/raft/message.c', '../../engine/base/assert.c'),
   include_directories: [include, root], c_args: fuzz_args, link_args: fuzz_args)
-test('fuzz-raft-message', fuzz_raft_message, args: ['-max_total_time=4', '-max_len=1400',
+test('fuzz-raft-message', fuzz_raft_message, args: ['-max_total_time=2', '-max_len=1400',
     '-timeout=5', '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
   suite: 'fuzz', timeout: 60)
 
@@ -93,7 +94,7 @@ if lua.found()
   redis_door_corpus = custom_target('redis-door-corpus', output: 'redis-door-corpus.done',
     command: [executable('make-redis-door-corpus', files('redis_door_corpus.c')), meson.current_build_dir(),
       '@OUTPUT@'])
-  test('fuzz-redis-door', fuzz_redis_door, args: ['-max_total_time=8', '-max_len=1024', '-timeout=5',
+  test('fuzz-redis-door', fuzz_redis_door, args: ['-max_total_time=4', '-max_len=1024', '-timeout=5',
       '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
       meson.current_build_dir() / 'redis-door-found', meson.current_build_dir() / 'redis-door-corpus'],
     depends: redis_door_corpus, suite: 'fuzz', timeout: 60)
