@@ -20,7 +20,8 @@ torc_verbs = static_library('torc_verbs', files('torc_bench_clients.c', 'torc_be
   'torc_cmd_account.c', 'torc_cmd_key.c', 'torc_cmd_load.c', 'torc_cmd_log.c', 'torc_cmd_member.c', 'torc_cmd_ring.c', 'torc_cmd_scan.c', 'torc_cmd_snapshot.c',
   'torc_cmd_stats.c', 'torc_cmd_status.c', 'torc_load_mix.c', 'torc_log.c', 'torc_log_raft.c',
   'torc_log_records.c', 'torc_log_worker.c', 'torc_frozen.c', 'torc_plan.c', 'torc_restore.c', 'torc_ring_view.c', 'torc_scan_frozen.c', 'torc_stats_view.c',
-  'torc_status.c', 'torc_status_view.c'), c_args: '-D_GNU_SOURCE',
+  'torc_status.c', 'torc_status_view.c',
+  'torc_cmd_transfers.c', 'torc_transfers.c', 'torc_transfers_view.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root],
   dependencies: [cli_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep])
 torc_verbs_dep = declare_dependency(link_with: torc_verbs, dependencies: [cli_dep, status_json_dep, processor_dep,

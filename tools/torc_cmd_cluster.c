@@ -133,7 +133,7 @@ static int run_commit(const struct cli *cli)
         return exit;
     exit = stage(cli, client, &what);
     if (exit == CLI_DONE && !cli->json)
-        puts("committed: data moves now; torc status shows how far it is");
+        puts("committed: to follow the copies until they are done:  torc transfers --watch");
     else if (exit == CLI_NO && !cli->json)
         (void)show(cli, client);
     torc_client_close(client);

@@ -7,6 +7,31 @@
 
 #include "tools/torc_status.h"
 
+#define LEADER_PAUSE_NS 50000000u /* before whoever leads is looked for again */
+
+json_t *status_ask_leader(const struct cli *cli, struct torc_client *client,
+    json_t *(*ask)(void *context, uint32_t leader, uint64_t timeout_ns), void *context, int *exit)
+{
+    const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
+    for (;;) {
+        struct status status = status_ask(client, cli->timeout_ns);
+        const uint32_t leader = (uint32_t)status_number(status.json, "cluster.leader");
+        json_t *answer =
+            status.leads ? ask(context, leader, cli->timeout_ns / 2 + LEADER_PAUSE_NS) : NULL;
+        const bool ends = answer == NULL && cli_now_ns() >= until_ns;
+        if (ends && status_check(cli, &status, exit)) {
+            char why[STATUS_TEXT_BYTES];
+            status_no_leader(&status, why);
+            cli_say(cli, "%s", status.leads ? "the leader did not answer in time: try again" : why);
+            *exit = CLI_NO;
+        }
+        status_free(&status);
+        if (answer != NULL || ends)
+            return answer;
+        cli_sleep_ns(LEADER_PAUSE_NS);
+    }
+}
+
 /* ---- for monitoring ---- */
 
 /* Exit statuses as monitoring plugins have them. */

@@ -6,9 +6,8 @@
 
 #include "drivers/http/status_json.h"
 
-#define PLAN_BYTES    (1u << 20)
-#define PLAN_PAUSE_NS 50000000u /* before whoever leads is looked for again */
-#define PLAN_LINES    24u       /* transfers that a person reads one by one */
+#define PLAN_BYTES (1u << 20)
+#define PLAN_LINES 24u /* transfers that a person reads one by one */
 
 /* ---- asking ---- */
 
@@ -57,7 +56,7 @@ static json_t *parse(char *text)
 }
 
 /* The plan of that node; NULL: it has none, since another one leads, or does not answer. */
-static json_t *ask_one(struct torc_client *client, uint32_t node, uint64_t timeout_ns)
+static json_t *ask_one(void *client, uint32_t node, uint64_t timeout_ns)
 {
     char *text = malloc(PLAN_BYTES);
     json_t *plan = NULL;
@@ -74,24 +73,7 @@ static json_t *ask_one(struct torc_client *client, uint32_t node, uint64_t timeo
 
 json_t *plan_ask(const struct cli *cli, struct torc_client *client, int *exit)
 {
-    const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
-    for (;;) {
-        struct status status = status_ask(client, cli->timeout_ns);
-        const uint32_t leader = (uint32_t)status_number(status.json, "cluster.leader");
-        json_t *plan =
-            status.leads ? ask_one(client, leader, cli->timeout_ns / 2 + PLAN_PAUSE_NS) : NULL;
-        const bool ends = plan == NULL && cli_now_ns() >= until_ns;
-        if (ends && status_check(cli, &status, exit)) {
-            char why[STATUS_TEXT_BYTES];
-            status_no_leader(&status, why);
-            cli_say(cli, "%s", status.leads ? "the leader sent no plan in time: try again" : why);
-            *exit = CLI_NO;
-        }
-        status_free(&status);
-        if (plan != NULL || ends)
-            return plan;
-        cli_sleep_ns(PLAN_PAUSE_NS);
-    }
+    return status_ask_leader(cli, client, ask_one, client, exit);
 }
 
 bool plan_is_sound(const json_t *plan)
@@ -100,22 +82,6 @@ bool plan_is_sound(const json_t *plan)
 }
 
 /* ---- for people ---- */
-
-/* "0.4 s", "3 min" */
-static const char *time_text(long long ms, char text[32])
-{
-    if (ms < 100)
-        snprintf(text, 32, "%s", ms == 0 ? "-" : "< 0.1 s");
-    else if (ms < 10000)
-        snprintf(text, 32, "%.1f s", (double)ms / 1e3);
-    else if (ms < 120000)
-        snprintf(text, 32, "%lld s", ms / 1000);
-    else if (ms < 7200000)
-        snprintf(text, 32, "%lld min", ms / 60000);
-    else
-        snprintf(text, 32, "%.1f h", (double)ms / 3.6e6);
-    return text;
-}
 
 static void print_staged(const json_t *plan)
 {
@@ -151,7 +117,7 @@ static void print_nodes(const json_t *plan)
             status_number(node, "after"), status_number(node, "heads_before"),
             status_number(node, "heads_after"), status_size(status_number(node, "in_bytes"), in),
             status_size(status_number(node, "out_bytes"), out),
-            time_text(status_number(node, "ms"), time));
+            status_time(status_number(node, "ms"), time));
     }
 }
 
@@ -184,7 +150,7 @@ static void print_pairs(const json_t *transfers)
     }
     for (i = 0; i < pairs; i++)
         printf("  node %lld -> node %lld: %lld partitions, %s, %s\n", pair[i].from, pair[i].to,
-            pair[i].count, status_size(pair[i].bytes, size), time_text(pair[i].ms, time));
+            pair[i].count, status_size(pair[i].bytes, size), status_time(pair[i].ms, time));
     free(pair);
     puts("  (torc cluster plan --json lists each partition)");
 }
@@ -202,7 +168,7 @@ static void print_transfers(const json_t *plan)
     }
     printf("\n%lld replicas are copied, %s in all; expected time: %s%s\n", count,
         status_size(status_number(plan, "plan.bytes"), size),
-        time_text(status_number(plan, "plan.ms"), time),
+        status_time(status_number(plan, "plan.ms"), time),
         json_is_true(json_object_get(plan, "plan.measured"))
             ? ""
             : ", assuming 50 MB a second for each node, as the present leader has measured no copy "
@@ -218,7 +184,7 @@ static void print_transfers(const json_t *plan)
             printf(" of class %lld", status_number(one, "class"));
         printf(": node %lld -> node %lld, %s, %s\n", status_number(one, "from"),
             status_number(one, "to"), status_size(status_number(one, "bytes"), size),
-            time_text(status_number(one, "ms"), time));
+            status_time(status_number(one, "ms"), time));
     }
 }
 

@@ -51,6 +51,13 @@ const char *status_text(const json_t *json, const char *name); /* "-" where ther
 /* Asks, and prints JSON or, for people, what `print` does. What to exit with. */
 int status_show(const struct cli *cli, void (*print)(const struct status *status));
 
+/*
+ * Calls `ask` with whoever leads, until it returns something or the time is over. NULL after a line
+ * on stderr, with what to exit with in *exit.
+ */
+json_t *status_ask_leader(const struct cli *cli, struct torc_client *client,
+    json_t *(*ask)(void *context, uint32_t leader, uint64_t timeout_ns), void *context, int *exit);
+
 /* ---- torc_differences.c ---- */
 
 /* Prints the lines of the status about comparisons of replicas. */
@@ -69,6 +76,8 @@ void status_print(const struct status *status);
 void status_print_members(const struct status *status);
 /* "12.5 MiB" */
 const char *status_size(long long bytes, char text[32]);
+/* "0.4 s", "3 min"; "-" for 0 */
+const char *status_time(long long ms, char text[32]);
 
 /* Why nobody leads, as far as that can be told, and what to do. One line without its end. */
 #define STATUS_TEXT_BYTES 512u

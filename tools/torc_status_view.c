@@ -204,9 +204,10 @@ static const char *why_text(const char *why)
         {"waits_for_log", "all its replicas restarted: it waits for one with a complete log, or "
                           "for all of them; if all logs are damaged, torc partition reset "
                           "--accept-loss continues with the longest log"},
-        {"joining", "a replica is being copied to a node"},
+        {"joining", "a replica is being copied to a node: see torc transfers"},
         {"leaving", "a replica is leaving a node"},
         {"severed", "a node that should hold a replica is isolated: see above"},
+        {"paused", "transfers are paused: torc transfers resume"},
         {"no_member_free", "no other node is up and has capacity: start or add one"},
         {"no_memory",
             "the other nodes have too little memory.kv for one more replica: add a node, or "
@@ -292,6 +293,21 @@ const char *status_size(long long bytes, char text[32])
     return text;
 }
 
+const char *status_time(long long ms, char text[32])
+{
+    if (ms < 100)
+        snprintf(text, 32, "%s", ms == 0 ? "-" : "< 0.1 s");
+    else if (ms < 10000)
+        snprintf(text, 32, "%.1f s", (double)ms / 1e3);
+    else if (ms < 120000)
+        snprintf(text, 32, "%lld s", ms / 1000);
+    else if (ms < 7200000)
+        snprintf(text, 32, "%lld min", ms / 60000);
+    else
+        snprintf(text, 32, "%.1f h", (double)ms / 3.6e6);
+    return text;
+}
+
 static void print_store(const char *whose, const json_t *store)
 {
     char used[32], quota[32];
@@ -365,4 +381,6 @@ void status_print(const struct status *status)
     if (json_array_size(json_object_get(json, "chains")) > 0)
         putchar('\n');
     print_chains(json);
+    if (json_object_get(json, "cluster.transfers") != NULL)
+        puts("\ntransfers are paused, so no lost replica is replaced: torc transfers resume");
 }

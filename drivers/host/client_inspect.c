@@ -231,6 +231,12 @@ int torc_client_plan(
     return info_text(client, WIRE_INFO_PLAN, node, timeout_ns, text, bytes);
 }
 
+int torc_client_transfers(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes)
+{
+    return info_text(client, WIRE_INFO_TRANSFERS, node, timeout_ns, text, bytes);
+}
+
 /* ---- changes ---- */
 
 struct change_wait {

@@ -73,7 +73,7 @@ import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-no
 # libtorc: the client library, shared and static; the engine's parts that it needs are inside.
 client_map = meson.current_source_dir() / 'client.map'
 libtorc = both_libraries('torc',
-  files('client.c', 'client_account.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c', 'client_scan.c', 'client_seeds.c', 'client_sync.c'),
+  files('client.c', 'client_account.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c', 'client_scan.c', 'client_seeds.c', 'client_sync.c', 'client_transfers.c'),
   c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   dependencies: [engine_deps, crypt_deps], link_whole: [engine, net_socket, host_text, host_seal, crypt],
   link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed'], link_depends: client_map,

@@ -228,6 +228,13 @@
     X(plan_acts_early, "a member that a plan adds gets replicas before the commit")                \
     X(plan_of_today, "a plan shows the chains without the staged changes")                         \
     X(plan_made_anew, "while a committed plan is carried out, another one takes its place")        \
+    X(pause_ignored, "a joiner goes on fetching while transfers are paused")                       \
+    X(pause_shortens, "a member leaves a chain of N to join it again while transfers are paused")  \
+    X(count_ignored, "the leader starts more transfers than the operator's limits allow")          \
+    X(bandwidth_ignored, "a joiner fetches more than the operator's limit allows")                 \
+    X(stall_unnamed, "a transfer that waits for memory or for other transfers names no reason")    \
+    X(queue_unnamed, "a transfer that waits for a limit names no reason")                          \
+    X(long_snapshot_dropped, "a joiner that falls behind loses what it has fetched")               \
     X(dismissed_unasked, "a member believes anybody that it was removed")                          \
     X(voters_as_at_first, "a cluster that grows goes on with its first voters alone")              \
     X(voters_even, "one more member votes, although no other can follow it")                       \

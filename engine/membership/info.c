@@ -8,6 +8,7 @@
 #include "engine/base/mutant.h"
 #include "engine/membership/control_internal.h"
 #include "engine/membership/internal.h"
+#include "engine/membership/transfers.h"
 
 #define PLAN_PATIENCE_NS 500000000u
 
@@ -29,16 +30,33 @@ static struct info_source info_stats(struct control *control, uint32_t offset)
         (const uint8_t *)control->stats, control->stats_bytes, control->stats_generation};
 }
 
-static struct info_source info_live(struct membership *m, uint32_t offset)
+/* A text that `write` makes anew when it is asked for, unless it is fresh. */
+static struct info_source info_text(struct membership *m, struct status_text *text,
+    void (*write)(struct membership *m), uint32_t offset)
 {
     uint64_t now_ns = m->control->now_ns;
     if (offset == 0 &&
-        (m->text.generation == 0 || now_ns - m->text.made_ns >= CONTROL_STATS_FRESH_NS)) {
-        status_write(m);
-        m->text.made_ns = now_ns;
-        m->text.generation++;
+        (text->generation == 0 || now_ns - text->made_ns >= CONTROL_STATS_FRESH_NS)) {
+        write(m);
+        text->made_ns = now_ns;
+        text->generation++;
     }
-    return (struct info_source){(const uint8_t *)m->text.status, m->text.bytes, m->text.generation};
+    return (struct info_source){(const uint8_t *)text->status, text->bytes, text->generation};
+}
+
+static struct info_source info_live(struct membership *m, uint32_t offset)
+{
+    return info_text(m, &m->text, status_write, offset);
+}
+
+/* What a command changed shows at once. */
+static struct info_source info_transfers(struct membership *m, uint32_t offset)
+{
+    if (offset == 0 && m->transfers.made_for != m->state.changes) {
+        m->transfers.made_for = m->state.changes;
+        m->transfers.made_ns = m->control->now_ns - CONTROL_STATS_FRESH_NS;
+    }
+    return info_text(m, &m->transfers, transfers_text_write, offset);
 }
 
 const char *control_stats_text(struct control *control, uint32_t *bytes)
@@ -125,6 +143,8 @@ static struct info_source info_source(
         return info_live(control->membership, info->offset);
     if (info->kind == WIRE_INFO_PLAN)
         return info_plan(control->membership, info->offset);
+    if (info->kind == WIRE_INFO_TRANSFERS)
+        return info_transfers(control->membership, info->offset);
     if (info->kind == WIRE_INFO_SNAPSHOT)
         return info_snapshot(control, info->offset);
     if (info->kind == WIRE_INFO_RING) {

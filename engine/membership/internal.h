@@ -152,7 +152,8 @@ struct steps {
     struct membership *m;
     uint8_t command[COMMAND_BYTES];
     unsigned count;
-    uint32_t joins; /* of these */
+    uint32_t joins;                 /* of these */
+    struct transfer_counts *counts; /* steps of the plan: joiners, those of these steps included */
 };
 /* Adds a step. Drops it if the command is full: it is found again in the next round. */
 void steps_add(
@@ -421,6 +422,10 @@ void pace_update(struct membership *m);
 void pace_note_joined(struct membership *m, uint16_t source);
 /* True if enough was copied under this leader to know how fast nodes copy. */
 bool pace_is_measured(const struct membership *m);
+/* Bytes a second that a node copies: as measured, or else a guess. */
+uint64_t pace_bytes_s(const struct membership *m);
+/* Call when the plan has no transfer left. */
+void pace_note_rest(struct membership *m);
 /* Time in ms in which a node copies so many bytes. */
 uint64_t pace_ms(const struct membership *m, uint64_t bytes);
 

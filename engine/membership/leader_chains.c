@@ -15,6 +15,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
+#include "engine/membership/transfers.h"
 
 /* By then a new leader has heard who is about to stop, and plans without it. */
 #define PLAN_BEATS 2u
@@ -269,6 +270,22 @@ static void add_restarts(struct steps *steps)
     }
 }
 
+/* The plan counts the joins of each member in one class; this counts those of all classes. */
+static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
+{
+    struct membership *m = steps->m;
+    const uint32_t per_node = transfers_limits(m).per_node;
+    const uint16_t source = transfers_source(&m->state, place, slot);
+    struct transfer_counts *counts = steps->counts;
+    if (source == STATE_NO_SLOT ||
+        (!MUTANT(count_ignored) &&
+            (counts->receives[slot] >= per_node || counts->sends[source] >= per_node)))
+        return;
+    counts->receives[slot]++;
+    counts->sends[source]++;
+    steps_add(steps, COMMAND_JOIN, place, slot, joiner_worker(m, place, slot));
+}
+
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
 {
     struct membership *m = steps->m;
@@ -282,21 +299,11 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
     if (step->action == PLAN_JOIN && !recovered_is_said(m, place, step->member))
         return;
     if (step->action == PLAN_JOIN)
-        steps_add(steps, COMMAND_JOIN, place, step->member, joiner_worker(m, place, step->member));
+        add_join(steps, place, step->member);
     else if (state_place(&m->state, place, step->member) < 0)
         steps_add(steps, COMMAND_DROP, place, step->member, 0);
     else if (chain->leaver == 0)
         steps_add(steps, COMMAND_LEAVER, place, step->member, 0);
-}
-
-/* Joiners in chains of all classes, those included that the steps add. */
-static uint32_t count_joiners(const struct steps *steps)
-{
-    const struct state *state = &steps->m->state;
-    uint32_t joiners = steps->joins;
-    for (uint32_t p = 0; p < state->places; p++)
-        joiners += state->chain[p].joined;
-    return joiners;
 }
 
 static uint32_t joiners_of(const struct state *state, const struct ring_class *class)
@@ -314,15 +321,18 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     struct plan_step step[COMMAND_STEPS_MOST];
     struct plan_progress progress;
     const struct plan_input in = plan_input_of(m, class);
-    const uint32_t elsewhere = count_joiners(steps) - joiners_of(&m->state, class);
-    const uint32_t joins = m->config.joins;
+    const uint32_t elsewhere = steps->counts->running + steps->joins - joiners_of(&m->state, class);
+    const struct transfer_limits set = transfers_limits(m);
+    const uint32_t joins = set.paused ? 0 : MUTANT(count_ignored) ? m->config.joins : set.count;
     /* Even heads are worth a replica less for a while, but not where members are missing already.
      */
     const bool whole = m->plan.report.usable >= class->replicas;
-    /* No chain gives up a replica for memory that a lower quota is about to provide. */
-    const bool keeps = capacity_quota_will_fall(m) && !MUTANT(replicas_go_before_quota);
+    /* No chain gives up a replica for memory that a lower quota is about to provide, or while no
+     * member can join. */
+    const bool keeps = (capacity_quota_will_fall(m) && !MUTANT(replicas_go_before_quota)) ||
+                       (set.paused && !MUTANT(pause_shortens));
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
-        .joins_member = m->config.joins_member,
+        .joins_member = MUTANT(count_ignored) ? m->config.joins_member : set.per_node,
         .reorders = whole ? 1 : 0,
         .min_members = (uint8_t)(keeps ? class->replicas : class->min_members)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
@@ -398,8 +408,10 @@ uint64_t leader_target_of(
 
 static bool steps_of_plan(struct membership *m)
 {
-    struct steps steps = {.m = m};
+    struct transfer_counts counts;
+    struct steps steps = {.m = m, .counts = &counts};
     look_at_chains(m);
+    transfers_count(&m->state, &counts);
     pace_update(m);
     if (capacity_is_configured(m) && !capacity_update(m))
         return false; /* a member that is up has not said how much memory it has */
@@ -421,6 +433,8 @@ static bool steps_of_plan(struct membership *m)
         look_at_capacities(m, class, CAPACITY_STEPS);
         add_planned(&steps, class);
     }
+    if (steps.count == 0 && transfers_rest(m, &counts))
+        pace_note_rest(m);
     return steps_propose(&steps);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/membership/internal.h"
+#include "engine/membership/transfers.h"
 
 #define DEFAULT_HEARTBEAT_NS 1000000u
 #define DEFAULT_LEASE_NS     10000000u
@@ -103,6 +104,7 @@ static void take(struct membership *m, struct arena *arena, const struct control
     take_plan(m, arena, places);
     staged_create(m, arena, places);
     digests_create(m, arena, places);
+    transfers_text_create(m, arena, places);
     if (control->config.logs || spec->class.durability == RING_DURABILITY_DISK)
         m->leader.recovered =
             ARENA_ARRAY(arena, struct recovered_chain, (size_t)places * (replicas + 2u));
@@ -166,6 +168,7 @@ uint64_t membership_step(struct membership *m)
             wake_ns = earlier(wake_ns, leader_step(m));
         wake_ns = earlier(wake_ns, m->consensus.wake_ns);
     }
+    transfers_publish(m);
     leave_step(m);
     diagnosis_update(m);
     return wake_ns;

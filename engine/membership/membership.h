@@ -33,11 +33,13 @@
  *   staged.c          what staged changes would do, and their commit
  *   pace.c            how fast replicas are copied
  *   digests.c         comparisons of replicas
+ *   transfers.c       limits on transfers, and why one stands still
  * operators:
  *   admin.c           their commands
  *   status.c          what they are told
  *   staged_text.c     the same of the plan of staged changes
  *   digests_text.c    the same of comparisons
+ *   transfers_text.c  the same of transfers
  *   diagnosis.c       what stands in the way
  *
  * Context: control's thread.
@@ -468,10 +470,13 @@ struct chain_plan {
 
 /* How fast replicas are copied: pace.c. */
 struct pace {
-    uint64_t bytes;     /* that joiners had copied when they caught up */
-    uint64_t busy_ns;   /* time during which members had a joiner, added over all members */
-    uint64_t seen_ns;   /* when that was brought up to date */
-    uint32_t receiving; /* members that have a joiner since then */
+    uint64_t bytes;      /* that joiners had copied when they caught up */
+    uint64_t busy_ns;    /* time during which members had a joiner, added over all members */
+    uint64_t seen_ns;    /* when that was brought up to date */
+    uint32_t receiving;  /* members that have a joiner since then */
+    uint32_t done;       /* transfers that have ended since the plan had nothing to do, */
+    uint64_t done_bytes; /* and their estimated bytes */
+    struct state_transfers limits; /* under which all that was seen */
 };
 
 /* What the cluster would be after a commit of the staged changes, as the leader saw it last. */
@@ -501,6 +506,7 @@ struct status_text {
     char *status;
     uint32_t room, bytes;
     uint64_t made_ns, generation;
+    uint64_t made_for; /* state.changes; of transfers only */
 };
 
 /* Each part is written by the file that its comment names. */
@@ -528,8 +534,9 @@ struct membership {
     char service_fault[STATE_TEXT];
     struct operator_request request[OPERATOR_REQUESTS_MAX];
 
-    struct ring_source ring; /* build_ring.c */
-    struct status_text text; /* status.c */
+    struct ring_source ring;      /* build_ring.c */
+    struct status_text text;      /* status.c */
+    struct status_text transfers; /* transfers_text.c */
     struct membership_counters counters;
 };
 #define STATUS_COMMON_BYTES (8192u + DIGESTS_STATUS_BYTES)

@@ -3,7 +3,10 @@
  * How fast nodes copy replicas, as this leader has seen it: how much data the joiners that caught
  * up have, by the time during which nodes had a joiner. Only for what is told to operators.
  */
+#include <string.h>
+
 #include "engine/membership/internal.h"
+#include "engine/membership/transfers.h"
 
 #define PACE_BYTES_S    50000000u    /* bytes a second that a new leader expects of each node */
 #define PACE_BYTES_MIN  1000000u     /* copied before what was seen counts */
@@ -27,6 +30,10 @@ void pace_update(struct membership *m)
     pace->busy_ns += pace->receiving * (membership_now(m) - pace->seen_ns);
     pace->seen_ns = membership_now(m);
     pace->receiving = 0;
+    if (memcmp(&pace->limits, &m->state.transfers, sizeof pace->limits) != 0) {
+        pace->limits = m->state.transfers;
+        pace->bytes = pace->busy_ns = 0;
+    }
     for (uint32_t p = 0; p < m->state.places; p++) {
         const struct state_chain *chain = &m->state.chain[p];
         if (chain->joined == 0)
@@ -43,7 +50,16 @@ void pace_update(struct membership *m)
 
 void pace_note_joined(struct membership *m, uint16_t source)
 {
-    m->pace.bytes += pace_vnode_bytes(m, source);
+    const uint64_t bytes = pace_vnode_bytes(m, source);
+    m->pace.bytes += bytes;
+    m->pace.done_bytes += bytes;
+    m->pace.done++;
+}
+
+void pace_note_rest(struct membership *m)
+{
+    m->pace.done = 0;
+    m->pace.done_bytes = 0;
 }
 
 bool pace_is_measured(const struct membership *m)
@@ -51,12 +67,15 @@ bool pace_is_measured(const struct membership *m)
     return m->pace.bytes >= PACE_BYTES_MIN && m->pace.busy_ns > 0;
 }
 
+uint64_t pace_bytes_s(const struct membership *m)
+{
+    const uint64_t bandwidth = transfers_limits(m).bandwidth;
+    if (pace_is_measured(m))
+        return 1 + (uint64_t)((double)m->pace.bytes * 1e9 / (double)m->pace.busy_ns);
+    return bandwidth != 0 && bandwidth < PACE_BYTES_S ? bandwidth : PACE_BYTES_S;
+}
+
 uint64_t pace_ms(const struct membership *m, uint64_t bytes)
 {
-    const struct pace *pace = &m->pace;
-    if (bytes == 0)
-        return 0;
-    if (!pace_is_measured(m))
-        return bytes / (PACE_BYTES_S / 1000) + 1;
-    return 1 + (uint64_t)((double)bytes * (double)pace->busy_ns / (double)pace->bytes / 1e6);
+    return bytes == 0 ? 0 : 1 + bytes * 1000 / pace_bytes_s(m);
 }

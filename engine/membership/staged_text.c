@@ -4,6 +4,7 @@
  * replica that a node copies from the tail of the chain that it joins.
  */
 #include "engine/membership/internal.h"
+#include "engine/membership/transfers.h"
 
 /* What a member holds before and after the commit, and copies for it. */
 struct share {
@@ -32,18 +33,6 @@ struct transfer {
     uint64_t bytes;
 };
 
-/* The full member that `to` copies from: the last other one that is up. A member that joins again,
- * to stand elsewhere in its chain, has left before. */
-static uint16_t source_of(const struct membership *m, const struct plan_chain *chain, uint16_t to)
-{
-    for (unsigned i = chain->length; i > 0; i--) {
-        const uint16_t slot = chain->member[i - 1];
-        if (slot != to && m->state.member[slot].state == STATE_UP)
-            return slot;
-    }
-    return STATE_NO_SLOT;
-}
-
 /* The next transfer of the plan after *at, which begins as zero. False: there are no more. */
 static bool next_transfer(
     const struct membership *m, const struct share *share, uint32_t at[2], struct transfer *out)
@@ -54,7 +43,8 @@ static bool next_transfer(
         const uint32_t settled = (uint32_t)plan_settled(now, target);
         at[1] = at[1] > settled ? at[1] : settled;
         while (at[1] < target->length) {
-            const uint16_t to = target->member[at[1]++], from = source_of(m, now, to);
+            const uint16_t to = target->member[at[1]++],
+                           from = transfers_source(&m->state, at[0], to);
             if (from == STATE_NO_SLOT)
                 continue;
             *out = (struct transfer){

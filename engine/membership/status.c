@@ -27,19 +27,20 @@ struct holding {
     uint32_t replicas, heads, tails, joining;
 };
 
-static struct holding holding_of(const struct state *state, uint16_t slot)
+/* What each member holds, by slot, in one pass over the chains. */
+static void count_holdings(const struct state *state, struct holding *holding)
 {
-    struct holding holding = {0};
     for (uint32_t p = 0; p < state->places; p++) {
         const struct state_chain *chain = &state->chain[p];
-        int place = state_place(state, p, slot);
-        holding.replicas += place >= 0;
-        holding.heads += place == 0;
-        holding.tails += place >= 0 && place == chain->length - 1;
-        holding.joining +=
-            chain->joined != 0 && state_places(state, p)[chain->length].member == slot;
+        const struct ring_replica *place = state_places(state, p);
+        for (unsigned i = 0; i < chain->length; i++) {
+            holding[place[i].member].replicas++;
+            holding[place[i].member].heads += i == 0;
+            holding[place[i].member].tails += i + 1 == chain->length;
+        }
+        if (chain->joined != 0)
+            holding[place[chain->length].member].joining++;
     }
-    return holding;
 }
 
 /*
@@ -85,10 +86,10 @@ static void field(struct text *text, const char *name, uint64_t value)
     text_add_number(text, value);
 }
 
-static void status_member(struct membership *m, struct text *text, uint16_t slot)
+static void status_member(
+    struct membership *m, struct text *text, uint16_t slot, struct holding holding)
 {
     const struct state_member *member = &m->state.member[slot];
-    struct holding holding = holding_of(&m->state, slot);
     uint64_t ends_ns = m->leader.leading ? lease_book_ends_ns(&m->leader.leases, slot) : 0;
     field(text, "member.", member->id);
     text_add(text, " name=");
@@ -175,7 +176,10 @@ static const char *chain_why(const struct state *state, uint32_t partition,
     if (chain->leaver != 0)
         return "leaving";
     if (chain->length < state_class_of(state, partition)->replicas)
-        return now->severed ? "severed" : now->no_memory ? "no_memory" : "no_member_free";
+        return state_transfers_paused(state) ? "paused"
+               : now->severed                ? "severed"
+               : now->no_memory              ? "no_memory"
+                                             : "no_member_free";
     *member = chain_drains(state, partition);
     return now->rests && *member != STATE_NO_SLOT ? "cannot_leave" : NULL;
 }
@@ -263,7 +267,8 @@ static void status_chains(struct membership *m, struct text *text)
         joining += chain->joined;
         leaving += chain->leaver != 0;
     }
-    const struct circumstances now = {.rests = joining + leaving == 0 && leader_plan_is_done(m),
+    const struct circumstances now = {
+        .rests = joining + leaving == 0 && leader_plan_is_done(m) && !state_transfers_paused(state),
         .severed = any_severed(state),
         .no_memory = m->leader.leading && m->capacity.lacks_ns != 0};
     line(text, "chains.full", full);
@@ -350,6 +355,8 @@ static void status_lines(struct membership *m, struct text *text)
     line_text(
         text, "cluster.on_loss", state->shape.on_loss == COMMAND_LOSS_EMPTY ? "empty" : "wait");
     line(text, "cluster.min_members", state->shape.min_members);
+    if (state_transfers_paused(state))
+        line_text(text, "cluster.transfers", "paused");
     line(text, "node.published", m->ring.published);
     line(text, "node.adopted", m->ring.adopted);
     line(text, "node.lease_us",
@@ -368,9 +375,11 @@ static void status_lines(struct membership *m, struct text *text)
     status_rooms(m, text);
     status_chains(m, text);
     digests_tell(m, text);
+    struct holding holding[TORC_NODES_MAX] = {0};
+    count_holdings(state, holding);
     for (uint16_t i = 0; i < state->slots; i++)
         if (state->member[i].state != STATE_FREE)
-            status_member(m, text, i);
+            status_member(m, text, i, holding[i]);
 }
 
 void status_write(struct membership *m)

@@ -441,6 +441,9 @@ static void adopt_report(void *context, uint32_t vnode)
 {
     struct worker *worker = context;
     struct meeting_report *report = &worker->report[vnode];
+    if (TORC_UNLIKELY(
+            (worker->vnodes.chains.chain[vnode].special & (CHAIN_JOINER | CHAIN_JOINED)) != 0))
+        worker_report_transfer(worker, vnode);
     if (TORC_LIKELY(is_reported(&worker->vnodes, vnode, report)))
         return;
     const struct chain *chain = &worker->vnodes.chains.chain[vnode];
@@ -492,6 +495,7 @@ void worker_adopt_begin(struct worker *worker)
     for (uint32_t i = 0; i < worker->vnodes_most; i++)
         worker->report[i].place = MEETING_NO_PLACE;
     worker->side->report = worker->report;
+    worker->side->transfer = worker->transfer;
     worker->side->report_count = worker->vnodes_most;
     set->report = adopt_report;
     set->report_context = worker;

@@ -188,6 +188,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->number_by_peer = ARENA_ARRAY(arena, uint64_t, (size_t)w->members * w->workers_most);
     w->incarnations = ARENA_ARRAY(arena, uint64_t, w->members);
     w->report = ARENA_ARRAY(arena, struct meeting_report, vnodes);
+    w->transfer = ARENA_ARRAY(arena, struct meeting_transfer, vnodes);
     w->silence = ARENA_ARRAY(arena, struct worker_silence, links);
     w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
     w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, WORKER_WAITS);
@@ -347,6 +348,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     __atomic_store_n(&worker->side->counters.log_moved_bytes,
         log_moved_bytes(worker->vnodes.chains.log), __ATOMIC_RELAXED);
     worker->next_scan_ns = now_ns + WORKER_SCAN_NS;
+    worker_read_bandwidth(worker);
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
     worker_listen(worker);
     worker_digests(worker);
@@ -396,6 +398,7 @@ static void worker_read_ring(struct worker *worker)
         worker->vnodes.served_by[i] =
             service_number(worker->vnodes.service, worker->ring->class[i].service);
     }
+    worker_read_bandwidth(worker);
     worker_adopt(worker, worker->ring);
     __atomic_store_n(&worker->side->adopted, worker->revision, __ATOMIC_RELEASE);
 }

@@ -9,6 +9,7 @@
  *   timed.c    how long things take
  *   silence.c  who does not answer on the data path
  *   digests.c  what control wants for comparisons of replicas, and what it gets
+ *   transfers.c  limits and progress of joins
  */
 #ifndef NODE_WORKER_H
 #define NODE_WORKER_H
@@ -60,10 +61,11 @@ struct worker {
     uint32_t *link_by_peer;   /* [members * workers_most] link, or WORKER_NO_LINK */
     uint64_t *number_by_peer; /* [members * workers_most] next packet number where there is none */
     uint64_t *incarnations;   /* [members] as bound */
-    struct meeting_report *report; /* [vnodes_most] */
-    struct meeting_lease lease;    /* as last read */
-    uint64_t lease_void;           /* serial of one that a clock which went back ended */
-    uint64_t clock_ns;             /* the host's, as last read */
+    struct meeting_report *report;     /* [vnodes_most] */
+    struct meeting_transfer *transfer; /* [vnodes_most] */
+    struct meeting_lease lease;        /* as last read */
+    uint64_t lease_void;               /* serial of one that a clock which went back ended */
+    uint64_t clock_ns;                 /* the host's, as last read */
     struct chain_outlet outlet;
     struct steady clock;
     struct worker_timed timed;
@@ -110,6 +112,11 @@ void worker_adopt_again(struct worker *worker);
 
 /* The link to a peer's worker, begun if there is none; WORKER_NO_LINK: it is no member now. */
 uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worker);
+
+/* transfers.c: now and then, and before a ring is adopted. */
+void worker_read_bandwidth(struct worker *worker);
+/* Reports the join of a vnode that is a joiner, or its tail. */
+void worker_report_transfer(struct worker *worker, uint32_t vnode);
 
 /* timed.c: at the end of each loop. */
 void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns);

@@ -100,6 +100,7 @@ struct chain_live {
     bool heard;      /* it acknowledged something since */
     bool counted;    /* nothing is committed without it, until the end of the chain epoch */
     bool reported;   /* as caught up */
+    uint8_t held;    /* enum transfer_why: why this side did not go on when it tried last */
     /* of a joiner */
     bool whole;    /* its state is all up to a number: it acknowledges, and applies */
     uint64_t told; /* the tail's commit number */

@@ -93,6 +93,7 @@ static void chain_forget(struct chain_set *set, uint32_t vnode)
     chain->due[CHAIN_UP] = chain->due[CHAIN_DOWN] = 0;
     live->serial = live->joined = live->told = live->vouched = 0;
     live->agreed = live->heard = live->counted = live->reported = live->whole = false;
+    live->held = 0;
 }
 
 static uint8_t chain_special_of(const struct chain *chain, const struct chain_place *place)

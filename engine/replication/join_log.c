@@ -44,8 +44,11 @@ enum chain_result chain_joined(
     struct chain_live *live = &set->live[vnode];
     if ((chain->special & CHAIN_JOINED) == 0 || !chain_from(set, vnode, from, CHAIN_DOWN))
         return CHAIN_TAKEN;
-    if (!live->agreed || joined->serial != live->serial)
-        return CHAIN_TAKEN; /* the agreement that it belongs to is void */
+    if (!live->agreed || joined->serial != live->serial) {
+        /* The agreement that it belongs to is void. A snapshot of it is needed no more. */
+        live->heard |= !live->agreed && joined->serial == live->serial;
+        return CHAIN_TAKEN;
+    }
     if (joined->number > log_last(set->log, vnode) || joined->number < live->joined) {
         if (joined->number > log_last(set->log, vnode))
             COUNT(set->counters->drop_bad_committed);

@@ -3,7 +3,8 @@
  * The tail's side of a join (rules 7 and 8). It compares its log with the joiner's. If the joiner
  * lacks more than the log has, the tail freezes its state, and the joiner reads this snapshot piece
  * by piece. The tail reports when the joiner has caught up. If the joiner falls behind,
- * vnode_joiner_look makes it begin again.
+ * vnode_joiner_look makes it begin again: at once, or when it has all of a long snapshot, so that
+ * it needs only what changed since.
  */
 #include <string.h>
 
@@ -14,6 +15,8 @@
 
 #define SNAPSHOT_THAW_BUDGET 256u
 #define SNAPSHOT_TX_KEPT     8u /* send buffers that pieces leave to others */
+#define SNAPSHOT_LONG                                                                              \
+    64u /* pieces: a shorter snapshot is cheaper to send again than to follow up */
 static_assert(WIRE_SNAPSHOT_BYTES_MAX >= TORC_FROZEN_BYTES_MIN, "a piece fits a packet");
 
 /* ---- frozen vnodes ---- */
@@ -25,6 +28,11 @@ static struct vnode_frozen *frozen_of(struct vnode_set *set, uint32_t vnode)
             set->frozen[i].for_whom == VNODE_FOR_JOINER)
             return &set->frozen[i];
     return NULL;
+}
+
+bool vnode_feeds(const struct vnode_set *set, uint32_t vnode)
+{
+    return frozen_of((struct vnode_set *)set, vnode) != NULL;
 }
 
 void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen)
@@ -77,6 +85,9 @@ static struct vnode_frozen *frozen_place(
             return NULL; /* it can be frozen again once it has thawed */
         }
         of_scan = other->for_whom == VNODE_FOR_SCAN ? other : of_scan;
+        /* Slow transfers take one place only: the disk needs the other. */
+        if (join_is_limited(set) && for_whom == VNODE_FOR_JOINER && other->for_whom == for_whom)
+            return NULL;
         used += vnode_frozen_yields(other->for_whom) == scans;
     }
     if (!is_awaited(set, vnode, for_whom))
@@ -147,12 +158,18 @@ static void join_again(struct vnode_set *set, uint32_t vnode)
     join_say(set, vnode, WIRE_JOIN_AGAIN, 0, 0);
 }
 
-/* Ends the transfer, and frees the log and the snapshot that were kept for it. */
-static void join_cancel(struct vnode_set *set, uint32_t vnode)
+/* Ends the agreement, and frees the log that was kept for the joiner. */
+static void join_release(struct vnode_set *set, uint32_t vnode)
 {
     COUNT(set->counters->joins_again);
     chain_join_cancel(&set->chains, vnode);
     log_release(set->chains.log, vnode, chain_releasable(&set->chains, vnode));
+}
+
+/* Ends the transfer, and frees the log and the snapshot that were kept for it. */
+static void join_cancel(struct vnode_set *set, uint32_t vnode)
+{
+    join_release(set, vnode);
     vnode_frozen_end(set, vnode);
     join_again(set, vnode);
 }
@@ -264,8 +281,10 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
         return;
     }
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
-    if (frozen == NULL)
+    if (frozen == NULL) {
+        chains->live[vnode].held = TRANSFER_SOURCE_BUSY;
         return; /* other snapshots are being read: the joiner asks again */
+    }
     frozen->delta = join_builds_on(set, frozen, ask);
     chain_join_agree(chains, vnode, ask->serial, frozen->number);
     join_say_snapshot(set, frozen);
@@ -275,7 +294,7 @@ enum chain_result vnode_join_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_ask *ask)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    const struct chain_live *live = &set->chains.live[vnode];
+    struct chain_live *live = &set->chains.live[vnode];
     if ((chain->special & CHAIN_JOINED) == 0 || chain->link[CHAIN_DOWN] != from) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
@@ -288,7 +307,8 @@ enum chain_result vnode_join_ask(
         join_repeat(set, vnode);
         return CHAIN_TAKEN;
     }
-    if (!vnode_limits_lowered(set, vnode))
+    live->held = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
+    if (live->held != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* it asks again */
     vnode_frozen_end(set, vnode);
     if (live->agreed)
@@ -348,7 +368,7 @@ int vnode_piece_read(
 
 /* Sends the piece, and moves `piece` on. False if nothing was sent, or this was the last one. */
 static bool piece_send(
-    struct vnode_set *set, const struct vnode_frozen *frozen, struct vnode_piece *piece)
+    struct vnode_set *set, struct vnode_frozen *frozen, struct vnode_piece *piece)
 {
     struct vnode_letter letter;
     struct wire_snapshot_piece *frame =
@@ -365,6 +385,7 @@ static bool piece_send(
     frame->reserved = 0;
     memcpy(frame + 1, piece->out, piece->read.bytes);
     vnode_letter_send(set, &letter);
+    frozen->pieces++;
     COUNT(set->counters->snapshot_pieces);
     COUNT_ADD(*(frozen->delta ? &set->counters->delta_bytes : &set->counters->snapshot_bytes),
         piece->read.bytes);
@@ -416,24 +437,46 @@ enum chain_result vnode_snapshot_ask(
 
 /* ---- progress of the joiner ---- */
 
+/*
+ * True if a joiner that fell behind is to read its snapshot to the end, without the entries that
+ * follow it. Its next attempt then fetches only what changed. So each attempt is shorter than the
+ * one before, as long as the transfer is faster than the writes.
+ */
+static bool snapshot_goes_on(struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode_frozen *frozen = frozen_of(set, vnode);
+    return frozen != NULL && set->service->ops->frozen_since != NULL &&
+           (frozen->pieces >= SNAPSHOT_LONG || join_is_limited(set)) &&
+           !MUTANT(long_snapshot_dropped);
+}
+
 void vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_live *live = &set->chains.live[vnode];
     const struct log_stream *log = set->chains.log;
+    if (live->heard && !live->agreed && vnode_feeds(set, vnode))
+        join_again(set, vnode); /* for what changed since */
     if (live->heard)
         vnode_frozen_end(set, vnode); /* the joiner has the whole snapshot */
     if (chain_join_caught_up(&set->chains, vnode))
         vnode_report(set, vnode);
-    if (live->agreed && !live->counted &&
-        log_last(log, vnode) - log_released(log, vnode) > (log->mask + 1) / 2 &&
-        live->joined < set->chains.chain[vnode].committed)
-        join_cancel(set, vnode); /* it fell behind, and holds back the log's memory */
+    if (!live->agreed || live->counted ||
+        log_last(log, vnode) - log_released(log, vnode) <= (log->mask + 1) / 2 ||
+        live->joined >= set->chains.chain[vnode].committed)
+        return;
+    /* The joiner fell behind, and holds back the log's memory. */
+    if (snapshot_goes_on(set, vnode))
+        join_release(set, vnode);
+    else
+        join_cancel(set, vnode);
 }
 
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_live *live = &set->chains.live[vnode];
-    if (!live->agreed && live->serial != 0)
+    if (!live->agreed && set->no_space)
+        vnode_frozen_end(set, vnode); /* the disk may need a snapshot of this vnode to get space */
+    if (!live->agreed && live->serial != 0 && !vnode_feeds(set, vnode))
         join_again(set, vnode);
     vnode_joiner_look(set, vnode);
 }

@@ -15,9 +15,10 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/replication/vnode_journal.h"
 
-#define JOIN_ASK_NS   2000000u /* until a JOIN_ASK is repeated */
-#define JOIN_CLEAR_NS 20000u   /* between two steps of clearing the old state */
-#define JOIN_TRIES    4u       /* how often a joiner that begins again doubles its share of time */
+#define JOIN_ASK_NS   2000000u  /* until a JOIN_ASK is repeated */
+#define JOIN_PAUSE_NS 10000000u /* until a joiner looks again whether transfers are paused */
+#define JOIN_CLEAR_NS 20000u    /* between two steps of clearing the old state */
+#define JOIN_TRIES    4u        /* how often a joiner that begins again doubles its share of time */
 
 static struct vnode_fetch *fetch_of(struct vnode_set *set, uint32_t vnode)
 {
@@ -145,12 +146,25 @@ static void join_with_nothing(struct vnode_set *set, uint32_t vnode)
 
 /* ---- asking ---- */
 
+/* True if transfers are paused: the joiner requests nothing, and tries again later. */
+static bool join_pauses(struct vnode_set *set, uint32_t vnode)
+{
+    const bool pauses = join_is_paused(set);
+    set->chains.live[vnode].held = pauses ? TRANSFER_PAUSED : TRANSFER_MOVES;
+    if (pauses)
+        join_at(set, vnode, set->chains.now_ns + JOIN_PAUSE_NS);
+    return pauses;
+}
+
 static void join_ask(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_live *live = &set->chains.live[vnode];
     struct vnode_letter letter;
+    if (join_pauses(set, vnode))
+        return;
     join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
     const bool admitted = vnode_limits_admit(set, vnode);
+    live->held = admitted ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
     if (!admitted && !MUTANT(fetch_held_for_memory))
         return; /* other vnodes have to give memory back first, which may need a fetch */
     if (fetch_of(set, vnode) == NULL) {
@@ -162,6 +176,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     }
     if (!admitted)
         return;
+    live->held = TRANSFER_MOVES;
     uint32_t marks = live->marks.count;
     struct wire_join_ask *ask =
         vnode_letter_start(set, vnode, set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_JOIN_ASK,
@@ -203,6 +218,7 @@ static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_j
         .number = agreed->number,
         .mixed = fetch->mixed,
         .wait_ns = VNODE_FETCH_WAIT_NS,
+        .begun_ns = set->chains.now_ns,
         .part = WIRE_SNAPSHOT_MARKS};
     if (agreed->verdict == WIRE_JOIN_DELTA) {
         fetch->since = state->applied;
@@ -319,6 +335,10 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
 {
     struct vnode_letter letter;
     uint32_t vnode = fetch->vnode;
+    if (join_pauses(set, vnode)) {
+        fetch->asked_ns = 0;
+        return;
+    }
     struct wire_snapshot_ask *ask = vnode_letter_start(set, vnode,
         set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &letter);
     join_at(set, vnode, set->chains.now_ns + fetch->wait_ns);
@@ -328,39 +348,24 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
     ask->snapshot = fetch->snapshot;
     memcpy(ask->cursor, fetch->cursor, sizeof ask->cursor);
     ask->part = fetch->part;
-    ask->pieces = VNODE_FETCH_PIECES;
+    ask->pieces = join_pace_pieces(set, fetch);
     ask->reserved = 0;
     fetch->asked_ns = set->chains.now_ns;
-    fetch->expected = VNODE_FETCH_PIECES;
+    fetch->expected = ask->pieces;
     vnode_letter_send(set, &letter);
 }
 
-/* Returns how many vnodes of this worker fetch a snapshot now. */
-static uint32_t fetches(const struct vnode_set *set)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < VNODE_FETCHES; i++)
-        count += set->fetch[i].vnode != VNODE_NONE &&
-                 set->vnode[set->fetch[i].vnode].join == VNODE_JOIN_FETCH;
-    return count;
-}
-
-/*
- * Requests the next pieces, now or after a pause. The pause follows from the time that the last
- * ones took: joins may use `join_percent` of the worker's time, which all current fetches share.
- */
+/* Requests the next pieces, now or when the limits allow it. */
 static void fetch_pace(struct vnode_set *set, struct vnode_fetch *fetch)
 {
-    uint64_t took_ns = set->chains.now_ns - fetch->asked_ns;
-    uint32_t percent = set->join_percent << set->vnode[fetch->vnode].join_tries;
+    const uint64_t next_ns = join_pace_next_ns(set, fetch);
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
-    if (percent >= 100) {
+    if (next_ns <= set->chains.now_ns) {
         fetch_ask(set, fetch);
         return;
     }
     fetch->asked_ns = 0;
-    join_at(
-        set, fetch->vnode, set->chains.now_ns + took_ns * (100 * fetches(set) - percent) / percent);
+    join_at(set, fetch->vnode, next_ns);
 }
 
 static int piece_restore_vnode(
@@ -459,6 +464,7 @@ enum chain_result vnode_snapshot_piece(
     if (fetch == NULL || set->chains.chain[vnode].link[CHAIN_UP] != from ||
         set->vnode[vnode].join != VNODE_JOIN_FETCH || piece->snapshot != fetch->snapshot)
         return CHAIN_TAKEN; /* of another snapshot */
+    join_pace_received(set, fetch, piece->frame.length);
     if (!is_next(fetch, piece)) {
         early_keep(set, fetch, piece);
         return CHAIN_TAKEN;
@@ -494,7 +500,7 @@ static void join_clear(struct vnode_set *set, uint32_t vnode)
         set->service->ops->restore_since(
             set->service, vnode, vnode_service_number(set, vnode, fetch->since));
     if (fetch != NULL)
-        fetch_ask(set, fetch);
+        fetch_pace(set, fetch);
     else
         join_ask(set, vnode);
 }

@@ -20,6 +20,7 @@
 #include "engine/replication/outbox.h"
 #include "engine/replication/session.h"
 #include "engine/ring/ring.h"
+#include "engine/ring/transfer.h"
 
 #define VNODE_NONE          UINT32_MAX
 #define VNODE_BUSY_DELAY_US 200u
@@ -110,8 +111,9 @@ struct vnode_frozen {
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;
-    bool delta; /* only what changed since the joiner's state is read of the service's */
-    bool ended; /* a scan was given all of it */
+    bool delta;      /* only what changed since the joiner's state is read of the service's */
+    bool ended;      /* a scan was given all of it */
+    uint32_t pieces; /* sent to a joiner */
     /* The question with which a scan began it. */
     uint64_t scan_life, scan_number;
     uint16_t scan_account;
@@ -134,7 +136,8 @@ struct vnode_fetch {
     uint64_t asked_ns;
     uint64_t wait_ns; /* for an answer, before it is asked again */
     struct chain_marks marks;
-    uint16_t part; /* where it goes on */
+    uint64_t bytes, begun_ns; /* received of this snapshot, and since when */
+    uint16_t part;            /* where it goes on */
     uint8_t cursor[16];
 };
 
@@ -197,6 +200,8 @@ struct vnode_set {
     struct vnode_fetch fetch[VNODE_FETCHES];
     struct vnode_early *early; /* [VNODE_FETCHES * VNODE_FETCH_PIECES] */
     uint32_t join_percent;
+    uint64_t join_bandwidth; /* of this node (ring/transfer.h) */
+    uint64_t join_paid_ns;   /* what was fetched has used up the bandwidth until then */
     const struct chain_outlet *outlet;
     void (*report)(
         void *context, uint32_t vnode); /* a vnode's report changed; NULL: nobody hears */
@@ -364,6 +369,18 @@ enum chain_result vnode_snapshot_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_ask *ask);
 enum chain_result vnode_snapshot_piece(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_piece *piece);
+
+/* ---- join_state.c ---- */
+
+struct vnode_transfer {
+    uint64_t mark;             /* changes with each progress */
+    enum transfer_why why;     /* what holds it back, however briefly */
+    enum transfer_why awaits;  /* the reason if it makes no progress */
+    uint32_t tries;            /* joiner: times that it began again */
+    uint64_t copied, begun_ns; /* joiner: of the snapshot that it fetches; 0: none */
+};
+/* The state of a join. The vnode is a joiner, or its tail. */
+struct vnode_transfer vnode_transfer(const struct vnode_set *set, uint32_t vnode);
 
 /* ---- apply.c ---- */
 

@@ -123,6 +123,28 @@ void vnode_join_end(struct vnode_set *set, uint32_t vnode);
 /* What joiners have to do now. */
 void vnode_join_timers(struct vnode_set *set);
 
+/* join_pace.c */
+
+static inline bool join_is_paused(const struct vnode_set *set)
+{
+    return set->join_bandwidth == TRANSFER_BANDWIDTH_NONE && !MUTANT(pause_ignored);
+}
+/* True if an operator has set a bandwidth. */
+static inline bool join_is_limited(const struct vnode_set *set)
+{
+    return set->join_bandwidth != TRANSFER_BANDWIDTH_ANY &&
+           set->join_bandwidth != TRANSFER_BANDWIDTH_NONE;
+}
+/* Number of pieces to request at once. */
+uint16_t join_pace_pieces(const struct vnode_set *set, const struct vnode_fetch *fetch);
+/* Counts a piece of so many bytes against the bandwidth. */
+void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes);
+/* When to send the next request. Call before the first one, and when all pieces of one have come.
+ */
+uint64_t join_pace_next_ns(const struct vnode_set *set, const struct vnode_fetch *fetch);
+
+/* True if the tail has a snapshot for its joiner. */
+bool vnode_feeds(const struct vnode_set *set, uint32_t vnode);
 /* The tail's snapshot of the vnode ends, if there is one. */
 void vnode_frozen_end(struct vnode_set *set, uint32_t vnode);
 /* Freezes the vnode as it is. NULL: not now. */

@@ -69,6 +69,20 @@ struct meeting_report {
 #define MEETING_NO_PLACE UINT64_MAX
 
 /*
+ * What a worker reports of a vnode that is a joiner, or its tail. Only for operators: each number
+ * is written and read alone, so they may be of different moments.
+ */
+struct meeting_transfer {
+    uint64_t chain_epoch;    /* of the transfer */
+    uint32_t why;            /* enum transfer_why */
+    uint32_t tries;          /* joiner: times that it began again, up to 4 */
+    uint64_t bytes;          /* of keys and values that the vnode holds */
+    uint64_t copied;         /* joiner: bytes of the snapshot that it is fetching, */
+    uint64_t copy_ns;        /* and for how long it has been fetching it */
+    uint64_t mark, moved_ns; /* the worker's own: struct vnode_transfer, and when it changed last */
+} __attribute__((aligned(64)));
+
+/*
  * What came back from the disk of a partition, and is in no chain yet. Written before the first
  * step; later its worker alone sets `here` to 0, once it takes part in a chain or is dropped.
  */
@@ -111,6 +125,7 @@ struct meeting_worker {
     uint64_t newer_epoch; /* newest chain epoch of a peer's frame, if newer than ours; for tests */
     uint64_t evicted[RING_CLASSES_MAX]; /* keys, by class, of chains whose head was here */
     struct meeting_report *report;      /* [report_count], set before the first step */
+    struct meeting_transfer *transfer;  /* [report_count], likewise */
     uint32_t report_count;
     uint32_t silent_count; /* [members] by place in the ring; set before the first step */
     uint32_t *silent;
@@ -137,9 +152,10 @@ struct meeting {
     uint64_t stopping;           /* likewise: the node leaves its chains, and then stops */
     uint64_t left;               /* written by control: enum meeting_left */
     struct meeting_lease lease;  /* written by control */
-    uint64_t wall_ns; /* likewise: added to the host's clock, it gives the time since 1970
-                         that heads write into entries; 0: not known */
-    uint64_t renew;   /* written by control: grows when snapshots of all are wanted */
+    uint64_t wall_ns;   /* likewise: added to the host's clock, it gives the time since 1970
+                           that heads write into entries; 0: not known */
+    uint64_t renew;     /* written by control: grows when snapshots of all are wanted */
+    uint64_t bandwidth; /* likewise: of this node for transfers (ring/transfer.h) */
     /* [places] What was kept of partitions of class 0, by partition; then of others, in the order
      * of kept_name. NULL: no class is on disk. */
     struct meeting_kept *kept;

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Transfers as text: one `name value` a line, like the status. Every node writes its own side of
+ * those that run (`own.`). The leader adds all that run (`transfer.`), and counts those that have
+ * not begun, by reason (`queue.`) and by node (`node.`).
+ */
+#include "engine/membership/internal.h"
+#include "engine/membership/transfers.h"
+
+#define TEXT_COMMON_BYTES   2048u
+#define TEXT_MEMBER_BYTES   160u
+#define TEXT_TRANSFER_BYTES 256u        /* both of its lines */
+#define TEXT_FRESH_NS       1000000000u /* members are asked what they hold if that is older */
+
+void transfers_text_create(struct membership *m, struct arena *arena, uint32_t partitions)
+{
+    const uint32_t running = partitions < WIRE_TRANSFERS_MAX ? partitions : WIRE_TRANSFERS_MAX;
+    m->transfers.room = TEXT_COMMON_BYTES + TEXT_MEMBER_BYTES * m->config.members_most +
+                        TEXT_TRANSFER_BYTES * running;
+    m->transfers.status = arena_take(arena, m->transfers.room);
+}
+
+static void field(struct text *text, const char *name, uint64_t value)
+{
+    text_add(text, name);
+    text_add_number(text, value);
+}
+
+static void line(struct text *text, const char *name, uint64_t value)
+{
+    field(text, name, value);
+    text_add(text, "\n");
+}
+
+/* Partition, class and chain epoch name one transfer on every node. */
+static void write_name(
+    const struct state *state, struct text *text, const char *kind, uint32_t place)
+{
+    const struct ring_class *class = state_class_of(state, place);
+    field(text, kind, place - class->first);
+    field(text, " class=", class->number);
+    field(text, " epoch=", state->chain[place].epoch);
+}
+
+static void write_own(const struct membership *m, struct text *text)
+{
+    struct transfer_side side;
+    for (uint32_t p = 0; p < m->state.places; p++) {
+        if (!transfers_own(m, p, &side))
+            continue;
+        write_name(&m->state, text, "own.", p);
+        field(text, " bytes=", side.bytes);
+        if (side.is_target) {
+            field(text, " copied=", side.copied);
+            field(text, " ms=", side.copy_ns / 1000000);
+            field(text, " again=", side.tries);
+        }
+        text_add(text, " why=");
+        text_add(text, transfer_why_name(side.why));
+        text_add(text, "\n");
+    }
+}
+
+/* ---- the leader ---- */
+
+/* What a member has left to receive and to send, transfers that run included. */
+struct left {
+    uint32_t in, out;
+    uint64_t in_bytes, out_bytes;
+    uint64_t vnode_bytes; /* that each of its vnodes holds on average */
+};
+
+struct sums {
+    struct left left[TORC_NODES_MAX];
+    uint32_t queued, by_why[TRANSFER_WHY_END];
+    uint64_t queued_bytes;
+};
+
+/* Returns the estimated bytes. */
+static uint64_t add_left(struct sums *sums, uint16_t source, uint16_t target)
+{
+    sums->left[target].in++;
+    if (source == STATE_NO_SLOT)
+        return 0;
+    const uint64_t bytes = sums->left[source].vnode_bytes;
+    sums->left[source].out++;
+    sums->left[source].out_bytes += bytes;
+    sums->left[target].in_bytes += bytes;
+    return bytes;
+}
+
+static void add_queued(void *context, const struct transfer_queued *transfer)
+{
+    struct sums *sums = context;
+    sums->queued++;
+    sums->by_why[transfer->why]++;
+    sums->queued_bytes += add_left(sums, transfer->source, transfer->target);
+}
+
+static void write_running(const struct state *state, struct text *text, struct sums *sums)
+{
+    for (uint32_t p = 0; p < state->places; p++) {
+        if (state->chain[p].joined == 0)
+            continue;
+        const struct ring_replica *tail = &state_places(state, p)[state->chain[p].length - 1];
+        write_name(state, text, "transfer.", p);
+        field(text, " from=", state->member[tail[0].member].id);
+        field(text, " to=", state->member[tail[1].member].id);
+        line(text, " bytes=", add_left(sums, tail[0].member, tail[1].member));
+    }
+}
+
+static void write_left(const struct membership *m, struct text *text, const struct sums *sums)
+{
+    for (enum transfer_why why = 0; why < TRANSFER_WHY_END; why++) {
+        if (sums->by_why[why] == 0)
+            continue;
+        text_add(text, "queue.");
+        text_add(text, transfer_why_name(why));
+        line(text, " ", sums->by_why[why]);
+    }
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct left *left = &sums->left[i];
+        if (left->in + left->out == 0)
+            continue;
+        field(text, "node.", m->state.member[i].id);
+        field(text, " in=", left->in);
+        field(text, " in_bytes=", left->in_bytes);
+        field(text, " out=", left->out);
+        line(text, " out_bytes=", left->out_bytes);
+    }
+}
+
+static void write_limits(const struct membership *m, struct text *text)
+{
+    const struct transfer_limits limits = transfers_limits(m);
+    line(text, "limit.count ", limits.count);
+    line(text, "limit.per_node ", limits.per_node);
+    if (limits.bandwidth != WIRE_TRANSFERS_DEFAULT)
+        line(text, "limit.bandwidth ", limits.bandwidth);
+    text_add(text, limits.paused ? "limit.paused yes\n" : "limit.paused no\n");
+}
+
+static void write_cluster(struct membership *m, struct text *text)
+{
+    struct sums sums = {0};
+    struct transfer_counts counts;
+    const uint64_t now_ns = membership_now(m);
+    transfers_count(&m->state, &counts);
+    const bool rests = transfers_rest(m, &counts);
+    if (!rests) /* for the next text */
+        (void)capacity_all_said_since(m, now_ns > TEXT_FRESH_NS ? now_ns - TEXT_FRESH_NS : 0);
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].state == STATE_UP)
+            sums.left[i].vnode_bytes = pace_vnode_bytes(m, i);
+    transfers_walk_queue(m, add_queued, &sums);
+    write_limits(m, text);
+    text_add(text, rests ? "transfers.rest yes\n" : "transfers.rest no\n");
+    line(text, "transfers.queued ", sums.queued);
+    line(text, "transfers.queued_bytes ", sums.queued_bytes);
+    line(text, "transfers.leaving ", counts.leaving);
+    line(text, "transfers.done ", m->pace.done);
+    line(text, "transfers.done_bytes ", m->pace.done_bytes);
+    line(text, "transfers.pace ", pace_is_measured(m) ? pace_bytes_s(m) : 0);
+    write_running(&m->state, text, &sums);
+    write_left(m, text, &sums);
+}
+
+void transfers_text_write(struct membership *m)
+{
+    struct text text;
+    const bool leads = m->leader.leading && m->state.claimed;
+    text_init(&text, m->transfers.status, m->transfers.room);
+    line(&text, "transfers.leads ", leads);
+    line(&text, "transfers.epoch ", m->state.epoch);
+    if (leads)
+        write_cluster(m, &text);
+    write_own(m, &text);
+    m->transfers.bytes = (uint32_t)text.bytes;
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * When a joiner requests the next pieces of a snapshot, and how many. The joiner alone sets the
+ * pace, since a tail sends only what was requested. Two limits apply to all fetches of a worker
+ * together: its share of time (`join_percent`), and the bandwidth that an operator set.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/vnode_internal.h"
+
+#define PACE_SECOND_NS  1000000000u
+#define PACE_BURST_NS   1000000u /* one request is for what the bandwidth allows in this time */
+/* Bytes a second of a worker, however many its node has. With less, a tail would end a snapshot
+ * as idle between two requests. */
+#define PACE_WORKER_MIN 4096u
+
+static uint16_t workers_of(const struct ring *ring, uint32_t place, uint8_t position)
+{
+    return ring->member[ring_chain(ring, place)[position].member].workers;
+}
+
+/*
+ * Bytes a second that this worker may fetch; 0: any number. Under a limit, each worker of a tail
+ * feeds one joiner at a time (join_source.c). So the tail's node keeps to the limit, too, if the
+ * node with more workers decides how the bandwidth is divided.
+ */
+static uint64_t pace_bandwidth(const struct vnode_set *set, uint32_t vnode)
+{
+    if (!join_is_limited(set) || set->ring == NULL || MUTANT(bandwidth_ignored))
+        return 0;
+    const uint32_t place = set->vnode[vnode].place;
+    const uint8_t position = set->chains.chain[vnode].position;
+    const uint16_t own = workers_of(set->ring, place, position);
+    const uint16_t source = workers_of(set->ring, place, position - 1);
+    const uint64_t share = set->join_bandwidth / (own > source ? own : source);
+    return share > PACE_WORKER_MIN ? share : PACE_WORKER_MIN;
+}
+
+uint16_t join_pace_pieces(const struct vnode_set *set, const struct vnode_fetch *fetch)
+{
+    const uint64_t bandwidth = pace_bandwidth(set, fetch->vnode);
+    const uint64_t pieces = 1 + bandwidth / (PACE_SECOND_NS / PACE_BURST_NS) / WIRE_PACKET_BYTES;
+    return bandwidth != 0 && pieces < VNODE_FETCH_PIECES ? (uint16_t)pieces : VNODE_FETCH_PIECES;
+}
+
+void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes)
+{
+    const uint64_t bandwidth = pace_bandwidth(set, fetch->vnode);
+    fetch->bytes += bytes;
+    if (bandwidth == 0)
+        return;
+    /* The time since the request counts, so that round trips do not lower the rate. */
+    const uint64_t now_ns = set->chains.now_ns;
+    const uint64_t from_ns = now_ns > PACE_BURST_NS ? now_ns - PACE_BURST_NS : 0;
+    if (set->join_paid_ns < from_ns)
+        set->join_paid_ns = from_ns;
+    set->join_paid_ns += (uint64_t)bytes * PACE_SECOND_NS / bandwidth;
+}
+
+/* Returns how many vnodes of this worker fetch a snapshot now. */
+static uint32_t fetches(const struct vnode_set *set)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < VNODE_FETCHES; i++)
+        count += set->fetch[i].vnode != VNODE_NONE &&
+                 set->vnode[set->fetch[i].vnode].join == VNODE_JOIN_FETCH;
+    return count;
+}
+
+uint64_t join_pace_next_ns(const struct vnode_set *set, const struct vnode_fetch *fetch)
+{
+    const uint64_t now_ns = set->chains.now_ns;
+    const uint32_t percent = set->join_percent << set->vnode[fetch->vnode].join_tries;
+    uint64_t next_ns = now_ns;
+    if (fetch->asked_ns != 0 && percent < 100)
+        next_ns += (now_ns - fetch->asked_ns) * (100 * fetches(set) - percent) / percent;
+    return join_is_limited(set) && set->join_paid_ns > next_ns ? set->join_paid_ns : next_ns;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * How far a join has got, and what it waits for, as its tail or its joiner sees it. Only for what
+ * operators are told: nothing here changes a vnode.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/vnode_internal.h"
+
+#define STATE_TRIES 3u /* a joiner that began again so often is outrun by writes */
+
+static const struct vnode_fetch *fetch_of(const struct vnode_set *set, uint32_t vnode)
+{
+    for (uint32_t i = 0; i < VNODE_FETCHES; i++)
+        if (set->fetch[i].vnode == vnode)
+            return &set->fetch[i];
+    return NULL;
+}
+
+/* The joiner has the whole snapshot. */
+static void look_at_whole(const struct vnode_set *set, uint32_t vnode, struct vnode_transfer *out)
+{
+    const struct chain_live *live = &set->chains.live[vnode];
+    const struct link *link = &set->chains.link[set->chains.chain[vnode].link[CHAIN_UP]];
+    const uint64_t last = log_last(set->chains.log, vnode);
+    out->mark += set->vnode[vnode].durable ? live->stored : last;
+    if (set->vnode[vnode].durable && (!live->durable || live->stored < last))
+        out->awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
+    else if (link->in_flight > 0 || link->backoff > 0)
+        out->awaits = TRANSFER_NO_ANSWER;
+}
+
+static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    const struct vnode_fetch *fetch = fetch_of(set, vnode);
+    struct vnode_transfer out = {.tries = state->join_tries, .mark = state->join};
+    if (state->join_tries >= STATE_TRIES)
+        out.why = TRANSFER_WRITES;
+    if (state->join == VNODE_JOIN_NONE) {
+        look_at_whole(set, vnode, &out);
+    } else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY) {
+        out.awaits = TRANSFER_CLEARING;
+    } else if (set->chains.live[vnode].held != TRANSFER_MOVES && !MUTANT(stall_unnamed)) {
+        out.why = set->chains.live[vnode].held;
+    } else if (state->join != VNODE_JOIN_FETCH || fetch->asked_ns != 0) {
+        out.awaits = TRANSFER_NO_ANSWER;
+    } else if (join_is_limited(set)) {
+        out.why = transfer_cause(out.why, out.tries < STATE_TRIES ? TRANSFER_BANDWIDTH : 0);
+        out.awaits = TRANSFER_BANDWIDTH;
+    } else {
+        out.awaits = TRANSFER_TARGET_BUSY; /* it keeps to its share of the worker's time */
+    }
+    if (state->join == VNODE_JOIN_FETCH) {
+        out.copied = fetch->bytes;
+        out.begun_ns = fetch->begun_ns;
+        out.mark += fetch->bytes;
+    }
+    return out;
+}
+
+static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct chain_live *live = &set->chains.live[vnode];
+    struct vnode_transfer out = {.mark = live->serial + live->joined + live->heard + live->reported,
+        .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : live->held};
+    if (live->reported)
+        out.awaits = TRANSFER_PROMOTION;
+    else if (live->agreed && live->heard &&
+             (!chain_is_open(chain) || !chain_is_settled(&set->chains, vnode)))
+        out.awaits = TRANSFER_CHAIN_WAITS;
+    else if (live->agreed ? live->heard && live->joined < log_last(set->chains.log, vnode)
+                          : live->serial != 0 && !vnode_feeds(set, vnode))
+        out.awaits = TRANSFER_NO_ANSWER; /* to entries, or to the request to begin again */
+    return out;
+}
+
+struct vnode_transfer vnode_transfer(const struct vnode_set *set, uint32_t vnode)
+{
+    return (set->chains.chain[vnode].special & CHAIN_JOINER) != 0 ? look_at_joiner(set, vnode)
+                                                                  : look_at_tail(set, vnode);
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The transfers of a cluster, as the command line has them.
+ *
+ *   torc_transfers.c   asks the leader and the nodes       torc_transfers_view.c   what a person
+ * reads torc_cmd_transfers.c   the verb
+ */
+#ifndef TOOLS_TORC_TRANSFERS_H
+#define TOOLS_TORC_TRANSFERS_H
+
+#include "tools/torc_status.h"
+
+/*
+ * The transfers as `torc transfers --json` prints them. Asks until a leader answers or the time is
+ * over. NULL after a line on stderr, with what to exit with in *exit.
+ */
+json_t *transfers_ask(const struct cli *cli, struct torc_client *client, int *exit);
+
+/* What a person reads: all of it; and the limits alone. */
+void transfers_print(const json_t *transfers);
+void transfers_print_limits(const json_t *transfers);
+
+#endif
