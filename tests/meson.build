@@ -62,6 +62,7 @@ test('sim-range', python, args: [sim_replay, 'range', torc_sim, '15'], suite: 's
 test('sim-disk', torc_sim, args: ['--disk', '--seeds', '8', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 test('sim-digests', torc_sim, args: ['--digests', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: 'sim', timeout: 300)
+test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach

@@ -7,7 +7,7 @@ usage: mutants_of_tests.py HEADER LIST BUILD [NAME...]
 HEADER is engine/base/mutant.h, whose RAFT_MUTANTS and TEST_MUTANTS these are. LIST has a line for each bug: its name,
 then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a test under tests/, FOLDER/GROUP all tests
 of a file; storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
-scans:SEED one with a client that scans, world:NAME that of tests/bugs/NAME.seed.
+scans:SEED one with a client that scans, plans:SEED one with an operator who plans, world:NAME that of tests/bugs/NAME.seed.
 
 A bug counts as seen if the program passes without it and fails with it. A program that does not end fails only
 where the bug's line has the word `hangs` behind the name.

@@ -171,8 +171,8 @@ static void print_transfers(const json_t *plan)
         status_time(status_number(plan, "plan.ms"), time),
         json_is_true(json_object_get(plan, "plan.measured"))
             ? ""
-            : ", assuming 50 MB a second for each node, as the present leader has measured no copy "
-              "yet");
+            : ", assuming 50 MB a second for each node, or the limit if that is lower, as the "
+              "leader has measured no copy yet");
     if (json_array_size(transfers) > PLAN_LINES) {
         print_pairs(transfers);
         return;

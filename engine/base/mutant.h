@@ -235,6 +235,12 @@
     X(stall_unnamed, "a transfer that waits for memory or for other transfers names no reason")    \
     X(queue_unnamed, "a transfer that waits for a limit names no reason")                          \
     X(long_snapshot_dropped, "a joiner that falls behind loses what it has fetched")               \
+    X(plan_lost_before_quota, "a committed plan is replaced while the quota has yet to fall")      \
+    X(refused_steps_forgotten, "steps that Raft refused during a hand-over are not planned again") \
+    X(plan_shows_any_order,                                                                        \
+        "a plan shows an order of a chain that the leader will not bring about")                   \
+    X(commit_keeps_report,                                                                         \
+        "after a commit, heads are not evened out if too few members were there before")           \
     X(dismissed_unasked, "a member believes anybody that it was removed")                          \
     X(voters_as_at_first, "a cluster that grows goes on with its first voters alone")              \
     X(voters_even, "one more member votes, although no other can follow it")                       \

@@ -144,15 +144,14 @@ bool leader_plan_is_done(const struct membership *m);
  * chains as they are in m->plan.chain, and in m->capacity what these members can hold. Returns what
  * m->plan.target_members is of such a target; 0: a member that is up has not reported its memory.
  */
-uint64_t leader_target_of(
-    struct membership *m, struct state_member *members, struct plan_chain *target);
+uint64_t leader_target_of(struct membership *m, struct state_member *members,
+    struct plan_chain *target, struct plan_report *report);
 
 /* Steps for one command: false once it is full. */
 struct steps {
     struct membership *m;
     uint8_t command[COMMAND_BYTES];
     unsigned count;
-    uint32_t joins;                 /* of these */
     struct transfer_counts *counts; /* steps of the plan: joiners, those of these steps included */
 };
 /* Adds a step. Drops it if the command is full: it is found again in the next round. */

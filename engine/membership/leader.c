@@ -24,7 +24,7 @@ void leader_begin(struct membership *m)
     memset(m->leader.cleared, 0, sizeof *m->leader.cleared * m->state.partitions_room);
     for (uint16_t i = 0; i < m->peers.count; i++)
         m->peers.list[i].kept = (struct peer_kept){0};
-    m->plan.target_members = m->plan.shown_members = 0;
+    m->plan.target_members = m->plan.shown.members = 0;
     m->plan.planned_changes = 0;
     m->pace = (struct pace){.seen_ns = membership_now(m)};
     m->capacity.lacks_ns = m->capacity.asked_ns = m->capacity.news = 0;

@@ -92,7 +92,12 @@ static bool steps_propose(struct steps *steps)
     ((struct command_steps *)command)->epoch = steps->m->state.epoch;
     memcpy(command + sizeof(struct command_steps), steps->command + sizeof(struct command_steps),
         sizeof(struct command_step) * steps->count);
-    return consensus_propose(steps->m, command, bytes);
+    if (consensus_propose(steps->m, command, bytes))
+        return true;
+    /* Raft takes none while leadership is being handed over, which may fail. */
+    if (!MUTANT(refused_steps_forgotten))
+        steps->m->plan.planned_changes = 0;
+    return false;
 }
 
 /*
@@ -153,12 +158,12 @@ static uint64_t mix(uint64_t sum, uint64_t value)
     return (sum ^ value) * 0x9e3779b97f4a7c15u;
 }
 
-/* Members for the plan. Returns a number that changes when they do; m->plan.usable_members changes
+/* Members for the plan. Returns a number that changes when they do; m->plan.usable changes
  * only with those that may hold replicas, and with the classes. */
 static uint64_t look_at_members(struct membership *m)
 {
     uint64_t sum = m->state.slots + 1 + ((uint64_t)m->state.more << 32);
-    uint64_t usable = m->state.more + 1u;
+    struct plan_usable usable = {.members = m->state.more + 1u};
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         struct plan_member *out = &m->plan.member[i];
@@ -171,9 +176,12 @@ static uint64_t look_at_members(struct membership *m)
         const uint64_t one = out->state + 4u * out->rack + ((uint64_t)out->capacity << 18) +
                              ((uint64_t)member->id << 3);
         sum = mix(sum + lacks, one);
-        usable = out->state == PLAN_USABLE ? mix(usable + lacks, one) : usable;
+        if (out->state != PLAN_USABLE)
+            continue;
+        usable.members = mix(usable.members + lacks, (uint64_t)member->id << 16 | out->rack);
+        usable.capacities = mix(usable.capacities, out->capacity);
     }
-    m->plan.usable_members = usable;
+    m->plan.usable = usable;
     return sum;
 }
 
@@ -270,17 +278,23 @@ static void add_restarts(struct steps *steps)
     }
 }
 
-/* The plan counts the joins of each member in one class; this counts those of all classes. */
+/*
+ * Keeps to the limits, over all classes. The plan itself gets no limits below the defaults: with a
+ * small one, a step that cannot be taken yet would keep all others waiting.
+ */
 static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
 {
     struct membership *m = steps->m;
-    const uint32_t per_node = transfers_limits(m).per_node;
+    const struct transfer_limits limits = transfers_limits(m);
     const uint16_t source = transfers_source(&m->state, place, slot);
     struct transfer_counts *counts = steps->counts;
-    if (source == STATE_NO_SLOT ||
-        (!MUTANT(count_ignored) &&
-            (counts->receives[slot] >= per_node || counts->sends[source] >= per_node)))
+    if (source == STATE_NO_SLOT)
         return;
+    if (!MUTANT(count_ignored) &&
+        (counts->running >= limits.count || counts->receives[slot] >= limits.per_node ||
+            counts->sends[source] >= limits.per_node))
+        return;
+    counts->running++;
     counts->receives[slot]++;
     counts->sends[source]++;
     steps_add(steps, COMMAND_JOIN, place, slot, joiner_worker(m, place, slot));
@@ -321,9 +335,11 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     struct plan_step step[COMMAND_STEPS_MOST];
     struct plan_progress progress;
     const struct plan_input in = plan_input_of(m, class);
-    const uint32_t elsewhere = steps->counts->running + steps->joins - joiners_of(&m->state, class);
+    const uint32_t elsewhere = steps->counts->running - joiners_of(&m->state, class);
     const struct transfer_limits set = transfers_limits(m);
-    const uint32_t joins = set.paused ? 0 : MUTANT(count_ignored) ? m->config.joins : set.count;
+    const uint32_t joins = set.paused                    ? 0
+                           : set.count > m->config.joins ? set.count
+                                                         : m->config.joins;
     /* Even heads are worth a replica less for a while, but not where members are missing already.
      */
     const bool whole = m->plan.report.usable >= class->replicas;
@@ -332,15 +348,14 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     const bool keeps = (capacity_quota_will_fall(m) && !MUTANT(replicas_go_before_quota)) ||
                        (set.paused && !MUTANT(pause_shortens));
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
-        .joins_member = MUTANT(count_ignored) ? m->config.joins_member : set.per_node,
+        .joins_member =
+            set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
         .reorders = whole ? 1 : 0,
         .min_members = (uint8_t)(keeps ? class->replicas : class->min_members)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MOST - steps->count, &progress);
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < count; i++)
         add_step(steps, &step[i], class->first + step[i].partition);
-        steps->joins += step[i].action == PLAN_JOIN;
-    }
     m->plan.progress.joining += progress.joining;
     m->plan.progress.joins += progress.joins;
     m->plan.progress.leaves += progress.leaves;
@@ -383,12 +398,11 @@ static void make_target(struct membership *m, struct plan_chain *target, struct 
     }
 }
 
-uint64_t leader_target_of(
-    struct membership *m, struct state_member *members, struct plan_chain *target)
+uint64_t leader_target_of(struct membership *m, struct state_member *members,
+    struct plan_chain *target, struct plan_report *report)
 {
     struct state_member *const now = m->state.member;
     const uint32_t quota = m->state.shape.class.kv_blocks;
-    struct plan_report report;
     uint64_t number = 0;
     look_at_chains(m);
     m->state.member = members;
@@ -398,12 +412,24 @@ uint64_t leader_target_of(
         if (capacity_is_configured(m) && m->capacity.fits > 0 && m->capacity.fits < quota)
             m->state.shape.class.kv_blocks = m->capacity.fits;
         number = look_at_members(m);
-        make_target(m, target, &report);
+        make_target(m, target, report);
     }
     m->state.shape.class.kv_blocks = quota;
     m->state.member = now;
     m->capacity.news = 0;
     return number;
+}
+
+/*
+ * True if the target is one that an operator committed, and still holds. A member that has handed
+ * over its data and goes does not change it. It was planned for the quota that is about to come.
+ */
+static bool target_is_shown(const struct membership *m)
+{
+    const struct plan_usable *now = &m->plan.usable, *shown = &m->plan.shown;
+    const bool waits = capacity_quota_will_fall(m) && !MUTANT(plan_lost_before_quota);
+    return now->members == shown->members && (now->capacities == shown->capacities || waits) &&
+           !MUTANT(plan_made_anew);
 }
 
 static bool steps_of_plan(struct membership *m)
@@ -416,11 +442,9 @@ static bool steps_of_plan(struct membership *m)
     if (capacity_is_configured(m) && !capacity_update(m))
         return false; /* a member that is up has not said how much memory it has */
     const uint64_t members = look_at_members(m);
-    /* Whoever has handed over its data and goes does not change what an operator was shown. */
-    if (members != m->plan.target_members &&
-        (m->plan.usable_members != m->plan.shown_members || MUTANT(plan_made_anew))) {
+    if (m->plan.shown.members != 0 ? !target_is_shown(m) : members != m->plan.target_members) {
         make_target(m, m->plan.target, &m->plan.report);
-        m->plan.shown_members = 0;
+        m->plan.shown.members = 0;
     }
     m->plan.target_members = members;
     m->plan.planned_changes = m->state.changes;

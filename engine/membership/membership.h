@@ -452,13 +452,18 @@ struct leader {
     bool recovered_news;
 };
 
+/* Numbers that change with the members that may hold replicas, and with how many each may hold. */
+struct plan_usable {
+    uint64_t members, capacities;
+};
+
 /* The leader's plan of chains (leader_chains.c). */
 struct chain_plan {
-    uint64_t planned_changes;   /* state.changes that it was made for */
-    uint64_t target_members;    /* a number for the members that the target was made for */
-    uint64_t usable_members;    /* a number for those members that may hold replicas */
-    uint64_t shown_members;     /* the same for which an operator committed the target; 0: none did,
-                                   or others may hold replicas since then */
+    uint64_t planned_changes; /* state.changes that it was made for */
+    uint64_t target_members;  /* a number for the members that the target was made for */
+    struct plan_usable usable;
+    struct plan_usable shown; /* for which an operator committed the target; `members` 0: none did,
+                                 or it was made anew since */
     struct plan_member *member; /* by slot */
     struct plan_chain *chain;   /* [partitions] */
     struct plan_chain *target;  /* [partitions] */
@@ -483,8 +488,9 @@ struct pace {
 struct staged_plan {
     struct state_member *member; /* by slot: after the commit */
     struct plan_chain *target;   /* [partitions] */
+    struct plan_report report;   /* of that target */
     uint64_t target_members;     /* as in struct chain_plan; 0: there is no target */
-    uint64_t usable_members;     /* likewise */
+    struct plan_usable usable;   /* likewise */
     uint32_t number;             /* of this plan; 0: there is none */
     const char *fault;           /* what stands against a commit, for the operator; NULL: nothing */
     uint32_t fault_id;           /* the member that it is about; 0: none */

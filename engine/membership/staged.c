@@ -111,27 +111,65 @@ static uint32_t number_of(const struct membership *m)
     return number != 0 ? number : 1;
 }
 
+/* Leaves the members that the chain has in their order, and puts the others behind them. */
+static void keep_order(const struct plan_chain *now, struct plan_chain *target)
+{
+    struct plan_chain kept = {.joiner = RING_NO_MEMBER};
+    bool taken[PLAN_LENGTH_MAX] = {false};
+    for (unsigned i = 0; i <= now->length; i++) {
+        const uint16_t member = i < now->length ? now->member[i] : now->joiner;
+        for (unsigned j = 0; j < target->length; j++) {
+            taken[j] |= target->member[j] == member;
+            if (target->member[j] == member)
+                kept.member[kept.length++] = member;
+        }
+    }
+    for (unsigned j = 0; j < target->length; j++)
+        if (!taken[j])
+            kept.member[kept.length++] = target->member[j];
+    *target = kept;
+}
+
+/*
+ * To change the order of a chain, a member leaves it and joins again. The leader does not do that
+ * to a chain that is short, or that would fall below min_members. So the plan does not show it.
+ */
+static void drop_impossible_orders(struct membership *m)
+{
+    const uint32_t usable = m->staged.report.usable;
+    for (uint32_t p = 0; p < m->state.places && !MUTANT(plan_shows_any_order); p++) {
+        const struct ring_class *class = state_class_of(&m->state, p);
+        struct plan_chain *target = &m->staged.target[p];
+        const bool is_short = target->length < class->replicas;
+        if (is_short || (usable == class->replicas && class->min_members >= class->replicas))
+            keep_order(&m->plan.chain[p], target);
+    }
+}
+
 void staged_update(struct membership *m)
 {
     struct staged_plan *plan = &m->staged;
     for (uint16_t i = 0; i < m->state.slots; i++)
         plan->member[i] = MUTANT(plan_of_today) ? m->state.member[i]
                                                 : state_member_committed(&m->state.member[i]);
-    plan->target_members = leader_target_of(m, plan->member, plan->target);
-    plan->usable_members = m->plan.usable_members;
+    plan->target_members = leader_target_of(m, plan->member, plan->target, &plan->report);
+    if (plan->target_members != 0)
+        drop_impossible_orders(m);
+    plan->usable = m->plan.usable;
     look_for_faults(m, plan->target_members != 0);
     plan->number = plan->target_members != 0 ? number_of(m) : 0;
 }
 
 /* ---- the commit ---- */
 
-/* True if each chain gets all its replicas, on members that may hold them. Else the target has to
- * be made anew whenever any member changes. */
+/* True if each chain gets as many replicas as there can be, on members that may hold them. Else the
+ * target has to be made anew whenever any member changes. */
 static bool all_have_place(const struct membership *m)
 {
     for (uint32_t p = 0; p < m->state.places; p++) {
         const struct plan_chain *chain = &m->staged.target[p];
-        if (chain->length < state_class_of(&m->state, p)->replicas)
+        if (chain->length < state_class_of(&m->state, p)->replicas &&
+            chain->length < m->staged.report.usable)
             return false;
         for (unsigned i = 0; i < chain->length; i++)
             if (m->staged.member[chain->member[i]].flags != 0)
@@ -158,7 +196,9 @@ enum staged_answer staged_commit(struct membership *m, uint32_t number)
     if (!consensus_propose(m, command, bytes))
         return STAGED_LATER;
     memcpy(m->plan.target, m->staged.target, sizeof *m->plan.target * m->state.places);
+    if (!MUTANT(commit_keeps_report))
+        m->plan.report = m->staged.report;
     m->plan.target_members = m->staged.target_members;
-    m->plan.shown_members = all_have_place(m) ? m->staged.usable_members : 0;
+    m->plan.shown = all_have_place(m) ? m->staged.usable : (struct plan_usable){0};
     return STAGED_PROPOSED;
 }

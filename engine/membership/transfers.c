@@ -76,6 +76,10 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
         return false;
     const struct meeting_transfer *report = report_of(m, place, source[is_target].worker);
     *side = (struct transfer_side){.is_target = is_target};
+    if (m->state.member[source[is_target].member].incarnation != m->control->config.incarnation) {
+        side->why = TRANSFER_NODE_SILENT; /* the process that took part has ended */
+        return true;
+    }
     if (report == NULL) {
         side->why = m->ring.adopted < chain->epoch ? TRANSFER_OLD_RING : TRANSFER_NO_SLOT;
         return true;

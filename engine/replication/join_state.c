@@ -62,12 +62,13 @@ static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t 
 {
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_live *live = &set->chains.live[vnode];
-    struct vnode_transfer out = {.mark = live->serial + live->joined + live->heard + live->reported,
+    const bool is_ready = chain_is_open(chain) && chain_is_settled(&set->chains, vnode);
+    struct vnode_transfer out = {
+        .mark = live->serial + (is_ready ? live->joined : 0) + live->heard + live->reported,
         .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : live->held};
     if (live->reported)
         out.awaits = TRANSFER_PROMOTION;
-    else if (live->agreed && live->heard &&
-             (!chain_is_open(chain) || !chain_is_settled(&set->chains, vnode)))
+    else if (live->agreed && live->heard && !is_ready)
         out.awaits = TRANSFER_CHAIN_WAITS;
     else if (live->agreed ? live->heard && live->joined < log_last(set->chains.log, vnode)
                           : live->serial != 0 && !vnode_feeds(set, vnode))

@@ -480,6 +480,11 @@ static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_fetch *fetch = fetch_of(set, vnode);
     TORC_ASSERT(fetch != NULL);
+    if (fetch->asked_ns != 0 && join_is_limited(set) && set->join_paid_ns > set->chains.now_ns) {
+        fetch->asked_ns = 0; /* a repetition keeps to the bandwidth, too */
+        join_at(set, vnode, set->join_paid_ns);
+        return;
+    }
     if (fetch->asked_ns != 0 && fetch->wait_ns < 20 * VNODE_FETCH_WAIT_NS)
         fetch->wait_ns *= 2; /* no answer */
     fetch_ask(set, fetch);

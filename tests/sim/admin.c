@@ -8,6 +8,7 @@
 #include "engine/base/prng.h"
 #include "engine/client/client.h"
 #include "tests/sim/buckets.h"
+#include "tests/sim/planner.h"
 
 #define ADMIN_DEADLINE_NS 400000000u /* of a word */
 #define ADMIN_LOOK_NS     10000000u  /* between two looks at what is to be mended */
@@ -177,6 +178,8 @@ static bool word_resize(struct admin *admin, struct wire_admin *word)
 static bool word_members(const struct admin *admin, struct wire_admin *word)
 {
     const struct state *state = fate_state(admin->fate);
+    if (planner_mend(state, word))
+        return true;
     for (uint32_t id = 1; id <= admin->plan->world.nodes && state->formed; id++) {
         uint16_t slot = state_slot(state, id);
         if (slot != STATE_NO_SLOT && state->member[slot].flags == 0)
@@ -236,7 +239,7 @@ static void answered(void *context, enum torc_status status, const struct wire_a
         answer != NULL && strstr(answer->text, "too little memory") != NULL)
         admin->crowded = true;
     admin->busy = false;
-    admin->granted = status == TORC_STATUS_OK;
+    admin->granted = status == TORC_STATUS_OK && admin->plan->planner_every_ns == 0;
     uint64_t mean_ns = admin->plan->operator_every_ns;
     if (admin->mending || mean_ns == 0)
         admin->next_ns = now_ns + ADMIN_LOOK_NS;

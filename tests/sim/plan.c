@@ -236,13 +236,34 @@ static void plan_for_scans(struct plan *plan)
     plan->value_bytes += 200;
 }
 
+/*
+ * One world in eight has a client that scans. Of those whose members come and go, one in five has
+ * an operator who plans. Drawn apart; worlds of low seeds, which tests record, have them only on
+ * request.
+ */
+static void draw_onlookers(struct plan *plan, const struct plan_options *options)
+{
+    struct prng prng = {plan->seed ^ 0x91a19dull};
+    const bool is_fresh = plan->seed >= 10000;
+    const bool scans = prng_below(&prng, 8) == 0 && is_fresh;
+    const bool plans = prng_below(&prng, 5) == 0 && is_fresh;
+    plan->scans = scans || options->scans;
+    if (plan->scans)
+        plan_for_scans(plan);
+    if (!(plans || options->plans) || is_rough(plan->seed, options) || plan->sick_alone)
+        return;
+    plan->planner_every_ns =
+        draw(&prng, 2, 30) * (plan->world.heartbeat_ns != 0 ? plan->world.heartbeat_ns : MS);
+    if (!plan->scans && prng_below(&prng, 2) == 0)
+        plan_for_scans(plan); /* snapshots that take a while */
+}
+
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
 {
     if (options->benchmark)
         return plan_benchmark(seed, options);
     struct plan plan = draw_all(seed, options);
-    if (options->scans)
-        plan_for_scans(&plan);
+    draw_onlookers(&plan, options);
     draw_paths(&plan);
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
@@ -257,7 +278,7 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
     snprintf(text, bytes,
         "%s%s%u nodes x %u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u dup "
         "%u "
-        "corrupt %u straggle %u of 1000, jitter %llu us%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+        "corrupt %u straggle %u of 1000, jitter %llu us%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
         plan->careful ? "careful, " : "", w->nodes, w->workers, w->partitions, w->replicas,
         w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "", plan->clients, plan->keys,
@@ -273,5 +294,6 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         plan->ends > 0 ? ", keys that end" : "", plan->buckets > 0 ? ", buckets" : "",
         w->places > 0 ? ", several classes" : "",
         plan->strays > 0 ? ", frames of other epochs" : "", w->log_bytes > 0 ? ", small logs" : "",
-        w->client_mtu > 0 ? ", clients behind a tunnel" : "", w->trains > 0 ? ", lost trains" : "");
+        w->client_mtu > 0 ? ", clients behind a tunnel" : "", w->trains > 0 ? ", lost trains" : "",
+        plan->scans ? ", scans" : "", plan->planner_every_ns > 0 ? ", plans" : "");
 }

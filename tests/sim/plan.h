@@ -35,6 +35,7 @@ struct plan {
     bool resizes;                 /* the operator changes buckets that evict */
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
+    bool scans;    /* a client more, which scans all the time */
     unsigned ends; /* of 100 puts: the key ends within ends_ms */
     uint32_t ends_ms;
     uint32_t value_bytes; /* most of a small value */
@@ -55,8 +56,9 @@ struct plan {
     unsigned together; /* of 100 befall several members at once */
     bool careful;      /* nothing may be lost; crashes keep well apart */
     uint64_t operator_every_ns;
-    bool drains;                           /* that is all that operators do */
-    uint64_t restart_every_ns;             /* a member crashes */
+    uint64_t planner_every_ns; /* between two steps of an operator who plans; 0: there is none */
+    bool drains;               /* that is all that operators do */
+    uint64_t restart_every_ns; /* a member crashes */
     uint64_t sever_every_ns, sever_for_ns; /* no data to a node, or from it; control's passes */
     uint64_t hang_every_ns, hang_for_ns;   /* a disk hangs or is slow, without an error */
     uint64_t loop_every_ns;                /* one node goes down so long after each start */
@@ -77,6 +79,7 @@ struct plan_options {
     int protect;    /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
     bool scans;     /* a client more, which scans all the time */
     bool digests;   /* replicas are compared, whatever the seed draws */
+    bool plans;     /* an operator more, who plans changes and limits transfers */
     bool benchmark; /* three nodes, 1,000 calls a second, no faults */
 };
 

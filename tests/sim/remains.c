@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/sim/remains.h"
 
+#include "engine/membership/transfers.h"
 #include "engine/node/internal.h"
 #include "tests/sim/changes.h"
 
@@ -50,6 +51,20 @@ static void tell_kept(struct world *world, const struct state *state, uint32_t p
     }
 }
 
+/* What its two nodes say of the chain's transfer. */
+static void tell_transfer(struct world *world, const struct state *state, uint32_t place, FILE *out)
+{
+    struct transfer_side side;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        const struct node *node =
+            state->member[i].state != STATE_FREE ? world_node(world, state->member[i].id) : NULL;
+        if (node != NULL && place < node->control->membership->state.places &&
+            transfers_own(node->control->membership, place, &side))
+            fprintf(out, "    node %u holds %llu bytes of it; held by: %s\n", state->member[i].id,
+                (unsigned long long)side.bytes, transfer_why_name(side.why));
+    }
+}
+
 static void tell_chain(struct world *world, const struct state *state, uint32_t place, FILE *out)
 {
     const struct state_chain *chain = &state->chain[place];
@@ -60,6 +75,7 @@ static void tell_chain(struct world *world, const struct state *state, uint32_t 
     changes_tell_chain(out, state, place);
     fprintf(out, "in epoch %llu, flags %u\n", (unsigned long long)chain->epoch, chain->flags);
     tell_kept(world, state, place, out);
+    tell_transfer(world, state, place, out);
 }
 
 void remains_tell(struct world *world, FILE *out)

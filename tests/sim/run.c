@@ -12,12 +12,14 @@
 #include "tests/sim/digests.h"
 #include "tests/sim/echo.h"
 #include "tests/sim/fate.h"
+#include "tests/sim/planner.h"
 #include "tests/sim/remains.h"
 #include "tests/sim/rules.h"
 #include "tests/sim/scans.h"
 #include "tests/sim/state.h"
 #include "tests/sim/stranger.h"
 #include "tests/sim/strays.h"
+#include "tests/sim/transfers.h"
 #include "tests/sim/weather.h"
 
 #define MS                  1000000ull
@@ -43,7 +45,9 @@ struct run {
     struct history history;
     struct strays strays;
     struct echo *echo;
-    struct scans *scans; /* NULL: nobody scans */
+    struct scans *scans;     /* NULL: nobody scans */
+    struct planner *planner; /* NULL, both: nobody plans */
+    struct transfer_rules *transfers;
     struct stranger stranger;
     struct sim_digests digests;
     uint64_t whole_ns; /* all chains were at full strength for the first time */
@@ -86,6 +90,10 @@ static void run_look(struct run *run)
         run_fail(run, "scan", scans_broken(run->scans));
     if (run->digests.broken != NULL)
         run_fail(run, "digest", run->digests.broken);
+    if (planner_broken(run->planner) != NULL)
+        run_fail(run, "plan", planner_broken(run->planner));
+    if (transfer_rules_broken(run->transfers) != NULL)
+        run_fail(run, "transfer", transfer_rules_broken(run->transfers));
 }
 
 static void run_watch(void *context, unsigned id, unsigned worker)
@@ -99,6 +107,8 @@ static void run_watch_control(void *context, unsigned id)
 {
     struct run *run = context;
     fate_follow(run->fate, id);
+    planner_look(run->planner);
+    transfer_rules_look(run->transfers, id);
     weather_reported(run->weather, id);
     if (run->plan.world.compare_ns != 0)
         sim_digests_follow(&run->digests, run->world, id);
@@ -118,6 +128,7 @@ static void run_hear(void *context, const struct world_heard *heard)
 {
     const struct run *run = context;
     echo_hear(run->echo, heard);
+    transfer_rules_hear(run->transfers, heard);
 }
 
 static void run_story(void *context, const char *what)
@@ -367,6 +378,7 @@ static void run_finish(struct run *run)
 {
     crew_stop(run->crew);
     scans_stop(run->scans);
+    planner_stop(run->planner);
     stranger_stop(&run->stranger);
     run_heal(run);
     run_settle(run);
@@ -511,6 +523,8 @@ static void run_count(struct run *run)
     result->moments = scans_moments(run->scans);
     result->compared = run->digests.compared;
     result->repaired = run->digests.repaired;
+    result->plans = planner_compared(run->planner);
+    result->stalls = transfer_rules_stalls(run->transfers);
 }
 
 static void run_begin_checks(struct run *run)
@@ -519,12 +533,15 @@ static void run_begin_checks(struct run *run)
     run->fate = fate_create(run->world, config, run->options->trace);
     run->rules = rules_create(run->world, config, run->fate);
     run->echo = echo_create(run->world, config->nodes, config->workers);
+    run->transfers = transfer_rules_create(run->world, &run->plan, run->fate);
     world_watch_control(run->world, run_watch_control, run);
 }
 
 static void run_end_checks(struct run *run)
 {
     admin_destroy(run->admin);
+    planner_destroy(run->planner);
+    transfer_rules_destroy(run->transfers);
     rules_destroy(run->rules);
     fate_destroy(run->fate);
     echo_destroy(run->echo);
@@ -559,7 +576,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run.crew = crew_create(run.world, &run.plan, &run.history);
     stranger_begin(&run.stranger, run.world, &run.plan);
     run.admin = admin_create(run.world, &run.plan, run.fate, run_story, &run);
-    if (options->plan.scans)
+    run.planner = planner_create(run.world, &run.plan, run.fate, run_story, &run);
+    if (run.plan.scans)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
     run_weather(&run, run.plan.length_ns);

@@ -300,6 +300,7 @@ struct scans *scans_create(
         .partitions_max = 512,
         .members_max = WORLD_NODES_MAX,
         .destinations_max = 27,
+        .is_signed = plan->world.protect != 0 || plan->world.key_files,
         .large = 1,
         .spread_reads = true};
     config.seed[0] = world_address(1, 0);

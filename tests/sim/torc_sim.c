@@ -30,7 +30,7 @@ struct options {
 static void usage(FILE *out)
 {
     fputs("usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
-          "                [--digests] [--trace] [--json]\n"
+          "                [--digests] [--plans] [--trace] [--json]\n"
           "                [--protect HOW] [--mutant NAME|all|list [--search]] [--benchmark]\n"
           "\n"
           "  --seed N      the world to run; the same seed is the same world everywhere\n"
@@ -39,6 +39,8 @@ static void usage(FILE *out)
           "  --minutes V   virtual minutes of work before everything heals (default 1)\n"
           "  --disk        data is on disk, and any number of members crash at once\n"
           "  --scans       another client scans all buckets, again and again\n"
+          "  --plans       another operator plans changes and limits transfers; from seed 10000\n"
+          "                on, some worlds have these two anyway\n"
           "  --digests     replicas are compared, and one is damaged; else in a quarter of the "
           "worlds\n"
           "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
@@ -165,6 +167,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --scans");
     if (options->run.plan.digests)
         printf(" --digests");
+    if (options->run.plan.plans)
+        printf(" --plans");
     if (options->protect != NULL)
         printf(" --protect %s", options->protect);
     if (options->run.plan.nodes > 0)
@@ -180,6 +184,7 @@ static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
     uint64_t compared = 0, repaired = 0;
+    uint64_t plans = 0, stalls = 0;
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
         struct run_result r = run_seed(options->seed + i, &options->run);
@@ -191,6 +196,8 @@ static int run_all(const struct options *options)
         moments += r.moments;
         compared += r.compared;
         repaired += r.repaired;
+        plans += r.plans;
+        stalls += r.stalls;
         if (options->json)
             print_json(options->seed + i, &r);
         else if (!r.held)
@@ -204,6 +211,9 @@ static int run_all(const struct options *options)
     if (!options->json && options->run.plan.digests)
         printf("%" PRIu64 " comparisons of chains, %" PRIu64 " damaged replicas repaired\n",
             compared, repaired);
+    if (!options->json && options->run.plan.plans)
+        printf("%" PRIu64 " plans compared with their results, %" PRIu64 " transfers stood still\n",
+            plans, stalls);
     if (!options->json)
         printf("%" PRIu64 " seeds from %" PRIu64 ": %" PRIu64 " failed; %" PRIu64
                " calls, %.0f virtual s in %.2f s (%.0f times real time, %.0f times that of its "
@@ -227,6 +237,7 @@ enum {
     OPTION_DISK,
     OPTION_SCANS,
     OPTION_DIGESTS,
+    OPTION_PLANS,
     OPTION_PROTECT,
     OPTION_HELP
 };
@@ -292,6 +303,9 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_DISK:
         options->run.plan.disk = true;
         return 0;
+    case OPTION_PLANS:
+        options->run.plan.plans = true;
+        return 0;
     case OPTION_SCANS:
         options->run.plan.scans = true;
         return 0;
@@ -340,8 +354,9 @@ int main(int argc, char **argv)
         {"json", 0, NULL, OPTION_JSON}, {"mutant", 1, NULL, OPTION_MUTANT},
         {"search", 0, NULL, OPTION_SEARCH}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
         {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
-        {"scans", 0, NULL, OPTION_SCANS}, {"protect", 1, NULL, OPTION_PROTECT},
-        {"digests", 0, NULL, OPTION_DIGESTS}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
+        {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
+        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();
