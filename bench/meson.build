@@ -31,7 +31,7 @@ bench_disk = executable('bench-disk', files('disk.c'), bench_memory, c_args: '-D
   include_directories: [include, root], dependencies: [engine_dep, disk_files_dep])
 test('bench-disk', bench_disk, args: ['--seconds', '0.02'], suite: 'bench', is_parallel: false,
   timeout: 120)
-bench_control = executable('bench-control', files('control.c'), c_args: '-D_GNU_SOURCE',
+bench_control = executable('bench-control', files('control.c', 'control_cluster.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: [engine_dep, isal])
 test('bench-control', bench_control, args: ['--nodes', '20', '--partitions', '64'], suite: 'bench',
   is_parallel: false, timeout: 60)

@@ -10,7 +10,7 @@ cluster_world_dep = declare_dependency(link_with: cluster_world, dependencies: w
 cluster_groups = [
   'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict', 'join',
   'kept', 'large', 'liar', 'limits', 'live', 'loss', 'member', 'mtu', 'order', 'plan', 'protect', 'questions', 'restored', 'service', 'services',
-  'session', 'severed', 'size', 'stop', 'storm', 'time',
+  'session', 'severed', 'size', 'stop', 'storm', 'time', 'transfers',
 ]
 cluster_sources = []
 foreach name : cluster_groups
@@ -44,6 +44,7 @@ lab_tests = {
   'lab-members': files('lab_members'),
   'lab-grow': files('lab_grow'),
   'lab-plan': files('lab_plan'),
+  'lab-double': files('lab_double'),
   'lab-backup': files('lab_backup'),
   'lab-services': files('lab_services'),
   'lab-compare': files('lab_compare'),

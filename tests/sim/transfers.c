@@ -71,6 +71,18 @@ static bool grew_beyond(uint32_t before, uint32_t now, uint32_t limit_before, ui
     return now > before && now > limit && now > limit_before;
 }
 
+/* True if the chain's leaver stops, or may have been found to differ from the others. */
+static bool must_leave(
+    const struct transfer_rules *rules, const struct state *state, uint32_t place)
+{
+    const struct state_member *member =
+        &state->member[state_places(state, place)[state->chain[place].leaver - 1].member];
+    const struct node *node = world_node(rules->world, member->id);
+    return node == NULL || node->meeting.stopping != 0 ||
+           world_incarnation(rules->world, member->id) != member->incarnation ||
+           rules->plan->world.compare_ns != 0;
+}
+
 static void look_at_counts(struct transfer_rules *rules, const struct state *state)
 {
     const struct transfer_limits limits = {.count = limit_of(state->transfers.count, state),
@@ -89,7 +101,8 @@ static void look_at_counts(struct transfer_rules *rules, const struct state *sta
     for (uint32_t p = 0; p < state->places; p++) {
         const struct state_chain *chain = &state->chain[p];
         if (limits.paused && rules->limits.paused && chain->leaver != 0 &&
-            rules->chain[p].leaver == 0 && chain->length <= state_class_of(state, p)->replicas)
+            rules->chain[p].leaver == 0 && chain->length <= state_class_of(state, p)->replicas &&
+            !must_leave(rules, state, p))
             broken(rules, "partition %s loses a replica by plan while transfers are paused",
                 fate_partition(rules->fate, p, name));
         rules->chain[p].leaver = chain->leaver;

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Limits on transfers, changed while a fourth node gets its replicas.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine/membership/transfers.h"
+#include "engine/node/internal.h"
+#include "tests/cluster/steady.h"
+#include "tests/harness/group.h"
+
+#define MS   UINT64_C(1000000)
+#define MIB  (UINT64_C(1) << 20)
+#define KEYS 2000u
+
+struct scene {
+    struct world *world;
+    struct steady *steady;
+};
+
+static bool is_whole(struct world *world, void *context)
+{
+    (void)context;
+    return world_whole(world);
+}
+
+/* Three members with 2 MB in four partitions. `every_ns`: between two puts, once they go on. */
+static struct scene begin(uint64_t every_ns)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 4,
+        .members = 3,
+        .claim = TORC_CLAIM_SPREAD,
+        .heartbeat_ns = 10 * MS,
+        .lease_ns = 100 * MS,
+        .class = {.window = 32, .kv_blocks = 8000}});
+    assert_true(world_run_until(world, is_whole, NULL, 5000 * MS));
+    struct steady *steady = steady_create(
+        world, &(struct steady_config){
+                   .keys = KEYS, .bytes = 1000, .every_ns = every_ns, .deadline_ns = 2000 * MS});
+    assert_int_equal(steady_all(steady, false, NULL, NULL), KEYS);
+    return (struct scene){world, steady};
+}
+
+static void end(const struct scene *scene)
+{
+    assert_true(world_run_until(scene->world, is_whole, NULL, 10000 * MS));
+    steady_hold(scene->steady, true);
+    assert_int_equal(steady_all(scene->steady, true, NULL, NULL), KEYS);
+    steady_destroy(scene->steady);
+    world_destroy(scene->world);
+}
+
+static enum torc_status limit(const struct scene *scene, struct wire_transfer_limits limits)
+{
+    struct wire_admin word = {.verb = WIRE_VERB_TRANSFER_LIMITS};
+    memcpy(word.bucket, &limits, sizeof limits);
+    return steady_tell(scene->steady, &word);
+}
+
+static void limit_bandwidth(const struct scene *scene, uint64_t bandwidth)
+{
+    assert_int_equal(limit(scene, (struct wire_transfer_limits){.fields = WIRE_TRANSFERS_BANDWIDTH,
+                                      .bandwidth = bandwidth}),
+        TORC_STATUS_OK);
+    world_run(scene->world, 20 * MS);
+}
+
+static void add_fourth(const struct scene *scene)
+{
+    const struct torc_addr address = world_address(4, 0);
+    const struct wire_admin word = {
+        .verb = WIRE_VERB_ADD, .id = 4, .ip = address.ip, .port = address.port, .workers = 1};
+    assert_int_equal(steady_tell(scene->steady, &word), TORC_STATUS_OK);
+    world_run(scene->world, 300 * MS);
+}
+
+static uint64_t sent(const struct scene *scene)
+{
+    uint64_t bytes = 0;
+    for (unsigned id = 1; id <= 4; id++)
+        bytes += WORLD_COUNTER(scene->world, id, snapshot_bytes);
+    return bytes;
+}
+
+/* Bytes a second, over a fifth of one. */
+static uint64_t rate(const struct scene *scene)
+{
+    const uint64_t before = sent(scene);
+    world_run(scene->world, 200 * MS);
+    return 5 * (sent(scene) - before);
+}
+
+static const char *text_of(const struct scene *scene, unsigned id)
+{
+    struct membership *m = world_node(scene->world, id)->control->membership;
+    transfers_text_write(m);
+    return m->transfers.status;
+}
+
+static void the_bandwidth_changes_while_replicas_are_copied(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin(MS);
+    limit_bandwidth(&scene, MIB / 4);
+    add_fourth(&scene);
+    assert_in_range(rate(&scene), MIB / 4 * 8 / 10, MIB / 4);
+    assert_non_null(strstr(text_of(&scene, 4), "why=bandwidth"));
+    limit_bandwidth(&scene, 2 * MIB);
+    assert_in_range(rate(&scene), 2 * MIB * 8 / 10, 2 * MIB);
+    limit_bandwidth(&scene, 0);
+    assert_int_equal(rate(&scene), 0);
+    assert_non_null(strstr(text_of(&scene, 4), "why=paused"));
+    assert_int_equal(limit(&scene, (struct wire_transfer_limits){.fields = WIRE_TRANSFERS_RESUME}),
+        TORC_STATUS_OK);
+    end(&scene);
+}
+
+static void limits_outlast_the_leader_and_a_pause(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin(MS);
+    const uint64_t both = WIRE_TRANSFERS_COUNT | WIRE_TRANSFERS_PAUSE;
+    assert_int_equal(limit(&scene, (struct wire_transfer_limits){.fields = both, .count = 1025}),
+        TORC_STATUS_INVALID);
+    assert_int_equal(limit(&scene, (struct wire_transfer_limits){.fields = WIRE_TRANSFERS_BANDWIDTH,
+                                       .bandwidth = 1000}),
+        TORC_STATUS_INVALID);
+    assert_int_equal(
+        limit(&scene, (struct wire_transfer_limits){.fields = 32}), TORC_STATUS_INVALID);
+    assert_int_equal(
+        limit(&scene, (struct wire_transfer_limits){.fields = both, .count = 1}), TORC_STATUS_OK);
+    limit_bandwidth(&scene, MIB);
+    const unsigned first = world_leader(scene.world);
+    assert_int_equal(steady_tell(scene.steady, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER}),
+        TORC_STATUS_OK);
+    add_fourth(&scene);
+    const unsigned leader = world_leader(scene.world);
+    assert_int_not_equal(leader, first);
+    assert_non_null(strstr(text_of(&scene, leader), "queue.paused "));
+    assert_int_equal(sent(&scene), 0);
+    assert_int_equal(limit(&scene, (struct wire_transfer_limits){.fields = WIRE_TRANSFERS_RESUME}),
+        TORC_STATUS_OK);
+    world_run(scene.world, 50 * MS);
+    const char *text = text_of(&scene, leader), *running = strstr(text, "\ntransfer.");
+    assert_non_null(strstr(text, "queue.count 2\n"));
+    assert_non_null(running);
+    assert_null(strstr(running + 1, "\ntransfer."));
+    end(&scene);
+}
+
+static void limits_are_in_the_image_of_the_state(void **unused)
+{
+    static uint8_t image[4096];
+    (void)unused;
+    const struct scene scene = begin(MS);
+    limit_bandwidth(&scene, MIB);
+    struct state *state = &world_node(scene.world, 1)->control->membership->state;
+    assert_true(state_image_bytes(state) <= sizeof image);
+    state_image_write(state, image);
+    const size_t bytes = state_image_bytes(state);
+    state->transfers = (struct state_transfers){.paused = 1};
+    assert_true(state_image_read(state, image, bytes));
+    assert_int_equal(
+        transfers_limits(world_node(scene.world, 1)->control->membership).bandwidth, MIB);
+    assert_false(state_transfers_paused(state));
+    end(&scene);
+}
+
+/* A partition takes 250 ms to copy, and gets four times as many writes meanwhile as the log keeps.
+ */
+static void a_joiner_that_falls_behind_keeps_what_it_has(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin(MS);
+    limit_bandwidth(&scene, 2 * MIB);
+    steady_hold(scene.steady, false);
+    add_fourth(&scene);
+    assert_true(world_run_until(scene.world, is_whole, NULL, 5000 * MS));
+    assert_true(WORLD_COUNTER(scene.world, 4, joins_by_delta) >= 3);
+    end(&scene);
+}
+
+TEST_GROUP(transfers)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_bandwidth_changes_while_replicas_are_copied),
+        cmocka_unit_test(limits_outlast_the_leader_and_a_pause),
+        cmocka_unit_test(limits_are_in_the_image_of_the_state),
+        cmocka_unit_test(a_joiner_that_falls_behind_keeps_what_it_has),
+    };
+    return GROUP_RUN(tests);
+}
