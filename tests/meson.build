@@ -74,6 +74,7 @@ test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '0.0
   '--keep', meson.current_build_dir()], suite: 'sim', timeout: 60)
 if get_option('mutants')
   test('sim-mutants', torc_sim, args: ['--mutant', 'all'], suite: 'mutants', timeout: 300)
+  test('mutants-counted', python, args: [files('mutants_of_tests.py'), '--self-test'], suite: 'mutants')
   test('mutants-of-tests', python, args: [files('mutants_of_tests.py', '../engine/base/mutant.h',
     'mutants_of_tests.txt'), meson.project_build_root()], depends: [test_bugs, test_cluster, test_flux, test_raft_store,
     test_unit, torc_sim], suite: 'mutants', timeout: 600)

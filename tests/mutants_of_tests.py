@@ -2,15 +2,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Planted bugs that the simulator does not reach yet: each must make one of its tests fail.
 
-usage: mutants_of_tests.py HEADER LIST BUILD [NAME...]
+usage: mutants_of_tests.py HEADER LIST BUILD [NAME...] | --self-test
 
 HEADER is engine/base/mutant.h, whose RAFT_MUTANTS and TEST_MUTANTS these are. LIST has a line for each bug: its name,
 then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a test under tests/, FOLDER/GROUP all tests
 of a file; storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
 scans:SEED one with a client that scans, plans:SEED one with an operator who plans, world:NAME that of tests/bugs/NAME.seed.
 
-A bug counts as seen if the program passes without it and fails with it. A program that does not end fails only
-where the bug's line has the word `hangs` behind the name.
+A bug counts as seen if the program passes without it and fails with it. A program that does not end
+sees nothing: the test needs an assertion for that bug.
 """
 import functools
 import os
@@ -77,12 +77,12 @@ def outcome(command: list[str], mutant: str | None, cpu_s: int = CPU_S) -> tuple
                 os.kill(process.pid, signal.SIGKILL)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
-        in_time = limit.is_alive()
         limit.cancel()
     if process.returncode == NO_SUCH_MUTANT:
         sys.exit(f"{command[0]} knows no mutant {mutant}: is it linked to the tests?")
     if not failed and process.returncode != 0:
-        late = not in_time or process.returncode == -signal.SIGXCPU
+        # At its limit of processor time, as at that of real time, a process gets SIGKILL.
+        late = process.returncode in (-signal.SIGKILL, -signal.SIGXCPU)
         failed = HANGS if late else f"exit {process.returncode}"
     return failed, usage.ru_utime + usage.ru_stime
 
@@ -92,10 +92,9 @@ class Hunt:
         self.build = build
         self.sound = functools.lru_cache(None)(lambda program: outcome(command_of(build, program), None))
 
-    def seen(self, name: str, words: list[str]) -> tuple[str, bool]:
+    def seen(self, name: str, programs: list[str]) -> tuple[str, bool]:
         """A line about the bug, and whether a program sees it."""
         start = time.monotonic()
-        may_hang, programs = words[:1] == ["hangs"], [word for word in words if word != "hangs"]
         notes = []
         for program in programs:
             without, cpu_s = self.sound(program)  # the outcome without a bug
@@ -103,14 +102,24 @@ class Hunt:
                 notes.append(f"{program} fails without it, too ({without})")
                 continue
             how, _ = outcome(command_of(self.build, program), name, 10 + int(MORE_CPU * cpu_s))
-            if how != PASSES and (how != HANGS or may_hang):
+            if how not in (PASSES, HANGS):
                 said = "" if program.endswith(how) else f" ({how})"
                 return f"{name:34} seen by {program}{said} in {time.monotonic() - start:.1f} s", True
             notes.append(f"{program} {how or 'passes'}")
         return f"{name:34} NOT SEEN: {'; '.join(notes) or 'no test is listed'}", False
 
 
+def self_test() -> int:
+    """Only a failure counts as one, and a program that spins until its limit does not."""
+    scripts = {"true": PASSES, "exit 3": "exit 3", "echo '[  FAILED  ] one'": "one", "while :; do :; done": HANGS}
+    found = {script: outcome(["sh", "-c", script], None, 1)[0] for script in scripts}
+    print(found)
+    return 0 if found == scripts else 1
+
+
 def main() -> int:
+    if sys.argv[1:] == ["--self-test"]:
+        return self_test()
     header, path, build = sys.argv[1:4]
     named, listed = named_in(header), listed_in(path)
     wrong = [f"{path}: no line for {name}" for name in named if name not in listed]
