@@ -361,6 +361,7 @@
     X(digest_starves, "a chain is compared only if its workers happen to be free at once")         \
     X(half_is_majority, "half of the replicas decide which ones differ")                           \
     X(differing_builds_on, "a replica that differs joins with the state that it has")              \
+    X(differing_replays, "a replica that differed executes a short log again, from its beginning") \
     X(differing_is_source, "a replica that differs is copied to a joiner")                         \
     X(differing_unwritten, "the disk does not learn that a replica differs")                       \
     X(differing_unsynced, "a replica is reported as differing before its disk has that")           \

@@ -90,7 +90,7 @@ static void vnode_apply_own(struct vnode_set *set, uint32_t vnode, const struct 
         session_close(set->sessions, vnode, &session);
         break;
     case WIRE_OP_NOOP:
-        if (entry->client_port == 0 && request->argument != 0)
+        if (vnode_is_digest_mark(entry))
             vnode_digest_begin(set, vnode, entry);
         break;
     case WIRE_OP_TIME:

@@ -19,6 +19,11 @@
 
 #define DIGEST_PAUSE_NS 100000u /* between two steps, each of a few microseconds */
 
+bool vnode_is_digest_mark(const struct wire_entry *entry)
+{
+    return entry->request.operation == WIRE_OP_NOOP && entry->request.argument != 0;
+}
+
 void vnode_digest_mark(struct vnode_set *set, uint64_t comparison)
 {
     const uint32_t place = WIRE_DIGEST_PLACE(comparison);
@@ -174,6 +179,15 @@ void vnode_digest_differs(struct vnode_set *set, uint64_t comparison)
 bool vnode_asks_to_leave(const struct vnode_set *set, uint32_t vnode)
 {
     return set->vnode[vnode].differs && vnode_disk_knows_it_differs(set, vnode);
+}
+
+bool vnode_digest_wants_snapshot(const struct vnode_set *set, uint32_t vnode, uint64_t common)
+{
+    const struct log_stream *log = set->chains.log;
+    for (uint64_t i = 1; common == 0 && i <= set->vnode[vnode].applied; i++)
+        if (vnode_is_digest_mark(log_entry(log, vnode, i)))
+            return !MUTANT(differing_replays);
+    return false;
 }
 
 void vnode_digest_change(struct vnode_set *set, uint32_t vnode, const struct chain_place *place)

@@ -275,7 +275,8 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
 {
     struct chain_set *chains = &set->chains;
     uint64_t common;
-    if (join_common(set, vnode, ask, &common) && join_fits(set, vnode, common)) {
+    if (join_common(set, vnode, ask, &common) && join_fits(set, vnode, common) &&
+        !vnode_digest_wants_snapshot(set, vnode, common)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_say(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;

@@ -154,12 +154,20 @@ void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen);
 
 /* digest.c */
 
+/* True if the entry is that of a comparison. */
+bool vnode_is_digest_mark(const struct wire_entry *entry);
 /* The entry of a comparison is applied: the sum of the vnode's state begins. */
 void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 /* Goes on with the sum if it is time, and lowers set->join_ns to its next step. */
 void vnode_digest_timer(struct vnode_set *set);
 /* Gives up the sum in progress, if it is in the way of such a snapshot of the vnode. */
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
+/*
+ * The tail, whose log has all entries after `common`: true if its joiner gets a snapshot all the
+ * same. An empty joiner of a chain that was compared may be a replica that differed. If it executed
+ * the whole log again, it could reach the same wrong state.
+ */
+bool vnode_digest_wants_snapshot(const struct vnode_set *set, uint32_t vnode, uint64_t common);
 /* Call before the vnode's chain changes; `place` is NULL if the vnode leaves it. */
 void vnode_digest_change(struct vnode_set *set, uint32_t vnode, const struct chain_place *place);
 
