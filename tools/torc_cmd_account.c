@@ -310,13 +310,13 @@ const struct cli_verb cli_verbs_account[] = {
             "list\n"
             "renew|secret|remove NAME",
         .what = "give clients their own secrets, rights and key prefixes",
-        .more = "A client with an account does not need the cluster's key file. add, renew and "
-                "secret print the account's file; the client names it in TORC_KEYS. Its last word "
-                "is also the account's password for torc-redis and the status page.\n\n"
-                "All words but list need the cluster's key file (torc help key). A change is in "
-                "force on all nodes that are up when the command ends. Accounts keep nobody out "
-                "until the nodes' key files say protect: sign or encrypt. docs/SECURITY.md has the "
-                "rules.",
+        .more =
+            "A client with an account does not need the cluster's key file. add, renew and secret "
+            "print the account's file; the client names it in TORC_KEYS. Its last word is also the "
+            "account's password for torc-redis and the status page.\n\nAll commands but list need "
+            "the cluster's key file (torc help key). A change is in force on all nodes that are up "
+            "when the command ends. Accounts keep nobody out until the nodes' key files say "
+            "protect: sign or encrypt. docs/SECURITY.md has the rules.",
         .words = CLI_ITEMS({"add", "make an account, and print its file"},
             {"list", "show the accounts; one without the right admin sees only itself"},
             {"renew", "give an account a new secret and print its file; the former one is refused"},

@@ -153,13 +153,14 @@ const struct cli_verb cli_verbs_compare[] = {
     {.name = "compare",
         .usage = "[P|P-Q|all] [--trust N]",
         .what = "compare the replicas of partitions now, and repair those that differ",
-        .more = "Each replica sums up its keys and values as of the same write. A replica that "
-                "differs from the majority is dropped and copied anew. Reads and writes continue. "
-                "The cluster also does this by itself, every cluster.compare_every.\n\n"
-                "Without a majority nothing is changed. --trust then chooses the right replica; "
-                "what only the others have is lost. Partition 7 of class 2 is written 2.7.\n\n"
-                "The command waits until all partitions are compared; --timeout limits the wait "
-                "for each answer. If you end the command, the cluster continues.",
+        .more =
+            "Each replica computes a checksum of its keys and values as of the same write. A "
+            "replica that differs from the majority is dropped and copied anew. Reads and writes "
+            "continue. The cluster also does this by itself, every "
+            "cluster.compare_every.\n\nWithout a majority nothing is changed. --trust then chooses "
+            "the right replica; what only the others have is lost. Partition 7 of class 2 is "
+            "written 2.7.\n\nThe command waits until all partitions are compared; --timeout limits "
+            "the wait for each answer. If you end the command, the cluster continues.",
         .exits = CLI_ITEMS({"0", "all replicas are equal"},
             {"1", "replicas differed, or the request was refused"},
             {"2", "the command line is wrong"}, {"3", "some partitions could not be compared"},

@@ -38,8 +38,9 @@ static const char *take_protect(struct cli *cli, const char *value)
 
 static const struct cli_row key_rows[] = {
     {"--protect", "MODE",
-        "what a new file asks for: offer; sign or encrypt for a new cluster (offer)", 0,
-        take_protect},
+        "the protect setting of a new file: offer also accepts unsigned packets; use sign or "
+        "encrypt for a new cluster (offer)",
+        0, take_protect},
     {0}};
 
 /* ---- new ---- */

@@ -162,8 +162,9 @@ const struct cli_verb cli_verbs_transfers[] = {
             {"left, left_bytes", "transfers that run or wait. Sizes are memory of keys and values; "
                                  "of those that wait, estimates"},
             {"bytes_per_s, ms_left", "rate on the network, and time left; null: unknown"},
-            {"running", "partition, class, from, to, bytes, of, bytes_per_s, ms_left, again (times "
-                        "that it began again, up to 4), why (what holds it; null: nothing)"},
+            {"running",
+                "partition, class, from, to, bytes, of, bytes_per_s, ms_left, again (times that it "
+                "began again, up to 4), why (the reason it stands still; null: it runs)"},
             {"waiting, waiting_why", "transfers that have not begun, and how many for each reason"},
             {"leaving", "partitions that a node is leaving"},
             {"nodes",

@@ -215,7 +215,7 @@ static struct answer answer_to(const struct http *http, struct MHD_Connection *c
                        ? i->answer(http)
                        : answer_account(http, connection, i);
     return plain(MHD_HTTP_NOT_FOUND,
-        "not found: there are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
+        "not found: the paths are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
 }
 
 /* libmicrohttpd calls it once for the head of a request, then for each piece of its body. */

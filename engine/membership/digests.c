@@ -117,7 +117,8 @@ void digests_request(
         operator_answer(m, to, TORC_STATUS_OK, "");
     else if (admin->id != 0)
         operator_answer(m, to, TORC_STATUS_NOT_FOUND,
-            "that node has no replica of these partitions to compare: torc ring shows who has");
+            "that node has no replica of these partitions to compare: torc ring shows the nodes "
+            "that have one");
     else
         operator_answer(m, to, TORC_STATUS_MISMATCH,
             "these partitions have one replica each, so there is nothing to compare");
