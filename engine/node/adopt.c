@@ -329,7 +329,7 @@ static uint16_t adopt_self(const struct worker *worker, const struct ring *ring)
 }
 
 /*
- * A node that restarts keeps all its data until the ring has it again. Chains that were repaired
+ * A node that restarts keeps all its data until it is up in the ring. Chains that were repaired
  * meanwhile do not need that data, but the node joins them faster with it. So the data stays until
  * its chain changes, or until other vnodes need the memory or the slot.
  */
