@@ -201,7 +201,11 @@ static void look_at_chains(struct membership *m)
                 out->member[i] = place[i].member;
             else
                 out->joiner = place[i].member;
-            struct worker_load *load = worker_load(m, place[i].member, place[i].worker);
+            /* The state does not know on which worker a member that restarted has its data. */
+            const bool waits = (chain->restarted >> i & 1) != 0 && !MUTANT(halted_on_first_worker);
+            const uint16_t worker =
+                waits ? recovered_worker(m, p, place[i].member, 0) : place[i].worker;
+            struct worker_load *load = worker_load(m, place[i].member, worker);
             load->vnodes++;
             load->first += is_first;
             load->blocks += blocks;

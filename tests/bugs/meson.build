@@ -21,6 +21,7 @@ bugs_groups = [
   'empty_voter_forgotten',
   'epoch_for_each_frame',
   'full_disk_ends_sessions',
+  'halted_chains_on_the_wrong_worker',
   'info_of_unknown_kind',
   'joined_where_it_had_nothing',
   'joins_on_disk_wait_in_a_circle',
