@@ -89,6 +89,7 @@ bool world_serving(struct world *world, uint64_t ns);
 struct world_protection {
     const char *broken; /* what did not hold; NULL: all did */
     uint64_t repeated;  /* recorded packets that a stranger sent again */
+    uint64_t forged;    /* packets of others that he signed with an account's key */
     uint64_t changed;   /* times that all key files were changed */
 };
 struct world_protection world_protection(const struct world *world);
@@ -203,6 +204,11 @@ void world_client(struct world *world, unsigned client,
     void (*step)(void *context, struct torc_burst *burst), void *context);
 /* Where packets are protected, nobody signs those of that client. */
 void world_client_without_key(struct world *world, unsigned client);
+
+/* Where packets are protected, the client has this account from its next life on. */
+void world_client_account(struct world *world, unsigned client, const struct account *account);
+/* The stranger has the file of this account from now on, and the address of the last client. */
+void world_forger(struct world *world, const struct account *account);
 
 /* Puts a packet on the network. */
 void world_send(struct world *world, struct torc_addr from, struct torc_addr to, const void *packet,

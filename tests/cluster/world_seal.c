@@ -9,15 +9,18 @@
 #include "drivers/crypt/crypt.h"
 #include "engine/base/prng.h"
 #include "engine/node/protect.h"
+#include "tests/cluster/forger.h"
 #include "tests/cluster/world_inside.h"
 
-#define SENDERS    64u   /* so few that some lose their places */
-#define RECORDED   4096u /* packets that the stranger keeps, of all that were ever sent */
-#define RECORD_OF  8u
-#define REPEAT_OF  16u /* steps in which he sends one again */
-#define CONTROL_NS 100000000u
-#define CHANGE_NS  500000000u /* between two changes of all key files */
-#define ENDS_MOST  (WORLD_NODES_MAX * WORLD_WORKERS_MAX + WORLD_CLIENTS_MAX)
+#define SENDERS      64u   /* so few that some lose their places */
+#define RECORDED     4096u /* packets that the stranger keeps, of all that were ever sent */
+#define RECORD_OF    8u
+#define REPEAT_OF    16u                 /* steps in which he sends one again */
+#define FORGE_OF     64u                 /* steps in which he forges one */
+#define FORGED_COUNT (UINT64_C(1) << 58) /* years ahead */
+#define CONTROL_NS   100000000u
+#define CHANGE_NS    500000000u /* between two changes of all key files */
+#define ENDS_MOST    (WORLD_NODES_MAX * WORLD_WORKERS_MAX + WORLD_CLIENTS_MAX)
 
 /* A set of numbers that are not 0. */
 struct numbers {
@@ -30,7 +33,8 @@ struct one_seal {
     struct seal *seal; /* NULL: the end was not heard yet */
     void *memory;
     struct seal_keys client_keys;
-    bool is_crowded; /* some sender had no place */
+    struct account account, next_account; /* of this life and the next; id 0: none */
+    bool is_crowded;                      /* some sender had no place */
 };
 
 struct recorded {
@@ -53,7 +57,9 @@ struct world_seals {
     struct numbers sent;       /* what was signed */
     struct numbers counted;    /* and taken, and by whom */
     struct recorded *recorded; /* [RECORDED] */
-    uint64_t heard, repeated, changed;
+    uint64_t heard, repeated, changed, forged;
+    struct torc_crypt crypt; /* the stranger's */
+    struct account forger;   /* his account; id 0: he has none */
     char broken[160];
     struct torc_rx rx[TORC_RX_BURST]; /* of the end that steps */
     uint8_t data[TORC_RX_BURST][WIRE_PACKET_BYTES] __attribute__((aligned(8)));
@@ -122,6 +128,14 @@ static void seal_drop(struct one_seal *one)
     one->is_crowded = false;
 }
 
+static void give_client_keys(struct world_seals *seals, struct one_seal *one)
+{
+    const struct seal_policy policy =
+        one->account.id != 0 ? forger_policy(&seals->crypt, &seals->clients, &one->account)
+                             : seals->clients;
+    seal_keys_write(&one->client_keys, &policy);
+}
+
 /* Another life of an end: its process began anew. */
 static void seal_begin(
     struct world_seals *seals, const struct world_end *end, struct one_seal *one, uint64_t life)
@@ -143,8 +157,9 @@ static void seal_begin(
     memset(one->memory, 0, bytes);
     arena_init(&arena, one->memory, bytes);
     one->seal = seal_create(&arena, &config);
+    one->account = one->next_account;
     if (end->home == NULL)
-        seal_keys_write(keys, &seals->clients);
+        give_client_keys(seals, one);
 }
 
 /* The seal of an end that is about to step. A node's life is known; a client's is that of the
@@ -178,9 +193,11 @@ static bool may_repeat(struct one_seal *one, const struct wire_packet *header)
     if (header->type != WIRE_INFO && header->type != WIRE_PRESENT)
         return false;
     bool has_place = false;
-    for (unsigned i = 0; i < SENDERS; i++)
-        has_place |= one->seal->sender[i].life == header->sender_incarnation &&
-                     one->seal->sender[i].core == header->sender_worker;
+    for (unsigned i = 0; i < 2 * SENDERS; i++)
+        has_place |=
+            one->seal->sender[i].life == header->sender_incarnation &&
+            one->seal->sender[i].core == header->sender_worker &&
+            one->seal->sender[i].account == (header->type == WIRE_INFO ? header->sender : 0);
     one->is_crowded |= !has_place;
     return one->is_crowded;
 }
@@ -267,6 +284,48 @@ static void repeat(struct world_seals *seals)
     world_send(seals->world, packet.from, packet.to, packet.data, packet.bytes);
 }
 
+/*
+ * Signs a packet of somebody else with the key of the stranger's account: as it is, or in the name
+ * of this account. Only the second kind may pass a seal, and only as a client's packet.
+ */
+static void forge(struct world_seals *seals, const struct torc_tx *tx)
+{
+    uint8_t packet[WIRE_PACKET_BYTES];
+    struct wire_packet *header = (struct wire_packet *)packet;
+    memcpy(packet, tx->data, tx->bytes);
+    const bool of_client =
+        header->type == WIRE_REQUEST || header->type == WIRE_INFO || header->type == WIRE_ADMIN;
+    if (of_client && header->sender == seals->forger.id)
+        return;
+    struct wire_builder builder = {.packet = packet, .used = tx->bytes, .frames = header->frames};
+    if (prng_below(&seals->prng, 4) != 0)
+        header->sender = seals->forger.id;
+    wire_seal(&builder, WORLD_CLUSTER);
+    const struct seal_policy policy = forger_policy(&seals->crypt, &seals->clients, &seals->forger);
+    const uint32_t bytes =
+        forger_sign(&seals->crypt, &policy.secret[0], packet, FORGED_COUNT + seals->forged++);
+    if (of_client && header->sender == seals->forger.id)
+        numbers_add(&seals->sent, mark_of(packet, bytes, 0));
+    world_send(seals->world, world_client_address(WORLD_CLIENTS_MAX - 1), tx->to, packet, bytes);
+}
+
+/* The stranger's account has no right admin, and his requests name sessions of others. */
+static void look_at_answer(
+    struct world_seals *seals, const struct world_end *end, const struct torc_tx *tx)
+{
+    const struct wire_packet *header = (const struct wire_packet *)tx->data;
+    const struct wire_chunk *chunk = (const struct wire_chunk *)(header + 1);
+    const struct wire_answer *answer = (const struct wire_answer *)(header + 1);
+    if (seals->forger.id == 0 || tx->to.ip != world_client_address(WORLD_CLIENTS_MAX - 1).ip)
+        return;
+    if (header->type == WIRE_REPLY)
+        broken(seals, "a request in the session of another account is answered", end);
+    if ((header->type == WIRE_ANSWER && answer->status != TORC_STATUS_FORBIDDEN) ||
+        (header->type == WIRE_CHUNK && chunk->kind != WIRE_INFO_RING &&
+            chunk->status != TORC_STATUS_FORBIDDEN))
+        broken(seals, "an account without the right admin is served as if it had it", end);
+}
+
 /* ---- steps ---- */
 
 /* One packet after the other, so that it is known which of them the seal lets through. */
@@ -311,6 +370,14 @@ void world_seals_send(
         struct torc_burst none = {.now_ns = burst->now_ns};
         seal_receive(seal, &none);
     }
+    for (uint32_t i = 0; i < burst->tx_used && seals->forger.id != 0; i++) {
+        const bool is_rare = ((const struct wire_packet *)burst->tx[i].data)->type == WIRE_ADMIN;
+        look_at_answer(seals, end, &burst->tx[i]);
+        if (is_rare || prng_below(&seals->prng, FORGE_OF) == 0)
+            forge(seals, &burst->tx[i]);
+    }
+    if (end->home != NULL && seal->config.keys->ahead >= FORGED_COUNT / 2)
+        broken(seals, "a node goes by the time of an account", end);
     seal_send(seal, burst);
     for (uint32_t i = 0; i < burst->tx_used; i++) {
         look_at_signed(seals, end, &burst->tx[i]);
@@ -332,7 +399,7 @@ static void draw_next(struct world_seals *seals)
     seals->next =
         (struct seal_policy){.mode = prng_below(&seals->prng, 4), .secret = {secret_of(wanted)}};
     for (unsigned i = 0; i < ENDS_MOST; i++)
-        seal_keys_write(&seals->end[i].client_keys, &seals->clients);
+        give_client_keys(seals, &seals->end[i]);
 }
 
 static void change_files(struct world_seals *seals)
@@ -393,6 +460,8 @@ struct world_seals *world_seals_create(
         seals->wanted[id] = seals->running[id] = seals->next;
         seal_keys_write(&seals->keys[id], &seals->next);
     }
+    if (!crypt_create(&seals->crypt, 1))
+        abort();
     return seals;
 }
 
@@ -402,6 +471,7 @@ void world_seals_destroy(struct world_seals *seals)
         return;
     for (unsigned i = 0; i < ENDS_MOST; i++)
         seal_drop(&seals->end[i]);
+    crypt_destroy(&seals->crypt);
     free(seals->nonces.place);
     free(seals->sent.place);
     free(seals->counted.place);
@@ -413,5 +483,16 @@ struct world_protection world_seals_result(const struct world_seals *seals)
 {
     return (struct world_protection){.broken = seals->broken[0] != 0 ? seals->broken : NULL,
         .repeated = seals->repeated,
+        .forged = seals->forged,
         .changed = seals->changed};
+}
+
+void world_client_account(struct world *world, unsigned client, const struct account *account)
+{
+    seal_of(world->seals, world_end(world, world_client_address(client)))->next_account = *account;
+}
+
+void world_forger(struct world *world, const struct account *account)
+{
+    world->seals->forger = *account;
 }

@@ -2,7 +2,8 @@
  *
  * Protected packets in a world: seals between its network and its ends, as the host has them. A
  * stranger hears every packet. He sends recorded ones again, changed or not, to their receiver and
- * to others. A witness knows what was signed, and when it counted.
+ * to others. Once he has an account's file, he also signs packets of others with it. A witness
+ * knows what was signed, and when it counted.
  */
 #ifndef TESTS_CLUSTER_WORLD_SEAL_H
 #define TESTS_CLUSTER_WORLD_SEAL_H

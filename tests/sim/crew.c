@@ -59,6 +59,7 @@ struct crew {
     unsigned pending, unread;
     uint32_t final_next; /* keys of crew_read_all still to be begun: from here, */
     uint64_t final_ns;   /* from then on */
+    uint16_t account;    /* of clients with an odd number; 0: they have the cluster's key */
     bool stopped, finals;
     char damage[256], broken[256];
 };
@@ -350,6 +351,7 @@ static void client_begin(struct crew *crew, unsigned number)
         .members_max = 9,
         .destinations_max = 27,
         .large = 8,
+        .account = number % 2 != 0 ? crew->account : 0,
         .is_signed = world->protect != 0 || world->key_files,
         .spread_reads = number % 3 != 1};
     config.seed[0] = world_address(1 + number % world->nodes, 0);
@@ -374,6 +376,16 @@ void crew_crash(struct crew *crew, unsigned number)
         client->call[i].busy = false;
     }
     client_begin(crew, number);
+}
+
+void crew_use_account(void *context, const struct account *account)
+{
+    struct crew *crew = context;
+    crew->account = account->id;
+    for (unsigned i = 1; i < crew->plan->clients; i += 2) {
+        world_client_account(crew->world, i, account);
+        crew_crash(crew, i);
+    }
 }
 
 struct crew *crew_create(struct world *world, const struct plan *plan, struct history *history)

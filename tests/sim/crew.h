@@ -18,6 +18,10 @@ void crew_destroy(struct crew *crew);
 /* A client dies with all it was doing, and another begins in its place. */
 void crew_crash(struct crew *crew, unsigned client);
 
+/* Every other client of the crew `context` is replaced by one of this account, and so are its
+ * successors. */
+void crew_use_account(void *context, const struct account *account);
+
 /* The cluster lost its memory: all clients are replaced, keys begin anew. */
 void crew_new_era(struct crew *crew);
 

@@ -21,7 +21,7 @@ unit_groups = [
   'link_send', 'vnode_outbox', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames',
   'wire_golden', 'wire_request',
   # Protected packets.
-  'seal', 'seal_senders', 'seal_vectors',
+  'seal', 'seal_accounts', 'seal_senders', 'seal_vectors',
   # The client core, against nodes that the tests play; what a load draws, and the search for a cluster's rate.
   'client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_large', 'client_read', 'client_retry',
   'client_ring', 'client_scan', 'client_service', 'client_session', 'client_storm', 'client_sync', 'client_wheel', 'load_arrivals',

@@ -88,9 +88,11 @@ static inline uint32_t seal_end_send(
     end->tx[0].to = to->address;
     struct wire_packet *header = (struct wire_packet *)end->buffer[0];
     header->sender_incarnation = end->life;
+    header->sender = end->seal->account != 0 ? end->seal->account : header->sender;
     header->sender_worker = header->receiver_worker = 0;
     header->type = type != 0 ? type : header->type;
-    header->receiver_incarnation = header->type == WIRE_CHUNK || header->type == WIRE_ANSWER ? to->seal->account : to->life;
+    header->receiver_incarnation =
+        header->type == WIRE_CHUNK || header->type == WIRE_ANSWER ? to->seal->account : to->life;
     if (end->asks != 0)
         ((struct wire_info *)(header + 1))->kind = end->asks;
     sample_reseal(end->buffer[0], end->tx[0].bytes);

@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What nodes let an account do. Most worlds here have no seals, so that a packet made by hand is
+ * from the account that its header names.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/cluster/state.h"
+#include "engine/node/protect.h"
+#include "tests/cluster/guests.h"
+#include "tests/cluster/load.h"
+#include "tests/harness/group.h"
+
+#define MS   UINT64_C(1000000)
+#define S    (1000 * MS)
+#define LIFE 5u
+#define ALL  (ACCOUNT_READ | ACCOUNT_WRITE)
+
+static struct world *make_world(struct world_config config)
+{
+    config.nodes = 3;
+    config.seed = 7;
+    struct world *world = world_create(&config);
+    assert_true(world_serving(world, 10 * S));
+    return world;
+}
+
+/* ---- packets by hand ---- */
+
+/* Sends one frame of partition 0 to a node. `body` follows the frame's head. */
+static void send_frame(struct world *world, unsigned node, uint16_t account, uint8_t type,
+    uint8_t level, const void *body, uint32_t bytes)
+{
+    uint8_t packet[WIRE_PACKET_BYTES];
+    struct wire_builder builder;
+    const bool is_request = type == WIRE_FRAME_READ || type == WIRE_FRAME_WRITE;
+    const struct wire_packet header = {.type = is_request                ? WIRE_REQUEST
+                                               : type == WIRE_FRAME_INFO ? WIRE_INFO
+                                                                         : WIRE_ADMIN,
+        .sender = account,
+        .sender_incarnation = LIFE,
+        .receiver_incarnation = world_incarnation(world, node)};
+    wire_start(&builder, packet, sizeof packet, &header);
+    struct wire_frame *frame = wire_add(&builder, type, (uint32_t)sizeof *frame + bytes);
+    frame->flags = level;
+    frame->epoch = is_request ? world_ring(world)->chain_epoch[0] : 0;
+    memcpy(frame + 1, body, bytes);
+    world_send(world, world_client_address(0), world_address(node, 0), packet,
+        wire_seal(&builder, WORLD_CLUSTER));
+}
+
+/* Returns the first frame of the one packet that comes back; NULL if none does. */
+static const void *await(struct world *world)
+{
+    static struct world_mail mail[2];
+    world_run(world, 10 * MS);
+    const unsigned count = world_mail(world, 0, mail, 2);
+    assert_true(count <= 1);
+    return count == 1 ? mail->data + WIRE_PACKET_MIN : NULL;
+}
+
+static const struct wire_answer *change(
+    struct world *world, uint16_t by, enum wire_account_verb verb, struct account account)
+{
+    const struct {
+        struct wire_admin admin;
+        struct account account;
+    } question = {{.request = 1, .verb = WIRE_VERB_ACCOUNT, .first = verb}, account};
+    send_frame(world, world_leader(world), by, WIRE_FRAME_ADMIN, 0, &question.admin.frame + 1,
+        sizeof question - sizeof question.admin.frame);
+    return await(world);
+}
+
+static struct account add(struct world *world, const char *name, uint8_t rights, uint32_t rate)
+{
+    struct account account = {.salt = 1, .rights = rights, .rate = rate};
+    memcpy(account.name, name, strlen(name));
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_ADD, account)->status, TORC_STATUS_OK);
+    world_run(world, 20 * MS);
+    return *account_named(&world_newest(world)->accounts, name);
+}
+
+/* Sends a request to the head of partition 0, or a read to its tail. */
+static void send_request(
+    struct world *world, uint16_t account, struct wire_request request, const void *key)
+{
+    const struct ring *ring = world_ring(world);
+    const bool reads = WIRE_OP_IS_READ(request.operation);
+    uint8_t whole[sizeof request + 64];
+    request.length = (uint32_t)sizeof request + request.key_bytes;
+    memcpy(whole, &request, sizeof request);
+    memcpy(whole + sizeof request, key, request.key_bytes);
+    wire_request_sign((struct wire_request *)whole);
+    send_frame(world, ring->member[ring_chain(ring, 0)[reads ? 2 : 0].member].id, account,
+        reads ? WIRE_FRAME_READ : WIRE_FRAME_WRITE, reads ? WIRE_READ_TAIL : 0, whole,
+        request.length);
+}
+
+static struct wire_session open_session(struct world *world, uint16_t account)
+{
+    send_request(world, account,
+        (struct wire_request){
+            .operation = WIRE_OP_SESSION_OPEN, .session = {LIFE, account}, .argument = 9},
+        "");
+    const struct wire_reply *reply = await(world);
+    assert_int_equal(reply->status, TORC_STATUS_OK);
+    return reply->session;
+}
+
+static uint64_t refusals(struct world *world, enum account_refusal why)
+{
+    struct account_refusals sum = {0};
+    for (unsigned id = 1; id <= 3; id++)
+        node_account_refusals(world_node(world, id), &sum);
+    return sum.count[why];
+}
+
+/* ---- sessions and scans ---- */
+
+static void a_session_belongs_to_its_account(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    const uint16_t one = add(world, "one", ALL, 0).id, two = add(world, "two", ALL, 0).id;
+    const struct wire_session first = open_session(world, one), second = open_session(world, two);
+    assert_int_equal(wire_session_account(&first), one);
+    assert_int_equal(wire_session_account(&second), two); /* with the same life and nonce */
+    const struct wire_request put = {
+        .operation = WIRE_OP_PUT, .session = first, .number = 1, .key_bytes = 1};
+    send_request(world, two, put, "k");
+    assert_null(await(world));
+    send_request(world, two,
+        (struct wire_request){.operation = WIRE_OP_SESSION_CLOSE, .session = first}, "");
+    assert_null(await(world));
+    assert_int_equal(refusals(world, ACCOUNT_REFUSED_session), 2);
+    send_request(world, one, put, "k");
+    assert_int_equal(((const struct wire_reply *)await(world))->status, TORC_STATUS_OK);
+    for (unsigned id = 1; id <= 3; id++) { /* each gets the session in a snapshot */
+        world_kill(world, id);
+        world_start(world, id);
+        assert_true(world_serving(world, 10 * S));
+    }
+    send_request(world, one, put, "k");
+    assert_int_equal(((const struct wire_reply *)await(world))->status, TORC_STATUS_OK);
+    assert_int_equal(open_session(world, two).epoch, second.epoch);
+    world_destroy(world);
+}
+
+static const struct wire_reply *scan(struct world *world, uint16_t account, uint64_t snapshot)
+{
+    const struct torc_scan_frozen asked = {.wanted = TORC_SCAN_KEYS, .snapshot = snapshot};
+    send_request(world, account,
+        (struct wire_request){.operation = WIRE_OP_SCAN,
+            .session = wire_no_session(account),
+            .number = 1,
+            .key_bytes = sizeof asked},
+        &asked);
+    return await(world);
+}
+
+static void a_frozen_scan_belongs_to_its_account(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    const uint16_t one = add(world, "one", ALL, 0).id, two = add(world, "two", ALL, 0).id;
+    const uint64_t snapshot = scan(world, one, 0)->version;
+    assert_int_equal(scan(world, two, snapshot)->status, TORC_STATUS_MISMATCH);
+    assert_int_equal(scan(world, one, snapshot)->status, TORC_STATUS_OK);
+    world_destroy(world);
+}
+
+/* ---- rates ---- */
+
+static void a_node_takes_no_more_than_the_rate(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    const uint16_t slow = add(world, "slow", ALL, 1000).id;
+    const struct wire_request get = {
+        .operation = WIRE_OP_GET, .session = wire_no_session(slow), .number = 1, .key_bytes = 1};
+    for (unsigned i = 0; i < 5000; i++) { /* in one second */
+        send_request(world, slow, get, "k");
+        world_run(world, S / 5000);
+    }
+    assert_in_range(5000 - refusals(world, ACCOUNT_REFUSED_rate), 1095, 1105);
+    world_destroy(world);
+}
+
+static void accounts_leave_room_for_members_at_control(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){0});
+    const uint16_t one = add(world, "one", ALL, 0).id;
+    const uint32_t info[16] = {WIRE_INFO_RING};
+    world_stall(world, 1, 2 * MS);
+    for (unsigned i = 0; i < 200; i++) {
+        send_frame(world, 1, one, WIRE_FRAME_INFO, 0, info, sizeof info);
+        world_run(world, 5000);
+    }
+    assert_true(refusals(world, ACCOUNT_REFUSED_busy) > 100);
+    assert_int_equal(WORLD_COUNTER(world, 1, drop_control_full), 0);
+    world_destroy(world);
+}
+
+/* ---- changes ---- */
+
+static const struct wire_chunk *ask(struct world *world, uint16_t account, uint32_t kind)
+{
+    const uint32_t info[300] = {kind};
+    send_frame(world, 1, account, WIRE_FRAME_INFO, 0, info, sizeof info);
+    return await(world);
+}
+
+static void only_an_admin_administers_and_no_account_changes_accounts(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){0});
+    const struct account user = add(world, "user", ALL, 0);
+    const uint16_t admin = add(world, "admin", ACCOUNT_ADMIN, 0).id;
+    for (uint32_t kind = WIRE_INFO_STATS; kind <= WIRE_INFO_PLAN; kind++) {
+        assert_int_equal(ask(world, user.id, kind)->status, TORC_STATUS_FORBIDDEN);
+        assert_int_not_equal(ask(world, admin, kind)->status, TORC_STATUS_FORBIDDEN);
+    }
+    assert_int_equal(ask(world, user.id, WIRE_INFO_ACCOUNTS)->total, sizeof user);
+    assert_memory_equal(ask(world, user.id, WIRE_INFO_ACCOUNTS) + 1, &user, sizeof user);
+    assert_int_equal(ask(world, admin, WIRE_INFO_ACCOUNTS)->total, 3 * sizeof user);
+    assert_int_equal(change(world, admin, WIRE_ACCOUNT_RENEW, user)->status, TORC_STATUS_FORBIDDEN);
+    assert_int_equal(
+        change(world, user.id, WIRE_ACCOUNT_REMOVE, user)->status, TORC_STATUS_FORBIDDEN);
+    world_destroy(world);
+}
+
+static void a_late_copy_of_a_change_changes_nothing(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){0});
+    const struct account added = add(world, "one", ALL, 0);
+    struct account first = added, second = added;
+    first.salt = 2;
+    second.salt = 3;
+    second.renewals = 1;
+    for (unsigned twice = 0; twice < 2; twice++)
+        assert_int_equal(change(world, 0, WIRE_ACCOUNT_RENEW, first)->status, TORC_STATUS_OK);
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_RENEW, second)->status, TORC_STATUS_OK);
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_RENEW, first)->status, TORC_STATUS_MISMATCH);
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_ADD, added)->status, TORC_STATUS_MISMATCH);
+    assert_int_equal(account_find(&world_newest(world)->accounts, added.id)->salt, 3);
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_REMOVE, added)->status, TORC_STATUS_OK);
+    const uint16_t again = add(world, "one", ALL, 0).id;
+    assert_int_not_equal(again, added.id);
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_REMOVE, added)->status, TORC_STATUS_OK);
+    assert_non_null(account_find(&world_newest(world)->accounts, again));
+    world_destroy(world);
+}
+
+static void a_full_table_refuses_more_and_survives_in_an_image(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){0});
+    struct account account = {.salt = 1, .rights = ALL};
+    for (unsigned i = 0; i <= ACCOUNTS_MAX; i++) {
+        snprintf(account.name, sizeof account.name, "a%u", i);
+        assert_int_equal(change(world, 0, WIRE_ACCOUNT_ADD, account)->status,
+            i < ACCOUNTS_MAX ? TORC_STATUS_OK : TORC_STATUS_FULL);
+    }
+    const struct state *whole = world_newest(world);
+    const size_t bytes = state_image_bytes(whole), room = 1u << 20;
+    uint8_t *image = malloc(bytes), *memory = aligned_alloc(64, room);
+    struct arena arena;
+    struct state read;
+    arena_init(&arena, memset(memory, 0, room), room);
+    state_create(&read, &arena, whole->partitions_room, whole->replicas_room, whole->members_room);
+    assert_true(bytes <= state_image_bytes_most(whole));
+    state_image_write(whole, image);
+    assert_true(state_image_read(&read, image, bytes));
+    assert_int_equal(state_digest(&read), state_digest(whole));
+    assert_non_null(account_named(&read.accounts, "a255"));
+    for (size_t back = 1; back <= 400; back++) {
+        assert_false(state_image_read(&read, image, bytes - back));
+        image[bytes - back] ^= 1;
+        assert_false(state_image_read(&read, image, bytes));
+        image[bytes - back] ^= 1;
+    }
+    free(image);
+    free(memory);
+    world_destroy(world);
+}
+
+static uint32_t as_older_release(void *context, uint8_t *packet, uint32_t bytes)
+{
+    struct wire_builder builder = {.packet = packet, .used = bytes, .frames = 1};
+    (void)context;
+    if (((const struct wire_packet *)packet)->type != WIRE_PRESENT)
+        return bytes;
+    ((struct wire_present *)(packet + WIRE_PACKET_MIN))->flags &= (uint16_t)~WIRE_PRESENT_ACCOUNTS;
+    return wire_seal(&builder, WORLD_CLUSTER);
+}
+
+static void no_account_is_added_beside_an_older_release(void **state)
+{
+    (void)state;
+    struct world *world = world_create(&(struct world_config){.nodes = 3});
+    world_rewrite(world, as_older_release, NULL);
+    assert_true(world_serving(world, 10 * S));
+    const struct wire_answer *answer =
+        change(world, 0, WIRE_ACCOUNT_ADD, (struct account){.name = "a", .salt = 1, .rights = ALL});
+    assert_int_equal(answer->status, TORC_STATUS_INVALID);
+    assert_non_null(strstr(answer->text, "a release without accounts"));
+    world_destroy(world);
+}
+
+/* ---- all of it, with seals ---- */
+
+static void ignore(void *context, const struct account *crew)
+{
+    (void)context, (void)crew;
+}
+
+static void a_guest_does_what_his_account_allows(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.protect = SEAL_ENCRYPT, .workers = 2});
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 200,
+                                               .operations = 1000,
+                                               .in_flight = 4,
+                                               .value_bytes = 50,
+                                               .deadline_ns = S,
+                                               .is_signed = true});
+    assert_true(load_run(load, 10 * S));
+    struct guests *guests = guests_create(world, 3, 1, ignore, NULL);
+    world_run(world, 8 * S);
+    assert_true(load_verify(load, 10 * S));
+    if (guests_broken(guests) != NULL || world_protection(world).broken != NULL)
+        fail_msg("%s",
+            guests_broken(guests) != NULL ? guests_broken(guests) : world_protection(world).broken);
+    const struct guests_result result = guests_result(guests);
+    assert_true(result.done > 300 && result.forbidden > 300 && result.denied > 30);
+    assert_true(result.changes > 20 && world_protection(world).forged > 100);
+    assert_int_equal(load_result(load).mismatches, 0);
+    guests_destroy(guests);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+TEST_GROUP(accounts)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_session_belongs_to_its_account),
+        cmocka_unit_test(a_frozen_scan_belongs_to_its_account),
+        cmocka_unit_test(a_node_takes_no_more_than_the_rate),
+        cmocka_unit_test(accounts_leave_room_for_members_at_control),
+        cmocka_unit_test(only_an_admin_administers_and_no_account_changes_accounts),
+        cmocka_unit_test(a_late_copy_of_a_change_changes_nothing),
+        cmocka_unit_test(a_full_table_refuses_more_and_survives_in_an_image),
+        cmocka_unit_test(no_account_is_added_beside_an_older_release),
+        cmocka_unit_test(a_guest_does_what_his_account_allows),
+    };
+    return GROUP_RUN(tests);
+}
