@@ -12,6 +12,7 @@
 #include "drivers/net/dpdk_eal.h"
 
 #define CHAIN_ROUNDS_MAX 100u
+#define CHAIN_SLICES     41u
 #define CHAIN_EAL_MIB    256u
 
 /* What one round measured. */
@@ -20,6 +21,7 @@ struct chain_round {
     double store_ns;
     double correct_ns;
     double engine_ns;
+    double protect_ns; /* of that, more than without --protect */
     struct load_result engine;
 };
 
@@ -57,6 +59,33 @@ static bool chain_prepare(struct chain_bench *bench)
     return bench->load != NULL && load_fill(bench->load);
 }
 
+static int chain_compare(const void *left, const void *right)
+{
+    const double difference = *(const double *)left - *(const double *)right;
+    return difference < 0 ? -1 : difference > 0;
+}
+
+/* Turns the protection off and on many times, and takes the median of what it adds to a put. */
+static bool chain_measure_protection(
+    struct chain_bench *bench, double seconds, struct chain_round *round)
+{
+    double more[CHAIN_SLICES];
+    for (unsigned i = 0; i < CHAIN_SLICES; i++) {
+        double ns[2];
+        for (enum cluster_seals seals = CLUSTER_SEALS_OFF; seals <= CLUSTER_SEALS_ON; seals++) {
+            struct load_result result;
+            cluster_switch_seals(bench->cluster, seals);
+            if (!load_run(bench->load, seconds / CHAIN_SLICES, 0, &result))
+                return false;
+            ns[seals] = result.calls != 0 ? (double)result.ns / (double)result.calls : 0;
+        }
+        more[i] = ns[CLUSTER_SEALS_ON] - ns[CLUSTER_SEALS_OFF];
+    }
+    qsort(more, CHAIN_SLICES, sizeof *more, chain_compare);
+    round->protect_ns = more[CHAIN_SLICES / 2];
+    return true;
+}
+
 static bool chain_measure(struct chain_bench *bench, struct chain_round *round)
 {
     const struct options *options = &bench->options;
@@ -71,16 +100,11 @@ static bool chain_measure(struct chain_bench *bench, struct chain_round *round)
     if (!load_run(bench->load, seconds, options->loops, &round->engine))
         return false;
     round->engine_ns = (double)round->engine.ns / (double)round->engine.calls;
-    return true;
+    return options->protect == SEAL_NONE || options->loops != 0 ||
+           chain_measure_protection(bench, seconds, round);
 }
 
 /* ---- medians ---- */
-
-static int chain_compare(const void *left, const void *right)
-{
-    const double difference = *(const double *)left - *(const double *)right;
-    return difference < 0 ? -1 : difference > 0;
-}
 
 static double chain_median(
     const struct chain_bench *bench, double (*of)(const struct chain_round *))
@@ -96,6 +120,11 @@ static double chain_median(
 static double chain_engine(const struct chain_round *round)
 {
     return round->engine_ns;
+}
+
+static double chain_protect(const struct chain_round *round)
+{
+    return round->protect_ns;
 }
 
 static double chain_wire(const struct chain_round *round)
@@ -174,6 +203,7 @@ static void chain_print_json(const struct chain_bench *bench)
     (void)printf("  \"puts\": %llu,\n", (unsigned long long)sum.calls);
     (void)printf("  \"puts_per_s\": %.0f,\n", 1e9 / ns);
     (void)printf("  \"ns_per_put\": %.1f,\n", ns);
+    (void)printf("  \"protect_ns_per_put\": %.1f,\n", chain_median(bench, chain_protect));
     (void)printf("  \"packets_per_put\": %.3f,\n", (double)sum.packets / (double)sum.calls);
     (void)printf("  \"requests_per_packet\": %.2f,\n",
         sum.requests_packets == 0 ? 0 : (double)sum.calls / (double)sum.requests_packets);
@@ -202,6 +232,10 @@ static void chain_print_text(const struct chain_bench *bench)
         options->partitions, options->window);
     (void)printf("  engine         %8.1f ns a put   %.2f M puts/s, %.2f packets a put\n", ns,
         1e3 / ns, (double)sum.packets / (double)sum.calls);
+    if (options->protect != SEAL_NONE)
+        (void)printf(
+            "  protection     %8.1f ns a put   more than the same cluster takes without it\n",
+            chain_median(bench, chain_protect));
     (void)printf("  wire floor     %8.1f ns a put   ratio %.2f\n", chain_median(bench, chain_wire),
         chain_median(bench, chain_ratio));
     (void)printf("  store floor    %8.1f ns a put   ratio %.2f\n", chain_median(bench, chain_store),

@@ -185,10 +185,22 @@ static bool cluster_seal(struct cluster_core *core, uint32_t place)
         .mode = cluster->config.protect, .secret = {{.number = 1, .bytes = "bench"}}};
     const bool client = place == cluster->config.nodes;
     seal_keys_write(&core->keys[place], &policy);
-    return host_seal_make(&core->seal[place], &core->keys[place],
-               client ? client_core_life(core->client) : 0x1000u + place,
-               client ? 0 : (uint16_t)core->number) ||
-           cluster_complain("protect", "no memory");
+    if (!host_seal_make(&core->seal[place], &core->keys[place],
+            client ? client_core_life(core->client) : 0x1000u + place,
+            client ? 0 : (uint16_t)core->number))
+        return cluster_complain("protect", "no memory");
+    core->sealing[place] = core->seal[place].seal;
+    return true;
+}
+
+void cluster_switch_seals(struct cluster *cluster, enum cluster_seals seals)
+{
+    for (unsigned i = 0; i < 1000; i++) /* until no packet of the former kind is under way */
+        cluster_turn(cluster);
+    for (struct cluster_core *core = cluster->core; core < cluster->core + cluster->config.cores;
+         core++)
+        for (uint32_t place = 0; place <= cluster->config.nodes; place++)
+            core->sealing[place] = seals == CLUSTER_SEALS_ON ? core->seal[place].seal : NULL;
 }
 
 static bool cluster_cores(struct cluster *cluster)
@@ -224,15 +236,15 @@ static inline struct torc_burst cluster_receive(
         .tx = core->tx[place],
         .tx_count = net->ops->buffers(net, 0, core->tx[place], TORC_TX_BURST),
         .now_ns = core->now_ns};
-    if (core->seal[place].seal != NULL)
-        seal_receive(core->seal[place].seal, &burst);
+    if (core->sealing[place] != NULL)
+        seal_receive(core->sealing[place], &burst);
     return burst;
 }
 
 static inline void cluster_send(struct cluster_core *core, uint32_t place, struct torc_burst *burst)
 {
-    if (core->seal[place].seal != NULL)
-        seal_send(core->seal[place].seal, burst);
+    if (core->sealing[place] != NULL)
+        seal_send(core->sealing[place], burst);
     struct torc_net *net = core->net[place];
     if (core->cluster->config.cores > 1)
         cluster_steer(core->cluster, core->tx[place], burst->tx_used);

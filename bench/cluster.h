@@ -74,6 +74,7 @@ struct cluster_core {
     struct client_core *client;
     struct torc_net *net[CLUSTER_PLACES];
     struct host_seal seal[CLUSTER_PLACES]; /* where packets are protected */
+    struct seal *sealing[CLUSTER_PLACES];  /* the same, or NULL while protection is off */
     struct seal_keys keys[CLUSTER_PLACES];
     struct cluster_busy busy[CLUSTER_PLACES];
     struct torc_tx tx[CLUSTER_PLACES][TORC_TX_BURST];
@@ -90,6 +91,10 @@ struct cluster {
 
 /* The cluster, serving. NULL, with a line for the operator on stderr, if it cannot be had. */
 struct cluster *cluster_start(const struct cluster_config *config);
+
+/* Turns the protection of a cluster that has some off, or on again. No call may be in flight. */
+enum cluster_seals { CLUSTER_SEALS_OFF, CLUSTER_SEALS_ON };
+void cluster_switch_seals(struct cluster *cluster, enum cluster_seals seals);
 
 /* One turn of one core. Its thread, or the only one. */
 void cluster_core_turn(struct cluster_core *core);
