@@ -15,6 +15,7 @@
 #include "engine/node/protect.h"
 
 #define LOOK_NS   100000000u
+#define RECENT_NS 3000000000u
 #define REFUSE_NS 10000000000u
 
 /* ---- what is told ---- */
@@ -48,8 +49,12 @@ static void address_text(struct torc_addr address, char text[32])
 /* Names the sender of dropped PRESENT packets, which may be a node with a wrong key file. */
 static void tell_refused(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
-    const uint64_t refused = __atomic_load_n(&protect->seal[0].seal->refused, __ATOMIC_RELAXED);
-    if (refused == protect->refused || now_ns < protect->refuse_ns)
+    const uint64_t refused = __atomic_exchange_n(&protect->seal[0].seal->refused, 0, __ATOMIC_RELAXED);
+    if (refused != 0 || now_ns > protect->recent_ns + RECENT_NS) {
+        protect->recent = refused;
+        protect->recent_ns = now_ns;
+    }
+    if (refused == 0 || refused == protect->refused || now_ns < protect->refuse_ns)
         return;
     char from[32];
     const struct torc_addr address = {
@@ -185,7 +190,7 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
 
 static void tell_stats(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
-    struct control_protect stats = {.there = true,
+    struct control_protect stats = {.there = true, .refused = protect->recent,
         .mode = seal_mode_name((enum seal_mode)protect->running.mode),
         .key = newest_secret(&protect->running)->number};
     for (unsigned i = 0; i < node->workers; i++) {

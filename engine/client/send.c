@@ -68,7 +68,7 @@ static bool open_packet(struct client_core *core, struct client_destination *des
 
 static void seal(struct client_core *core, struct client_destination *destination)
 {
-    destination->tx->bytes = wire_seal(&destination->builder, core->ring->cluster);
+    destination->tx->bytes = wire_seal_in(core->burst, &destination->builder, core->ring->cluster);
     core->sent_long |= destination->tx->bytes > WIRE_MTU_MIN - WIRE_IP_UDP_BYTES;
     destination->tx = NULL;
 }

@@ -55,6 +55,7 @@ struct control_protect {
     bool there;       /* are there any? */
     const char *mode; /* not copied */
     uint64_t key;     /* number of the newest */
+    uint64_t refused; /* as seal.refused, if that happened in the last seconds; else 0 */
     struct seal_counters counters;
     struct account_refusals refusals; /* of seals, workers and control together */
 };

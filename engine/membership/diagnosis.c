@@ -218,6 +218,27 @@ static bool name_peers(struct membership *m, enum peer_fault said)
     return any;
 }
 
+/* A member whose packets the seal drops. Anybody can send from its address, so this is only a hint.
+ */
+static void name_unsigned(struct membership *m)
+{
+    const uint64_t refused = m->control->protect.refused;
+    for (uint16_t i = 0; refused != 0 && i < m->peers.count; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        char buffer[TROUBLE_FACT_BYTES];
+        struct text text;
+        if (peer->id == 0 || peer->address.ip != refused >> 32 ||
+            peer->address.port != (uint16_t)(refused >> 16))
+            continue;
+        text_init(&text, buffer, sizeof buffer);
+        who(&text, "member ", peer->id, peer->name);
+        text_add(&text, (uint16_t)refused == SEAL_REFUSED_UNSIGNED
+                            ? " does not sign its packets: copy the key file to it"
+                            : " has another key: compare torc key show on both nodes");
+        trouble_name(&m->control->facts, buffer, TROUBLE_QUIET_NS);
+    }
+}
+
 static void name_severed(struct membership *m)
 {
     static const enum peer_fault why[COMMAND_WHYS] = {PEER_ISOLATED, PEER_SLOW_DISK, PEER_RESTARTS};
@@ -279,6 +300,7 @@ void diagnosis_update(struct membership *m)
         name_refusal(m, refusal);
     bool trouble = name_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     trouble |= refusal != NULL;
+    name_unsigned(m);
     name_severed(m);
     name_strangers(m);
     digests_name(m);

@@ -15,7 +15,7 @@ void outbox_begin(struct outbox *outbox, struct torc_burst *burst)
 static void outbox_close(struct outbox *outbox, uint32_t number)
 {
     struct outbox_packet *packet = &outbox->packet[number];
-    packet->tx->bytes = wire_seal(&packet->builder, outbox->cluster);
+    packet->tx->bytes = wire_seal_in(outbox->burst, &packet->builder, outbox->cluster);
     COUNT(outbox->counters->tx_packets);
     outbox->to[number] = (struct torc_addr){0};
 }

@@ -196,7 +196,7 @@ void chain_end_packet(struct chain_set *set, struct link *link)
 {
     if (link->tx == NULL)
         return;
-    link->tx->bytes = wire_seal(&link->packet, set->outlet->cluster);
+    link->tx->bytes = wire_seal_in(set->burst, &link->packet, set->outlet->cluster);
     link->tx->to = link->address;
     chain_close_packet(link);
     link_packet_sent(link, set->now_ns);

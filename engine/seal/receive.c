@@ -228,6 +228,13 @@ static void follow_encryption(struct seal *seal, uint64_t word)
     seal->mode = SEAL_ENCRYPT;
 }
 
+/* Other packets keep their CRC, which also tells two clusters with one key file apart. */
+static bool is_of_data_path(const struct wire_packet *header)
+{
+    return header->version == WIRE_VERSION && header->type >= WIRE_DATA &&
+           header->type <= WIRE_REPLY;
+}
+
 static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
 {
     struct received packet;
@@ -264,6 +271,8 @@ static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
     SEAL_COUNT_UP(seal->counters.received);
     out->bytes = packet.header.length;
     packet.commands = is_command(out->data, out->bytes);
+    if (is_of_data_path(&packet.header))
+        out->bytes |= WIRE_SIGNED;
     return take_proven(seal, &packet, out->from);
 }
 
@@ -309,6 +318,7 @@ void seal_receive(struct seal *seal, struct torc_burst *burst)
     seal->now_ns = burst->now_ns;
     seal_refresh(seal);
     seal->trials = 0;
+    burst->is_signed = seal->mode >= SEAL_SIGN;
     for (uint32_t i = 0; i < burst->rx_count; i++) {
         seal->rx[taken] = burst->rx[i];
         if (TORC_LIKELY(is_signed(&burst->rx[i])))

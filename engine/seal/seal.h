@@ -164,7 +164,7 @@ struct seal {
     struct seal_refusal refusal;
     uint64_t refuse_ns; /* time of the next refusal */
     /* Sender of the last dropped PRESENT, which only nodes send: ip << 32 | port << 16 | enum
-     * seal_refused. For other threads. */
+     * seal_refused. Another thread may read it, and set it to 0. */
     uint64_t refused;
     struct seal_counters counters;
     struct account_refusals refusals;
@@ -175,8 +175,8 @@ struct seal *seal_create(struct arena *arena, const struct seal_config *config);
 
 /*
  * Call before the end's step, with burst->now_ns set and at most TORC_RX_BURST received packets.
- * Replaces burst->rx by the packets that the end may process, without word and tag. They are valid
- * until the next call.
+ * Replaces burst->rx by the packets that the end may process, without word and tag, and some with
+ * WIRE_SIGNED in their length. They are valid until the next call. Sets burst->is_signed.
  */
 void seal_receive(struct seal *seal, struct torc_burst *burst);
 

@@ -515,3 +515,44 @@ enum wire_drop wire_frames_open(const struct wire_view *view, uint32_t *crc, enu
     *crc = opened.crc;
     return frames == view->header.frames && frames != 0 ? WIRE_TAKEN : WIRE_DROP_bad_frame_count;
 }
+
+static __attribute__((noinline)) enum wire_drop check_rare_frame(
+    const struct wire_frame *frame, uint32_t packet)
+{
+    return check_frame(frame, frame->type < WIRE_FRAME_TYPES ? frame->type : 0, packet);
+}
+
+static inline enum wire_drop check_any_frame(const struct wire_frame *frame, uint32_t packet)
+{
+    switch (frame->type) {
+    case WIRE_FRAME_FORWARD:
+        return check_frame(frame, WIRE_FRAME_FORWARD, packet);
+    case WIRE_FRAME_WRITE:
+        return check_frame(frame, WIRE_FRAME_WRITE, packet);
+    case WIRE_FRAME_REPLY:
+        return check_frame(frame, WIRE_FRAME_REPLY, packet);
+    default:
+        return check_rare_frame(frame, packet);
+    }
+}
+
+__attribute__((flatten)) enum wire_drop wire_frames_open_signed(const struct wire_view *view)
+{
+    const uint32_t packet = IN(view->header.type % 16u);
+    const uint8_t *at = view->frames;
+    size_t left = (size_t)(view->end - at);
+    uint32_t frames = 0;
+    for (; left >= sizeof(struct wire_frame); frames++) {
+        const struct wire_frame *frame = (const struct wire_frame *)at;
+        if (TORC_UNLIKELY(!wire_frame_in_bounds(frame, left)))
+            return WIRE_DROP_bad_frame_length;
+        const enum wire_drop drop = check_any_frame(frame, packet);
+        if (TORC_UNLIKELY(drop != WIRE_TAKEN))
+            return drop;
+        at += frame->length;
+        left -= frame->length;
+    }
+    if (TORC_UNLIKELY(left != 0))
+        return WIRE_DROP_bad_frame_length;
+    return frames == view->header.frames && frames != 0 ? WIRE_TAKEN : WIRE_DROP_bad_frame_count;
+}

@@ -45,5 +45,7 @@ uint32_t wire_seal_as(struct wire_builder *builder, uint64_t cluster, uint8_t ve
  * known to be right. WIRE_TAKEN, bad_frame_length or bad_frame_count.
  */
 enum wire_drop wire_frames_open(const struct wire_view *view, uint32_t *crc, enum wire_drop *fault);
+/* The same without the packet's CRC. Returns the first thing that is wrong. */
+enum wire_drop wire_frames_open_signed(const struct wire_view *view);
 
 #endif

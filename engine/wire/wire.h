@@ -18,6 +18,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include <torc/driver.h>
+
 #include "engine/base/assert.h"
 #include "engine/wire/info.h"
 #include "engine/wire/messages.h"
@@ -59,6 +61,12 @@ struct wire_view {
     const uint8_t *frames;     /* first frame */
     const uint8_t *end;
 };
+
+/*
+ * A seal adds this to the length of a DATA, REQUEST or REPLY packet whose signature it has checked.
+ * wire_open then ignores the packet's CRC, since the signature covers more.
+ */
+#define WIRE_SIGNED (UINT32_C(1) << 31)
 
 /*
  * Checks a packet. `bytes` is what arrived: exactly what the header's `length` says. `cluster` is
@@ -167,6 +175,21 @@ static inline uint8_t *wire_extend(
  * `number`).
  */
 uint32_t wire_seal(struct wire_builder *builder, uint64_t cluster);
+
+/* The same for a DATA, REQUEST or REPLY packet of a burst. If it will be signed, its CRC is 0. */
+static inline uint32_t wire_seal_in(
+    const struct torc_burst *burst, struct wire_builder *builder, uint64_t cluster)
+{
+    struct wire_packet *header = (struct wire_packet *)builder->packet;
+    if (TORC_LIKELY(burst->is_signed == 0))
+        return wire_seal(builder, cluster);
+    header->magic = WIRE_MAGIC;
+    header->crc = 0;
+    header->version = WIRE_VERSION;
+    header->length = (uint16_t)builder->used;
+    header->frames = builder->frames;
+    return builder->used;
+}
 
 /*
  * The answer to a packet that wire_open called bad_version: a sealed REFUSE in `buffer` (at least

@@ -39,11 +39,12 @@ struct torc_burst {
     const struct torc_rx *rx;
     struct torc_tx *tx;
     uint32_t rx_count;
-    uint32_t tx_count; /* free buffers; 2 for each received packet and 64 more always suffice */
-    uint32_t tx_used;  /* out: number of buffers to send */
-    uint64_t now_ns;   /* monotonic time, read once a loop, after the receive burst */
-    uint64_t wake_ns;  /* out: time of the next step, unless a packet arrives before */
-    uint64_t slept_ns; /* time asleep since the last step, up to its wake_ns; 0 for a busy loop */
+    uint32_t tx_count;  /* free buffers; 2 for each received packet and 64 more always suffice */
+    uint32_t tx_used;   /* out: number of buffers to send */
+    uint32_t is_signed; /* 0; a seal sets it if it will sign all packets, which then need no CRC */
+    uint64_t now_ns;    /* monotonic time, read once a loop, after the receive burst */
+    uint64_t wake_ns;   /* out: time of the next step, unless a packet arrives before */
+    uint64_t slept_ns;  /* time asleep since the last step, up to its wake_ns; 0 for a busy loop */
 };
 
 #define TORC_RX_BURST 64u

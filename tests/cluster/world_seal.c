@@ -344,12 +344,14 @@ void world_seals_receive(
         struct torc_burst single = {
             .rx = burst->rx + i, .rx_count = burst->rx_count > 0 ? 1 : 0, .now_ns = burst->now_ns};
         seal_receive(seal, &single);
+        burst->is_signed = single.is_signed;
         if (single.rx_count == 0)
             continue;
-        if (single.rx[0].bytes < burst->rx[i].bytes) /* else it was taken as unsigned */
+        const uint32_t bytes = single.rx[0].bytes & ~WIRE_SIGNED;
+        if (bytes < burst->rx[i].bytes) /* else it was taken as unsigned */
             look_at_taken(seals, end, &burst->rx[i]);
         seals->rx[taken] = single.rx[0];
-        memcpy(seals->data[taken], single.rx[0].data, single.rx[0].bytes);
+        memcpy(seals->data[taken], single.rx[0].data, bytes);
         seals->rx[taken].data = seals->data[taken];
         taken++;
     }

@@ -234,6 +234,16 @@ static void end_hear(const struct world *world, const struct world_end *end, boo
 {
     if (world->hear == NULL || end->node == NULL)
         return;
+    uint8_t copy[WIRE_PACKET_BYTES];
+    const struct wire_packet *header = packet;
+    const bool lacks_crc =
+        world->seals != NULL && (sent || (bytes & WIRE_SIGNED) != 0) && header->crc == 0;
+    bytes &= ~WIRE_SIGNED;
+    if (lacks_crc) { /* listeners get it as it would be unsigned */
+        struct wire_builder builder = {memcpy(copy, packet, bytes), bytes, bytes, header->frames};
+        wire_seal(&builder, WORLD_CLUSTER);
+        packet = copy;
+    }
     struct world_heard heard = {end->id, end->worker, sent, other, packet, bytes};
     world->hear(world->hear_context, &heard);
 }

@@ -49,7 +49,6 @@ struct run {
     struct scans *scans;     /* NULL: nobody scans */
     struct planner *planner; /* NULL, both: nobody plans */
     struct transfer_rules *transfers;
-    struct scans *scans;   /* NULL: nobody scans */
     struct guests *guests; /* NULL: packets are not protected */
     struct stranger stranger;
     struct sim_digests digests;

@@ -82,6 +82,55 @@ static void what_is_encrypted_cannot_be_read(void **state)
     end_two(two);
 }
 
+static void each_packet_is_refused_cut_flipped_reflected_or_under_another_key(void **state)
+{
+    (void)state;
+    for (enum seal_mode mode = SEAL_SIGN; mode <= SEAL_ENCRYPT; mode++) {
+        const struct two two = make_two(mode, mode);
+        struct seal_end *other = seal_end_create(1003, mode);
+        seal_end_policy(other, mode, 3, 0);
+        for (enum sample sample = 0; sample < SAMPLES; sample++) {
+            seal_end_send(two.a, two.b, sample, 0);
+            uint8_t *packet = two.a->tx[0].data;
+            for (uint32_t at = 0; at < two.a->tx[0].bytes; at++) {
+                packet[at] ^= (uint8_t)(1u << at % 8);
+                assert_int_equal(seal_end_hear(two.b, two.a), 0);
+                packet[at] ^= (uint8_t)(1u << at % 8);
+                assert_int_equal(seal_end_take(two.b, two.a->address, packet, at), 0);
+            }
+            assert_int_equal(seal_end_hear(two.a, two.a), 0);
+            assert_int_equal(seal_end_hear(other, two.a), 0);
+            assert_int_equal(seal_end_hear(two.b, two.a), 1);
+        }
+        seal_end_destroy(other);
+        end_two(two);
+    }
+}
+
+/* A signature replaces the CRC of the data path's packets. It replaces no other check. */
+static void signed_packets_are_checked_like_others_but_for_their_crc(void **state)
+{
+    (void)state;
+    for (enum sample sample = 0; sample < SAMPLES; sample++) {
+        uint8_t packet[WIRE_PACKET_BYTES];
+        struct wire_view view;
+        const size_t bytes = sample_build(sample, packet);
+        const uint8_t type = ((const struct wire_packet *)packet)->type;
+        for (size_t at = offsetof(struct wire_packet, frames);
+             at < bytes && type >= WIRE_DATA && type <= WIRE_REPLY; at++) {
+            packet[at] ^= 0x11;
+            const enum wire_drop as_signed = wire_open(packet, bytes | WIRE_SIGNED, 0, &view);
+            enum wire_drop as_unsigned = wire_open(packet, bytes, SAMPLE_CLUSTER, &view);
+            if (as_unsigned == WIRE_DROP_bad_packet_crc) {
+                sample_reseal(packet, bytes);
+                as_unsigned = wire_open(packet, bytes, SAMPLE_CLUSTER, &view);
+            }
+            assert_int_equal(as_signed == WIRE_TAKEN, as_unsigned == WIRE_TAKEN);
+            sample_build(sample, packet);
+        }
+    }
+}
+
 static void a_sender_does_not_take_its_own_packets(void **state)
 {
     (void)state;
@@ -410,6 +459,8 @@ TEST_GROUP(seal)
         cmocka_unit_test(every_packet_passes_once),
         cmocka_unit_test(no_changed_byte_passes),
         cmocka_unit_test(what_is_encrypted_cannot_be_read),
+        cmocka_unit_test(each_packet_is_refused_cut_flipped_reflected_or_under_another_key),
+        cmocka_unit_test(signed_packets_are_checked_like_others_but_for_their_crc),
         cmocka_unit_test(a_sender_does_not_take_its_own_packets),
         cmocka_unit_test(another_secret_does_not_pass),
         cmocka_unit_test(unsigned_packets_pass_only_where_they_may),
