@@ -67,9 +67,8 @@ static void usage(FILE *to)
         "\n"
         "torc help VERB shows its options and examples. --seed ADDRESS[:PORT][,...] or TORC_SEED\n"
         "names some nodes of the cluster; the default is the members in /etc/torc/torc.yaml, "
-        "or\n" CLI_SEED_DEFAULT
-        ". TORC_KEYS names the key file of a cluster that takes signed packets\n"
-        "(torc help key). Words after -- are never options.\n"
+        "or\n" CLI_SEED_DEFAULT ". TORC_KEYS names an account's file or the cluster's key file\n"
+        "(torc help account, torc help key). Words after -- are never options.\n"
         "\n"
         "Exit status:\n",
         to);

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include <torc/client.h>
+#include <torc/account.h>
 
 #define SECOND 1000000000ull
 #define ONE    "1111111111111111111111111111111111111111111111111111111111111111"
@@ -124,6 +124,78 @@ static void test_a_client_without_the_key_hears_why(void **state)
     end_all(&cluster);
 }
 
+static struct torc_client *connect_as(
+    const struct torcd_cluster *cluster, const char *name, const char *secret)
+{
+    const struct torc_client_options options = {.account = name, .secret = secret};
+    struct torc_client *client = NULL;
+    char seed[32];
+    snprintf(seed, sizeof seed, "127.0.0.1:%u", cluster->port[0]);
+    assert_int_equal(torc_client_create(seed, &options, &client, NULL, 0), 0);
+    return client;
+}
+
+static enum torc_status put(struct torc_client *client, const char *key)
+{
+    static const char value[5000];
+    struct torc_result result;
+    (void)torc_put(client, key, strlen(key), value, sizeof value, 10 * SECOND, &result);
+    return result.status;
+}
+
+static void test_an_account_is_added_used_renewed_and_removed(void **state)
+{
+    const struct torc_account wanted = {
+        .name = "shop", .rights = TORC_RIGHT_WRITE, .prefixes = 1, .prefix = {{5, "shop/"}}};
+    char secret[TORC_ACCOUNT_SECRET_BYTES], renewed[TORC_ACCOUNT_SECRET_BYTES];
+    struct torcd_cluster cluster;
+    struct torc_changed changed;
+    struct torc_account account;
+    (void)state;
+    start_all(&cluster);
+    write_keys(&cluster, "protect: encrypt\nkey 1 " ONE "\n", 0600);
+    struct torc_client *owner = connect_with(&cluster, keys_path(&cluster));
+    write_until(&cluster, owner, ": protect: encrypt, key 1");
+    assert_int_equal(torc_client_account(owner, SECOND, NULL), -TORC_ENOTFOUND);
+    assert_int_equal(
+        torc_client_account_change(owner, TORC_ACCOUNT_ADD, &wanted, 10 * SECOND, secret, &changed),
+        0);
+    struct torc_client *shop = connect_as(&cluster, "shop", secret);
+    assert_int_equal(torc_client_account(shop, 0, &account), -TORC_EAGAIN);
+    assert_int_equal(torc_client_account(shop, 10 * SECOND, &account), 0);
+    assert_memory_equal(account.prefix, wanted.prefix, sizeof wanted.prefix);
+    assert_int_equal(put(shop, "shop/a"), TORC_STATUS_OK);
+    assert_int_equal(put(shop, "shop"), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(torc_client_stats(shop, 1, 10 * SECOND, renewed, sizeof renewed), -TORC_EPERM);
+    assert_int_equal(
+        torc_client_account_change(shop, TORC_ACCOUNT_REMOVE, &wanted, SECOND, NULL, &changed),
+        -TORC_EPERM);
+    struct torc_client *misnamed = connect_as(&cluster, "shoq", secret);
+    assert_int_equal(torc_client_account(misnamed, 10 * SECOND, NULL), -TORC_EPERM);
+    assert_non_null(strstr(torc_client_trouble(misnamed), "the name or secret is wrong"));
+    assert_true(torcd_says(&cluster, 1, "account: refused_secret"));
+    torc_client_close(misnamed);
+
+    assert_int_equal(torc_client_account_change(
+                         owner, TORC_ACCOUNT_RENEW, &wanted, 10 * SECOND, renewed, &changed),
+        0);
+    assert_int_equal(put(shop, "shop/a"), TORC_STATUS_DENIED);
+    torc_client_close(shop);
+    shop = connect_as(&cluster, "shop", renewed);
+    assert_int_equal(put(shop, "shop/a"), TORC_STATUS_OK);
+    assert_int_equal(torc_client_accounts(owner, 10 * SECOND, &account, 1), 1);
+    assert_int_equal(account.renewals, 1);
+    assert_int_equal(torc_client_account_change(
+                         owner, TORC_ACCOUNT_REMOVE, &wanted, 10 * SECOND, NULL, &changed),
+        0);
+    assert_int_equal(put(shop, "shop/a"), TORC_STATUS_DENIED);
+    assert_non_null(strstr(torc_client_trouble(shop), "no such account"));
+    assert_int_equal(torc_client_accounts(owner, 10 * SECOND, NULL, 0), 0);
+    torc_client_close(shop);
+    torc_client_close(owner);
+    end_all(&cluster);
+}
+
 /* Protection neither falls by accident, nor does a node begin without what it was to have. */
 static void test_a_file_that_is_not_safe_changes_nothing_and_starts_nothing(void **state)
 {
@@ -150,6 +222,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_nodes_that_run_get_signatures_and_another_key_and_none),
         cmocka_unit_test(test_a_client_without_the_key_hears_why),
+        cmocka_unit_test(test_an_account_is_added_used_renewed_and_removed),
         cmocka_unit_test(test_a_file_that_is_not_safe_changes_nothing_and_starts_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,6 +10,7 @@
 
 #include <torc/error.h>
 
+#include "drivers/host/account.h"
 #include "drivers/host/keys.h"
 #include "tests/harness/group.h"
 
@@ -45,6 +46,13 @@ static void each_fault_is_named(void **state)
         {"protect: maybe\n", "keys:1: protect must be none, offer, sign or encrypt"},
         {"protect:\n", "keys:1: protect must be none, offer, sign or encrypt"},
         {"protect: sign\nprotect: sign\n", "keys:2: protect is given twice"},
+        {"account shop\n", "keys:1: an account is"},
+        {"account sh/op torc-1-7-" TWO "\n", "keys:1: an account's name"},
+        {"account shop torc-1-0-" TWO "\n", "keys:1: an account's secret"},
+        {"account shop torc-1-65536-" TWO "\n", "keys:1: an account's secret"},
+        {"account shop torc-1-7-" TWO "1\n", "keys:1: an account's secret"},
+        {"account shop torc-1-7-" TWO "\nprotect: none\n", "keys:2: an account's file has only"},
+        {"protect: sign\naccount shop torc-1-7-" TWO "\n", "keys:2: an account's file has only"},
         {"protect sign\n", "keys:1: expected"},
         {"protect: sign\nkey 0 " ONE "\n", "keys:2: expected \"key NUMBER"},
         {"protect: sign\nkey 1x " ONE "\n", "keys:2: expected \"key NUMBER"},
@@ -156,6 +164,35 @@ static void a_fingerprint_is_of_the_whole_key(void **state)
     assert_string_equal(first, second);
 }
 
+/* The digits were computed from docs/PROTOCOL.md with Python's hmac. Secrets that were handed out
+ * must go on working. */
+static void a_secret_is_right_only_with_its_name_salt_and_key(void **state)
+{
+    static const char right[] =
+        "torc-2-7-fea519ec9130f6dc07c79222afa4af9f85fbf7bd7762107edf429a1cf307fa09";
+    char error[HOST_KEYS_ERROR_BYTES], secret[TORC_ACCOUNT_SECRET_BYTES];
+    struct account row[8] = {[6] = {.id = 6, .name = "other"}, [7] = {.id = 7, .name = "shop"}};
+    const struct account_table table = {.row = row, .slots = 8};
+    struct seal_policy policy;
+    (void)state;
+    row[6].salt = row[7].salt = 0x0123456789abcdefu;
+    assert_int_equal(
+        host_keys_parse("keys", "protect: sign\nkey 1 " ONE "\nkey 2 " TWO, &policy, error), 0);
+    host_account_secret(&policy.secret[1], &row[7], secret);
+    assert_string_equal(secret, right);
+    assert_ptr_equal(host_account_check(&policy, &table, "shop", right), &row[7]);
+    assert_null(host_account_check(&policy, &table, "other", right));
+    assert_null(host_account_check(&(struct seal_policy){0}, &table, "shop", ""));
+    for (size_t bytes = sizeof right - 1; bytes-- > 0;) {
+        secret[bytes] = 0;
+        assert_null(host_account_check(&policy, &table, "shop", secret));
+    }
+    host_account_secret(&policy.secret[0], &row[7], secret);
+    assert_ptr_equal(host_account_check(&policy, &table, "shop", secret), &row[7]);
+    row[7].salt++;
+    assert_null(host_account_check(&policy, &table, "shop", right));
+}
+
 TEST_GROUP(host_keys)
 {
     const struct CMUnitTest tests[] = {
@@ -164,6 +201,7 @@ TEST_GROUP(host_keys)
         cmocka_unit_test(a_file_that_others_may_read_is_refused),
         cmocka_unit_test(a_change_is_seen_once),
         cmocka_unit_test(the_file_stands_beside_the_configuration),
+        cmocka_unit_test(a_secret_is_right_only_with_its_name_salt_and_key),
         cmocka_unit_test(a_fingerprint_is_of_the_whole_key),
     };
     return GROUP_RUN(tests);
