@@ -9,9 +9,9 @@
  * commands from standard input, and answers each with one line:
  *
  *   fill 5000           0 hits, 5000 misses
- *   stat                5000 keys: node 1 has 1012, node 2 has 987, node 3 has 1003, ...
+ *   stat                5000 keys: node 1 has 1011, node 2 has 1016, node 3 has 971, ...
  *   kill 3              8 of 40 partitions moved
- *   fill 5000           3997 hits, 1003 misses
+ *   fill 5000           4029 hits, 971 misses
  *   start 3             8 of 40 partitions moved
  *   fill 5000           5000 hits, 0 misses
  *
@@ -224,7 +224,7 @@ static void call(struct cache *cache, const char *verb, const char *key, const c
     if (code == 0)
         printf("%.*s\n", (int)result.value_bytes, (const char *)result.value);
     else
-        puts(torc_strerror(code));
+        puts(code == -TORC_ENOTFOUND ? "not found" : torc_strerror(code));
 }
 
 /* False at the command quit. */
