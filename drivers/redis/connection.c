@@ -87,7 +87,9 @@ static bool wants_requests(const struct connection *connection)
 
 bool connection_wants_bytes(const struct connection *connection)
 {
-    return !connection->has_finished && wants_requests(connection);
+    /* How long a request may be depends on how the login ends. */
+    const bool is_logging_in = connection->login == NULL && connection->is_held;
+    return !connection->has_finished && !is_logging_in && wants_requests(connection);
 }
 
 /* Moves the request under way to an input that has `least` bytes more. False: no memory. */
@@ -121,9 +123,14 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
         return NULL;
     if (input != NULL && input->holders == 1 && connection->begin == connection->end)
         connection->begin = connection->end = 0;
+    const bool may_grow =
+        connection->login != NULL || connection->end - connection->begin + least <= INPUT_BYTES;
     if ((input == NULL || input->capacity - connection->end < least) &&
-        !enlarge(connection, least)) {
-        request_refuse(parser);
+        !(may_grow && enlarge(connection, least))) {
+        if (may_grow)
+            request_refuse(parser);
+        else
+            request_refuse_stranger(parser);
         work(connection);
         if (!enlarge(connection, 1))
             return NULL;

@@ -27,6 +27,11 @@ void request_refuse(struct request_parser *parser)
     REFUSE(parser, "OOM torc-redis has no memory left for this request: send fewer at once");
 }
 
+void request_refuse_stranger(struct request_parser *parser)
+{
+    REFUSE(parser, "NOAUTH Authentication required.");
+}
+
 static void add_word(struct request_parser *parser, size_t at, size_t bytes)
 {
     const struct request_word word = {.at = (uint32_t)at, .bytes = (uint32_t)bytes};

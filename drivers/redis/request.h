@@ -62,6 +62,9 @@ enum request_state request_parse(struct request_parser *parser, uint8_t *bytes, 
 /* The caller has no memory for the request under way: what is left of it will be dropped. */
 void request_refuse(struct request_parser *parser);
 
+/* The same if the client has not logged in, and so gets no more memory. */
+void request_refuse_stranger(struct request_parser *parser);
+
 /* Forgets the request, but keeps the memory for words. */
 void request_next(struct request_parser *parser);
 

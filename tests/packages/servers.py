@@ -21,7 +21,7 @@ PATIENCE_S = 120
 HUB = f"torc-{os.getpid()}"  # the network namespace with the bridge
 ADDRESS = "10.0.0.{}"
 APPLICATION = Path(__file__).resolve().parent.parent / "redis/application.py"
-INSTALL = "apt-get install -y --no-download --no-install-recommends"
+INSTALL = "apt-get install -y --no-install-recommends"
 
 
 def run(*command: str | Path, given: str = "") -> str:
@@ -61,7 +61,8 @@ class Server:
         run("ip", "-n", HUB, "link", "add", f"n{self.node}", "type", "veth", "peer", "eth0", "netns", self.name)
         run("ip", "-n", HUB, "link", "set", f"n{self.node}", "master", "bridge", "up")
         run("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0")
-        run("ip", "-n", self.name, "link", "set", "eth0", "up")
+        for link in ("lo", "eth0"):
+            run("ip", "-n", self.name, "link", "set", link, "up")
 
     def boot(self) -> None:
         def enter_groups() -> None:
@@ -71,7 +72,8 @@ class Server:
         self.nspawn = subprocess.Popen(
             ["systemd-nspawn", "--boot", "--quiet", "--register=no", "--console=passive", "--resolv-conf=off",
              "--link-journal=no", f"--directory={self.root}", f"--network-namespace-path=/run/netns/{self.name}",
-             *(["--keep-unit"] if self.groups else [])], preexec_fn=enter_groups)
+             *(["--keep-unit"] if self.groups else [])], preexec_fn=enter_groups,
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
         wait(f"server {self.node} has booted",
              lambda: self.shell("systemctl is-system-running || true") in ("running", "degraded"))
 

@@ -54,6 +54,23 @@ static void test_commands_behind_a_login_wait_for_it(void **state)
     }
 }
 
+static void test_a_long_request_gets_memory_only_after_a_login(void **state)
+{
+    (void)state;
+    static const char head[] = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$500000\r\n", value[500000];
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    say(table, head);
+    say_bytes(table, value, sizeof value, SIZE_MAX);
+    assert_true(table->door.budget.used < 2 * INPUT_BYTES);
+    check(table, "\r\n", NOAUTH);
+    table->bytes = 0;
+    say(table, "AUTH shop torc-1\r\n");
+    say(table, head);
+    say_bytes(table, value, sizeof value, SIZE_MAX);
+    check(table, "\r\nSTRLEN k\r\n", "+OK\r\n:500000\r\n");
+    clear(table);
+}
+
 static void test_calls_use_the_client_of_their_account(void **state)
 {
     (void)state;
@@ -153,6 +170,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_right_secret_logs_in),
         cmocka_unit_test(test_commands_behind_a_login_wait_for_it),
+        cmocka_unit_test(test_a_long_request_gets_memory_only_after_a_login),
         cmocka_unit_test(test_calls_use_the_client_of_their_account),
         cmocka_unit_test(test_connections_of_an_account_share_a_client),
         cmocka_unit_test(test_a_renewed_account_is_logged_out),
