@@ -170,6 +170,7 @@ bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64
     struct kv_bucket *home;
     search.kv = kv;
     search.count = 0;
+    search.oldest = (struct kv_spot){0}; /* gcc 14 does not see that a search sets it */
     if (MUTANT(evicts_the_written))
         except = 0;
     const struct kv_due due = kv_due_next(kv, vnode, &home);
