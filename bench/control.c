@@ -201,7 +201,8 @@ int main(int argc, char **argv)
         cluster.nodes, cluster.partitions, cluster.heartbeat_ns / MS, "", "took s", "packets", "MB",
         "leader sent", "MB", "received", "MB", "others", "lost", "leader ms", "longest");
     run_until(&cluster, "elects, leases", is_leased);
-    run_for(&cluster, "at rest", 500 * MS);
+    run_for(&cluster, "sets the quota", 15 * cluster.heartbeat_ns);
+    run_for(&cluster, "at rest", 20 * cluster.heartbeat_ns);
     cluster.node[victim_of(&cluster)].alive = false;
     run_until(&cluster, "a member dies", is_down);
     run_until(&cluster, "its replicas move", is_whole);

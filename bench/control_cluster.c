@@ -76,7 +76,7 @@ static void state_form(struct state *state, const struct cluster *cluster)
     apply(state, command, bytes);
 }
 
-static void state_member_up(struct state *state, uint32_t index)
+static void state_member_up(struct state *state, const struct cluster *cluster, uint32_t index)
 {
     uint8_t command[COMMAND_BYTES];
     uint16_t bytes = command_start(command, COMMAND_ADD, 0);
@@ -92,6 +92,7 @@ static void state_member_up(struct state *state, uint32_t index)
     struct command_up *up = (struct command_up *)command;
     up->id = index + 1;
     up->workers = 1;
+    up->lease = (uint16_t)(10 * cluster->heartbeat_ns / MS);
     up->incarnation = incarnation_of(index);
     up->disk = disk_of(index);
     apply(state, command, bytes);
@@ -131,8 +132,8 @@ void image_make(struct cluster *cluster)
     state_create(&state, &arena, cluster->partitions, 3, TORC_NODES_MAX);
     state_form(&state, cluster);
     for (uint32_t i = 0; i < cluster->nodes; i++)
-        state_member_up(&state, i);
-    apply(&state, claim, command_start(claim, COMMAND_CLAIM, 0));
+        state_member_up(&state, cluster, i);
+    apply(&state, claim, command_start(claim, COMMAND_CLAIM, COMMAND_CLAIM_SPREADS));
     image_write(cluster, &state);
 }
 

@@ -223,6 +223,9 @@ unsigned state_full_up(const struct state *state, uint32_t partition);
 uint32_t state_replicas_of(const struct state *state, uint16_t slot);
 uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list, uint32_t room);
 
+/* state_replicas_of for all slots, into replicas[slots], in one pass over the chains. */
+void state_count_replicas(const struct state *state, uint32_t *replicas);
+
 /* Is everything as it must be? For tests: looks at all. */
 bool state_sound(const struct state *state);
 

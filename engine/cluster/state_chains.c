@@ -215,6 +215,15 @@ uint32_t state_replicas_of(const struct state *state, uint16_t slot)
     return count;
 }
 
+void state_count_replicas(const struct state *state, uint32_t *replicas)
+{
+    for (uint16_t i = 0; i < state->slots; i++)
+        replicas[i] = 0;
+    for (uint32_t p = 0; p < state->places; p++)
+        for (unsigned i = 0; i < (unsigned)state->chain[p].length + state->chain[p].joined; i++)
+            replicas[state_places(state, p)[i].member]++;
+}
+
 uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list, uint32_t room)
 {
     uint32_t count = 0;

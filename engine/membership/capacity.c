@@ -133,6 +133,23 @@ static bool is_unserved(const struct membership *m)
     return false;
 }
 
+/* True if a drained member that is up still has a replica. */
+static bool is_being_emptied(const struct state *state)
+{
+    uint32_t replicas[TORC_NODES_MAX];
+    bool counted = false;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        if (state->member[i].state != STATE_UP || (state->member[i].flags & STATE_DRAINING) == 0)
+            continue;
+        if (!counted)
+            state_count_replicas(state, replicas);
+        counted = true;
+        if (replicas[i] > 0)
+            return true;
+    }
+    return false;
+}
+
 static bool is_usable(const struct membership *m, uint16_t slot)
 {
     return m->state.member[slot].state == STATE_UP && m->state.member[slot].flags == 0 &&
@@ -183,7 +200,7 @@ static bool look_at_rooms(struct membership *m)
     uint32_t usable = 0;
     rooms->held = rooms->now = UINT32_MAX;
     rooms->fullest = 0;
-    rooms->empties = m->state.claimed && is_unserved(m);
+    rooms->empties = m->state.claimed && (is_unserved(m) || is_being_emptied(&m->state));
     rooms->complete = true;
     for (uint16_t i = 0; i < m->state.slots; i++)
         usable += is_usable(m, i);
@@ -198,8 +215,6 @@ static bool look_at_rooms(struct membership *m)
         if (!capacity_of_member(m, i, &room))
             return false;
         look_at_quotas(m, i, &room, usable);
-        rooms->empties |=
-            (member->flags & STATE_DRAINING) != 0 && state_replicas_of(&m->state, i) > 0;
         if (!is_usable(m, i))
             continue;
         rooms->member[i] = room_of(member, &room);

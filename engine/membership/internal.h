@@ -417,8 +417,8 @@ bool buckets_propose_forget(struct membership *m);
 uint64_t pace_vnode_bytes(struct membership *m, uint16_t slot);
 /* Call after each change of chains, with what was known of them before. */
 void pace_update(struct membership *m);
-/* Notes that a joiner has caught up with what it copied from that member. */
-void pace_note_joined(struct membership *m, uint16_t source);
+/* Notes that a joiner has caught up with a chain whose head is that member. */
+void pace_note_joined(struct membership *m, uint16_t head);
 /* True if enough was copied under this leader to know how fast nodes copy. */
 bool pace_is_measured(const struct membership *m);
 /* Bytes a second that a node copies: as measured, or else a guess. */

@@ -296,10 +296,16 @@ static bool lead_down(struct membership *m)
 static bool lead_remove(struct membership *m)
 {
     uint8_t command[COMMAND_BYTES];
+    uint32_t replicas[TORC_NODES_MAX];
+    bool counted = false;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        if (member->state == STATE_FREE || (member->flags & STATE_LEAVING) == 0 ||
-            voters_has(m, i) || state_replicas_of(&m->state, i) > 0)
+        if (member->state == STATE_FREE || (member->flags & STATE_LEAVING) == 0 || voters_has(m, i))
+            continue;
+        if (!counted)
+            state_count_replicas(&m->state, replicas);
+        counted = true;
+        if (replicas[i] > 0)
             continue;
         uint16_t bytes = command_start(command, COMMAND_REMOVE, 0);
         ((struct command_member *)command)->id = member->id;

@@ -133,7 +133,7 @@ static bool steps_of_facts(struct membership *m)
         }
         if (fact->what == WIRE_FACT_CAUGHT_UP) {
             steps_add(&steps, COMMAND_PROMOTE, fact->partition, place[chain->length].member, 0);
-            pace_note_joined(m, fact->slot);
+            pace_note_joined(m, place[0].member);
         } else {
             const uint8_t type = fact->what == WIRE_FACT_DIFFERS ? COMMAND_LEAVER : COMMAND_LEAVE;
             steps_add(&steps, type, fact->partition, fact->slot, 0);

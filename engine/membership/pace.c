@@ -48,9 +48,9 @@ void pace_update(struct membership *m)
     }
 }
 
-void pace_note_joined(struct membership *m, uint16_t source)
+void pace_note_joined(struct membership *m, uint16_t head)
 {
-    const uint64_t bytes = pace_vnode_bytes(m, source);
+    const uint64_t bytes = pace_vnode_bytes(m, head);
     m->pace.bytes += bytes;
     m->pace.done_bytes += bytes;
     m->pace.done++;

@@ -43,12 +43,18 @@ static bool next_transfer(
         const uint32_t settled = (uint32_t)plan_settled(now, target);
         at[1] = at[1] > settled ? at[1] : settled;
         while (at[1] < target->length) {
-            const uint16_t to = target->member[at[1]++],
-                           from = transfers_source(&m->state, at[0], to);
-            if (from == STATE_NO_SLOT)
+            const uint32_t position = at[1]++;
+            const uint16_t to = target->member[position],
+                           tail = transfers_source(&m->state, at[0], to);
+            if (tail == STATE_NO_SLOT)
                 continue;
-            *out = (struct transfer){
-                .place = at[0], .from = from, .to = to, .bytes = share[from].vnode_bytes};
+            /* Members join one after the other, each behind the one before. */
+            const uint16_t from = position > settled ? target->member[position - 1] : tail;
+            *out = (struct transfer){.place = at[0],
+                .from = from,
+                .to = to,
+                .bytes = share[now->member[0]].vnode_bytes != 0 ? share[now->member[0]].vnode_bytes
+                                                                : share[tail].vnode_bytes};
             return true;
         }
     }

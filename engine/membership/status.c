@@ -281,6 +281,21 @@ static void status_chains(struct membership *m, struct text *text)
 
 /* ---- memory ---- */
 
+/* True if a member of a lower slot is the same for capacities: the loss of either leaves as much.
+ */
+static bool has_earlier_twin(struct membership *m, uint16_t slot)
+{
+    const struct room_member *one = &m->capacity.member[slot];
+    for (uint16_t i = 0; i < slot; i++) {
+        const struct room_member *other = &m->capacity.member[i];
+        if (other->workers == one->workers && other->rack == one->rack &&
+            other->slots == one->slots && other->blocks == one->blocks && other->max == one->max &&
+            services_lacked(m, i) == services_lacked(m, slot))
+            return true;
+    }
+    return false;
+}
+
 /* The leader: what each partition may hold, and whether all replicas would find memory if any one
  * member were lost. */
 static void status_rooms(struct membership *m, struct text *text)
@@ -289,7 +304,8 @@ static void status_rooms(struct membership *m, struct text *text)
     if (!m->leader.leading || !capacity_is_configured(m) || !capacity_update(m))
         return;
     for (uint16_t i = 0; i < m->state.slots && spare; i++)
-        spare = m->capacity.member[i].workers == 0 || capacity_suffices_without(m, i);
+        spare = m->capacity.member[i].workers == 0 || has_earlier_twin(m, i) ||
+                capacity_suffices_without(m, i);
     line(text, "memory.partition", (uint64_t)m->state.shape.class.kv_blocks * ROOM_BLOCK_BYTES);
     line(text, "memory.partition_max", (uint64_t)m->capacity.fits * ROOM_BLOCK_BYTES);
     line_text(text, "memory.survives_loss", spare ? "yes" : "no");

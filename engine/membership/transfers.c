@@ -170,8 +170,9 @@ static void walk_chain(struct queue *queue, uint32_t place, transfers_visit *vis
             if (again != (round == 1) || state_is_joiner(state, place, to) ||
                 state->member[to].state != STATE_UP || state->member[to].flags != 0)
                 continue;
+            const uint16_t tail = transfers_source(state, place, to);
+            transfer.source = transfer.follows && tail != STATE_NO_SLOT ? transfer.target : tail;
             transfer.target = to;
-            transfer.source = transfers_source(state, place, to);
             transfer.why = why_queued(queue, &transfer);
             visit(context, &transfer);
             transfer.follows = true;

@@ -71,18 +71,19 @@ struct left {
 };
 
 struct sums {
+    const struct state *state;
     struct left left[TORC_NODES_MAX];
     uint32_t queued, by_why[TRANSFER_WHY_END];
     uint64_t queued_bytes;
 };
 
-/* Returns the estimated bytes. */
-static uint64_t add_left(struct sums *sums, uint16_t source, uint16_t target)
+/* Returns the estimated bytes, by the head: members that have just joined report too little. */
+static uint64_t add_left(struct sums *sums, uint32_t place, uint16_t source, uint16_t target)
 {
     sums->left[target].in++;
     if (source == STATE_NO_SLOT)
         return 0;
-    const uint64_t bytes = sums->left[source].vnode_bytes;
+    const uint64_t bytes = sums->left[state_places(sums->state, place)[0].member].vnode_bytes;
     sums->left[source].out++;
     sums->left[source].out_bytes += bytes;
     sums->left[target].in_bytes += bytes;
@@ -94,7 +95,7 @@ static void add_queued(void *context, const struct transfer_queued *transfer)
     struct sums *sums = context;
     sums->queued++;
     sums->by_why[transfer->why]++;
-    sums->queued_bytes += add_left(sums, transfer->source, transfer->target);
+    sums->queued_bytes += add_left(sums, transfer->place, transfer->source, transfer->target);
 }
 
 static void write_running(const struct state *state, struct text *text, struct sums *sums)
@@ -106,7 +107,7 @@ static void write_running(const struct state *state, struct text *text, struct s
         write_name(state, text, "transfer.", p);
         field(text, " from=", state->member[tail[0].member].id);
         field(text, " to=", state->member[tail[1].member].id);
-        line(text, " bytes=", add_left(sums, tail[0].member, tail[1].member));
+        line(text, " bytes=", add_left(sums, p, tail[0].member, tail[1].member));
     }
 }
 
@@ -143,7 +144,7 @@ static void write_limits(const struct membership *m, struct text *text)
 
 static void write_cluster(struct membership *m, struct text *text)
 {
-    struct sums sums = {0};
+    struct sums sums = {.state = &m->state};
     struct transfer_counts counts;
     const uint64_t now_ns = membership_now(m);
     transfers_count(&m->state, &counts);

@@ -226,17 +226,18 @@ static void look_who_is_down(struct membership *m)
 }
 
 /* Notes since when drained members have held no replica. A new leader notes the same time for all
- * that it finds. This reads all chains for each member, so it is done only after a change. */
+ * that it finds. This reads all chains, so it is done only after a change. */
 static void look_who_is_empty(struct membership *m)
 {
     if (m->leader.emptied_looked && m->leader.emptied_changes == m->state.changes)
         return;
+    uint32_t replicas[TORC_NODES_MAX];
     m->leader.emptied_changes = m->state.changes;
+    state_count_replicas(&m->state, replicas);
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         uint64_t *since_ns = &m->leader.emptied_ns[i];
-        if (member->state == STATE_FREE || (member->flags & STATE_DRAINING) == 0 ||
-            state_replicas_of(&m->state, i) > 0)
+        if (member->state == STATE_FREE || (member->flags & STATE_DRAINING) == 0 || replicas[i] > 0)
             *since_ns = 0;
         else if (*since_ns == 0)
             *since_ns = m->leader.emptied_looked ? membership_now(m) + i : m->leader.since_ns;
@@ -312,10 +313,11 @@ static uint32_t count_voters(const struct membership *m)
     uint32_t voters = 0, stay = 0;
     for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
         const struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.role != RAFT_VOTER)
+            continue;
         const uint16_t slot = slot_of_raft(m, info.id);
-        voters += info.role == RAFT_VOTER;
-        stay += info.role == RAFT_VOTER &&
-                (slot == STATE_NO_SLOT || (m->state.member[slot].flags & STATE_LEAVING) == 0);
+        voters++;
+        stay += slot == STATE_NO_SLOT || (m->state.member[slot].flags & STATE_LEAVING) == 0;
     }
     return voters == 1 && !MUTANT(voters_as_at_first) ? stay : voters;
 }
@@ -328,6 +330,8 @@ static bool voters_promote(struct membership *m)
 {
     const uint32_t due = voters_due(m);
     uint32_t voters = count_voters(m);
+    if (voters >= due)
+        return false;
     if (voters >= m->peers.voters && voters % 2 == 1 && substitutes(m) < 2 && !MUTANT(voters_even))
         return false;
     for (uint16_t i = 0; i < m->state.slots && voters < due; i++) {
