@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 #include <time.h>
 
+#define ADOPT_SLEEP_NS   50000u     /* until control looks again whether workers use a new ring */
 #define CONTROL_SLEEP_NS 10000000u  /* maximum time between two steps */
 #define WATCH_NS         50000000u  /* between two checks of the node's state */
 #define PORT_NS          500000000u /* between two checks of the port */
@@ -108,7 +109,9 @@ static void *control_main(void *argument)
             port_ns = now_ns + PORT_NS;
         }
         host_question_answer(node);
-        const uint64_t pause_ns = next_ns > now_ns ? next_ns - now_ns : 0;
+        /* A thread that spins would keep a worker on the same processor from adopting the ring. */
+        const uint64_t soon_ns = node_control_awaits_workers(node->engine) ? ADOPT_SLEEP_NS : 0;
+        const uint64_t pause_ns = next_ns > now_ns ? next_ns - now_ns : soon_ns;
         control_sleep(node, pause_ns < sleep_ns ? pause_ns : sleep_ns);
     }
     host_disk_watch(node);

@@ -315,6 +315,14 @@ enum meeting_left node_left(const struct node *node)
     return (enum meeting_left)__atomic_load_n(&node->meeting.left, __ATOMIC_ACQUIRE);
 }
 
+bool node_control_awaits_workers(struct node *node)
+{
+    for (uint32_t w = 0; w < node->meeting.workers; w++)
+        if (mailbox_peek(&node->meeting.worker[w].to_control) != NULL)
+            return false;
+    return node->control->old != NULL;
+}
+
 bool node_worker_called(const struct node *node, unsigned worker)
 {
     const struct meeting *meeting = &node->meeting;

@@ -136,6 +136,9 @@ uint64_t node_control_step(struct node *node, uint64_t now_ns);
  */
 bool node_worker_called(const struct node *node, unsigned worker);
 
+/* Control's thread: true if it has no packet to handle, and waits for workers to adopt a ring. */
+bool node_control_awaits_workers(struct node *node);
+
 /* After a worker's step, on its thread: how often it has left something for control so far. The
  * host wakes control when that is more. */
 uint64_t node_control_mail(const struct node *node, unsigned worker);

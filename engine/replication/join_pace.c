@@ -7,11 +7,14 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
 
-#define PACE_SECOND_NS  1000000000u
-#define PACE_BURST_NS   1000000u /* one request is for what the bandwidth allows in this time */
+#define PACE_SECOND_NS   1000000000u
+#define PACE_BURST_NS    1000000u /* one request is for what the bandwidth allows in this time */
 /* Bytes a second of a worker, however many its node has. With less, a tail would end a snapshot
  * as idle between two requests. */
-#define PACE_WORKER_MIN 4096u
+#define PACE_WORKER_MIN  4096u
+#define PACE_PIECES_BUSY 4u        /* of one request while clients are active */
+#define PACE_BUSY_NS     10000000u /* clients count as active for so long after a request */
+#define PACE_LONG_BYTES  131072u   /* a shorter snapshot is over before it matters */
 
 static uint16_t workers_of(const struct ring *ring, uint32_t place, uint8_t position)
 {
@@ -35,11 +38,29 @@ static uint64_t pace_bandwidth(const struct vnode_set *set, uint32_t vnode)
     return share > PACE_WORKER_MIN ? share : PACE_WORKER_MIN;
 }
 
-uint16_t join_pace_pieces(const struct vnode_set *set, const struct vnode_fetch *fetch)
+/*
+ * A worker serves nobody while it reads or restores the pieces of one request. So a long snapshot
+ * comes in small requests while clients are active. They grow if the joiner falls behind.
+ */
+static uint32_t pieces_beside_clients(struct vnode_set *set, const struct vnode_fetch *fetch)
+{
+    const uint64_t served = set->counters->entries_received + set->counters->client_requests;
+    if (served != set->join_served) {
+        set->join_served = served;
+        set->join_served_ns = set->chains.now_ns;
+    }
+    const bool is_busy = served != 0 && set->chains.now_ns - set->join_served_ns < PACE_BUSY_NS;
+    if (!is_busy || fetch->bytes < PACE_LONG_BYTES)
+        return VNODE_FETCH_PIECES;
+    return PACE_PIECES_BUSY << set->vnode[fetch->vnode].join_tries / 2;
+}
+
+uint16_t join_pace_pieces(struct vnode_set *set, const struct vnode_fetch *fetch)
 {
     const uint64_t bandwidth = pace_bandwidth(set, fetch->vnode);
-    const uint64_t pieces = 1 + bandwidth / (PACE_SECOND_NS / PACE_BURST_NS) / WIRE_PACKET_BYTES;
-    return bandwidth != 0 && pieces < VNODE_FETCH_PIECES ? (uint16_t)pieces : VNODE_FETCH_PIECES;
+    const uint64_t allowed = 1 + bandwidth / (PACE_SECOND_NS / PACE_BURST_NS) / WIRE_PACKET_BYTES;
+    const uint32_t pieces = pieces_beside_clients(set, fetch);
+    return (uint16_t)(bandwidth != 0 && allowed < pieces ? allowed : pieces);
 }
 
 void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes)

@@ -200,8 +200,9 @@ struct vnode_set {
     struct vnode_fetch fetch[VNODE_FETCHES];
     struct vnode_early *early; /* [VNODE_FETCHES * VNODE_FETCH_PIECES] */
     uint32_t join_percent;
-    uint64_t join_bandwidth; /* of this node (ring/transfer.h) */
-    uint64_t join_paid_ns;   /* what was fetched has used up the bandwidth until then */
+    uint64_t join_bandwidth;              /* of this node (ring/transfer.h) */
+    uint64_t join_served, join_served_ns; /* requests and entries so far, and when that grew */
+    uint64_t join_paid_ns; /* what was fetched has used up the bandwidth until then */
     const struct chain_outlet *outlet;
     void (*report)(
         void *context, uint32_t vnode); /* a vnode's report changed; NULL: nobody hears */

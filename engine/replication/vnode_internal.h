@@ -136,7 +136,7 @@ static inline bool join_is_limited(const struct vnode_set *set)
            set->join_bandwidth != TRANSFER_BANDWIDTH_NONE;
 }
 /* Number of pieces to request at once. */
-uint16_t join_pace_pieces(const struct vnode_set *set, const struct vnode_fetch *fetch);
+uint16_t join_pace_pieces(struct vnode_set *set, const struct vnode_fetch *fetch);
 /* Counts a piece of so many bytes against the bandwidth. */
 void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes);
 /* When to send the next request. Call before the first one, and when all pieces of one have come.
