@@ -121,6 +121,34 @@ static void image_write(struct cluster *cluster, const struct state *state)
         .crc = crc32_iscsi(cluster->image, (int)bytes, 0xffffffffu)};
 }
 
+/* The first chains of some shapes are not yet in the order that the plan wants. */
+static void state_settle(struct state *state)
+{
+    struct plan_member *member = memory_of(sizeof *member * state->slots);
+    struct plan_chain *chain = memory_of(sizeof *chain * 2 * state->places),
+                      *target = chain + state->places;
+    const struct plan_input in = {.partitions = state->places,
+        .members = state->slots,
+        .replicas = 3,
+        .claim = TORC_CLAIM_SPREAD,
+        .member = member,
+        .chain = chain};
+    struct plan_report report;
+    for (uint16_t i = 0; i < state->slots; i++)
+        member[i] = (struct plan_member){.state = PLAN_USABLE, .capacity = UINT32_MAX};
+    for (uint32_t p = 0; p < state->places; p++) {
+        chain[p] = (struct plan_chain){.length = in.replicas, .joiner = RING_NO_MEMBER};
+        for (unsigned i = 0; i < in.replicas; i++)
+            chain[p].member[i] = state_places(state, p)[i].member;
+    }
+    plan_target(&in, memory_of(plan_scratch_bytes(in.partitions, in.members)), target, &report);
+    for (uint32_t p = 0; p < state->places; p++)
+        for (unsigned i = 0; i < in.replicas; i++)
+            state_places(state, p)[i].member = target[p].member[i];
+    printf("the first chains need %u joins and %u rotations, which count as done\n", report.joins,
+        report.rotations);
+}
+
 void image_make(struct cluster *cluster)
 {
     struct state state;
@@ -134,6 +162,7 @@ void image_make(struct cluster *cluster)
     for (uint32_t i = 0; i < cluster->nodes; i++)
         state_member_up(&state, cluster, i);
     apply(&state, claim, command_start(claim, COMMAND_CLAIM, COMMAND_CLAIM_SPREADS));
+    state_settle(&state);
     image_write(cluster, &state);
 }
 

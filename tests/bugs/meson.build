@@ -52,6 +52,7 @@ bugs_groups = [
   'probed_by_more_than_links',
   'raft_log_half_removed',
   'read_beyond_the_value',
+  'refused_steps_forgotten',
   'repair_replays_the_log',
   'replicas_went_before_the_quota',
   'request_from_port_0',
