@@ -9,8 +9,8 @@
 #include "drivers/host/account.h"
 #include "drivers/host/client_host.h"
 
-#define ASK_NS     250000000u /* that one member has to answer, before the next one is asked */
-#define PAUSE_NS   2000000u   /* between two looks at a member or an answer */
+#define ASK_NS     250000000u  /* that one member has to answer, before the next one is asked */
+#define PAUSE_NS   2000000u    /* between two looks at a member or an answer */
 #define CONFIRM_NS 2000000000u /* that one member has to confirm a change */
 
 static bool is_up(const struct ring_member *member)
@@ -94,8 +94,8 @@ static int fetch(struct torc_client *client, uint64_t until_ns)
     return status == TORC_STATUS_DENIED ? -TORC_EPERM : -TORC_EREFUSED;
 }
 
-int torc_client_accounts(
-    struct torc_client *client, uint64_t timeout_ns, struct torc_account *accounts, uint32_t capacity)
+int torc_client_accounts(struct torc_client *client, uint64_t timeout_ns,
+    struct torc_account *accounts, uint32_t capacity)
 {
     if (client == NULL || client->inside || (accounts == NULL && capacity != 0))
         return -TORC_EINVAL;
@@ -126,7 +126,8 @@ static int look_at_own(struct torc_client *client)
     return -TORC_EAGAIN;
 }
 
-int torc_client_account(struct torc_client *client, uint64_t timeout_ns, struct torc_account *account)
+int torc_client_account(
+    struct torc_client *client, uint64_t timeout_ns, struct torc_account *account)
 {
     if (client == NULL || (client->inside && timeout_ns != 0))
         return -TORC_EINVAL;
@@ -194,8 +195,8 @@ static bool has_change(const struct torc_client *client, struct account_question
     return true;
 }
 
-static bool confirms(
-    struct torc_client *client, uint16_t member, struct account_question *question, uint64_t until_ns)
+static bool confirms(struct torc_client *client, uint16_t member, struct account_question *question,
+    uint64_t until_ns)
 {
     const uint64_t patience_ns = client_deadline(CONFIRM_NS);
     until_ns = patience_ns < until_ns ? patience_ns : until_ns;
@@ -217,8 +218,8 @@ static void await_members(struct torc_client *client, struct account_question *q
             (is_up(&member) && confirms(client, i, question, until_ns)) || result->text[0] != 0)
             continue;
         snprintf(result->text, sizeof result->text,
-            "member %u (%s) did not confirm the change. If it runs, it goes by the former accounts "
-            "until it hears the leader: see torc status",
+            "member %u (%s) did not confirm the change. If it runs, it uses the former accounts "
+            "until it reaches the leader: see torc status",
             member.id, member.name);
     }
 }

@@ -49,7 +49,8 @@ static void address_text(struct torc_addr address, char text[32])
 /* Names the sender of dropped PRESENT packets, which may be a node with a wrong key file. */
 static void tell_refused(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
-    const uint64_t refused = __atomic_exchange_n(&protect->seal[0].seal->refused, 0, __ATOMIC_RELAXED);
+    const uint64_t refused =
+        __atomic_exchange_n(&protect->seal[0].seal->refused, 0, __ATOMIC_RELAXED);
     if (refused != 0 || now_ns > protect->recent_ns + RECENT_NS) {
         protect->recent = refused;
         protect->recent_ns = now_ns;
@@ -87,7 +88,7 @@ static void tell_refused_accounts(struct torc_node *node, struct host_protect *p
         char from[32];
         address_text((struct torc_addr){(uint32_t)(last >> 32), (uint16_t)(last >> 16)}, from);
         host_trace(&node->trace,
-            "account: %s: %" PRIu64 " more, the last of account %u (%s) from %s: %s",
+            "account: %s: %" PRIu64 " refusals; the latest was account %u (%s) from %s: %s",
             account_refusal_name(why), refusals->count[why] - protect->told[why], (uint16_t)last,
             account != NULL ? account->name : "no name", from, account_refusal_text(why));
         protect->told[why] = refusals->count[why];
@@ -190,7 +191,8 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
 
 static void tell_stats(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
-    struct control_protect stats = {.there = true, .refused = protect->recent,
+    struct control_protect stats = {.there = true,
+        .refused = protect->recent,
         .mode = seal_mode_name((enum seal_mode)protect->running.mode),
         .key = newest_secret(&protect->running)->number};
     for (unsigned i = 0; i < node->workers; i++) {

@@ -45,6 +45,13 @@ static inline uint64_t mailbox_used(const struct mailbox *mailbox)
     return mailbox->put - __atomic_load_n(&mailbox->taken, __ATOMIC_RELAXED);
 }
 
+/* Producer. Returns the packet that was put `back` packets before the last one. */
+static inline const struct mailbox_packet *mailbox_put_before(
+    const struct mailbox *mailbox, uint64_t back)
+{
+    return &mailbox->slot[(mailbox->put - 1 - back) & mailbox->mask];
+}
+
 /* Consumer. The oldest packet, which stays in its place until mailbox_pop; NULL if there is none.
  */
 const struct mailbox_packet *mailbox_peek(struct mailbox *mailbox);

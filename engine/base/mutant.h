@@ -394,6 +394,11 @@
     X(session_of_any_account, "a request may name the session of another account")                 \
     X(opener_of_any_account, "an opening finds the session of another account")                    \
     X(frozen_scan_of_any_account, "an account continues the frozen scan of another")               \
+    X(account_takes_all_sessions, "one account may have all sessions of a partition")              \
+    X(account_takes_all_assemblies, "one account may have all buffers for large values")           \
+    X(account_holds_frozen_scan, "an account keeps its frozen scan by repeating a question")       \
+    X(future_takes_all_places, "senders whose time is ahead may have all places")                  \
+    X(older_comes_up, "a release without accounts comes up in a cluster that has some")            \
     X(rights_unchecked, "every account may read and write")                                        \
     X(anybody_restores, "an account without the right admin may raise versions")                   \
     X(prefix_unchecked, "an account may use keys outside its prefixes")                            \

@@ -42,6 +42,12 @@ static const struct state_member *member_without_accounts(struct membership *m)
     return NULL;
 }
 
+bool accounts_exclude(const struct membership *m, const struct peer *peer)
+{
+    return m->state.accounts.changes != 0 && peer->id != 0 && peer->incarnation != 0 &&
+           !peer->knows_accounts && !MUTANT(older_comes_up);
+}
+
 bool accounts_request_answered(
     struct membership *m, const struct operator_request *from, const struct wire_admin *admin)
 {

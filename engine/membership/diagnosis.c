@@ -239,6 +239,21 @@ static void name_unsigned(struct membership *m)
     }
 }
 
+static void name_without_accounts(struct membership *m)
+{
+    for (uint16_t i = 0; m->state.accounts.changes != 0 && i < m->peers.count; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        char buffer[TROUBLE_FACT_BYTES];
+        struct text text;
+        if (!accounts_exclude(m, peer))
+            continue;
+        text_init(&text, buffer, sizeof buffer);
+        who(&text, "member ", peer->id, peer->name);
+        text_add(&text, " stays down, since its release has no accounts: update it");
+        trouble_name(&m->control->facts, buffer, TROUBLE_QUIET_NS);
+    }
+}
+
 static void name_severed(struct membership *m)
 {
     static const enum peer_fault why[COMMAND_WHYS] = {PEER_ISOLATED, PEER_SLOW_DISK, PEER_RESTARTS};
@@ -301,6 +316,7 @@ void diagnosis_update(struct membership *m)
     bool trouble = name_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     trouble |= refusal != NULL;
     name_unsigned(m);
+    name_without_accounts(m);
     name_severed(m);
     name_strangers(m);
     digests_name(m);

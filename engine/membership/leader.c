@@ -233,7 +233,7 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
     const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
     if (peer == NULL || peer->incarnation == 0 ||
         membership_now(m) - peer->heard_ns > m->config.suspect_ns ||
-        state_is_past(member, peer->incarnation))
+        state_is_past(member, peer->incarnation) || (peer != &self && accounts_exclude(m, peer)))
         return false;
     bool same = member->incarnation == peer->incarnation;
     if (address_has_changed(m, member))

@@ -191,7 +191,16 @@ const struct wire_frame *accounts_admit(struct worker *worker, const struct acco
 bool accounts_may_ask_control(
     struct worker *worker, const struct wire_view *view, struct torc_addr from)
 {
-    if (mailbox_used(&worker->side->to_control) < MEETING_MAILBOX_SLOTS / 2 ||
+    const struct mailbox *mailbox = &worker->side->to_control;
+    const uint64_t used = mailbox_used(mailbox);
+    unsigned own = 0;
+    for (uint64_t back = 0; back < used; back++) {
+        const struct wire_packet *header =
+            (const struct wire_packet *)mailbox_put_before(mailbox, back)->data;
+        own += (header->type == WIRE_INFO || header->type == WIRE_ADMIN) &&
+               header->sender == view->header.sender;
+    }
+    if ((used < MEETING_MAILBOX_SLOTS / 2 && own < MEETING_MAILBOX_SLOTS / 4) ||
         MUTANT(accounts_fill_mailbox))
         return true;
     count(worker, ACCOUNT_REFUSED_busy, view->header.sender, from);

@@ -29,7 +29,8 @@ const struct account *accounts_sender(
 const struct wire_frame *accounts_admit(struct worker *worker, const struct account *account,
     const struct wire_frame *frame, struct torc_addr from, struct accounts_scan *scan);
 
-/* True if an account's packet for control may go there. Half of the mailbox is kept for members. */
+/* True if an account's packet for control may go there. Half of the mailbox is kept for members,
+ * and one account gets half of the rest. */
 bool accounts_may_ask_control(
     struct worker *worker, const struct wire_view *view, struct torc_addr from);
 

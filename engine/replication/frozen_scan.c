@@ -57,6 +57,8 @@ static struct vnode_frozen *scan_begin(
     frozen->scan_life = life;
     frozen->scan_number = number;
     frozen->scan_account = account;
+    frozen->scan_from = (struct torc_cursor){0};
+    frozen->touched_ns = set->chains.now_ns;
     return frozen;
 }
 
@@ -70,8 +72,8 @@ static struct vnode_frozen *scan_named(
     return is_it && frozen->id == id ? frozen : NULL;
 }
 
-/* Answers from the snapshot. */
-static void scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
+/* Answers from the snapshot. True if the answer is a piece of it. */
+static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     const struct vnode_caller *caller, const struct wire_request *request)
 {
     const uint32_t room = wire_read_value_max(request);
@@ -82,7 +84,7 @@ static void scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     struct wire_builder *builder = outbox_open(
         &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + room));
     if (builder == NULL)
-        return; /* it asks again */
+        return false; /* it asks again */
     struct wire_reply *reply =
         vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, room);
     set->service->ops->read(
@@ -99,6 +101,7 @@ static void scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
         frozen->ended |= head.ended != 0;
     else if (answer.status != TORC_STATUS_INVALID) /* that may be a question that comes late */
         vnode_frozen_give(set, frozen);
+    return answer.status == TORC_STATUS_OK;
 }
 
 void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
@@ -119,9 +122,15 @@ void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_
             waits ? 5 * VNODE_BUSY_DELAY_US : 0);
         return;
     }
-    frozen->touched_ns = set->chains.now_ns;
+    /* An account's scan must move on, or it would keep others out by repeating one question. */
+    const bool moves_on = memcmp(&asked.from, &frozen->scan_from, sizeof asked.from) != 0;
+    if (frozen->scan_account == 0 || MUTANT(account_holds_frozen_scan))
+        frozen->touched_ns = set->chains.now_ns;
     (void)set->service->ops->frozen_done(set->service, vnode, &asked.from);
-    scan_answer(set, frozen, &caller, request);
+    if (scan_answer(set, frozen, &caller, request) && moves_on) {
+        frozen->touched_ns = set->chains.now_ns;
+        frozen->scan_from = asked.from;
+    }
 }
 
 void vnode_frozen_scan_end(struct vnode_set *set, uint32_t vnode)

@@ -144,6 +144,40 @@ static void vnode_leave(
 }
 
 /*
+ * An account may have half of a partition's sessions. True if it may open one more, perhaps after
+ * an entry that ends an idle one of its own.
+ */
+static bool vnode_account_may_open(struct vnode_set *set, uint32_t vnode, uint16_t account)
+{
+    const struct log_stream *log = set->chains.log;
+    const uint64_t now_ns = set->chains.now_ns,
+                   kept_ns = ring_session_kept_ns(&set->ring->class[0]);
+    struct wire_request close = {.length = sizeof close, .operation = WIRE_OP_SESSION_CLOSE};
+    uint32_t count = session_count_of(set->sessions, vnode, account);
+    for (uint64_t i = set->vnode[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+        const struct wire_request *request = &log_entry(log, vnode, i)->request;
+        count += request->operation == WIRE_OP_SESSION_OPEN && request->session.number == account;
+        count -= request->operation == WIRE_OP_SESSION_CLOSE && count > 0 &&
+                 wire_session_account(&request->session) == account;
+    }
+    if (2 * count < set->ring->class[0].sessions || MUTANT(account_takes_all_sessions))
+        return true;
+    if (now_ns <= kept_ns || !vnode_may_append(set, vnode) ||
+        !session_idle_of(set->sessions, vnode, account, now_ns - kept_ns, &close.session))
+        return false;
+    vnode_append_own(set, vnode, &close);
+    COUNT(set->counters->sessions_ended);
+    return true;
+}
+
+static void vnode_sessions_full(
+    struct vnode_set *set, const struct vnode_caller *caller, uint64_t nonce)
+{
+    COUNT(set->counters->refused_sessions_full);
+    vnode_reply(set, caller, TORC_STATUS_SESSIONS_FULL, nonce, 100 * VNODE_BUSY_DELAY_US);
+}
+
+/*
  * Opens a session. Where none is free the entry that ends the idlest one goes before the entry that
  * opens this one, so that the new client need not ask again.
  */
@@ -161,14 +195,18 @@ static void vnode_open(struct vnode_set *set, uint32_t vnode, const struct wire_
         COUNT(set->counters->retry_in_flight);
         return;
     }
+    const uint16_t account = session_opener(request).account;
+    if (account != 0 && vnode_takes_entries(set, vnode) &&
+        !vnode_account_may_open(set, vnode, account)) {
+        vnode_sessions_full(set, &caller, request->argument);
+        return;
+    }
     if (vnode_takes_entries(set, vnode) &&
         vnode_sessions_to_come(set, vnode) >= set->ring->class[0].sessions) {
         const uint64_t kept_ns =
             MUTANT(session_ended_in_use) ? 0 : ring_session_kept_ns(&set->ring->class[0]);
         if (!vnode_close_idle(set, vnode, kept_ns)) {
-            COUNT(set->counters->refused_sessions_full);
-            vnode_reply(set, &caller, TORC_STATUS_SESSIONS_FULL, request->argument,
-                100 * VNODE_BUSY_DELAY_US);
+            vnode_sessions_full(set, &caller, request->argument);
             return;
         }
         COUNT(set->counters->sessions_ended);
@@ -435,7 +473,8 @@ static struct assembly *vnode_assembly(
         .minor = part->number};
     const uint32_t part_bytes = wire_part_bytes(&part->frame);
     struct assembly *assembly = assembly_find(&set->requests, &name);
-    if (assembly == NULL)
+    if (assembly == NULL &&
+        assembly_may_start(&set->requests, wire_session_account(&part->session)))
         assembly = assembly_start(&set->requests, &name, part->total, set->chains.now_ns);
     /* Another length than before: the client has found out what its path takes, and begins again.
      */

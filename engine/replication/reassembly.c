@@ -35,6 +35,15 @@ struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly
     return NULL;
 }
 
+bool assembly_may_start(const struct assembly_pool *pool, uint16_t account)
+{
+    uint32_t own = 0;
+    for (uint32_t i = 0; i < pool->count && account != 0; i++)
+        own += pool->assembly[i].used &&
+               pool->assembly[i].name.major[0] >> WIRE_ACCOUNT_SHIFT == account;
+    return 2 * own < pool->count || MUTANT(account_takes_all_assemblies);
+}
+
 struct assembly *assembly_start(
     struct assembly_pool *pool, const struct assembly_name *name, uint32_t total, uint64_t now_ns)
 {

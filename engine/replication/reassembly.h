@@ -48,6 +48,9 @@ void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_
 
 struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly_name *name);
 
+/* Of a pool of requests: false if the account has half of it. True for account 0. */
+bool assembly_may_start(const struct assembly_pool *pool, uint16_t account);
+
 /* A new one for `total` bytes; NULL if none of them is free. */
 struct assembly *assembly_start(
     struct assembly_pool *pool, const struct assembly_name *name, uint32_t total, uint64_t now_ns);

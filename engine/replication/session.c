@@ -359,6 +359,37 @@ bool session_idle(
     return false;
 }
 
+static bool session_is_of(const struct session *session, uint16_t account)
+{
+    return session->number != 0 && session->epoch >> WIRE_ACCOUNT_SHIFT == account;
+}
+
+bool session_idle_of(struct session_table *table, uint32_t vnode, uint16_t account,
+    uint64_t before_ns, struct wire_session *id)
+{
+    struct session *places = session_vnode_places(table, vnode);
+    for (uint32_t i = 0; i <= table->places_mask; i++) {
+        if (!session_is_of(&places[i], account))
+            continue;
+        session_head_renew(table, vnode, &places[i]);
+        if (places[i].used_ns >= before_ns)
+            continue;
+        places[i].used_ns = UINT64_MAX;
+        *id = session_id(&places[i]);
+        return true;
+    }
+    return false;
+}
+
+uint32_t session_count_of(const struct session_table *table, uint32_t vnode, uint16_t account)
+{
+    const struct session *places = session_vnode_places(table, vnode);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i <= table->places_mask; i++)
+        count += session_is_of(&places[i], account);
+    return count;
+}
+
 bool session_leave(
     struct session_table *table, uint32_t vnode, const struct wire_session *id, uint64_t life)
 {

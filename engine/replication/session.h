@@ -151,6 +151,10 @@ bool session_by_opener(const struct session_table *table, uint32_t vnode,
 #define SESSION_IDLE_LOOKS 128u
 bool session_idle(
     struct session_table *table, uint32_t vnode, uint64_t before_ns, struct wire_session *id);
+/* The same among the sessions of one account, all of which it looks at. */
+bool session_idle_of(struct session_table *table, uint32_t vnode, uint16_t account,
+    uint64_t before_ns, struct wire_session *id);
+uint32_t session_count_of(const struct session_table *table, uint32_t vnode, uint16_t account);
 /*
  * The client of that life gives its session up. True if it has such a session, not yet being
  * closed: it is marked as being closed, like those that session_idle found.

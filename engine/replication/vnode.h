@@ -117,6 +117,7 @@ struct vnode_frozen {
     /* The question with which a scan began it. */
     uint64_t scan_life, scan_number;
     uint16_t scan_account;
+    struct torc_cursor scan_from; /* of the last piece that was answered */
 };
 #define VNODE_FROZEN_IDLE_NS 2000000000u /* of a joiner, or a scan, that asks no more */
 

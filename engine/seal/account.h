@@ -61,7 +61,7 @@ struct account_table {
     X(right, "the account lacks the right: see torc account list")                                 \
     X(key, "the key or bucket is not one of the account's: see torc account list")                 \
     X(rate, "the account is over its rate: send less, or add an account with a higher --rate")     \
-    X(busy, "too many questions for the node's control: ask less often")
+    X(busy, "too many requests for the ring or statistics at once: ask less often")
 
 enum account_refusal {
 #define ACCOUNT_REFUSAL_ENUM(name, text) ACCOUNT_REFUSED_##name,

@@ -45,7 +45,7 @@ static __attribute__((noinline)) void account_key_derive(struct seal *seal,
     const struct torc_crypt *crypt = seal->config.crypt;
     uint8_t secret[SEAL_SECRET_BYTES], client[SEAL_SECRET_BYTES];
     *made = (struct seal_account_key){.key = {.number = from->number, .id = ++seal->ids},
-        .issue = account->salt,
+        .account_salt = account->salt,
         .from = from->id,
         .account = account->id};
     account_secret(crypt, from->prk, account, secret);
@@ -63,7 +63,7 @@ const struct seal_key *seal_account_key(
     struct seal_account_key *known =
         &seal->account_key[account->id % ACCOUNTS_MAX][from->number & 1];
     if (TORC_UNLIKELY(known->from != from->id || known->account != account->id ||
-                      (known->issue != account->salt && !MUTANT(account_key_kept))))
+                      (known->account_salt != account->salt && !MUTANT(account_key_kept))))
         account_key_derive(seal, account, from, known);
     return &known->key;
 }

@@ -69,7 +69,7 @@ uint16_t seal_answer_account(const struct seal *seal, struct torc_burst *burst, 
 
 struct seal_name {
     uint64_t life;
-    uint64_t issue; /* as in seal_sender */
+    uint64_t account_salt; /* as in seal_sender */
     uint16_t core;
     uint16_t account;
 };
@@ -79,6 +79,13 @@ struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *
 /* Gives a place to a sender that has none. Returns NULL if no place is free and none may be taken.
  */
 struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *name);
+/*
+ * False if a sender with an account must not go on to that count. A sender whose time is ahead of
+ * this end's never seems silent, and so keeps its place. Such senders get a quarter of a set.
+ * Clients that outlived a restart of all nodes need some.
+ */
+bool seal_sender_may_reach(
+    const struct seal *seal, const struct seal_sender *sender, uint64_t count);
 /* True if no packet with this count arrived, and the count is within the window or above it. */
 bool seal_sender_awaits(const struct seal_sender *sender, uint64_t count);
 void seal_sender_heard(struct seal_sender *sender, uint64_t count);

@@ -171,6 +171,11 @@ static bool take_proven(struct seal *seal, struct received *packet, struct torc_
         learn_time(seal, count);
     if (TORC_UNLIKELY(packet->sender == NULL) && !settle(seal, packet))
         return false;
+    if (!is_trusted && packet->sender != NULL &&
+        !seal_sender_may_reach(seal, packet->sender, count)) {
+        SEAL_COUNT_UP(seal->counters.drop_unplaced);
+        return false;
+    }
     if (TORC_LIKELY(packet->sender != NULL))
         seal_sender_heard(packet->sender, count);
     /* A question without a place may be old, and come from anywhere. */
@@ -204,7 +209,7 @@ static bool find_account(struct seal *seal, struct received *packet, const struc
         return false;
     }
     packet->key = seal_account_key(seal, account, packet->key);
-    packet->name.issue = account->salt;
+    packet->name.account_salt = account->salt;
     packet->name.account = account->id;
     return true;
 }

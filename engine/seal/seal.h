@@ -93,8 +93,8 @@ struct seal_counters {
 
 /* A sender of packets: a worker of a node, or a client. */
 struct seal_sender {
-    uint64_t life;  /* 0: the place is free */
-    uint64_t issue; /* salt of its account; 0: it has none */
+    uint64_t life;         /* 0: the place is free */
+    uint64_t account_salt; /* salt of its account; 0: it has none */
     uint16_t core;
     uint16_t account;
     uint32_t key[2]; /* ids of its keys, by whether the secret's number is odd; 0: none */
@@ -113,9 +113,9 @@ struct seal_key {
 
 /* What a node derived for an account from one of its secrets. */
 struct seal_account_key {
-    struct seal_key key; /* with the salt of answers */
-    uint64_t issue;      /* salt of the account */
-    uint32_t from;       /* id of the node's key */
+    struct seal_key key;   /* with the salt of answers */
+    uint64_t account_salt; /* salt of the account */
+    uint32_t from;         /* id of the node's key */
     uint16_t account;
 };
 

@@ -20,7 +20,7 @@ static struct seal_sender *sender_ways(
 
 static bool is_of_account(const struct seal_sender *sender, const struct seal_name *name)
 {
-    return sender->issue == name->issue && sender->account == name->account;
+    return sender->account_salt == name->account_salt && sender->account == name->account;
 }
 
 struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name)
@@ -41,7 +41,7 @@ static void free_dead(const struct seal *seal, struct seal_sender *way)
 {
     for (unsigned i = 0; i < SEAL_WAYS && !MUTANT(dead_account_keeps_places); i++) {
         const struct account *account = seal_account(seal, way[i].account);
-        if (way[i].account != 0 && (account == NULL || account->salt != way[i].issue))
+        if (way[i].account != 0 && (account == NULL || account->salt != way[i].account_salt))
             way[i] = (struct seal_sender){0};
     }
 }
@@ -81,9 +81,24 @@ struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *n
         if (heard >= *floor && !MUTANT(floor_forgotten))
             *floor = heard != 0 ? heard : 1;
     }
-    *oldest = (struct seal_sender){
-        .life = name->life, .issue = name->issue, .core = name->core, .account = name->account};
+    *oldest = (struct seal_sender){.life = name->life,
+        .account_salt = name->account_salt,
+        .core = name->core,
+        .account = name->account};
     return oldest;
+}
+
+bool seal_sender_may_reach(
+    const struct seal *seal, const struct seal_sender *sender, uint64_t count)
+{
+    const uint64_t future = (seal_time(seal) + 2) << SEAL_TIME_BITS;
+    if (TORC_LIKELY(count < future) || sender->highest >= future)
+        return true;
+    const struct seal_sender *way = sender - (sender - seal->sender) % SEAL_WAYS;
+    unsigned ahead = 0;
+    for (unsigned i = 0; i < SEAL_WAYS; i++)
+        ahead += way[i].highest >= future;
+    return ahead < SEAL_WAYS / 4 || MUTANT(future_takes_all_places);
 }
 
 bool seal_sender_awaits(const struct seal_sender *sender, uint64_t count)

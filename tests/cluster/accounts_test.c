@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/cluster/state.h"
+#include "engine/membership/control.h"
 #include "engine/node/protect.h"
 #include "tests/cluster/guests.h"
 #include "tests/cluster/load.h"
@@ -34,7 +35,7 @@ static void send_frame(struct world *world, unsigned node, uint16_t account, uin
 {
     uint8_t packet[WIRE_PACKET_BYTES];
     struct wire_builder builder;
-    const bool is_request = type == WIRE_FRAME_READ || type == WIRE_FRAME_WRITE;
+    const bool is_request = type != WIRE_FRAME_INFO && type != WIRE_FRAME_ADMIN;
     const struct wire_packet header = {.type = is_request                ? WIRE_REQUEST
                                                : type == WIRE_FRAME_INFO ? WIRE_INFO
                                                                          : WIRE_ADMIN,
@@ -170,7 +171,71 @@ static void a_frozen_scan_belongs_to_its_account(void **state)
     world_destroy(world);
 }
 
-/* ---- rates ---- */
+/* ---- shares ---- */
+
+static uint16_t open_status(struct world *world, uint16_t account, uint64_t nonce)
+{
+    send_request(world, account,
+        (struct wire_request){
+            .operation = WIRE_OP_SESSION_OPEN, .session = {LIFE, account}, .argument = nonce},
+        "");
+    return ((const struct wire_reply *)await(world))->status;
+}
+
+static void an_account_gets_half_of_the_sessions(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1, .class.sessions = 8});
+    const uint16_t one = add(world, "one", ALL, 0).id, two = add(world, "two", ALL, 0).id;
+    for (uint64_t nonce = 1; nonce <= 8; nonce++)
+        assert_int_equal(open_status(world, one, nonce),
+            nonce <= 4 ? TORC_STATUS_OK : TORC_STATUS_SESSIONS_FULL);
+    assert_int_equal(open_status(world, two, 1), TORC_STATUS_OK);
+    world_run(world, ring_session_kept_ns(&world_ring(world)->class[0]));
+    assert_int_equal(open_status(world, one, 9), TORC_STATUS_OK); /* in place of an idle one */
+    world_destroy(world);
+}
+
+/* Sends the second fragment of a large write. True if the head has a buffer for it. */
+static bool fragment_is_taken(struct world *world, struct wire_session session, uint64_t number)
+{
+    const struct ring *ring = world_ring(world);
+    const struct {
+        struct wire_write_part part;
+        uint8_t bytes[8];
+    } write = {.part = {.session = session,
+                   .number = number,
+                   .total = WIRE_PART_BYTES + 8,
+                   .offset = WIRE_PART_BYTES}};
+    send_frame(world, ring->member[ring_chain(ring, 0)->member].id, wire_session_account(&session),
+        WIRE_FRAME_WRITE_PART, 0, &write.part.frame + 1, sizeof write - sizeof write.part.frame);
+    return ((const struct wire_part_ack *)await(world))->delay_us == 0;
+}
+
+static void an_account_gets_half_of_the_buffers_for_large_values(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    const uint16_t one = add(world, "one", ALL, 0).id, two = add(world, "two", ALL, 0).id;
+    const struct wire_session greedy = open_session(world, one);
+    for (uint64_t number = 1; number <= 20; number++)
+        (void)fragment_is_taken(world, greedy, number);
+    assert_false(fragment_is_taken(world, greedy, 21));
+    assert_true(fragment_is_taken(world, open_session(world, two), 1));
+    world_destroy(world);
+}
+
+static void a_frozen_scan_that_stands_still_makes_way(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    const uint16_t one = add(world, "one", ALL, 0).id;
+    const uint64_t snapshot = scan(world, one, 0)->version;
+    for (unsigned i = 0; i < 300; i++)
+        (void)scan(world, one, snapshot);
+    assert_int_equal(scan(world, one, snapshot)->status, TORC_STATUS_MISMATCH);
+    world_destroy(world);
+}
 
 static void a_node_takes_no_more_than_the_rate(void **state)
 {
@@ -191,14 +256,18 @@ static void accounts_leave_room_for_members_at_control(void **state)
 {
     (void)state;
     struct world *world = make_world((struct world_config){0});
-    const uint16_t one = add(world, "one", ALL, 0).id;
+    const uint16_t one = add(world, "one", ALL, 0).id, two = add(world, "two", ALL, 0).id;
     const uint32_t info[16] = {WIRE_INFO_RING};
     world_stall(world, 1, 2 * MS);
     for (unsigned i = 0; i < 200; i++) {
         send_frame(world, 1, one, WIRE_FRAME_INFO, 0, info, sizeof info);
         world_run(world, 5000);
     }
-    assert_true(refusals(world, ACCOUNT_REFUSED_busy) > 100);
+    const uint64_t busy = refusals(world, ACCOUNT_REFUSED_busy);
+    assert_true(busy > 100);
+    send_frame(world, 1, two, WIRE_FRAME_INFO, 0, info, sizeof info);
+    world_run(world, 50000);
+    assert_int_equal(refusals(world, ACCOUNT_REFUSED_busy), busy);
     assert_int_equal(WORLD_COUNTER(world, 1, drop_control_full), 0);
     world_destroy(world);
 }
@@ -290,8 +359,9 @@ static void a_full_table_refuses_more_and_survives_in_an_image(void **state)
 static uint32_t as_older_release(void *context, uint8_t *packet, uint32_t bytes)
 {
     struct wire_builder builder = {.packet = packet, .used = bytes, .frames = 1};
-    (void)context;
-    if (((const struct wire_packet *)packet)->type != WIRE_PRESENT)
+    const struct wire_packet *header = (const struct wire_packet *)packet;
+    const unsigned *only = context; /* NULL: all nodes */
+    if (header->type != WIRE_PRESENT || (only != NULL && header->sender != *only))
         return bytes;
     ((struct wire_present *)(packet + WIRE_PACKET_MIN))->flags &= (uint16_t)~WIRE_PRESENT_ACCOUNTS;
     return wire_seal(&builder, WORLD_CLUSTER);
@@ -307,6 +377,24 @@ static void no_account_is_added_beside_an_older_release(void **state)
         change(world, 0, WIRE_ACCOUNT_ADD, (struct account){.name = "a", .salt = 1, .rights = ALL});
     assert_int_equal(answer->status, TORC_STATUS_INVALID);
     assert_non_null(strstr(answer->text, "a release without accounts"));
+    world_destroy(world);
+}
+
+static void an_older_release_stays_down_beside_accounts(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){0});
+    const unsigned id = world_leader(world) % 3 + 1;
+    char trouble[CONTROL_TROUBLE_BYTES];
+    add(world, "one", ALL, 0);
+    world_kill(world, id);
+    world_run(world, 200 * MS);
+    world_rewrite(world, as_older_release, &(unsigned){id});
+    world_start(world, id);
+    world_run(world, S);
+    assert_int_equal(world_newest(world)->member[id - 1].state, STATE_DOWN);
+    node_trouble(world_node(world, world_leader(world)), trouble, sizeof trouble);
+    assert_non_null(strstr(trouble, "its release has no accounts"));
     world_destroy(world);
 }
 
@@ -355,6 +443,10 @@ TEST_GROUP(accounts)
         cmocka_unit_test(a_late_copy_of_a_change_changes_nothing),
         cmocka_unit_test(a_full_table_refuses_more_and_survives_in_an_image),
         cmocka_unit_test(no_account_is_added_beside_an_older_release),
+        cmocka_unit_test(an_account_gets_half_of_the_sessions),
+        cmocka_unit_test(an_account_gets_half_of_the_buffers_for_large_values),
+        cmocka_unit_test(a_frozen_scan_that_stands_still_makes_way),
+        cmocka_unit_test(an_older_release_stays_down_beside_accounts),
         cmocka_unit_test(a_guest_does_what_his_account_allows),
     };
     return GROUP_RUN(tests);

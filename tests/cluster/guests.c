@@ -104,6 +104,7 @@ static bool is_allowed(const struct account *account, enum kind kind)
 
 static bool is_revoked(struct guests *guests)
 {
+    bool is_known = false;
     for (unsigned id = 1; id <= guests->nodes; id++) {
         const struct ring *ring = world_state(guests->world, id) != NULL
                                       ? node_ring(world_node(guests->world, id))
@@ -114,8 +115,9 @@ static bool is_revoked(struct guests *guests)
         if (ring->accounts.changes < guests->known_at ||
             (row != NULL && row->salt == guests->account.salt))
             return false;
+        is_known = true;
     }
-    return true;
+    return is_known;
 }
 
 static void call_done(void *context, const struct client_result *result)

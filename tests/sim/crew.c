@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/client/core.h"
+#include "tests/cluster/guests.h"
 #include "tests/cluster/pages.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/state.h"
@@ -57,9 +58,10 @@ struct crew {
     uint64_t *over_ns; /* [values_room] when its key is gone at the latest; 0: it does not end */
     uint64_t values_room;
     unsigned pending, unread;
-    uint32_t final_next; /* keys of crew_read_all still to be begun: from here, */
-    uint64_t final_ns;   /* from then on */
-    uint16_t account;    /* of clients with an odd number; 0: they have the cluster's key */
+    uint32_t final_next;   /* keys of crew_read_all still to be begun: from here, */
+    uint64_t final_ns;     /* from then on */
+    struct guests *guests; /* NULL: packets are not protected */
+    uint16_t account;      /* of clients with an odd number; 0: they have the cluster's key */
     bool stopped, finals;
     char damage[256], broken[256];
 };
@@ -378,7 +380,8 @@ void crew_crash(struct crew *crew, unsigned number)
     client_begin(crew, number);
 }
 
-void crew_use_account(void *context, const struct account *account)
+/* Replaces every other client by one of this account. */
+static void crew_use_account(void *context, const struct account *account)
 {
     struct crew *crew = context;
     crew->account = account->id;
@@ -401,6 +404,8 @@ struct crew *crew_create(struct world *world, const struct plan *plan, struct hi
             crew->key[i].name, sizeof crew->key[i].name, "key-%u", buckets_namesake(plan, i));
     for (unsigned i = 0; i < plan->clients; i++)
         client_begin(crew, i);
+    if (plan->world.protect != 0 || plan->world.key_files)
+        crew->guests = guests_create(world, plan->world.nodes, plan->seed, crew_use_account, crew);
     return crew;
 }
 
@@ -411,6 +416,7 @@ void crew_destroy(struct crew *crew)
             free(crew->client[i].call[c].value);
         pages_give(crew->client[i].memory, crew->client[i].bytes);
     }
+    guests_destroy(crew->guests);
     free(crew->key);
     free(crew->over_ns);
     free(crew);
@@ -419,6 +425,7 @@ void crew_destroy(struct crew *crew)
 void crew_stop(struct crew *crew)
 {
     crew->stopped = true;
+    guests_stop(crew->guests);
 }
 
 unsigned crew_pending(const struct crew *crew)
@@ -469,5 +476,5 @@ const char *crew_damage(const struct crew *crew)
 
 const char *crew_broken(const struct crew *crew)
 {
-    return crew->broken[0] != 0 ? crew->broken : NULL;
+    return crew->broken[0] != 0 ? crew->broken : guests_broken(crew->guests);
 }

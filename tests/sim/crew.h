@@ -18,10 +18,6 @@ void crew_destroy(struct crew *crew);
 /* A client dies with all it was doing, and another begins in its place. */
 void crew_crash(struct crew *crew, unsigned client);
 
-/* Every other client of the crew `context` is replaced by one of this account, and so are its
- * successors. */
-void crew_use_account(void *context, const struct account *account);
-
 /* The cluster lost its memory: all clients are replaced, keys begin anew. */
 void crew_new_era(struct crew *crew);
 
@@ -48,7 +44,8 @@ unsigned crew_unread(const struct crew *crew);
 /* A value that is none that was ever written came back; NULL: none did. */
 const char *crew_damage(const struct crew *crew);
 
-/* Calls that ended later than their deadline allows, or twice. */
+/* Calls that ended later than their deadline allows, or twice; or a rule of accounts that did not
+ * hold. */
 const char *crew_broken(const struct crew *crew);
 
 #endif

@@ -6,7 +6,6 @@
 
 #include "drivers/net/sim.h"
 #include "engine/replication/chain.h"
-#include "tests/cluster/guests.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/checker.h"
@@ -49,7 +48,6 @@ struct run {
     struct scans *scans;     /* NULL: nobody scans */
     struct planner *planner; /* NULL, both: nobody plans */
     struct transfer_rules *transfers;
-    struct guests *guests; /* NULL: packets are not protected */
     struct stranger stranger;
     struct sim_digests digests;
     uint64_t whole_ns; /* all chains were at full strength for the first time */
@@ -80,8 +78,6 @@ static void run_look(struct run *run)
         run_fail(run, "fate", fate_broken(run->fate));
     if (world_protection(run->world).broken != NULL)
         run_fail(run, "protection", world_protection(run->world).broken);
-    if (guests_broken(run->guests) != NULL)
-        run_fail(run, "account", guests_broken(run->guests));
     if (admin_broken(run->admin) != NULL)
         run_fail(run, "operator", admin_broken(run->admin));
     if (echo_broken(run->echo) != NULL)
@@ -383,7 +379,6 @@ static void run_finish(struct run *run)
     crew_stop(run->crew);
     scans_stop(run->scans);
     planner_stop(run->planner);
-    guests_stop(run->guests);
     stranger_stop(&run->stranger);
     run_heal(run);
     run_settle(run);
@@ -584,9 +579,6 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run.planner = planner_create(run.world, &run.plan, run.fate, run_story, &run);
     if (run.plan.scans)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
-    if (run.plan.world.protect != 0 || run.plan.world.key_files)
-        run.guests =
-            guests_create(run.world, run.plan.world.nodes, seed, crew_use_account, run.crew);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
     run_weather(&run, run.plan.length_ns);
     if (run.result.held)
@@ -596,7 +588,6 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run_count(&run);
     weather_destroy(run.weather);
     scans_destroy(run.scans);
-    guests_destroy(run.guests);
     crew_destroy(run.crew);
     run_end_checks(&run);
     world_destroy(run.world);

@@ -223,11 +223,11 @@ static void an_account_moves_neither_time_nor_windows_of_others(void **state)
     assert_int_equal(seal_end_hear(scene->node, scene->client[2]), 1);
 }
 
-static unsigned places_taken(struct scene *scene, uint16_t id)
+static unsigned places_taken(struct scene *scene, uint16_t id, uint64_t count)
 {
     unsigned taken = 0;
     for (uint64_t life = 1000; life < 1200; life++)
-        taken += takes(scene, id, SAMPLE_WRITE, id, life * 0x9e3779b97f4a7c15u, SEAL_COUNT);
+        taken += takes(scene, id, SAMPLE_WRITE, id, life * 0x9e3779b97f4a7c15u, count);
     return taken;
 }
 
@@ -235,13 +235,22 @@ static void an_account_leaves_places_for_others(void **state)
 {
     struct scene *scene = *state;
     struct seal_end *member = seal_end_create(101, SEAL_SIGN);
-    assert_int_equal(places_taken(scene, 1), SEAL_FIXTURE_SENDERS / 2);
-    assert_int_equal(places_taken(scene, 2), SEAL_FIXTURE_SENDERS / 2);
+    assert_int_equal(places_taken(scene, 1, 1), SEAL_FIXTURE_SENDERS / 2);
+    assert_int_equal(places_taken(scene, 2, 1), SEAL_FIXTURE_SENDERS / 2);
     seal_end_send(member, scene->node, SAMPLE_WRITE, 0);
     assert_int_equal(seal_end_hear(scene->node, member), 1);
     scene->row[2].salt++;
-    assert_int_equal(places_taken(scene, 2), SEAL_FIXTURE_SENDERS / 2);
+    assert_int_equal(places_taken(scene, 2, 1), SEAL_FIXTURE_SENDERS / 2);
     seal_end_destroy(member);
+}
+
+static void senders_ahead_of_time_leave_places_for_others(void **state)
+{
+    struct scene *scene = *state;
+    assert_int_equal(places_taken(scene, 1, SEAL_COUNT) + places_taken(scene, 2, SEAL_COUNT),
+        SEAL_FIXTURE_SENDERS / 4);
+    scene->node->now_ns += 3 * UNIT;
+    assert_true(takes(scene, 1, SAMPLE_WRITE, 1, 5, 3 * UNIT));
 }
 
 /* Each end's clock passes the border between two units at another moment. */
@@ -277,6 +286,7 @@ TEST_GROUP(seal_accounts)
         SCENE(an_account_lasts_as_long_as_its_key),
         SCENE(an_account_moves_neither_time_nor_windows_of_others),
         SCENE(an_account_leaves_places_for_others),
+        SCENE(senders_ahead_of_time_leave_places_for_others),
         cmocka_unit_test(ends_do_not_speed_up_their_time),
     };
     return GROUP_RUN(tests);
