@@ -3,7 +3,8 @@
 # Nodes of the cluster. Without this line: the members in /etc/torc/torc.yaml.
 #seed: 10.0.0.1,10.0.0.2,10.0.0.3
 
-# Clients reach torc-redis at 127.0.0.1, port 6379. For other addresses they have to log in, as accounts of the cluster:
+# Every user of this machine reaches torc-redis at 127.0.0.1, port 6379, and may read and write all keys. With
+# "login: required", which other addresses need, clients log in as accounts of the cluster:
 #   torc account add NAME --read --write
 #listen: "*"
 #login: required

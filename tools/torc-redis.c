@@ -87,6 +87,9 @@ static const char *check(const struct redis_settings *settings)
                    : "tls_port: it is the same as port; set \"port: 0\" for TLS only";
     if (settings->tls_port != 0 && !has_files)
         return "tls_port: it needs tls_certificate and tls_key";
+    if (settings->tls_clients[0] != 0 && settings->port != 0 && !listen_is_local(settings->listen))
+        return "tls_clients: clients without a certificate could use the other port; set \"port: "
+               "0\"";
     if (settings->tls_port == 0 && (settings->tls_certificate[0] != 0 ||
                                        settings->tls_key[0] != 0 || settings->tls_clients[0] != 0))
         return "tls_port: it is missing, so the other settings of TLS would have no effect";

@@ -9,7 +9,8 @@
  *   /healthz      200 while the process answers
  *   /readyz       200 while the node serves, else 503 and the reason
  *
- * If a login is required, all but the last two are only for accounts with the right ADMIN.
+ * If a login is required, all but the last two are only for accounts with the right ADMIN. For
+ * /metrics READ will do, so that Prometheus need not hold a secret that can change the cluster.
  *
  *   server.c  requests     tls.c  certificate     metrics.c, status_json.c  answers     page.html
  */

@@ -163,20 +163,17 @@ static struct answer answer_ready(const struct http *http)
     return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
 }
 
-/* Load balancers and container runtimes ask without a login. */
-enum page_access { PAGE_GUARDED, PAGE_OPEN };
-
 static const struct page {
     const char *path;
     struct answer (*answer)(const struct http *http);
-    enum page_access access;
+    uint32_t rights; /* one of which an account needs; 0: load balancers ask without a login */
 } pages[] = {
-    {"/", answer_page, PAGE_GUARDED},
-    {"/metrics", answer_metrics, PAGE_GUARDED},
-    {"/status.json", answer_status, PAGE_GUARDED},
-    {"/ring.json", answer_ring, PAGE_GUARDED},
-    {"/healthz", answer_health, PAGE_OPEN},
-    {"/readyz", answer_ready, PAGE_OPEN},
+    {"/", answer_page, TORC_RIGHT_ADMIN},
+    {"/metrics", answer_metrics, TORC_RIGHT_ADMIN | TORC_RIGHT_READ},
+    {"/status.json", answer_status, TORC_RIGHT_ADMIN},
+    {"/ring.json", answer_ring, TORC_RIGHT_ADMIN},
+    {"/healthz", answer_health, 0},
+    {"/readyz", answer_ready, 0},
 };
 
 /* ---- requests ---- */
@@ -199,7 +196,7 @@ static struct answer answer_account(
             "log in with the name and the secret of an account: torc account add NAME --admin\n");
     if (result != 0)
         return no_answer();
-    if ((account.rights & TORC_RIGHT_ADMIN) == 0)
+    if ((account.rights & page->rights) == 0)
         return plain(MHD_HTTP_FORBIDDEN, "this account lacks the right admin\n");
     return page->answer(http);
 }
@@ -211,7 +208,7 @@ static struct answer answer_to(const struct http *http, struct MHD_Connection *c
         return plain(MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are known here\n");
     for (const struct page *i = pages; i < pages + sizeof pages / sizeof *pages; i++)
         if (strcmp(path, i->path) == 0)
-            return i->access == PAGE_OPEN || !http->options.needs_login
+            return i->rights == 0 || !http->options.needs_login
                        ? i->answer(http)
                        : answer_account(http, connection, i);
     return plain(MHD_HTTP_NOT_FOUND,

@@ -161,8 +161,7 @@ static void await_nodes(struct command *command)
         refuse(command);
     else
         reply_error(&command->reply,
-            "TRYAGAIN no node answers this login: torc is not reached, or it has no key file and "
-            "so no accounts");
+            "TRYAGAIN no node answers this login: check that the nodes run and have a key file");
     login_release(door, login);
     command->login = NULL;
     connection_answered(command);
@@ -173,8 +172,8 @@ static void run_log_in(struct command *command)
     const struct words *words = &command->words;
     const uint32_t user = find_user(command);
     int error;
-    command->login = login_open(
-        command->connection->door, word_at(words, user), word_at(words, user + 1), &error);
+    command->login = login_open(command->connection->door, command->connection->origin,
+        word_at(words, user), word_at(words, user + 1), &error);
     if (command->login != NULL) {
         await_nodes(command);
         return;

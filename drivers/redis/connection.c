@@ -81,8 +81,9 @@ bool connection_is_over(const struct connection *connection)
 
 static bool wants_requests(const struct connection *connection)
 {
+    const size_t answers_max = connection->login != NULL ? CONNECTION_ANSWERS_MAX : INPUT_BYTES;
     return !connection->is_ending && connection->commands < CONNECTION_COMMANDS_MAX &&
-           connection->out.used - connection->sent < CONNECTION_ANSWERS_MAX;
+           connection->out.used - connection->sent < answers_max;
 }
 
 bool connection_wants_bytes(const struct connection *connection)

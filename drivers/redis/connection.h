@@ -46,6 +46,9 @@ struct connection {
     struct connection *next, **link;
     struct connection *next_touched;
     uint64_t id;
+    uint64_t origin; /* the same for all connections from one host */
+    /* Scripts without a key have computed for so long in the turn that began at script_turn_ns. */
+    uint64_t script_ns, script_turn_ns;
     struct login
         *login; /* NULL: the client has to log in. It changes only while nothing else runs */
 

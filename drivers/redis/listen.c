@@ -122,6 +122,19 @@ void listen_reached_at(int descriptor, char *text, size_t bytes)
     snprintf(text, bytes, "%s:%u", host, ntohs(is_v4 ? address.v4.sin_port : address.v6.sin6_port));
 }
 
+uint64_t listen_origin(int descriptor)
+{
+    union address address = {0};
+    socklen_t length = sizeof address;
+    uint64_t origin;
+    getpeername(descriptor, &address.any, &length);
+    if (address.any.sa_family == AF_INET)
+        return address.v4.sin_addr.s_addr;
+    const struct in6_addr *v6 = &address.v6.sin6_addr;
+    memcpy(&origin, &v6->s6_addr[IN6_IS_ADDR_V4MAPPED(v6) ? 8 : 0], sizeof origin);
+    return origin;
+}
+
 bool listen_is_local(const char *addresses)
 {
     char text[ADDRESS_BYTES];

@@ -38,6 +38,9 @@ void listen_close(struct listeners *listeners);
 /* Writes HOST:PORT of this end of a connection. */
 void listen_reached_at(int descriptor, char *text, size_t bytes);
 
+/* Returns a number for the client's host: its IPv4 address, or the first half of an IPv6 one. */
+uint64_t listen_origin(int descriptor);
+
 /* True: only programs on this host reach these addresses. */
 bool listen_is_local(const char *addresses);
 

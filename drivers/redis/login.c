@@ -87,14 +87,15 @@ static const char *find_seeds(const struct door *door, char text[SEEDS_MAX * SEE
     return door->settings->seeds;
 }
 
-static bool has_place(const struct door *door)
+static bool has_place(const struct door *door, uint64_t origin)
 {
-    uint32_t all = 0, checking = 0;
+    uint32_t all = 0, checking = 0, of_host = 0;
     for (const struct login *i = door->logins; i != NULL; i = i->next) {
         all++;
         checking += i->state == LOGIN_CHECKING;
+        of_host += i->state == LOGIN_CHECKING && i->origin == origin;
     }
-    return all < LOGINS_MAX && checking < LOGIN_CHECKS_MAX;
+    return all < LOGINS_MAX && checking < LOGIN_CHECKS_MAX && of_host < LOGIN_HOST_CHECKS_MAX;
 }
 
 static struct login *create(struct door *door, const struct login *wanted, int *error)
@@ -105,7 +106,7 @@ static struct login *create(struct door *door, const struct login *wanted, int *
         .keys = "",
         .account = wanted->name,
         .secret = wanted->secret};
-    struct login *login = has_place(door) ? malloc(sizeof *login) : NULL;
+    struct login *login = has_place(door, wanted->origin) ? malloc(sizeof *login) : NULL;
     if (login == NULL) {
         *error = -TORC_EAGAIN;
         return NULL;
@@ -123,9 +124,10 @@ static struct login *create(struct door *door, const struct login *wanted, int *
     return login;
 }
 
-struct login *login_open(struct door *door, struct word name, struct word secret, int *error)
+struct login *login_open(
+    struct door *door, uint64_t origin, struct word name, struct word secret, int *error)
 {
-    struct login wanted = {.state = LOGIN_CHECKING};
+    struct login wanted = {.state = LOGIN_CHECKING, .origin = origin};
     *error = -TORC_EPERM;
     if (!copy_word(name, wanted.name, sizeof wanted.name) ||
         !copy_word(secret, wanted.secret, sizeof wanted.secret))

@@ -13,8 +13,9 @@
 
 #include "drivers/redis/words.h"
 
-#define LOGIN_CHECKS_MAX 64u /* logins that wait for the nodes' answer at a time */
-#define LOGINS_MAX       (TORC_ACCOUNTS_MAX + LOGIN_CHECKS_MAX)
+#define LOGIN_CHECKS_MAX      64u /* logins that wait for the nodes' answer at a time */
+#define LOGIN_HOST_CHECKS_MAX 16u /* of them, for the clients of one host */
+#define LOGINS_MAX            (TORC_ACCOUNTS_MAX + LOGIN_CHECKS_MAX)
 
 enum login_state {
     LOGIN_VALID = 0,
@@ -31,6 +32,7 @@ struct login {
     struct torc_client *client;
     enum login_state state;
     uint32_t holders;                     /* connections, and AUTH commands that wait */
+    uint64_t origin;                      /* of the connection that opened it */
     uint64_t accepted_ns;                 /* when a node last accepted the secret */
     uint64_t released_ns;                 /* when a holder last left */
     uint64_t look_ns;                     /* SELECT asks for no newer ring before */
@@ -47,9 +49,10 @@ void login_init_default(struct login *login, struct torc_client *client);
 /*
  * Returns a login for a name and a secret, and holds it. It is VALID if a node accepted them within
  * the last second, else CHECKING. NULL, with *error -TORC_EPERM: they have not the form of an
- * account's; -TORC_EAGAIN: LOGIN_CHECKS_MAX or LOGINS_MAX is reached; or as torc_client_create.
+ * account's; -TORC_EAGAIN: a limit above is reached; or as torc_client_create.
  */
-struct login *login_open(struct door *door, struct word name, struct word secret, int *error);
+struct login *login_open(
+    struct door *door, uint64_t origin, struct word name, struct word secret, int *error);
 
 /* Returns another VALID login with the same name and secret, or NULL. */
 struct login *login_twin(const struct door *door, const struct login *login);

@@ -17,15 +17,15 @@
 #include "drivers/redis/listen.h"
 
 #define SECOND_NS     UINT64_C(1000000000)
-#define GREETING_NS   (10 * SECOND_NS) /* for a whole handshake */
+#define STRANGER_NS   (10 * SECOND_NS) /* for the handshake and the login */
 #define LEAVING_NS    (2 * SECOND_NS)
-#define DEAF_NS       (10 * SECOND_NS)
+#define UNREAD_NS     (10 * SECOND_NS)
 #define COMPLAINT_NS  (10 * SECOND_NS) /* between two lines about failed handshakes */
-#define GREETINGS_MAX 512u             /* at a time; a client can make one take 200 KiB */
+#define STRANGERS_MAX 512u             /* at a time; a client can make one take 200 KiB */
 #define DISCARD_BYTES 65536u           /* at a time */
 
 enum peer_phase {
-    PEER_GREETING, /* the handshake of TLS is under way */
+    PEER_HANDSHAKE, /* the handshake of TLS is under way */
     PEER_SERVING,
     PEER_LEAVING, /* all is sent, but the client may not have it yet: see leave() */
     PEER_CLOSED,  /* the connection waits for calls under way */
@@ -34,14 +34,15 @@ enum peer_phase {
 struct peer {
     struct peers *peers;
     struct connection *connection;
-    struct tls *tls; /* NULL: the client uses none */
-    SSL *session;    /* from the client's first byte on */
+    struct tls *tls;          /* NULL: the client uses none */
+    SSL *session;             /* from the client's first byte on */
+    struct peer_queue *queue; /* that it is in; or NULL */
     TAILQ_ENTRY(peer) queued;
+    uint64_t queued_ns;
     enum peer_phase phase;
     int descriptor;
-    uint32_t events; /* that epoll watches */
-    /* SERVING: when the client last took answers, or had none to take. Else: the phase began. */
-    uint64_t since_ns;
+    uint32_t events;   /* that epoll watches */
+    uint64_t since_ns; /* when the client last took answers, or had none to take */
 };
 
 /* How an attempt to move bytes ended. */
@@ -50,7 +51,7 @@ enum transfer { TRANSFER_DONE, TRANSFER_LATER, TRANSFER_END, TRANSFER_FAILED };
 void peers_init(struct peers *peers, struct door *door, int epoll)
 {
     *peers = (struct peers){.door = door, .epoll = epoll};
-    TAILQ_INIT(&peers->greeting.list);
+    TAILQ_INIT(&peers->strangers.list);
     TAILQ_INIT(&peers->leaving.list);
 }
 
@@ -58,21 +59,25 @@ void peers_init(struct peers *peers, struct door *door, int epoll)
 
 static struct peer_queue *queue_of(const struct peer *peer)
 {
-    if (peer->phase == PEER_GREETING)
-        return &peer->peers->greeting;
+    if (peer->phase == PEER_HANDSHAKE ||
+        (peer->phase == PEER_SERVING && peer->connection->login == NULL))
+        return &peer->peers->strangers;
     return peer->phase == PEER_LEAVING ? &peer->peers->leaving : NULL;
 }
 
+/* Sets the phase, and moves the peer to the queue that it belongs in now. */
 static void enter(struct peer *peer, enum peer_phase phase)
 {
-    struct peer_queue *queue = queue_of(peer);
-    if (queue != NULL) {
-        TAILQ_REMOVE(&queue->list, peer, queued);
-        queue->count--;
-    }
     peer->phase = phase;
-    peer->since_ns = peer->peers->door->now_ns;
-    queue = queue_of(peer);
+    struct peer_queue *queue = queue_of(peer);
+    if (queue == peer->queue)
+        return;
+    if (peer->queue != NULL) {
+        TAILQ_REMOVE(&peer->queue->list, peer, queued);
+        peer->queue->count--;
+    }
+    peer->queue = queue;
+    peer->queued_ns = peer->peers->door->now_ns;
     if (queue != NULL) {
         TAILQ_INSERT_TAIL(&queue->list, peer, queued);
         queue->count++;
@@ -242,7 +247,7 @@ static bool begin_session(struct peer *peer)
     return peer->session != NULL;
 }
 
-static void greet(struct peer *peer)
+static void shake_hands(struct peer *peer)
 {
     if (peer->session == NULL && !begin_session(peer))
         return;
@@ -264,22 +269,23 @@ static void greet(struct peer *peer)
 static struct peer *overdue(const struct peer_queue *queue, uint64_t limit_ns)
 {
     struct peer *peer = TAILQ_FIRST(&queue->list);
-    return peer != NULL && peer->peers->door->now_ns - peer->since_ns >= limit_ns ? peer : NULL;
+    return peer != NULL && peer->peers->door->now_ns - peer->queued_ns >= limit_ns ? peer : NULL;
 }
 
-static void end_slow_handshake(struct peer *peer)
+static void drop_stranger(struct peer *peer)
 {
-    count_failed_handshake(peer->peers, "it took too long");
+    if (peer->phase == PEER_HANDSHAKE)
+        count_failed_handshake(peer->peers, "it took too long");
     peer_lose(peer);
 }
 
-bool peers_make_place_to_greet(struct peers *peers)
+bool peers_make_place(struct peers *peers)
 {
-    if (peers->greeting.count < GREETINGS_MAX)
+    if (peers->strangers.count < STRANGERS_MAX)
         return true;
-    struct peer *oldest = overdue(&peers->greeting, SECOND_NS);
+    struct peer *oldest = overdue(&peers->strangers, SECOND_NS);
     if (oldest != NULL)
-        end_slow_handshake(oldest);
+        drop_stranger(oldest);
     return oldest != NULL;
 }
 
@@ -302,11 +308,10 @@ void peers_admit(struct peers *peers, int descriptor, struct tls *tls)
     *peer = (struct peer){.peers = peers,
         .connection = connection,
         .tls = tls,
-        .phase = PEER_SERVING,
         .descriptor = descriptor,
         .events = EPOLLIN};
-    if (tls != NULL)
-        enter(peer, PEER_GREETING);
+    enter(peer, tls != NULL ? PEER_HANDSHAKE : PEER_SERVING);
+    connection->origin = listen_origin(descriptor);
     if (door->settings->cluster.is_alone)
         listen_reached_at(descriptor, connection->reached_at, sizeof connection->reached_at);
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -320,8 +325,8 @@ void peer_serve(struct peer *peer, uint32_t events)
 {
     size_t moved;
     switch (peer->phase) {
-    case PEER_GREETING:
-        greet(peer);
+    case PEER_HANDSHAKE:
+        shake_hands(peer);
         return;
     case PEER_SERVING:
         if ((events & (EPOLLERR | EPOLLHUP)) != 0)
@@ -357,12 +362,13 @@ static void settle(struct peer *peer)
     if (connection->is_touched)
         return; /* comes again */
     if (!connection_is_over(connection)) {
+        enter(peer, peer->phase); /* it may have logged in or out */
         if (peer->phase == PEER_SERVING)
             watch(peer, (connection_wants_bytes(connection) ? (uint32_t)EPOLLIN : 0) |
                             (connection->sent != connection->out.used ? (uint32_t)EPOLLOUT : 0));
         return;
     }
-    if (peer->phase == PEER_GREETING || peer->phase == PEER_SERVING)
+    if (peer->phase == PEER_HANDSHAKE || peer->phase == PEER_SERVING)
         leave(peer);
     if (peer->phase == PEER_CLOSED) {
         connection_close(connection);
@@ -372,9 +378,9 @@ static void settle(struct peer *peer)
 
 /*
  * Clients that take no answers could hold all memory for ever. Once half of it is in use, those
- * that took none for DEAF_NS are closed.
+ * that took none for UNREAD_NS are closed.
  */
-static void drop_deaf_clients(struct peers *peers)
+static void drop_clients_that_do_not_read(struct peers *peers)
 {
     const struct door *door = peers->door;
     if (door->now_ns < peers->next_look_ns || door->budget.used < door->budget.max / 2)
@@ -383,7 +389,7 @@ static void drop_deaf_clients(struct peers *peers)
     for (struct connection *i = door->connections; i != NULL; i = i->next) {
         struct peer *peer = i->owner;
         if (peer->phase == PEER_SERVING && (peer->events & EPOLLOUT) != 0 &&
-            door->now_ns - peer->since_ns > DEAF_NS)
+            door->now_ns - peer->since_ns > UNREAD_NS)
             peer_lose(peer);
     }
 }
@@ -392,11 +398,11 @@ void peers_settle(struct peers *peers)
 {
     struct door *door = peers->door;
     struct peer *peer;
-    while ((peer = overdue(&peers->greeting, GREETING_NS)) != NULL)
-        end_slow_handshake(peer);
+    while ((peer = overdue(&peers->strangers, STRANGER_NS)) != NULL)
+        drop_stranger(peer);
     while ((peer = overdue(&peers->leaving, LEAVING_NS)) != NULL)
         peer_lose(peer);
-    drop_deaf_clients(peers);
+    drop_clients_that_do_not_read(peers);
     while (door->touched != NULL) {
         struct connection *connection = door->touched;
         door->touched = connection->next_touched;
@@ -408,6 +414,6 @@ void peers_settle(struct peers *peers)
 bool peers_have_deadline(const struct peers *peers)
 {
     const struct buffer_budget *budget = &peers->door->budget;
-    return peers->greeting.count != 0 || peers->leaving.count != 0 ||
+    return peers->strangers.count != 0 || peers->leaving.count != 0 ||
            budget->used >= budget->max / 2;
 }

@@ -3,7 +3,7 @@
  * The sockets of clients, with or without TLS. A peer moves bytes between its socket and its
  * connection.
  *
- *   GREETING -> SERVING -> LEAVING -> CLOSED        without TLS a peer begins as SERVING
+ *   HANDSHAKE -> SERVING -> LEAVING -> CLOSED        without TLS a peer begins as SERVING
  *
  * Context: the thread of the event loop.
  */
@@ -17,7 +17,7 @@
 
 struct peer;
 
-/* Peers of one phase that has a time limit, the oldest first. */
+/* Peers that have the same time limit, the oldest first. */
 struct peer_queue {
     TAILQ_HEAD(, peer) list;
     uint32_t count;
@@ -25,8 +25,9 @@ struct peer_queue {
 
 struct peers {
     struct door *door;
-    int epoll; /* its events for a peer have the peer as their pointer */
-    struct peer_queue greeting, leaving;
+    int epoll;                   /* its events for a peer have the peer as their pointer */
+    struct peer_queue strangers; /* in their handshake, or without a login that they need */
+    struct peer_queue leaving;
     uint64_t next_look_ns;      /* for clients that take no answers */
     uint64_t next_complaint_ns; /* about a failed handshake */
 };
@@ -34,10 +35,10 @@ struct peers {
 void peers_init(struct peers *peers, struct door *door, int epoll);
 
 /*
- * True if there is a place for another handshake. If all are taken, it ends the oldest handshake,
+ * True if there is a place for another stranger. If all are taken, it closes the oldest stranger,
  * provided that this has had a second.
  */
-bool peers_make_place_to_greet(struct peers *peers);
+bool peers_make_place(struct peers *peers);
 
 /* Takes a socket that was accepted, or refuses and closes it. `tls` NULL: the client uses none. */
 void peers_admit(struct peers *peers, int descriptor, struct tls *tls);

@@ -9,6 +9,9 @@
 #include "drivers/redis/connection.h"
 #include "drivers/redis/lua.h"
 
+#define SCRIPTS_SHARE 8u        /* remembered scripts take at most this part of the door's memory */
+#define TURN_NS       10000000u /* that the scripts of a connection compute before others are served */
+
 /* ---- scripts that are remembered ---- */
 
 static void hash_of(struct word text, uint8_t hash[SCRIPT_HASH_BYTES])
@@ -42,6 +45,25 @@ static const struct script *find(const struct door *door, const uint8_t *hash)
     return NULL;
 }
 
+static void forget(struct script *script)
+{
+    if (script->text.bytes != NULL)
+        buffer_free(&script->text);
+    memset(script->hash, 0, sizeof script->hash);
+}
+
+/* Forgets the oldest scripts until the others take at most `bytes_max`. */
+static void shrink(struct scripts *scripts, size_t bytes_max)
+{
+    size_t bytes = 0;
+    for (uint32_t age = 1; age <= SCRIPTS_MAX; age++) {
+        struct script *script = &scripts->script[(scripts->next + SCRIPTS_MAX - age) % SCRIPTS_MAX];
+        bytes += script->text.capacity;
+        if (bytes > bytes_max && age > 1)
+            forget(script);
+    }
+}
+
 /* Remembers a script, in the place of the oldest if need be. Without memory it is forgotten. */
 static void remember(struct door *door, struct word text, const uint8_t *hash)
 {
@@ -54,14 +76,14 @@ static void remember(struct door *door, struct word text, const uint8_t *hash)
     struct scripts *scripts = door->scripts;
     struct script *script = &scripts->script[scripts->next];
     script->text.budget = &door->budget;
-    buffer_free(&script->text);
-    memset(script->hash, 0, sizeof script->hash);
+    forget(script);
     if (!buffer_append(&script->text, text.at, text.bytes))
         return;
     memcpy(script->hash, hash, sizeof script->hash);
     scripts->next = (scripts->next + 1) % SCRIPTS_MAX;
     if (scripts->count < SCRIPTS_MAX)
         scripts->count++;
+    shrink(scripts, door->budget.max / SCRIPTS_SHARE);
 }
 
 void scripts_free(struct scripts *scripts)
@@ -157,6 +179,28 @@ static void change_eval(struct change *change)
         change->record = before;
 }
 
+/* Such a script never waits for the cluster. So a pipeline of them has to let others take turns. */
+static void run_without_key(struct command *command)
+{
+    struct connection *connection = command->connection;
+    const struct door *door = connection->door;
+    if (connection->script_turn_ns != door->now_ns) {
+        connection->script_turn_ns = door->now_ns;
+        connection->script_ns = 0;
+    }
+    if (door->now_ns >= command->deadline_ns) {
+        reply_error(&command->reply, "TRYAGAIN the commands before this script took all its time");
+    } else if (connection->script_ns >= TURN_NS) {
+        door_wait(command, run_without_key);
+        return;
+    } else {
+        const uint64_t begun_ns = door->settings->processor_ns();
+        (void)run(command, NULL, &command->reply);
+        connection->script_ns += door->settings->processor_ns() - begun_ns;
+    }
+    connection_answered(command);
+}
+
 void run_eval(struct command *command)
 {
     const struct words *words = &command->words;
@@ -170,10 +214,11 @@ void run_eval(struct command *command)
     else if (keys > 1)
         reply_error(
             &command->reply, "ERR torc runs scripts on one key, not on %lld", (long long)keys);
-    else if (keys == 0)
-        (void)run(command, NULL, &command->reply);
     else {
-        command_begin_on(command, words, 3, change_eval);
+        if (keys == 0)
+            run_without_key(command);
+        else
+            command_begin_on(command, words, 3, change_eval);
         return;
     }
     connection_answered(command);

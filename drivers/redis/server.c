@@ -75,7 +75,7 @@ static bool accept_from(struct server *server, const struct listener *listener)
 {
     const bool is_tls = listener->protocol == LISTEN_TLS;
     for (unsigned i = 0; i < (is_tls ? ACCEPTS_TLS_MAX : ACCEPTS_MAX); i++) {
-        if (is_tls && !peers_make_place_to_greet(&server->peers))
+        if ((is_tls || door_open_login(&server->door) == NULL) && !peers_make_place(&server->peers))
             return false;
         const int descriptor =
             accept4(listener->descriptor, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);

@@ -209,6 +209,41 @@ static void test_the_body_of_an_http_request_is_not_run(void **state)
     clear(table);
 }
 
+/* Each look at the clock takes a millisecond. */
+static uint64_t slow_processor_ns(void)
+{
+    static uint64_t now_ns;
+    return now_ns += 1000000;
+}
+
+static void test_endless_scripts_let_others_take_turns(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    table->settings.processor_ns = slow_processor_ns;
+    const uint64_t begun_ns = slow_processor_ns();
+    for (unsigned i = 0; i < 60; i++)
+        say(table, "EVAL \"while 1 do end\" 0\r\n");
+    assert_true(slow_processor_ns() - begun_ns < 30000000);
+    settle(table);
+    table->said[table->bytes] = 0;
+    assert_non_null(strstr(table->said, "-TRYAGAIN the commands before this script"));
+    clear(table);
+}
+
+static void test_scripts_leave_most_memory_to_requests(void **state)
+{
+    (void)state;
+    static char request[16000];
+    struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 1 << 20);
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(request, sizeof request, "EVAL \"return 1 --%015000u\" 0\r\n", i);
+        check(table, request, ":1\r\n");
+    }
+    assert_in_range(table->door.budget.used, 1 << 16, (1 << 17) + 4096);
+    clear(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -222,6 +257,8 @@ int main(void)
         cmocka_unit_test(test_deaf_client),
         cmocka_unit_test(test_no_memory),
         cmocka_unit_test(test_the_body_of_an_http_request_is_not_run),
+        cmocka_unit_test(test_endless_scripts_let_others_take_turns),
+        cmocka_unit_test(test_scripts_leave_most_memory_to_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -133,8 +133,7 @@ static void test_a_login_without_an_answer_ends_in_time(void **state)
     played_secret(NULL);
     const uint64_t begun_ns = table->door.now_ns;
     check(table, "AUTH other torc-1\r\n",
-        "-TRYAGAIN no node answers this login: torc is not reached, or it has no key file and so "
-        "no accounts\r\n");
+        "-TRYAGAIN no node answers this login: check that the nodes run and have a key file\r\n");
     assert_in_range(table->door.now_ns - begun_ns, DOOR_ANSWER_NS, 1500000000);
     check(table, "AUTH shop torc-1\r\n", "+OK\r\n"); /* it was right before */
     assert_int_equal(played_account_clients(), 1);
@@ -150,6 +149,7 @@ static void test_logins_in_progress_are_limited(void **state)
     check(table, "AUTH shop torc-1\r\n", "+OK\r\n");
     for (unsigned i = 0; i < LOGIN_CHECKS_MAX; i++) {
         table->connection = other[i] = connection_open(&table->door, NULL);
+        other[i]->origin = 1 + i / LOGIN_HOST_CHECKS_MAX;
         snprintf(request, sizeof request, "AUTH shop torc-0%u\r\n", i);
         say(table, request);
         connection_lose(other[i]);
@@ -159,6 +159,28 @@ static void test_logins_in_progress_are_limited(void **state)
     check(table, "AUTH other torc-1\r\nAUTH shop torc-1\r\n",
         "-TRYAGAIN torc-redis has too many logins in progress\r\n+OK\r\n");
     assert_int_equal(played_account_clients(), 1);
+    untouch(table);
+    for (unsigned i = 0; i < LOGIN_CHECKS_MAX; i++)
+        connection_close(other[i]);
+    clear(table);
+}
+
+static void test_one_host_cannot_keep_others_from_logging_in(void **state)
+{
+    (void)state;
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    struct connection *own = table->connection, *other[LOGIN_CHECKS_MAX];
+    char request[64];
+    for (unsigned i = 0; i < LOGIN_CHECKS_MAX; i++) {
+        table->connection = other[i] = connection_open(&table->door, NULL);
+        other[i]->origin = 1;
+        snprintf(request, sizeof request, "AUTH shop torc-0%u\r\n", i);
+        say(table, request);
+        connection_lose(other[i]);
+    }
+    assert_int_equal(played_account_clients(), LOGIN_HOST_CHECKS_MAX);
+    table->connection = own;
+    check(table, "AUTH shop torc-1\r\n", "+OK\r\n");
     untouch(table);
     for (unsigned i = 0; i < LOGIN_CHECKS_MAX; i++)
         connection_close(other[i]);
@@ -176,6 +198,7 @@ int main(void)
         cmocka_unit_test(test_a_renewed_account_is_logged_out),
         cmocka_unit_test(test_a_login_without_an_answer_ends_in_time),
         cmocka_unit_test(test_logins_in_progress_are_limited),
+        cmocka_unit_test(test_one_host_cannot_keep_others_from_logging_in),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
