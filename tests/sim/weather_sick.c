@@ -10,6 +10,8 @@
 /* With lives of at most three times restart_wait_ns: the first life may have been a long one, a new
  * leader forgets what another one knew, and then the wait is soon longer than a life. */
 #define SICK_SERVES_MOST 5u
+/* For calls that queued behind one sick disk to end: the bound on calls is for one fault. */
+#define SICK_BACKLOG_NS  (100 * MS)
 
 void weather_sick_disk(
     struct weather_sick *sick, struct world *world, const struct plan *plan, struct prng *prng)
@@ -36,7 +38,7 @@ void weather_sick_end(struct weather_sick *sick, struct world *world, bool now)
     if (sick->disk_ns == 0 || (sick->disk_ns > world_now_ns(world) && !now))
         return;
     sick->disk_ns = 0;
-    sick->rest_ns = world_now_ns(world) + sick->more_ns;
+    sick->rest_ns = world_now_ns(world) + sick->more_ns + SICK_BACKLOG_NS;
     disk_sim_sick(world_disk(world, sick->disk), world_now_ns(world), 0);
     snprintf(sick->told, sizeof sick->told, "the disk of node %u is well again", sick->disk);
 }
