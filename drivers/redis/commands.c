@@ -22,7 +22,7 @@ const struct command_kind command_kinds[] = {
         .answer = answer_auth},
     {"client", -2, 0, .group = "connection", .summary = "names and lists connections",
         .answer = answer_client},
-    {"cluster", -2, 0, .group = "cluster", .summary = "names the doors, in cluster mode",
+    {"cluster", -2, 0, .group = "cluster", .summary = "lists the servers, in cluster mode",
         .answer = answer_cluster},
     {"command", -1, 0, .group = "server", .summary = "describes commands",
         .answer = answer_command},
