@@ -147,6 +147,8 @@ static void say_why(struct drain *drain, const struct status *status, const json
             "(torc status shows them)");
     else if (strcmp(status_text(member, "state"), "down") == 0)
         snprintf(rest, room, "of which no other node has a copy, and it is down: start it");
+    else if (json_object_get(status->json, "cluster.transfers") != NULL)
+        snprintf(rest, room, "and transfers are paused: torc transfers resume");
     else if (free == 0)
         snprintf(rest, room,
             "and no other member is up that may take them: start or add one, or end the drain of "

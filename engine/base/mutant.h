@@ -235,6 +235,7 @@
     X(stall_unnamed, "a transfer that waits for memory or for other transfers names no reason")    \
     X(queue_unnamed, "a transfer that waits for a limit names no reason")                          \
     X(long_snapshot_dropped, "a joiner that falls behind loses what it has fetched")               \
+    X(snapshot_awaits_disk, "a tail withholds entries while its joiner writes a snapshot to disk") \
     X(plan_lost_before_quota, "a committed plan is replaced while the quota has yet to fall")      \
     X(refused_steps_forgotten, "steps that Raft refused during a hand-over are not planned again") \
     X(plan_shows_any_order,                                                                        \

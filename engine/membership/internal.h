@@ -368,6 +368,8 @@ bool address_has_changed(struct membership *m, const struct state_member *member
 
 /* True if every member applies commands that older releases refuse. */
 bool releases_all_apply(struct membership *m);
+/* True if every member is known to apply limits on transfers. */
+bool releases_all_limit_transfers(struct membership *m);
 /* True if the member was heard and runs an older release. */
 bool releases_is_older(struct membership *m, const struct state_member *member);
 

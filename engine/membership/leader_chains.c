@@ -283,8 +283,9 @@ static void add_restarts(struct steps *steps)
 }
 
 /*
- * Keeps to the limits, over all classes. The plan itself gets no limits below the defaults: with a
- * small one, a step that cannot be taken yet would keep all others waiting.
+ * Adds the step unless the joins of all classes together are at a limit. The plan itself gets no
+ * limits below the defaults: with a small one, a step that cannot be taken yet would keep all
+ * others waiting.
  */
 static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
 {
@@ -295,7 +296,7 @@ static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
     if (source == STATE_NO_SLOT)
         return;
     if (!MUTANT(count_ignored) &&
-        (counts->running >= limits.count || counts->receives[slot] >= limits.per_node ||
+        (transfers_active(counts) >= limits.count || counts->receives[slot] >= limits.per_node ||
             counts->sends[source] >= limits.per_node))
         return;
     counts->running++;
@@ -436,6 +437,31 @@ static bool target_is_shown(const struct membership *m)
            !MUTANT(plan_made_anew);
 }
 
+static bool lacks_replicas(const struct state *state, const struct ring_class *class)
+{
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        if (state->chain[p].length + state->chain[p].joined < class->replicas)
+            return true;
+    return false;
+}
+
+/* The plan repairs first within a class. Under an operator's limit, classes with repairs go first.
+ */
+static void add_classes(struct steps *steps)
+{
+    struct membership *m = steps->m;
+    const bool is_limited = (m->state.transfers.count | m->state.transfers.per_node) != 0;
+    for (int repairs = is_limited; repairs >= 0; repairs--) {
+        for (uint16_t i = 0; i <= m->state.more; i++) {
+            const struct ring_class *class = state_class(&m->state, i);
+            if (is_limited && lacks_replicas(&m->state, class) != repairs)
+                continue;
+            look_at_capacities(m, class, CAPACITY_STEPS);
+            add_planned(steps, class);
+        }
+    }
+}
+
 static bool steps_of_plan(struct membership *m)
 {
     struct transfer_counts counts;
@@ -456,11 +482,7 @@ static bool steps_of_plan(struct membership *m)
     if (steps.count > 0)
         return steps_propose(&steps);
     m->plan.progress = (struct plan_progress){0};
-    for (uint16_t i = 0; i <= m->state.more; i++) {
-        const struct ring_class *class = state_class(&m->state, i);
-        look_at_capacities(m, class, CAPACITY_STEPS);
-        add_planned(&steps, class);
-    }
+    add_classes(&steps);
     if (steps.count == 0 && transfers_rest(m, &counts))
         pace_note_rest(m);
     return steps_propose(&steps);

@@ -162,12 +162,13 @@ struct peer_kept {
 struct peer {
     uint32_t id; /* 0: none */
     uint16_t workers;
-    uint16_t lease;      /* ms: the longest that it takes */
-    uint8_t trouble;     /* enum peer_fault */
-    bool state;          /* proven: its disk holds a part in a cluster */
-    bool applies_all;    /* likewise: no command is refused as unknown (releases.c) */
-    bool has_digests;    /* likewise: it takes part in comparisons of replicas */
-    bool knows_accounts; /* likewise */
+    uint16_t lease;        /* ms: the longest that it takes */
+    uint8_t trouble;       /* enum peer_fault */
+    bool state;            /* proven: its disk holds a part in a cluster */
+    bool limits_transfers; /* likewise: it knows COMMAND_TRANSFERS */
+    bool applies_all;      /* likewise: no command is refused as unknown (releases.c) */
+    bool has_digests;      /* likewise: it takes part in comparisons of replicas */
+    bool knows_accounts;   /* likewise */
     struct torc_addr address;
     struct torc_addr other; /* where it may be as well: address_change.c */
     uint64_t nonce;         /* of our question that is open; grows with each that was answered */

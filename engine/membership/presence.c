@@ -156,8 +156,9 @@ static bool present_send(
     present->epoch = dismiss ? peer->epoch : epoch_known(m);
     present->leader = leader_id(m);
     present->flags =
-        (uint16_t)(WIRE_PRESENT_APPLIES | WIRE_PRESENT_DIGESTS | WIRE_PRESENT_ACCOUNTS |
-                   (asks ? WIRE_PRESENT_ASKS : 0) | (m->consensus.stored ? WIRE_PRESENT_STATE : 0) |
+        (uint16_t)(WIRE_PRESENT_APPLIES | WIRE_PRESENT_DIGESTS | WIRE_PRESENT_TRANSFERS |
+                   WIRE_PRESENT_ACCOUNTS | (asks ? WIRE_PRESENT_ASKS : 0) |
+                   (m->consensus.stored ? WIRE_PRESENT_STATE : 0) |
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
                    (asks ? 0 : refusal_flag((enum peer_fault)peer->trouble)));
     present->lease = lease_length_own_ms(m);
@@ -319,6 +320,7 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->state = (present->flags & WIRE_PRESENT_STATE) != 0;
     peer->knows_accounts = (present->flags & WIRE_PRESENT_ACCOUNTS) != 0;
     peer->applies_all = (present->flags & WIRE_PRESENT_APPLIES) != 0;
+    peer->limits_transfers = (present->flags & WIRE_PRESENT_TRANSFERS) != 0;
     peer->has_digests = (present->flags & WIRE_PRESENT_DIGESTS) != 0;
     peer->room = (struct member_memory){.slots = present->slots,
         .kv_blocks = present->kv_blocks,

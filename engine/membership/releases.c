@@ -6,6 +6,8 @@
  * applies them. A member says so in PRESENT. Of one that is down the state knows it: only then has
  * it a lease there.
  */
+#include <string.h>
+
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
@@ -30,5 +32,21 @@ bool releases_all_apply(struct membership *m)
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (!applies_all(m, &m->state.member[i]) && !MUTANT(older_refuses))
             return false;
+    return true;
+}
+
+/* Of a member that this leader has not heard, only limits that were set before prove it. */
+bool releases_all_limit_transfers(struct membership *m)
+{
+    const bool were_set =
+        memcmp(&m->state.transfers, &(struct state_transfers){0}, sizeof m->state.transfers) != 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->state == STATE_FREE || member->id == own_id(m) || member->incarnation == 0)
+            continue;
+        const struct peer *peer = peer_find(m, member->id);
+        if (peer != NULL && peer->incarnation != 0 ? !peer->limits_transfers : !were_set)
+            return false;
+    }
     return true;
 }

@@ -34,7 +34,7 @@ void transfers_publish(struct membership *m)
 
 void transfers_count(const struct state *state, struct transfer_counts *counts)
 {
-    counts->running = counts->leaving = 0;
+    counts->running = counts->sourceless = counts->leaving = 0;
     memset(counts->receives, 0, sizeof counts->receives[0] * state->slots);
     memset(counts->sends, 0, sizeof counts->sends[0] * state->slots);
     for (uint32_t p = 0; p < state->places; p++) {
@@ -43,6 +43,10 @@ void transfers_count(const struct state *state, struct transfer_counts *counts)
         if (chain->joined == 0)
             continue;
         counts->running++;
+        if (state_full_up(state, p) == 0) {
+            counts->sourceless++;
+            continue;
+        }
         counts->receives[state_places(state, p)[chain->length].member]++;
         counts->sends[state_places(state, p)[chain->length - 1].member]++;
     }
@@ -140,7 +144,7 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_NO_REPORT;
     if (transfer->follows || chain->joined != 0 || chain->leaver != 0)
         return TRANSFER_CHAIN_BUSY;
-    if (queue->counts.running >= queue->limits.count && !MUTANT(queue_unnamed))
+    if (transfers_active(&queue->counts) >= queue->limits.count && !MUTANT(queue_unnamed))
         return TRANSFER_COUNT;
     if ((queue->counts.receives[to] >= queue->limits.per_node ||
             queue->counts.sends[transfer->source] >= queue->limits.per_node) &&

@@ -24,11 +24,18 @@ void transfers_publish(struct membership *m);
 /* Joiners in the chains of all classes. */
 struct transfer_counts {
     uint32_t running;
-    uint32_t leaving;                  /* chains that a full member is leaving */
+    uint32_t
+        sourceless;   /* of these, without a full member that is up: they count against no limit */
+    uint32_t leaving; /* chains that a full member is leaving */
     uint16_t receives[TORC_NODES_MAX]; /* by slot */
     uint16_t sends[TORC_NODES_MAX];
 };
 void transfers_count(const struct state *state, struct transfer_counts *counts);
+
+static inline uint32_t transfers_active(const struct transfer_counts *counts)
+{
+    return counts->running - counts->sourceless;
+}
 
 /* The leader: true if no chain changes, and its plan has no step that it can take. */
 bool transfers_rest(const struct membership *m, const struct transfer_counts *counts);

@@ -16,9 +16,17 @@
 #define PACE_BUSY_NS     10000000u /* clients count as active for so long after a request */
 #define PACE_LONG_BYTES  131072u   /* a shorter snapshot is over before it matters */
 
-static uint16_t workers_of(const struct ring *ring, uint32_t place, uint8_t position)
+/* The most workers that a node of the chain's last two places has. A vnode that the ring has
+ * dropped may still be fetching, so its own position says nothing of this ring. */
+static uint16_t workers_of(const struct ring *ring, uint32_t place)
 {
-    return ring->member[ring_chain(ring, place)[position].member].workers;
+    const uint8_t places = ring_chain_places(ring, place);
+    uint16_t most = 1;
+    for (uint8_t i = places > 2 ? places - 2 : 0; i < places; i++) {
+        const uint16_t workers = ring->member[ring_chain(ring, place)[i].member].workers;
+        most = workers > most ? workers : most;
+    }
+    return most;
 }
 
 /*
@@ -30,11 +38,7 @@ static uint64_t pace_bandwidth(const struct vnode_set *set, uint32_t vnode)
 {
     if (!join_is_limited(set) || set->ring == NULL || MUTANT(bandwidth_ignored))
         return 0;
-    const uint32_t place = set->vnode[vnode].place;
-    const uint8_t position = set->chains.chain[vnode].position;
-    const uint16_t own = workers_of(set->ring, place, position);
-    const uint16_t source = workers_of(set->ring, place, position - 1);
-    const uint64_t share = set->join_bandwidth / (own > source ? own : source);
+    const uint64_t share = set->join_bandwidth / workers_of(set->ring, set->vnode[vnode].place);
     return share > PACE_WORKER_MIN ? share : PACE_WORKER_MIN;
 }
 

@@ -17,6 +17,8 @@
 #define SNAPSHOT_TX_KEPT     8u /* send buffers that pieces leave to others */
 #define SNAPSHOT_LONG                                                                              \
     64u /* pieces: a shorter snapshot is cheaper to send again than to follow up */
+#define SNAPSHOT_LAST_NS                                                                           \
+    (4 * VNODE_FETCH_WAIT_NS) /* a joiner that lacks the last piece asks within this */
 static_assert(WIRE_SNAPSHOT_BYTES_MAX >= TORC_FROZEN_BYTES_MIN, "a piece fits a packet");
 
 /* ---- frozen vnodes ---- */
@@ -387,6 +389,7 @@ static bool piece_send(
     memcpy(frame + 1, piece->out, piece->read.bytes);
     vnode_letter_send(set, &letter);
     frozen->pieces++;
+    frozen->ended |= piece->next_part == WIRE_SNAPSHOT_END;
     COUNT(set->counters->snapshot_pieces);
     COUNT_ADD(*(frozen->delta ? &set->counters->delta_bytes : &set->counters->snapshot_bytes),
         piece->read.bytes);
@@ -446,7 +449,8 @@ enum chain_result vnode_snapshot_ask(
 static bool snapshot_goes_on(struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode_frozen *frozen = frozen_of(set, vnode);
-    return frozen != NULL && set->service->ops->frozen_since != NULL &&
+    return frozen != NULL && (!frozen->ended || MUTANT(snapshot_awaits_disk)) &&
+           set->service->ops->frozen_since != NULL &&
            (frozen->pieces >= SNAPSHOT_LONG || join_is_limited(set)) &&
            !MUTANT(long_snapshot_dropped);
 }
@@ -472,11 +476,27 @@ void vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
         join_cancel(set, vnode);
 }
 
+/* True if a slow snapshot keeps the disk from taking the one that it needs to free space. */
+static bool snapshot_blocks_disk(struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->vnode[vnode].durable || (set->chains.live[vnode].agreed && !join_is_limited(set)))
+        return false;
+    struct journal *journal = set->disk->journal;
+    return set->no_space || (journal_is_nearly_full(journal) && journal_oldest(journal) == vnode);
+}
+
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_live *live = &set->chains.live[vnode];
-    if (!live->agreed && set->no_space)
-        vnode_frozen_end(set, vnode); /* the disk may need a snapshot of this vnode to get space */
+    const struct vnode_frozen *frozen = frozen_of(set, vnode);
+    /* With `disk`, a joiner acknowledges only when it has written the snapshot: too late to wait
+     * for. */
+    const bool is_read = frozen != NULL && frozen->ended &&
+                         set->chains.now_ns - frozen->touched_ns > SNAPSHOT_LAST_NS;
+    if (is_read && !live->agreed && !MUTANT(snapshot_awaits_disk))
+        vnode_frozen_end(set, vnode);
+    else if (frozen != NULL && !live->counted && snapshot_blocks_disk(set, vnode))
+        join_cancel(set, vnode);
     if (!live->agreed && live->serial != 0 && !vnode_feeds(set, vnode))
         join_again(set, vnode);
     vnode_joiner_look(set, vnode);

@@ -22,7 +22,7 @@ static void look_at_whole(const struct vnode_set *set, uint32_t vnode, struct vn
     const struct chain_live *live = &set->chains.live[vnode];
     const struct link *link = &set->chains.link[set->chains.chain[vnode].link[CHAIN_UP]];
     const uint64_t last = log_last(set->chains.log, vnode);
-    out->mark += set->vnode[vnode].durable ? live->stored : last;
+    out->mark += set->vnode[vnode].applied;
     if (set->vnode[vnode].durable && (!live->durable || live->stored < last))
         out->awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
     else if (link->in_flight > 0 || link->backoff > 0)
@@ -63,8 +63,11 @@ static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t 
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_live *live = &set->chains.live[vnode];
     const bool is_ready = chain_is_open(chain) && chain_is_settled(&set->chains, vnode);
+    /* Entries that are not committed, or that follow the report, bring the join no nearer its end.
+     */
+    const uint64_t has = live->joined < chain->committed ? live->joined : chain->committed;
     struct vnode_transfer out = {
-        .mark = live->serial + (is_ready ? live->joined : 0) + live->heard + live->reported,
+        .mark = live->reported ? UINT64_MAX : (is_ready ? has : 0) + live->heard,
         .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : live->held};
     if (live->reported)
         out.awaits = TRANSFER_PROMOTION;

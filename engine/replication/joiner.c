@@ -131,7 +131,7 @@ static void join_anew(struct vnode_set *set, uint32_t vnode)
     struct vnode *state = &set->vnode[vnode];
     struct chain_live *live = &set->chains.live[vnode];
     live->agreed = live->whole = false;
-    if (state->join_tries < JOIN_TRIES)
+    if (state->join_tries < JOIN_TRIES && !join_is_paused(set))
         state->join_tries++;
     COUNT(set->counters->joins_again);
     vnode_join_begin(set, vnode);

@@ -112,7 +112,7 @@ struct vnode_frozen {
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;
     bool delta;      /* only what changed since the joiner's state is read of the service's */
-    bool ended;      /* a scan was given all of it */
+    bool ended;      /* a scan, or a joiner, was given all of it */
     uint32_t pieces; /* sent to a joiner */
     /* The question with which a scan began it. */
     uint64_t scan_life, scan_number;

@@ -13,7 +13,7 @@
     X(PAUSED, paused, "transfers are paused: torc transfers resume")                               \
     X(NODE_SILENT, node_silent, "one of the two nodes does not answer: torc status shows which")   \
     X(NO_SOURCE, no_source, "no running node has the partition: torc status says what to do")      \
-    X(OLD_RING, old_ring, "one of the two nodes has not got the new ring yet")                     \
+    X(OLD_RING, old_ring, "one of the two nodes does not have the new ring yet")                   \
     X(NO_SLOT, no_slot, "the target has no free slot until another replica has left it")           \
     X(NO_MEMORY, no_memory,                                                                        \
         "the target has too little memory.kv until other replicas shrink or leave")                \
@@ -34,9 +34,9 @@
     X(CHAIN_BUSY, chain_busy, "another change of the same partition comes first")                  \
     X(COUNT, count, "at the limit: torc transfers limit --count")                                  \
     X(PER_NODE, per_node, "at the limit: torc transfers limit --per-node")                         \
-    X(ORDER, order, "they only even out heads and tails, one partition at a time")                 \
+    X(ORDER, order, "copies that only even out heads and tails run one at a time")                 \
     X(NO_REPORT, no_report, "the leader waits for a node to report its memory or its disk")        \
-    X(LEADER, leader, "the leader is about to start them")
+    X(LEADER, leader, "the leader is about to start these copies")
 
 enum transfer_why {
     TRANSFER_MOVES = 0, /* nothing stands in its way */

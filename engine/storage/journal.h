@@ -265,6 +265,9 @@ void journal_let_go(struct journal *journal, uint32_t vnode);
 /* Returns the vnode that needs the oldest segment, and so should get a new snapshot to free it.
  * UINT32_MAX: no space is needed, or a snapshot would not free enough. */
 uint32_t journal_oldest(struct journal *journal);
+
+/* True if the stream has to free segments soon, or writes will be refused. */
+bool journal_is_nearly_full(const struct journal *journal);
 /* True while the remaining space is reserved for snapshots, which free some: write no entries. */
 bool journal_full(const struct journal *journal);
 /* The same, and no snapshot can free any: heads answer NO_SPACE. */

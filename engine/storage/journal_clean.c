@@ -117,6 +117,12 @@ static bool journal_pressed(const struct journal *journal)
     return bytes > live && (bytes > journal_most(journal) / 2 || journal_short(journal));
 }
 
+bool journal_is_nearly_full(const struct journal *journal)
+{
+    return journal_pressed(journal) &&
+           (journal_bytes(journal) > journal_most(journal) / 4 * 3 || journal_short(journal));
+}
+
 bool journal_full(const struct journal *journal)
 {
     return journal->segments > JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT ||

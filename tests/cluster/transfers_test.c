@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "drivers/disk/sim.h"
 #include "engine/membership/transfers.h"
 #include "engine/node/internal.h"
 #include "tests/cluster/steady.h"
@@ -29,20 +30,21 @@ static bool is_whole(struct world *world, void *context)
     return world_whole(world);
 }
 
-/* Three members with 2 MB in four partitions. `every_ns`: between two puts, once they go on. */
-static struct scene begin(uint64_t every_ns)
+/* Three members with 2 MB in four partitions. A put comes every ms, once they go on. */
+static struct scene begin(uint8_t durability)
 {
     struct world *world = world_create(&(struct world_config){.seed = 1,
         .nodes = 4,
         .members = 3,
+        .large_logs = true,
         .claim = TORC_CLAIM_SPREAD,
         .heartbeat_ns = 10 * MS,
         .lease_ns = 100 * MS,
-        .class = {.window = 32, .kv_blocks = 8000}});
+        .class = {.window = 32, .kv_blocks = 8000, .durability = durability}});
     assert_true(world_run_until(world, is_whole, NULL, 5000 * MS));
     struct steady *steady = steady_create(
         world, &(struct steady_config){
-                   .keys = KEYS, .bytes = 1000, .every_ns = every_ns, .deadline_ns = 2000 * MS});
+                   .keys = KEYS, .bytes = 1000, .every_ns = MS, .deadline_ns = 2000 * MS});
     assert_int_equal(steady_all(steady, false, NULL, NULL), KEYS);
     return (struct scene){world, steady};
 }
@@ -106,7 +108,7 @@ static const char *text_of(const struct scene *scene, unsigned id)
 static void the_bandwidth_changes_while_replicas_are_copied(void **unused)
 {
     (void)unused;
-    const struct scene scene = begin(MS);
+    const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, MIB / 4);
     add_fourth(&scene);
     assert_in_range(rate(&scene), MIB / 4 * 8 / 10, MIB / 4);
@@ -124,7 +126,7 @@ static void the_bandwidth_changes_while_replicas_are_copied(void **unused)
 static void limits_outlast_the_leader_and_a_pause(void **unused)
 {
     (void)unused;
-    const struct scene scene = begin(MS);
+    const struct scene scene = begin(RING_DURABILITY_MEMORY);
     const uint64_t both = WIRE_TRANSFERS_COUNT | WIRE_TRANSFERS_PAUSE;
     assert_int_equal(limit(&scene, (struct wire_transfer_limits){.fields = both, .count = 1025}),
         TORC_STATUS_INVALID);
@@ -158,7 +160,7 @@ static void limits_are_in_the_image_of_the_state(void **unused)
 {
     static uint8_t image[4096];
     (void)unused;
-    const struct scene scene = begin(MS);
+    const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, MIB);
     struct state *state = &world_node(scene.world, 1)->control->membership->state;
     assert_true(state_image_bytes(state) <= sizeof image);
@@ -177,12 +179,25 @@ static void limits_are_in_the_image_of_the_state(void **unused)
 static void a_joiner_that_falls_behind_keeps_what_it_has(void **unused)
 {
     (void)unused;
-    const struct scene scene = begin(MS);
+    const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, 2 * MIB);
     steady_hold(scene.steady, false);
     add_fourth(&scene);
     assert_true(world_run_until(scene.world, is_whole, NULL, 5000 * MS));
     assert_true(WORLD_COUNTER(scene.world, 4, joins_by_delta) >= 3);
+    end(&scene);
+}
+
+/* While the joiner writes a snapshot, more writes come than the tail keeps for it. */
+static void a_joiner_with_a_slow_disk_catches_up(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin(RING_DURABILITY_DISK);
+    disk_sim_faults(world_disk(scene.world, 4), &(struct disk_sim_faults){.delay_ns = 90 * MS});
+    limit_bandwidth(&scene, 16 * MIB);
+    steady_hold(scene.steady, false);
+    add_fourth(&scene);
+    assert_true(world_run_until(scene.world, is_whole, NULL, 10000 * MS));
     end(&scene);
 }
 
@@ -193,6 +208,7 @@ TEST_GROUP(transfers)
         cmocka_unit_test(limits_outlast_the_leader_and_a_pause),
         cmocka_unit_test(limits_are_in_the_image_of_the_state),
         cmocka_unit_test(a_joiner_that_falls_behind_keeps_what_it_has),
+        cmocka_unit_test(a_joiner_with_a_slow_disk_catches_up),
     };
     return GROUP_RUN(tests);
 }

@@ -91,9 +91,14 @@ static void look_at_counts(struct transfer_rules *rules, const struct state *sta
     struct transfer_counts counts = {0};
     char name[STORY_NAME_BYTES];
     transfers_count(state, &counts);
-    if (grew_beyond(rules->counts.running, counts.running, rules->limits.count, limits.count))
-        broken(rules, "%u transfers run, and the limit is %u", counts.running, limits.count);
-    for (uint16_t i = 0; i < state->slots; i++)
+    /* A transfer whose source returns counts again, and has not begun anew. */
+    const bool begun =
+        counts.running > rules->counts.running && counts.sourceless >= rules->counts.sourceless;
+    if (begun && grew_beyond(transfers_active(&rules->counts), transfers_active(&counts),
+                     rules->limits.count, limits.count))
+        broken(rules, "%u transfers run, and the limit is %u", transfers_active(&counts),
+            limits.count);
+    for (uint16_t i = 0; i < state->slots && begun; i++)
         if (grew_beyond(rules->counts.receives[i], counts.receives[i], rules->limits.per_node,
                 limits.per_node))
             broken(rules, "member %u receives %u replicas, and the limit is %u",
