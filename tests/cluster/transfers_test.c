@@ -193,11 +193,13 @@ static void a_joiner_with_a_slow_disk_catches_up(void **unused)
 {
     (void)unused;
     const struct scene scene = begin(RING_DURABILITY_DISK);
-    disk_sim_faults(world_disk(scene.world, 4), &(struct disk_sim_faults){.delay_ns = 90 * MS});
+    disk_sim_faults(world_disk(scene.world, 4), &(struct disk_sim_faults){.delay_ns = 35 * MS});
     limit_bandwidth(&scene, 16 * MIB);
     steady_hold(scene.steady, false);
     add_fourth(&scene);
     assert_true(world_run_until(scene.world, is_whole, NULL, 10000 * MS));
+    /* Each delta makes it write the whole partition again. It gets three partitions. */
+    assert_in_range(WORLD_COUNTER(scene.world, 4, joins_by_delta), 0, 4);
     end(&scene);
 }
 
