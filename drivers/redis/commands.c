@@ -123,7 +123,7 @@ const struct command_kind command_kinds[] = {
     {"readonly", 1, COMMAND_FAST, .group = "cluster", .summary = "answers OK", .answer = answer_ok},
     {"readwrite", 1, COMMAND_FAST, .group = "cluster", .summary = "answers OK",
         .answer = answer_ok},
-    {"reset", 1, OPEN | CONTROL, .group = "connection",
+    {"reset", 1, COMMAND_NO_AUTH | CONTROL, .group = "connection",
         .summary = "makes the connection like a new one", .answer = answer_reset},
     {"scan", -2, COMMAND_READONLY, .group = "generic", .summary = "lists keys step by step",
         .run = run_scan},

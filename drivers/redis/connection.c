@@ -200,15 +200,15 @@ static void identify(struct command *command)
     struct reply *reply = &command->reply;
     const struct word name = word_at(&command->words, 0);
     const struct command_kind *kind = command_find(name);
-    if (kind == NULL)
+    if (kind == NULL) {
         command_reply_unknown(&command->words, reply);
-    else if (command_fits(kind, &command->words, reply))
+        /* A web page can make a browser send HTTP to this port, with commands in the body. */
+        command->connection->is_ending |= word_is(name, "post") || word_is(name, "host:");
+    } else if (command_fits(kind, &command->words, reply)) {
         command->kind = kind;
-    if (command->kind != NULL && (kind->answer == answer_auth || kind->answer == answer_hello))
-        command->kind = auth_kind(command);
-    /* A web page can make a browser send HTTP to this port, with commands in the body. */
-    if (kind == NULL && (word_is(name, "post") || word_is(name, "host:")))
-        command->connection->is_ending = true;
+        if (kind->answer == answer_auth || kind->answer == answer_hello)
+            command->kind = auth_kind(command);
+    }
 }
 
 /* Reads the next request of the input. False: there is none yet. */
