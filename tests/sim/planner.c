@@ -134,7 +134,7 @@ static void note_queued(void *context, const struct transfer_queued *transfer)
 /* True if a transfer waits, for memory for example, or a chain for a member that has its data. */
 static bool is_held_up(struct membership *leader)
 {
-    bool waits = false;
+    bool waits = capacity_quota_will_fall(leader);
     for (uint32_t p = 0; p < leader->state.places; p++)
         waits |= state_full_up(&leader->state, p) == 0;
     transfers_walk_queue(leader, note_queued, &waits);
