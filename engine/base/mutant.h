@@ -374,6 +374,8 @@
     X(replicas_go_before_quota, "chains give up replicas though the quota is about to fall")       \
     X(kept_holds_memory, "data of repaired chains keeps its memory after a restart")               \
     X(halted_on_first_worker, "chains that wait for a log count as the first worker's")            \
+    X(long_timeouts_count_once,                                                                    \
+        "a client waits for three long timeouts before it fetches the ring")                       \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

@@ -16,10 +16,12 @@
  * Writes and reads have separate timeouts: a write that waits for disks takes a hundred times as
  * long.
  */
+#include "engine/base/mutant.h"
 #include "engine/client/core.h"
 
 #define RING_SOON   50000u /* ns, doubled each time */
 #define BACKOFF_MAX 16u
+#define RTO_LONG_NS 4000000u /* three such timeouts, each doubled, would delay a failover */
 
 #define TRIES_DOUBTED 2u /* tries after which long packets may be the cause: mtu.c */
 
@@ -150,13 +152,21 @@ void client_delay(struct client_core *core, struct client_request *request, uint
     client_arm(core, request);
 }
 
+/* Returns for how many a timeout counts, of the CLIENT_SILENT after which the ring is fetched. */
+static uint8_t timeout_weight(const struct client_path *path)
+{
+    if (path->srtt_ns == 0)
+        return CLIENT_SILENT;
+    return path->rto_ns >= RTO_LONG_NS && !MUTANT(long_timeouts_count_once) ? 2 : 1;
+}
+
 static void timed_out(struct client_core *core, struct client_request *request)
 {
     struct client_destination *destination = &core->destinations[request->destination];
     const bool was = client_is_silent(destination);
     core->counters.timeouts++;
     if (!client_is_silent(destination))
-        destination->timeouts += path_of(core, request)->srtt_ns == 0 ? CLIENT_SILENT : 1;
+        destination->timeouts += timeout_weight(path_of(core, request));
     core->silent += !was && client_is_silent(destination);
     if (client_is_silent(destination))
         client_ring_want(core);

@@ -59,9 +59,38 @@ static void a_client_hears_soon_of_a_ring_without_the_dead(void **state)
     assert_true(worst_ns <= LATE_MS * MS);
 }
 
+/* Writes that wait for disks have long timeouts. The client waited for three, each twice as long.
+ */
+static void a_client_of_slow_disks_looks_soon(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_new();
+    struct fake_result first, second;
+    fake->config.rto_min_ns = 8 * MS;
+    fake_start(fake);
+    fake_run(fake, 5 * MS, 0);
+    const char *key = fake_key(fake, 0, 0);
+    assert_int_equal(fake_put(fake, key, "a", &first), 0);
+    fake_settle(fake);
+    const uint32_t head = fake_last(fake, WIRE_OP_PUT)->member;
+    const struct wire_reply reply = fake_answer(fake_last(fake, WIRE_OP_PUT), TORC_STATUS_OK);
+    fake_reply(fake, head, &reply, NULL);
+    fake_step(fake);
+    assert_true(first.ended);
+    fake->gone = 1u << head;
+    fake_without(fake, head);
+    assert_int_equal(fake_put(fake, key, "b", &second), 0);
+    fake_run(fake, 40 * MS, 0);
+    assert_int_equal(client_core_ring(fake->core)->epoch, 2);
+    fake_free(fake);
+    fake_result_free(&first);
+    fake_result_free(&second);
+}
+
 TEST_GROUP(ring_asked_of_the_dead)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_client_hears_soon_of_a_ring_without_the_dead)};
+        cmocka_unit_test(a_client_hears_soon_of_a_ring_without_the_dead),
+        cmocka_unit_test(a_client_of_slow_disks_looks_soon)};
     return GROUP_RUN(tests);
 }
