@@ -196,7 +196,7 @@ static void count_held(struct queue *queue)
 bool transfers_rest(const struct membership *m, const struct transfer_counts *counts)
 {
     return leader_plan_is_done(m) && counts->running + counts->leaving == 0 &&
-           !state_transfers_paused(&m->state);
+           !capacity_quota_will_fall(m) && !state_transfers_paused(&m->state);
 }
 
 void transfers_walk_queue(struct membership *m, transfers_visit *visit, void *context)

@@ -37,7 +37,8 @@ static inline uint32_t transfers_active(const struct transfer_counts *counts)
     return counts->running - counts->sourceless;
 }
 
-/* The leader: true if no chain changes, and its plan has no step that it can take. */
+/* The leader: true if no chain changes, and its plan has no step that it can take, nor one that
+ * waits for a lower quota. */
 bool transfers_rest(const struct membership *m, const struct transfer_counts *counts);
 
 /* The full member that `target` would copy from: the last other one that is up, or STATE_NO_SLOT.
