@@ -279,6 +279,7 @@ void client_ring_adopt(struct client_core *core)
         return;
     }
     const bool sessions_end = core->ring == NULL || is_another_life(core->ring, ring);
+    client_seal_all(core); /* answers of this burst may have begun packets to former destinations */
     if (core->ring != NULL)
         uproot_all(core, sessions_end);
     if (sessions_end)

@@ -46,6 +46,7 @@ bugs_groups = [
   'one_request_a_packet',
   'only_the_first_64_asked',
   'operator_asks_the_removed',
+  'packet_open_at_a_new_ring',
   'order_before_safety',
   'own_sleep_counted_as_pause',
   'parts_kept_for_ever',
