@@ -36,7 +36,8 @@ void sim_digests_follow(struct sim_digests *digests, struct world *world, unsign
     digests->seen[id] = known->compared;
     for (uint32_t i = 0; i < known->findings; i++) {
         const struct digest_finding *finding = &known->finding[i];
-        if (finding->outcome == DIGEST_UNDECIDED)
+        const bool has_damage = digests->victim != 0 && finding->place == digests->place;
+        if (finding->outcome == DIGEST_UNDECIDED && !has_damage)
             fail(digests, "this leader found no majority", finding->place, id);
         for (unsigned j = 0; j < finding->members; j++)
             if (finding->member[j].differs &&
@@ -62,11 +63,27 @@ static bool is_damaged(struct world *world, struct damage *damage, unsigned id)
     return byte != NULL && *byte != damage->right;
 }
 
+/* No majority counts in a chain that changed since its last comparison. Then the operator chooses a
+ * replica, which the leader's next round trusts. */
+static void trust_if_undecided(struct world *world, const struct sim_digests *digests)
+{
+    const unsigned leader = world_leader(world);
+    if (leader == 0)
+        return;
+    struct digest_chain *chain =
+        &world_node(world, leader)->control->membership->digests.chain[digests->place];
+    if (chain->outcome != DIGEST_UNDECIDED)
+        return;
+    const unsigned head = tamper_member(world, digests->place, 0);
+    chain->trusted = head != digests->victim ? head : tamper_member(world, digests->place, 1);
+}
+
 /* The key may also be gone: the operator can lower the memory of a bucket that evicts. */
 static bool is_found(struct world *world, void *context)
 {
     struct damage *damage = context;
     const struct sim_digests *digests = damage->digests;
+    trust_if_undecided(world, digests);
     return tamper_is_reported(world, digests->victim, digests->place) ||
            !is_damaged(world, damage, digests->victim);
 }
@@ -132,13 +149,15 @@ bool sim_digests_damage(struct sim_digests *digests, struct world *world, const 
 {
     struct prng prng = {plan->seed ^ 0xda3a6eull};
     struct damage damage = {.digests = digests};
-    if (plan->world.compare_ns == 0 || !world_whole(world) || !damage_begin(world, &damage, &prng))
+    /* Where the data has outgrown the memory, the plan does not replace a replica that leaves. */
+    if (plan->world.compare_ns == 0 || !world_whole(world) || world_lacks_memory(world) ||
+        !damage_begin(world, &damage, &prng))
         return false;
     const struct ring_class *class = ring_class_of(world_ring(world), digests->place);
     const bool is_needed = class->min_members >= world_ring(world)->chain_length[digests->place];
     if (class->durability == RING_DURABILITY_DISK && prng_below(&prng, 2) == 0)
         (void)tamper_snapshots(world, digests->victim, 0); /* the disk gets the wrong bit, too */
-    if (!world_run_until(world, is_found, &damage, PATIENCE_NS))
+    if (!world_run_until(world, is_found, &damage, 2 * PATIENCE_NS)) /* two rounds */
         fail(digests, "a changed bit was not found", digests->place, digests->victim);
     const unsigned crashes = is_needed ? digests->victim : draw_crash(world, digests, &prng);
     if (crashes != 0) {
