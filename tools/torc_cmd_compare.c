@@ -157,7 +157,9 @@ const struct cli_verb cli_verbs_compare[] = {
             "Each replica computes a checksum of its keys and values as of the same write. A "
             "replica that differs from the majority is dropped and copied anew. Reads and writes "
             "continue. The cluster also does this by itself, every "
-            "cluster.compare_every.\n\nWithout a majority nothing is changed. --trust then chooses "
+            "cluster.compare_every.\n\nWithout a majority nothing is changed. A majority counts "
+            "only if the replicas were found equal since they last moved and since the leader "
+            "changed, because a new replica may be a copy of a wrong one. --trust chooses "
             "the right replica; what only the others have is lost. Partition 7 of class 2 is "
             "written 2.7.\n\nThe command waits until all partitions are compared; --timeout limits "
             "the wait for each answer. If you end the command, the cluster continues.",

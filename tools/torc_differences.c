@@ -34,6 +34,15 @@ static void print_replicas(const char *list)
     }
 }
 
+/* True if a state occurs twice in such a list. */
+static bool has_equal_replicas(const char *list)
+{
+    for (; *list != 0; list++)
+        if (*list >= 'a' && *list <= 'z' && strchr(list + 1, *list) != NULL)
+            return true;
+    return false;
+}
+
 static void print_difference(const json_t *one)
 {
     char name[32], age[32];
@@ -50,6 +59,8 @@ static void print_difference(const json_t *one)
                "compare %s --trust NODE\n",
             name);
         print_replicas(status_text(one, "replicas"));
+        if (has_equal_replicas(status_text(one, "replicas")))
+            puts("    equal replicas prove nothing here: a later one may be a copy of a wrong one");
     } else if (strcmp(outcome, "needs_restart") == 0) {
         printf("%s %s differed, and min_members keeps that replica in use: restart the node, which "
                "then copies the partition anew\n",

@@ -3,10 +3,10 @@
  * The leader compares the replicas of chains (rule 13). Workers' part is in replication/digest.c.
  *
  *   leader                         full members
- *     | MARK to the head --------->  | the head appends an entry; each member sums up its state
- *     | ASK, repeated ------------>  | as of this entry
+ *     | MARK to the head --------->  | the head appends an entry; each member computes the digest
+ *     | ASK, repeated ------------>  | of its state as of this entry
  *     | <------------ WORKING, SUM   |
- *     | DIFFERS to the minority -->  | it tells its disk
+ *     | DIFFERS to the minority -->  | the member records that on its disk
  *     | <-------- REPORT: DIFFERS    | repeated to whoever leads, until it has left the chain
  *
  * The report becomes the step LEAVER (leader_chains.c), and the plan lets the member join again. So
@@ -26,6 +26,7 @@
 #define DIGEST_ASK_MAX_NS  500000000u /* and at most */
 #define DIGEST_ASKS_A_STEP 4u         /* comparisons: heartbeats need the mailbox, too */
 #define DIGEST_NEXT_NS     500000u    /* until the next ones */
+#define DIGEST_WAITING_MAX 256u       /* chains with busy workers that one search passes */
 static_assert(RING_PLACES_MAX <= 1u << 16 && TORC_WORKERS_MAX <= 64, "in ids, and as bits");
 
 void digests_create(struct membership *m, struct arena *arena, uint32_t places)
@@ -172,12 +173,8 @@ static void note_outcome(struct membership *m, uint32_t place, enum digest_outco
     }
     const bool is_open = chain->outcome == DIGEST_UNDECIDED || chain->outcome == DIGEST_NEEDED;
     *chain = (struct digest_chain){.epoch = chain->epoch,
+        .equal = chain->equal,
         .outcome = (uint8_t)(outcome >= DIGEST_CHANGING && is_open ? chain->outcome : outcome)};
-}
-
-static bool is_needed(const struct state *state, uint32_t place)
-{
-    return state->chain[place].length <= state_class_of(state, place)->min_members;
 }
 
 /* ---- one comparison ---- */
@@ -293,7 +290,7 @@ static void begin_due(struct membership *m)
 {
     struct digests *digests = &m->digests;
     const uint32_t places = m->state.places, first = digests->next;
-    uint32_t waiting = RING_NO_PLACE;
+    uint32_t waiting = RING_NO_PLACE, passed = 0;
     digests->look_ns = UINT64_MAX;
     for (uint32_t i = 0; i < places && digests->count < DIGESTS_RUNNING; i++) {
         const uint32_t place = (first + i) % places;
@@ -304,6 +301,8 @@ static void begin_due(struct membership *m)
             digests->look_ns = chain->due_ns < digests->look_ns ? chain->due_ns : digests->look_ns;
         } else if (is_occupied(m, place)) {
             waiting = waiting == RING_NO_PLACE ? place : waiting;
+            if (++passed == DIGEST_WAITING_MAX)
+                break; /* the end of a comparison begins the next search */
         } else if (waiting == RING_NO_PLACE || !share_worker(&m->state, place, waiting) ||
                    MUTANT(digest_starves)) {
             chain_attempt(m, place);
@@ -314,7 +313,7 @@ static void begin_due(struct membership *m)
         digests->next = waiting;
 }
 
-/* Asks the members that are not done: for their sums, or to take the verdict. */
+/* Asks the members that are not done: for their digests, or to take the verdict. */
 static void comparison_ask(struct membership *m, struct digest_comparison *comparison)
 {
     const uint64_t pause_ns = DIGEST_ASK_NS + (membership_now(m) - comparison->begun_ns) / 8;
@@ -361,9 +360,16 @@ void digests_note(struct membership *m, uint32_t id, const struct wire_digest *a
 
 /* ---- the verdict ---- */
 
-/* The member whose sum is right: the trusted one, or one of a majority. NULL: there is none. */
-static const struct digest_member *right_member(const struct digest_comparison *comparison)
+/*
+ * The member whose digest is right: the trusted one, or one of a majority. NULL: there is none.
+ * A joiner may have copied a wrong replica. So a majority counts only if the chain has not changed
+ * since it began empty, or since its replicas were found equal.
+ */
+static const struct digest_member *right_member(
+    const struct membership *m, const struct digest_comparison *comparison)
 {
+    const bool may_vote = comparison->epoch == m->state.chain[comparison->place].begun ||
+                          comparison->epoch == m->digests.chain[comparison->place].equal;
     const struct digest_member *right = NULL;
     for (unsigned i = 0; i < comparison->members; i++) {
         const struct digest_member *member = &comparison->member[i];
@@ -372,16 +378,17 @@ static const struct digest_member *right_member(const struct digest_comparison *
             alike += comparison->member[j].sum == member->sum;
         if (member->id == comparison->trusted)
             return member;
-        if (2 * alike + MUTANT(half_is_majority) > comparison->members)
+        if (may_vote ? 2 * alike + MUTANT(half_is_majority) > comparison->members
+                     : alike == comparison->members)
             right = member;
     }
     return right;
 }
 
-/* All sums are there. Returns the outcome; DIGEST_NONE: the comparison goes on. */
+/* All digests are there. Returns the outcome; DIGEST_NONE: the comparison goes on. */
 static enum digest_outcome judge(struct membership *m, struct digest_comparison *comparison)
 {
-    const struct digest_member *right = right_member(comparison);
+    const struct digest_member *right = right_member(m, comparison);
     unsigned differing = 0;
     for (unsigned i = 0; i < comparison->members; i++) {
         struct digest_member *member = &comparison->member[i];
@@ -397,15 +404,18 @@ static enum digest_outcome judge(struct membership *m, struct digest_comparison 
         note_finding(m, comparison, DIGEST_UNDECIDED);
         return DIGEST_UNDECIDED;
     }
-    if (differing == 0)
+    if (differing == 0) {
+        m->digests.chain[comparison->place].equal = comparison->epoch;
         return DIGEST_EQUAL;
+    }
     TORC_ASSERT(differing < comparison->members);
     for (unsigned i = 0; i < comparison->members; i++) {
         comparison->member[i].is_done = !comparison->member[i].differs;
         comparison->member[i].heard_ns = membership_now(m);
     }
-    const bool is_kept = is_needed(&m->state, comparison->place);
-    note_finding(m, comparison, is_kept ? DIGEST_NEEDED : DIGEST_REPAIRED);
+    comparison->is_kept =
+        comparison->members - differing < state_class_of(&m->state, comparison->place)->min_members;
+    note_finding(m, comparison, comparison->is_kept ? DIGEST_NEEDED : DIGEST_REPAIRED);
     m->digests.differed += differing;
     m->digests.chain[comparison->place].is_held = true;
     comparison->phase = DIGEST_VERDICT;
@@ -437,23 +447,29 @@ static enum digest_outcome comparison_look(
         return DIGEST_NONE;
     if (sums)
         return judge(m, comparison);
-    const struct digest_chain *chain = &m->digests.chain[comparison->place];
-    return chain->epoch == m->state.chain[comparison->place].epoch ? DIGEST_NEEDED
-                                                                   : DIGEST_REPAIRED;
+    const uint64_t needed_in = m->digests.chain[comparison->place].epoch;
+    const bool is_kept =
+        comparison->is_kept || needed_in == m->state.chain[comparison->place].epoch;
+    return is_kept ? DIGEST_NEEDED : DIGEST_REPAIRED;
 }
 
 bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot)
 {
     struct digest_chain *chain = &m->digests.chain[place];
+    const int position = state_place(&m->state, place, slot);
+    bool is_next = true; /* the one nearest to the tail leaves first, since joiners copy the tail */
     for (uint32_t i = 0; i < m->digests.count; i++) {
         struct digest_comparison *comparison = &m->digests.running[i];
-        for (unsigned j = 0; j < comparison->members; j++)
-            comparison->member[j].is_done |= comparison->place == place &&
-                                             comparison->phase == DIGEST_VERDICT &&
-                                             comparison->member[j].slot == slot;
+        if (comparison->place != place || comparison->phase != DIGEST_VERDICT)
+            continue;
+        for (unsigned j = 0; j < comparison->members; j++) {
+            struct digest_member *member = &comparison->member[j];
+            member->is_done |= member->slot == slot;
+            is_next &= !member->differs || state_place(&m->state, place, member->slot) <= position;
+        }
     }
-    if (!is_needed(&m->state, place))
-        return state_full_up(&m->state, place) > 1;
+    if (m->state.chain[place].length > state_class_of(&m->state, place)->min_members)
+        return is_next && state_full_up(&m->state, place) > 1;
     if (chain->epoch != m->state.chain[place].epoch && !chain->is_held) {
         /* The verdict was that of another leader, or the chain has lost a member since. */
         const struct digest_comparison known = {.place = place,

@@ -25,7 +25,7 @@
     X(UNDECIDED, no_majority) /* replicas differ, and an operator has to choose */                 \
     X(NEEDED, needs_restart)  /* a minority differs, and min_members keeps it in the chain */      \
     X(CHANGING, changing)     /* not compared: the chain changes, or has one member */             \
-    X(BUSY, busy)             /* not compared: a member gave up its sum, or did not answer */      \
+    X(BUSY, busy)             /* not compared: a member gave up its digest, or did not answer */   \
     X(OLDER, older_release)   /* not compared: a member runs a release without digests */          \
     X(NO_DIGEST, no_digest)   /* not compared: the service computes none */
 
@@ -39,6 +39,7 @@ enum digest_request { DIGEST_UNASKED, DIGEST_ASKED, DIGEST_ASKED_RUNS };
 struct digest_chain {
     uint64_t due_ns;  /* earliest time of the next attempt */
     uint64_t epoch;   /* DIGEST_NEEDED: the chain epoch in which that holds */
+    uint64_t equal;   /* chain epoch in which the replicas were last found equal; 0: none */
     uint32_t trusted; /* id of the member that is right by the operator's request; 0: none */
     uint8_t tries;    /* attempts that are left; 0: no comparison is due */
     uint8_t outcome;  /* enum digest_outcome, of the last comparison */
@@ -51,7 +52,7 @@ struct digest_member {
     uint64_t heard_ns;          /* its last answer, or the beginning of the phase */
     uint32_t id;
     uint16_t slot, worker;
-    bool is_done; /* it has sent its sum; after the verdict: it does not have to be told */
+    bool is_done; /* it has sent its digest; after the verdict: it does not have to be told */
     bool differs;
 };
 
@@ -66,6 +67,7 @@ struct digest_comparison {
     uint8_t phase;    /* enum digest_phase */
     uint8_t failed;   /* enum digest_outcome: why there will be no verdict; DIGEST_NONE */
     uint8_t members;
+    bool is_kept; /* min_members keeps one of the replicas that differ in the chain */
     struct digest_member member[DIGESTS_MEMBERS];
 };
 

@@ -146,10 +146,14 @@ static void name_finding(struct membership *m, const struct digest_finding *find
     } else {
         text_add(&text, ": the replica on node ");
         add_nodes(&text, finding, " and ");
-        text_add(&text, finding->outcome == DIGEST_NEEDED
-                            ? " differs from the others, and min_members keeps it in use: restart "
-                              "that node, which then copies the partition anew"
-                            : " differs from the others, and is copied anew");
+        text_add(&text, " differs from the others, and ");
+        if (finding->outcome == DIGEST_NEEDED)
+            text_add(&text, "min_members keeps it in use: restart that node, which then copies the "
+                            "partition anew");
+        else if (state_transfers_paused(&m->state))
+            text_add(&text, "is dropped: it is copied anew after torc transfers resume");
+        else
+            text_add(&text, "is copied anew");
     }
     trouble_name(&m->control->facts, buffer, 0);
 }

@@ -3,12 +3,13 @@
  * A worker's part in comparisons of replicas (rule 13). The leader's is in membership/digests.c.
  *
  * The head appends a NOOP entry that names the comparison. Each full member freezes its state when
- * it applies this entry, and sums it up in small steps while writes continue. A release without
- * digests applies a NOOP as nothing, from a packet or from its disk.
+ * it applies this entry, and computes its digest in small steps while writes continue. A release
+ * without digests applies a NOOP as nothing, from a packet or from its disk.
  *
- * A sum gives way to whatever else needs the snapshot or its memory. The leader tries again later.
+ * A worker gives up a digest if other work needs the snapshot or its memory. The leader tries
+ * again.
  *
- * A replica that differs is the source of no copy, tells its disk that it differs, and then asks to
+ * A replica that differs is the source of no copy, records that on its disk, and then asks to
  * leave the chain. If it joins again, it begins with nothing.
  */
 #include "engine/base/assert.h"
@@ -39,9 +40,9 @@ void vnode_digest_mark(struct vnode_set *set, uint64_t comparison)
     vnode_append_own(set, vnode, &request);
 }
 
-/* ---- the sum ---- */
+/* ---- the digest ---- */
 
-/* Ends the sum in progress, if there is one. */
+/* Ends the digest in progress, if there is one. */
 static void digest_end(struct vnode_set *set, enum wire_digest_what what)
 {
     struct vnode_digest *digest = &set->digest;
@@ -58,7 +59,7 @@ static void digest_end(struct vnode_set *set, enum wire_digest_what what)
         COUNT(set->counters->digests_given_up);
 }
 
-/* Adds a bounded part of the state to the sum. */
+/* Adds a bounded part of the state to the digest. */
 static void digest_add(struct vnode_set *set)
 {
     struct vnode_digest *digest = &set->digest;
@@ -124,7 +125,7 @@ void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire
         if (digest->frozen == NULL)
             digest_end(set, WIRE_DIGEST_GAVE_WAY);
     } else if (ops->digest != NULL) {
-        digest_add(set); /* a small state is summed up before the next write */
+        digest_add(set); /* the digest of a small state ends before the next write */
     } else {
         digest_end(set, WIRE_DIGEST_UNABLE);
     }

@@ -302,8 +302,10 @@ enum chain_result vnode_join_ask(
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
-    if (set->vnode[vnode].differs && !MUTANT(differing_is_source))
+    if (set->vnode[vnode].differs && !MUTANT(differing_is_source)) {
+        live->held = TRANSFER_DIFFERS;
         return CHAIN_TAKEN; /* the joiner asks the next tail, once this one has left */
+    }
     if (ask->serial < live->serial || (ask->serial > live->serial && live->counted))
         return CHAIN_TAKEN; /* an old one; or commits already wait for this joiner */
     if (ask->serial == live->serial) {

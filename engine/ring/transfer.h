@@ -13,6 +13,7 @@
     X(PAUSED, paused, "transfers are paused: torc transfers resume")                               \
     X(NODE_SILENT, node_silent, "one of the two nodes does not answer: torc status shows which")   \
     X(NO_SOURCE, no_source, "no running node has the partition: torc status says what to do")      \
+    X(DIFFERS, differs, "the source's replica differs from the others: restart the source")        \
     X(OLD_RING, old_ring, "one of the two nodes does not have the new ring yet")                   \
     X(NO_SLOT, no_slot, "the target has no free slot until another replica has left it")           \
     X(NO_MEMORY, no_memory,                                                                        \

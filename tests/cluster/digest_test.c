@@ -130,6 +130,16 @@ static void each_chain_is_compared_once_in_an_interval(void **state)
     world_destroy(scene.world);
 }
 
+static void more_chains_are_compared_than_one_search_passes(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.partitions = 300});
+    operate(&scene, WIRE_VERB_COMPARE, 0);
+    assert_true(world_run_until(scene.world, is_answered, NULL, 20000 * MS));
+    assert_int_equal(leader_digests(scene.world)->answered[DIGEST_EQUAL], 300);
+    world_destroy(scene.world);
+}
+
 static void members_sum_up_the_same_entries(void **state)
 {
     (void)state;
@@ -231,6 +241,8 @@ static void a_replica_that_differs_is_the_source_of_no_copy(void **state)
     operate(&scene, WIRE_VERB_DRAIN, tamper_member(scene.world, 0, 0));
     assert_true(status_has(&scene, "\ndigests.needs_restart 1\n"));
     assert_int_equal(world_ring(scene.world)->joined[0], 1);
+    const struct replica tail = tamper_replica(scene.world, scene.victim, 0);
+    assert_int_equal(vnode_transfer(tail.set, tail.vnode).why, TRANSFER_DIFFERS);
     assert_int_equal(WORLD_COUNTER(scene.world, scene.victim, snapshots_begun), 0);
     world_kill(scene.world, scene.victim);
     world_start(scene.world, scene.victim);
@@ -307,6 +319,55 @@ static void without_a_majority_an_operator_chooses(void **state)
     compare(&scene, tamper_member(scene.world, 0, 0), DIGEST_REPAIRED);
     assert_true(status_has(&scene, "\ndigests.no_majority 0\n"));
     check_repaired(&scene);
+    world_destroy(scene.world);
+}
+
+/* The joiner copies the wrong tail, and these two outnumber the last right replica. */
+static void a_copy_of_a_wrong_replica_makes_no_majority(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.nodes = 4});
+    const unsigned right = tamper_member(scene.world, 0, 1);
+    compare(&scene, 0, DIGEST_EQUAL);
+    damage(&scene, 2);
+    operate(&scene, WIRE_VERB_DRAIN, tamper_member(scene.world, 0, 0));
+    world_run(scene.world, 500 * MS);
+    compare(&scene, 0, DIGEST_UNDECIDED);
+    compare(&scene, 0, DIGEST_UNDECIDED);
+    assert_int_equal(WORLD_COUNTER(scene.world, right, replicas_differed), 0);
+    compare(&scene, right, DIGEST_REPAIRED);
+    world_run(scene.world, 500 * MS);
+    compare(&scene, 0, DIGEST_EQUAL);
+    damage(&scene, 0);
+    compare(&scene, 0, DIGEST_REPAIRED); /* a majority counts again */
+    world_destroy(scene.world);
+}
+
+/* min_members lets only one of the two leave at first. */
+static void of_two_replicas_that_differ_the_tail_leaves_first(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.class.min_members = 2});
+    damage(&scene, 0);
+    damage(&scene, 2);
+    compare(&scene, tamper_member(scene.world, 0, 1), DIGEST_NEEDED);
+    world_run(scene.world, 500 * MS);
+    check_repaired(&scene);
+    world_destroy(scene.world);
+}
+
+static void the_log_says_that_a_pause_holds_the_repair(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){0});
+    struct wire_admin pause = {.verb = WIRE_VERB_TRANSFER_LIMITS};
+    const struct wire_transfer_limits limits = {.fields = WIRE_TRANSFERS_BANDWIDTH};
+    memcpy(pause.bucket, &limits, sizeof limits);
+    tale_operate(scene.world, &pause);
+    world_run(scene.world, 20 * MS);
+    damage(&scene, 1);
+    compare(&scene, 0, DIGEST_REPAIRED);
+    assert_true(log_has(&scene, world_leader(scene.world), "after torc transfers resume"));
     world_destroy(scene.world);
 }
 
@@ -411,6 +472,7 @@ TEST_GROUP(digest)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_chain_is_compared_once_in_an_interval),
+        cmocka_unit_test(more_chains_are_compared_than_one_search_passes),
         cmocka_unit_test(members_sum_up_the_same_entries),
         cmocka_unit_test(a_sum_gives_way_to_a_snapshot),
         cmocka_unit_test(a_replica_that_differs_is_copied_anew),
@@ -420,6 +482,9 @@ TEST_GROUP(digest)
         cmocka_unit_test(a_chain_gets_no_joiner_before_the_verdict_has_arrived),
         cmocka_unit_test(the_last_replica_is_copied_even_if_it_differed),
         cmocka_unit_test(without_a_majority_an_operator_chooses),
+        cmocka_unit_test(a_copy_of_a_wrong_replica_makes_no_majority),
+        cmocka_unit_test(of_two_replicas_that_differ_the_tail_leaves_first),
+        cmocka_unit_test(the_log_says_that_a_pause_holds_the_repair),
         cmocka_unit_test(a_service_that_is_not_deterministic_is_found),
         cmocka_unit_test(a_service_without_frozen_digests_is_compared_while_nobody_writes),
         cmocka_unit_test(a_member_of_an_older_release_is_not_asked),
