@@ -376,6 +376,7 @@
     X(halted_on_first_worker, "chains that wait for a log count as the first worker's")            \
     X(long_timeouts_count_once,                                                                    \
         "a client waits for three long timeouts before it fetches the ring")                       \
+    X(plan_counts_stopping, "a commit counts on a member that is stopping")                        \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

@@ -60,12 +60,14 @@ static bool member_fails(struct membership *m, uint16_t slot)
                " is down, and no other node has the data of some of its partitions: start it");
 }
 
-/* Members that may hold replicas after the commit. */
+/* Returns how many members may hold replicas after the commit. Members that are stopping may not.
+ */
 static uint32_t usable_after(const struct membership *m)
 {
     uint32_t usable = 0;
     for (uint16_t i = 0; i < m->state.slots; i++)
-        usable += m->staged.member[i].state == STATE_UP && m->staged.member[i].flags == 0;
+        usable += m->staged.member[i].state == STATE_UP && m->staged.member[i].flags == 0 &&
+                  (!leave_is_noted(m, i) || MUTANT(plan_counts_stopping));
     return usable;
 }
 
