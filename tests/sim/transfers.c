@@ -221,6 +221,21 @@ static uint64_t mark_of(
     return mark * 1000003 + set->vnode[vnode].applied;
 }
 
+/* Returns how far the tail has got: 1 once it has heard the joiner, 2 once it has reported it. */
+static uint64_t stage_at(
+    const struct transfer_rules *rules, uint32_t place, struct ring_replica tail)
+{
+    const struct state *state = fate_state(rules->fate);
+    const struct node *node = world_node(rules->world, state->member[tail.member].id);
+    if (node == NULL || tail.worker >= node->control->meeting->workers)
+        return 0;
+    const struct vnode_set *set = &node->worker[tail.worker]->vnodes;
+    const uint32_t vnode = set->by_place[place];
+    if (vnode == VNODE_NONE)
+        return 0;
+    return (uint64_t)set->chains.live[vnode].heard + set->chains.live[vnode].reported;
+}
+
 static bool network_is_sound(const struct plan *plan)
 {
     const struct world_config *world = &plan->world;
@@ -233,7 +248,8 @@ static void look_at_running(struct transfer_rules *rules, const struct state *st
 {
     struct watched *watched = &rules->chain[place];
     const struct ring_replica *tail = &state_places(state, place)[state->chain[place].length - 1];
-    const uint64_t now_ns = world_now_ns(rules->world), mark = mark_of(rules, place, tail[1]);
+    const uint64_t now_ns = world_now_ns(rules->world);
+    const uint64_t mark = 3 * mark_of(rules, place, tail[1]) + stage_at(rules, place, tail[0]);
     const enum transfer_why why =
         transfer_cause(why_at(rules, place, tail[0]), why_at(rules, place, tail[1]));
     char name[STORY_NAME_BYTES];
