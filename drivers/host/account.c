@@ -74,7 +74,7 @@ const struct account *host_account_check(const struct seal_policy *policy,
     bool is_right = false;
     if (account == NULL || strlen(secret) >= sizeof given)
         return NULL;
-    memcpy(given, secret, strlen(secret));
+    memcpy(given, secret, strlen(secret) + 1);
     for (unsigned i = 0; i < SEAL_SECRETS && policy->secret[i].number != 0; i++) {
         unsigned differs = 0;
         host_account_secret(&policy->secret[i], account, right);
