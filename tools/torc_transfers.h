@@ -8,6 +8,8 @@
 #ifndef TOOLS_TORC_TRANSFERS_H
 #define TOOLS_TORC_TRANSFERS_H
 
+#include <torc/transfers.h>
+
 #include "tools/torc_status.h"
 
 /*

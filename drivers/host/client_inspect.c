@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <torc/transfers.h>
+
 #include "drivers/host/client_host.h"
 
 #define LOOK_AGAIN_NS 10000000u

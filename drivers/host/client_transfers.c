@@ -4,6 +4,8 @@
  */
 #include <string.h>
 
+#include <torc/transfers.h>
+
 #include "drivers/host/client_host.h"
 
 static_assert((int)TORC_TRANSFERS_COUNT == (int)WIRE_TRANSFERS_COUNT &&

@@ -453,7 +453,7 @@ struct leader {
     bool recovered_news;
 };
 
-/* Numbers that change with the members that may hold replicas, and with how many each may hold. */
+/* Numbers that change with the members that may hold replicas, and their capacities. */
 struct plan_usable {
     uint64_t members, capacities;
 };
@@ -463,8 +463,7 @@ struct chain_plan {
     uint64_t planned_changes; /* state.changes that it was made for */
     uint64_t target_members;  /* a number for the members that the target was made for */
     struct plan_usable usable;
-    struct plan_usable shown; /* for which an operator committed the target; `members` 0: none did,
-                                 or it was made anew since */
+    struct plan_usable shown;   /* of a committed target; `members` 0: there is none */
     struct plan_member *member; /* by slot */
     struct plan_chain *chain;   /* [partitions] */
     struct plan_chain *target;  /* [partitions] */
