@@ -156,6 +156,7 @@ static void a_plan_counts_on_the_quota_to_come(void **unused)
     assert_int_equal(sim_newest(sim)->shape.class.kv_blocks, 17000 / 9);
     assert_int_equal(commit(sim, plan->number), TORC_STATUS_OK);
     (void)SIM_UNTIL(sim, !sim_holds(sim, 5) && sim_balanced(sim, 3), 3000 * MS);
+    assert_int_not_equal(leader_of(sim)->plan.shown.members, 0); /* it was never planned anew */
     sim_end(sim);
 }
 
