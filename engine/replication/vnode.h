@@ -149,7 +149,7 @@ struct vnode_early {
 };
 #define VNODE_FETCH_GAP_NS 500000u /* for a piece that others overtook, before it is asked for */
 
-/* The replica that was summed up last, for a comparison (digest.c). A worker has one at a time. */
+/* The newest digest of a replica, for a comparison (digest.c). A worker has one at a time. */
 struct vnode_digest {
     uint64_t comparison; /* 0: none */
     uint64_t number;     /* of its entry */
@@ -159,7 +159,7 @@ struct vnode_digest {
     uint64_t judged;  /* the last one whose verdict came */
     struct torc_cursor at;
     struct vnode_frozen *frozen; /* NULL: the sum is of the present state */
-    uint32_t vnode;              /* VNODE_NONE: the state that was summed up is gone */
+    uint32_t vnode;              /* VNODE_NONE: the state of this digest is gone */
     uint16_t what;               /* enum wire_digest_what, of answers */
 };
 
@@ -444,7 +444,7 @@ static inline void vnode_time(struct vnode_set *set, uint64_t *wake_ns)
 /* Appends the entry of a comparison if the head of its chain is here and may append. */
 void vnode_digest_mark(struct vnode_set *set, uint64_t comparison);
 
-/* The replica that was summed up for this comparison differs from the others. */
+/* Notes that this comparison found the replica to differ from the others. */
 void vnode_digest_differs(struct vnode_set *set, uint64_t comparison);
 
 /* True if the vnode differs, and is ready to be taken out of its chain. */

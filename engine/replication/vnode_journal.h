@@ -83,7 +83,7 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode);
 void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number);
 /* What it had is void: it begins anew, with another snapshot. */
 void vnode_disk_void(struct vnode_set *set, uint32_t vnode);
-/* Its state differs from that of the others: a restart must not build on it. */
+/* Records that the replica differs from the others. After a restart it then joins with nothing. */
 void vnode_disk_differs(struct vnode_set *set, uint32_t vnode);
 /* True once the disk has synced that. */
 bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode);

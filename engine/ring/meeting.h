@@ -99,7 +99,7 @@ struct meeting_kept {
  */
 struct meeting_digest {
     uint64_t mark;    /* written by control: the head here is to append this comparison's entry */
-    uint64_t differs; /* likewise: the replica that was summed up for this one differs */
+    uint64_t differs; /* likewise: this comparison found that the replica differs */
     uint64_t serial;  /* odd while the worker writes */
     uint64_t comparison;
     uint64_t what; /* enum wire_digest_what, of answers */

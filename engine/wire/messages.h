@@ -166,7 +166,7 @@ enum wire_operation {
                                   account or 0; number 0 */
     WIRE_OP_SESSION_CLOSE = 2, /* ends the session it names: written by the head for one that is
                                   unused, or asked for by a client that leaves; not answered */
-    WIRE_OP_NOOP = 3,          /* session and number 0. Members sum up their state
+    WIRE_OP_NOOP = 3,          /* session and number 0. Members compute digests
                                   for the comparison that the argument names */
     WIRE_OP_TIME = 4,          /* written by the head: time passes although nobody writes. Session,
                                   number and argument 0 */

@@ -18,7 +18,7 @@
 
 #define MS   TALE_MS
 #define KEYS 20u
-#define LONG 400000u /* blocks of a vnode whose sum takes many steps */
+#define LONG 400000u /* blocks of a vnode whose digest takes many steps */
 
 /* A world whose partition 0 has some keys, and the bit that was changed there. */
 struct scene {
