@@ -49,7 +49,10 @@ static void say_unreachable(const struct cli *cli, const struct torc_client *cli
         cli_say(cli,
             "%s: no node answered within %g s; start the cluster, or name one of its nodes with "
             "--seed or TORC_SEED%s",
-            cli->seed, (double)cli->timeout_ns / 1e9, cli->keys_file != NULL && *cli->keys_file != 0 ? ". If its nodes have no key file, set TORC_KEYS to nothing" : "");
+            cli->seed, (double)cli->timeout_ns / 1e9,
+            cli->keys_file != NULL && *cli->keys_file != 0
+                ? ". If its nodes have no key file, set TORC_KEYS to nothing"
+                : "");
 }
 
 struct torc_client *cli_connect(const struct cli *cli, int *status)

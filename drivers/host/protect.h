@@ -24,7 +24,7 @@ struct host_protect {
     uint64_t look_ns;                /* the next look at the file and at other members */
     uint64_t refused;                /* seal.refused as it was last told */
     uint64_t refuse_ns;              /* the next time that one is told */
-    uint64_t recent, recent_ns; /* seal.refused of the last seconds, or 0; when it was found */
+    uint64_t recent, recent_ns;      /* seal.refused of the last seconds, or 0; when it was found */
     uint64_t told[ACCOUNT_TAKEN];    /* refusals of accounts when the log last named one */
     uint64_t tell_ns[ACCOUNT_TAKEN]; /* the next time that it may */
     char said[160];                  /* what the node waits for, as it was last told */

@@ -2,7 +2,6 @@
  *
  * Control where membership is live: the cluster state driven by Raft, on every node; the leader's
  * plan; leases; rings built from the state. docs/MEMBERSHIP.md tells the whole.
- *
  * every member:
  *   membership.c      one step of all that follows
  *   presence.c        who is there, and who begins a cluster
