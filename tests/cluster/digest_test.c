@@ -348,9 +348,18 @@ static void of_two_replicas_that_differ_the_tail_leaves_first(void **state)
 {
     (void)state;
     struct scene scene = scene_of((struct world_config){.class.min_members = 2});
+    const unsigned head = tamper_member(scene.world, 0, 0);
+    if (world_leader(scene.world) != head)
+        operate(&scene, WIRE_VERB_TRANSFER, head);
+    world_run(scene.world, 50 * MS);
     damage(&scene, 0);
     damage(&scene, 2);
-    compare(&scene, tamper_member(scene.world, 0, 1), DIGEST_NEEDED);
+    world_lose_if(scene.world, is_verdict, NULL); /* the head leads, so it gets its verdict first */
+    operate(&scene, WIRE_VERB_COMPARE, tamper_member(scene.world, 0, 1));
+    world_run(scene.world, 100 * MS);
+    assert_int_equal(WORLD_COUNTER(scene.world, head, replicas_differed), 1);
+    world_lose_if(scene.world, NULL, NULL);
+    check_outcome(&scene, DIGEST_NEEDED);
     world_run(scene.world, 500 * MS);
     check_repaired(&scene);
     world_destroy(scene.world);
