@@ -41,7 +41,7 @@ void sim_digests_follow(struct sim_digests *digests, struct world *world, unsign
             fail(digests, "this leader found no majority", finding->place, id);
         for (unsigned j = 0; j < finding->members; j++)
             if (finding->member[j].differs &&
-                (finding->member[j].id != digests->victim || finding->place != digests->place))
+                !(has_damage && (digests->wrong >> finding->member[j].id & 1) != 0))
                 fail(digests, "its replica was said to differ, though nothing had changed it",
                     finding->place, finding->member[j].id);
     }
@@ -53,6 +53,8 @@ struct damage {
     struct sim_digests *digests;
     uint64_t version; /* of the key */
     uint8_t right;    /* the first byte of its value */
+    unsigned nodes;
+    uint64_t epoch; /* of the chain, when it was last searched for copies */
 };
 
 /* True if the node's replica has the changed byte. */
@@ -74,24 +76,42 @@ static void trust_if_undecided(struct world *world, const struct sim_digests *di
         &world_node(world, leader)->control->membership->digests.chain[digests->place];
     if (chain->outcome != DIGEST_UNDECIDED)
         return;
-    const unsigned head = tamper_member(world, digests->place, 0);
-    chain->trusted = head != digests->victim ? head : tamper_member(world, digests->place, 1);
+    for (unsigned i = world_ring(world)->chain_length[digests->place]; i-- > 0;) {
+        const unsigned id = tamper_member(world, digests->place, i);
+        if ((digests->wrong >> id & 1) == 0)
+            chain->trusted = id;
+    }
+}
+
+/* True if the victim, or a node that copied it before it was found, still has the changed byte. */
+static bool is_any_damaged(struct world *world, struct damage *damage)
+{
+    for (unsigned id = 1; id <= damage->nodes; id++)
+        if ((damage->digests->wrong >> id & 1) != 0 && is_damaged(world, damage, id))
+            return true;
+    return false;
 }
 
 /* The key may also be gone: the operator can lower the memory of a bucket that evicts. */
 static bool is_found(struct world *world, void *context)
 {
     struct damage *damage = context;
-    const struct sim_digests *digests = damage->digests;
+    struct sim_digests *digests = damage->digests;
+    const uint64_t epoch = world_ring(world)->chain_epoch[digests->place];
+    for (unsigned id = 1; id <= damage->nodes && epoch != damage->epoch; id++)
+        digests->wrong |= (uint32_t)is_damaged(world, damage, id) << id;
+    damage->epoch = epoch;
     trust_if_undecided(world, digests);
-    return tamper_is_reported(world, digests->victim, digests->place) ||
-           !is_damaged(world, damage, digests->victim);
+    for (unsigned id = 1; id <= damage->nodes; id++)
+        if ((digests->wrong >> id & 1) != 0 && tamper_is_reported(world, id, digests->place))
+            return true;
+    return !is_any_damaged(world, damage);
 }
 
 static bool is_repaired(struct world *world, void *context)
 {
     struct damage *damage = context;
-    return world_whole(world) && !is_damaged(world, damage, damage->digests->victim);
+    return world_whole(world) && !is_any_damaged(world, damage);
 }
 
 /* Changes the bit, in a chain of three or more. False: no such chain has a key. */
@@ -110,6 +130,7 @@ static bool damage_begin(struct world *world, struct damage *damage, struct prng
         if (byte == NULL)
             continue;
         damage->digests->victim = id;
+        damage->digests->wrong = 1u << id;
         damage->digests->place = place;
         damage->right = *byte;
         *byte ^= (uint8_t)(1u << prng_below(prng, 8));
@@ -135,7 +156,8 @@ static unsigned draw_crash(
     const struct ring *ring = world_ring(world);
     const unsigned length = ring->chain_length[digests->place];
     const unsigned min_members = ring_class_of(ring, digests->place)->min_members;
-    if (!survives_crash(world) || length < 3 || prng_below(prng, 4) == 0)
+    if (!survives_crash(world) || length < 3 || digests->wrong != 1u << digests->victim ||
+        prng_below(prng, 4) == 0)
         return 0;
     /* Without another member, min_members would keep the replica until an operator acts. */
     if (min_members + 1 >= length || prng_below(prng, 2) == 0)
@@ -148,7 +170,7 @@ static unsigned draw_crash(
 bool sim_digests_damage(struct sim_digests *digests, struct world *world, const struct plan *plan)
 {
     struct prng prng = {plan->seed ^ 0xda3a6eull};
-    struct damage damage = {.digests = digests};
+    struct damage damage = {.digests = digests, .nodes = plan->world.nodes};
     /* Where the data has outgrown the memory, the plan does not replace a replica that leaves. */
     if (plan->world.compare_ns == 0 || !world_whole(world) || world_lacks_memory(world) ||
         !damage_begin(world, &damage, &prng))

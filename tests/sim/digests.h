@@ -16,6 +16,7 @@ struct sim_digests {
     uint64_t seen[WORLD_NODES_MAX + 1]; /* of these, by each node since it started */
     uint64_t repaired;                  /* replicas that were changed on purpose: 0 or 1 */
     unsigned victim;                    /* node of that replica; 0: none yet */
+    uint32_t wrong; /* bit of the victim, and of each node that copied it before it was found */
     uint32_t place;
 };
 

@@ -141,6 +141,15 @@ static bool is_held_up(struct membership *leader)
     return waits;
 }
 
+/* True if the leader plans without a member that is stopping, though the state still has it. */
+static bool is_any_stopping(const struct membership *leader)
+{
+    for (uint16_t i = 0; i < leader->state.slots; i++)
+        if (leader->state.member[i].state == STATE_UP && leave_is_noted(leader, i))
+            return true;
+    return false;
+}
+
 void planner_look(struct planner *planner)
 {
     if (planner == NULL)
@@ -156,7 +165,7 @@ void planner_look(struct planner *planner)
     if (leader == NULL || leader->state.changes != state->changes)
         return;
     transfers_count(state, &counts);
-    if (raft_term(leader->consensus.raft) != planner->committed.term)
+    if (raft_term(leader->consensus.raft) != planner->committed.term || is_any_stopping(leader))
         planner->committed.number = 0;
     else if (transfers_rest(leader, &counts) && !is_held_up(leader))
         compare(planner, state);

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "drivers/net/sim.h"
+#include "engine/membership/internal.h"
+#include "engine/node/internal.h"
 #include "engine/replication/chain.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/buckets.h"
@@ -373,6 +375,18 @@ static void run_read_all(struct run *run)
         run_fail(run, "liveness", "a key cannot be read although everything healed");
 }
 
+/* Chains may be complete and balanced while the leader still changes their order. */
+static bool run_rests(struct world *world, void *context)
+{
+    const struct run *run = context;
+    const struct state *state = fate_state(run->fate);
+    const unsigned leader = world_leader(world);
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state->chain[p].joined != 0 || state->chain[p].leaver != 0)
+            return false;
+    return leader != 0 && leader_plan_is_done(world_node(world, leader)->control->membership);
+}
+
 /* Everything heals; then everything must finish: liveness is an invariant too. */
 static void run_finish(struct run *run)
 {
@@ -392,6 +406,10 @@ static void run_finish(struct run *run)
         world_run(run->world, over_ns - world_now_ns(run->world) + 1);
     if (!admin_is_crowded(run->admin)) /* else some keys are in buckets that there are not */
         run_read_all(run);
+    if (!run_rests(run->world, run)) {
+        (void)world_run_until(run->world, run_rests, run, 5 * S);
+        world_run(run->world, RUN_SETTLE_NS);
+    }
     for (unsigned id = 1; id <= run->plan.world.nodes; id++)
         node_drain(world_node(run->world, id));
     if (!world_run_until(run->world, run_drained, run, 30 * S))
