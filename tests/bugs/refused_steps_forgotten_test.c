@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Raft takes no command while leadership is being handed over. A leader counted its plan as done all
- * the same. If the hand-over failed, it took no step until the cluster changed again.
+ * Raft takes no command while leadership is being handed over. A leader counted its plan as done
+ * all the same. If the hand-over failed, it took no step until the cluster changed again.
  */
 #include "tests/harness/group.h"
 #include "tests/unit/membership_story.h"

@@ -8,6 +8,7 @@
 #define TESTS_SIM_BUCKETS_H
 
 #include "engine/wire/control.h"
+#include "tests/sim/history.h"
 #include "tests/sim/plan.h"
 
 /* Draws buckets with classes of their own, and gives the nodes memory for them. After all else. */
@@ -25,5 +26,9 @@ unsigned buckets_namesake(const struct plan *plan, unsigned key);
 /* How an operator asks for bucket `number`, from 0. They are made in order, so that their ids are
  * known. */
 struct wire_admin buckets_word(const struct plan *plan, unsigned number);
+
+/* Adds a delete of unknown outcome for each key that may be evicted. That explains any number of
+ * absences to the checker. */
+void buckets_add_evictions(const struct plan *plan, struct history *lives);
 
 #endif

@@ -46,4 +46,7 @@ void history_free(struct history *history);
 /* Room for one more; returns its number. */
 size_t history_add(struct history *history, const struct history_op *op);
 
+/* Adds a delete of unknown outcome for each write of a key that expires. */
+void history_add_ends(struct history *lives);
+
 #endif

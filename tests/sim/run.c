@@ -471,39 +471,11 @@ static struct history run_lives(const struct run *run)
     return fate_split(run->fate, &run->history, &keys);
 }
 
-/* A key that ends is, to the checker, deleted at some moment. */
-static void add_ends(struct history *lives)
-{
-    const size_t count = lives->count;
-    for (size_t i = 0; i < count; i++) {
-        const struct history_op *op = &lives->op[i];
-        const struct history_op end = {.kind = HISTORY_DELETE,
-            .key = op->key,
-            .start_ns = op->start_ns,
-            .end_ns = HISTORY_NEVER};
-        if (op->ends && op->outcome != TORC_REFUSED)
-            history_add(lives, &end);
-    }
-}
-
-/* One that may be evicted as well. A delete of unknown outcome explains any number of absences. */
-static void add_evictions(const struct run *run, struct history *lives)
-{
-    const size_t count = lives->count;
-    uint32_t keys = 0;
-    for (size_t i = 0; i < count; i++)
-        keys = lives->op[i].key >= keys ? lives->op[i].key + 1 : keys;
-    for (uint32_t key = 0; key < keys; key++)
-        if (buckets_evict(&run->plan, key % run->plan.keys))
-            history_add(lives,
-                &(struct history_op){.kind = HISTORY_DELETE, .key = key, .end_ns = HISTORY_NEVER});
-}
-
 static void run_check_history(struct run *run)
 {
     struct history lives = run_lives(run);
-    add_ends(&lives);
-    add_evictions(run, &lives);
+    history_add_ends(&lives);
+    buckets_add_evictions(&run->plan, &lives);
     struct checker_verdict verdict = checker_check(&lives);
     if (!verdict.holds)
         run_tell_verdict(run, &lives, &verdict);
