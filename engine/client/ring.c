@@ -278,14 +278,15 @@ void client_ring_adopt(struct client_core *core)
         core->ring_wanted = true;
         return;
     }
-    const bool sessions_end = core->ring == NULL || is_another_life(core->ring, ring);
+    const struct ring *former = core->ring;
+    const bool sessions_end = former == NULL || is_another_life(former, ring);
     client_seal_all(core); /* answers of this burst may have begun packets to former destinations */
-    if (core->ring != NULL)
+    if (former != NULL)
         uproot_all(core, sessions_end);
     if (sessions_end)
         reset_sessions(core, ring);
     else
-        begin_sessions(core, ring, core->ring->partitions); /* of classes that are new */
+        begin_sessions(core, ring, former->partitions); /* of classes that are new */
     build_destinations(core, ring);
     build_routes(core, ring);
     core->ring = ring;

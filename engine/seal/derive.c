@@ -13,7 +13,7 @@ struct seal_derived seal_derive(const struct seal *seal, const struct seal_key *
     struct seal_derived derived;
     uint8_t bytes[sizeof derived.key + sizeof derived.salt];
     uint8_t info[16];
-    memcpy(info, use == SEAL_FOR_ANSWERS ? "answer" : "packet", 6);
+    memcpy(info, use == SEAL_FOR_ANSWERS ? "answer" : "packet", sizeof "packet");
     memcpy(info + 6, &life, sizeof life);
     memcpy(info + 14, &core, sizeof core);
     hkdf_expand(seal->config.crypt, key->prk, info, sizeof info, bytes, sizeof bytes);

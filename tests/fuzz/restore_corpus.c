@@ -107,7 +107,7 @@ static bool seed_sessions(const char *folder, uint32_t sessions, uint32_t answer
     struct session_table *table = session_create(&arena, 1, 6, 8);
     for (uint32_t s = 1; s <= sessions; s++) {
         struct wire_session id;
-        session_open(table, 0, 1, s, (struct session_opener){1, s}, &id);
+        session_open(table, 0, 1, s, (struct session_opener){.life = 1, .nonce = s}, &id);
         for (uint32_t n = 1; n <= answers; n++) {
             struct wire_request request = {
                 .session = id, .number = n, .awaited_behind = (uint16_t)(n - 1)};

@@ -134,6 +134,19 @@ static void what_cannot_be_is_not_committed(void **unused)
     sim_end(sim);
 }
 
+static void a_member_that_stops_is_not_counted_on(void **unused)
+{
+    (void)unused;
+    struct sim *sim = story_served(3, 5, 2);
+    for (uint32_t id = 1; id <= 2; id++)
+        assert_int_equal(sim_ask(sim, WIRE_VERB_PLAN_DRAIN, id, 0), TORC_STATUS_OK);
+    assert_null(look(sim)->fault);
+    leave_note(leader_of(sim), 3);
+    assert_non_null(look(sim)->fault);
+    assert_non_null(strstr(look(sim)->fault, "fewer nodes than min_members"));
+    sim_end(sim);
+}
+
 /* Fewer members hold all replicas once each partition may hold less: the plan counts on that. */
 static void a_plan_counts_on_the_quota_to_come(void **unused)
 {
@@ -184,6 +197,7 @@ TEST_GROUP(membership_staged)
         cmocka_unit_test(another_plan_is_not_committed),
         cmocka_unit_test(the_next_leader_has_the_same_plan),
         cmocka_unit_test(what_cannot_be_is_not_committed),
+        cmocka_unit_test(a_member_that_stops_is_not_counted_on),
         cmocka_unit_test(a_plan_counts_on_the_quota_to_come),
         cmocka_unit_test(a_look_changes_nothing),
     };
