@@ -273,7 +273,7 @@ static void name_strangers(struct membership *m)
         const struct non_member *stranger = &m->outside.non_member[i];
         char buffer[TROUBLE_FACT_BYTES];
         struct text text;
-        if (!non_member_is_present(m, stranger))
+        if (stranger->id == 0 || !non_member_is_present(m, stranger))
             continue;
         text_init(&text, buffer, sizeof buffer);
         who(&text, "node ", stranger->id, stranger->name);

@@ -300,6 +300,9 @@ static bool take_plain(struct seal *seal, const struct torc_rx *rx)
             seal_address_note(seal, rx->from, 0);
         return true;
     }
+    /* The node may have dropped the older secret. The next packet to it is signed with each. */
+    if (is_refusal(rx) && seal->account != 0 && seal->several)
+        seal_address_note(seal, rx->from, 0);
     if (is_refusal(rx) || MUTANT(unsigned_taken))
         return true;
     SEAL_COUNT_UP(seal->counters.drop_unsigned);

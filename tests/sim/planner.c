@@ -150,6 +150,17 @@ static bool is_any_stopping(const struct membership *leader)
     return false;
 }
 
+bool planner_left_too_few(const struct planner *planner)
+{
+    if (planner == NULL)
+        return false;
+    const struct state *state = fate_state(planner->fate);
+    unsigned members = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        members += state->member[i].state != STATE_FREE;
+    return members < 3;
+}
+
 void planner_look(struct planner *planner)
 {
     if (planner == NULL)

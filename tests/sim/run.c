@@ -53,6 +53,7 @@ struct run {
     struct stranger stranger;
     struct sim_digests digests;
     uint64_t whole_ns; /* all chains were at full strength for the first time */
+    uint64_t few_ns;   /* from then on the planner had left too few members to survive a crash */
     uint64_t moments;
     uint64_t healed_ns; /* everything healed then, and all nodes served */
     uint64_t busy_told; /* answers BUSY that were sent */
@@ -116,6 +117,8 @@ static void run_watch_control(void *context, unsigned id)
         sim_digests_follow(&run->digests, run->world, id);
     if (run->whole_ns == 0 && world_whole(run->world))
         run->whole_ns = world_now_ns(run->world);
+    if (run->whole_ns != 0 && run->few_ns == 0 && planner_left_too_few(run->planner))
+        run->few_ns = world_now_ns(run->world);
 }
 
 /* The weather starts nodes: the rules must know whose memory is new. */
@@ -312,7 +315,8 @@ static void run_check_service(struct run *run)
     for (size_t i = 0; i < run->history.count && longest_ns != 0; i++) {
         const struct history_op *op = &run->history.op[i];
         if (run->whole_ns == 0 || op->start_ns < run->whole_ns + RUN_KNOWN_NS || op->crowded ||
-            op->end_ns == HISTORY_NEVER || op->end_ns - op->start_ns <= longest_ns)
+            op->end_ns == HISTORY_NEVER || op->end_ns - op->start_ns <= longest_ns ||
+            (run->few_ns != 0 && op->end_ns > run->few_ns))
             continue;
         char why[160];
         snprintf(why, sizeof why, "key %u: a call from %llu us on took %llu us", op->key,

@@ -297,13 +297,14 @@ static uint32_t records_of(struct session_table *table, uint8_t *out, uint32_t r
     return bytes;
 }
 
-static void two_vnodes_at_a_time_and_each_once(void **state)
+static void three_vnodes_at_a_time_and_each_once(void **state)
 {
     (void)state;
     void *memory;
-    struct session_table *table = fixture_sessions(3, SESSIONS, WINDOW, &memory);
+    struct session_table *table = fixture_sessions(4, SESSIONS, WINDOW, &memory);
     assert_int_equal(session_freeze(table, 1), 0);
     assert_int_equal(session_freeze(table, 1), -TORC_EINUSE);
+    assert_int_equal(session_freeze(table, 3), 0);
     assert_int_equal(session_freeze(table, 0), 0);
     assert_int_equal(session_freeze(table, 2), -TORC_EAGAIN);
     session_thaw(table, 1);
@@ -475,7 +476,7 @@ TEST_GROUP(session_snapshot)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_restored_copy_says_what_was_frozen_and_goes_on_alike),
-        cmocka_unit_test(two_vnodes_at_a_time_and_each_once),
+        cmocka_unit_test(three_vnodes_at_a_time_and_each_once),
         cmocka_unit_test(a_place_that_is_none_is_refused),
         cmocka_unit_test(records_with_any_bytes_do_no_harm),
         cmocka_unit_test(as_many_sessions_as_a_table_has_and_no_more),
