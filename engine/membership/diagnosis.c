@@ -273,7 +273,9 @@ static void name_strangers(struct membership *m)
         const struct non_member *stranger = &m->outside.non_member[i];
         char buffer[TROUBLE_FACT_BYTES];
         struct text text;
-        if (stranger->id == 0 || !non_member_is_present(m, stranger))
+        if (stranger->heard_ns == 0)
+            return; /* the table fills from its beginning */
+        if (!non_member_is_present(m, stranger))
             continue;
         text_init(&text, buffer, sizeof buffer);
         who(&text, "node ", stranger->id, stranger->name);
