@@ -94,7 +94,18 @@ struct world {
 };
 
 /* The end with that address; NULL: none. */
-struct world_end *world_find(struct world *world, struct torc_addr to);
+static inline struct world_end *world_find(struct world *world, struct torc_addr to)
+{
+    const unsigned workers = world->config.workers, nodes = world->config.nodes;
+    unsigned node = to.ip - 0x0a000001u, client = to.ip - 0x0a000100u;
+    unsigned worker = to.port - WORLD_PORT;
+    if (node < nodes && worker < workers)
+        return &world->end[node * workers + worker];
+    if (client < WORLD_CLIENTS_MAX && to.port == 9000)
+        return &world->end[nodes * workers + client];
+    return NULL;
+}
+
 /* As world_find, of an end that must be there. */
 struct world_end *world_end(struct world *world, struct torc_addr address);
 /* The end wants to do something then. */

@@ -7,6 +7,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/client/client.h"
+#include "engine/cluster/quota.h"
 #include "engine/membership/internal.h"
 #include "engine/membership/transfers.h"
 #include "engine/node/internal.h"
@@ -150,6 +151,14 @@ static bool is_any_stopping(const struct membership *leader)
     return false;
 }
 
+/* True if the data has grown since the commit, so that the quota cannot fall as the plan needs. */
+static bool is_outgrown(const struct membership *leader)
+{
+    const struct capacity *capacity = &leader->capacity;
+    return capacity_is_configured(leader) && capacity->fits < leader->state.shape.class.kv_blocks &&
+           capacity->fits < quota_floor(capacity->fullest);
+}
+
 bool planner_left_too_few(const struct planner *planner)
 {
     if (planner == NULL)
@@ -176,7 +185,8 @@ void planner_look(struct planner *planner)
     if (leader == NULL || leader->state.changes != state->changes)
         return;
     transfers_count(state, &counts);
-    if (raft_term(leader->consensus.raft) != planner->committed.term || is_any_stopping(leader))
+    if (raft_term(leader->consensus.raft) != planner->committed.term || is_any_stopping(leader) ||
+        is_outgrown(leader))
         planner->committed.number = 0;
     else if (transfers_rest(leader, &counts) && !is_held_up(leader))
         compare(planner, state);
