@@ -392,14 +392,16 @@ static void look_at_capacities(
             m->plan.member[i].capacity = capacity_vnodes(m, i, class, what);
 }
 
-/* The chains of all classes as they should be, by m->plan.member and m->plan.chain. */
+/* The chains of all classes as they should be, by m->plan.member and m->plan.chain. The report is
+ * that of class 0: a small class may have memory on few members. */
 static void make_target(struct membership *m, struct plan_chain *target, struct plan_report *report)
 {
     for (uint16_t i = 0; i <= m->state.more; i++) {
         const struct ring_class *class = state_class(&m->state, i);
         const struct plan_input in = plan_input_of(m, class);
         look_at_capacities(m, class, CAPACITY_TARGET);
-        plan_target(&in, m->plan.scratch, target + class->first, report);
+        struct plan_report of_other;
+        plan_target(&in, m->plan.scratch, target + class->first, i == 0 ? report : &of_other);
     }
 }
 

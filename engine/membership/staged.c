@@ -113,14 +113,15 @@ static uint32_t number_of(const struct membership *m)
     return number != 0 ? number : 1;
 }
 
-/* Leaves the members that the chain has in their order, and puts the others behind them. */
-static void keep_order(const struct plan_chain *now, struct plan_chain *target)
+/* Leaves the members that stay in the chain in their order, and puts the others behind them.
+ * `leaver` is as in struct state_chain. */
+static void keep_order(const struct plan_chain *now, unsigned leaver, struct plan_chain *target)
 {
     struct plan_chain kept = {.joiner = RING_NO_MEMBER};
     bool taken[PLAN_LENGTH_MAX] = {false};
     for (unsigned i = 0; i <= now->length; i++) {
         const uint16_t member = i < now->length ? now->member[i] : now->joiner;
-        for (unsigned j = 0; j < target->length; j++) {
+        for (unsigned j = 0; j < target->length && i + 1 != leaver; j++) {
             taken[j] |= target->member[j] == member;
             if (target->member[j] == member)
                 kept.member[kept.length++] = member;
@@ -144,7 +145,7 @@ static void drop_impossible_orders(struct membership *m)
         struct plan_chain *target = &m->staged.target[p];
         const bool is_short = target->length < class->replicas;
         if (is_short || (usable == class->replicas && class->min_members >= class->replicas))
-            keep_order(&m->plan.chain[p], target);
+            keep_order(&m->plan.chain[p], m->state.chain[p].leaver, target);
     }
 }
 

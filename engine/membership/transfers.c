@@ -129,6 +129,16 @@ struct queue {
     bool rests;                     /* the plan has no step that it can take */
 };
 
+/* True if a member has not reported what its disk kept. Its joins wait, and count against the
+ * limits meanwhile. */
+static bool is_any_unreported(struct membership *m, uint32_t place)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].state == STATE_UP && !recovered_is_said(m, place, i))
+            return true;
+    return false;
+}
+
 static enum transfer_why why_queued(struct queue *queue, const struct transfer_queued *transfer)
 {
     struct membership *m = queue->m;
@@ -156,7 +166,9 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_NO_MEMORY;
     if (!recovered_is_said(m, transfer->place, to))
         return TRANSFER_NO_REPORT;
-    return leader_plan_is_done(m) ? TRANSFER_MOVES : TRANSFER_LEADER;
+    if (!leader_plan_is_done(m))
+        return TRANSFER_LEADER;
+    return is_any_unreported(m, transfer->place) ? TRANSFER_NO_REPORT : TRANSFER_MOVES;
 }
 
 /* Members that the chain lacks join first. Then those that join again, to stand elsewhere in it. */
