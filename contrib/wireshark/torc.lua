@@ -93,6 +93,8 @@ local structs = {
         {40, 4, "first"}, {44, 4, "last"}, {48, 4, "ip"}, {52, 4, "capacity"}, {56, 2, "port"},
         {58, 2, "workers"}, {60, 2, "rack"}, {64, 32, "name"}, {96, 8, "epoch"}, {104, 64, "bucket"},
         {168, 64, "class"} },
+    transfer_limits = { bytes = 32, {0, 8, "fields"}, {8, 8, "count"}, {16, 8, "per_node"},
+        {24, 8, "bandwidth"} },
     answer = { bytes = 312, {16, 8, "request"}, {24, 2, "status"}, {26, 2, "leader_port"},
         {28, 4, "leader_ip"}, {32, 4, "leader"}, {36, 4, "lost_count"}, {40, 64, "lost"},
         {104, 208, "text"} },
