@@ -240,8 +240,6 @@
     X(refused_steps_forgotten, "steps that Raft refused during a hand-over are not planned again") \
     X(plan_shows_any_order,                                                                        \
         "a plan shows an order of a chain that the leader will not bring about")                   \
-    X(commit_keeps_report,                                                                         \
-        "after a commit, heads are not evened out if too few members were there before")           \
     X(dismissed_unasked, "a member believes anybody that it was removed")                          \
     X(voters_as_at_first, "a cluster that grows goes on with its first voters alone")              \
     X(voters_even, "one more member votes, although no other can follow it")                       \
@@ -377,6 +375,11 @@
     X(long_timeouts_count_once,                                                                    \
         "a client waits for three long timeouts before it fetches the ring")                       \
     X(plan_counts_stopping, "a commit counts on a member that is stopping")                        \
+    X(turn_leaves_one_copy, "a chain of two is reordered by way of a single copy")                 \
+    X(ring_asked_of_the_restarted,                                                                 \
+        "a client keeps asking a node that has restarted for the rest of a ring")                  \
+    X(search_stays_with_the_dead,                                                                  \
+        "a new client probes the path to the next seed only a round later")                        \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

@@ -525,6 +525,8 @@ void client_packets_are(struct client_core *core, uint32_t packet_bytes);
 void client_mtu_doubt(struct client_core *core, struct torc_addr node);
 /* That node answered after a long silence: finds out at once. */
 void client_mtu_look(struct client_core *core, struct torc_addr node);
+/* Another seed is asked for the first ring: a search without an answer so far asks it, too. */
+void client_mtu_next_seed(struct client_core *core);
 void client_mtu_step(struct client_core *core);
 uint64_t client_mtu_due(const struct client_core *core); /* UINT64_MAX: no search is under way */
 /* True if the CHUNK of that number answers a question of the search. */

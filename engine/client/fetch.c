@@ -175,6 +175,8 @@ static void next_candidate(struct client_core *core)
     core->ring_polls += core->ring != NULL;
     fetch->to = client_draw_member(core);
     restart(core, fetch);
+    if (core->ring == NULL)
+        client_mtu_next_seed(core);
 }
 
 /* How long until the next look for a ring, or for an answer to one: never all clients at once. */
@@ -491,6 +493,9 @@ static void ring_chunk(struct client_core *core, const struct wire_chunk *chunk)
             client_denied(core, fetch, chunk);
         else if (core->ring == NULL && !core->ring_too_large)
             client_take_reason(core, 0, chunk);
+        if (!fetch->first && chunk->status == TORC_STATUS_NOT_READY &&
+            !MUTANT(ring_asked_of_the_restarted))
+            next_candidate(core); /* it has restarted since it sent the first piece */
         return;
     }
     if (fetch->first && chunk->total > fetch->capacity) {

@@ -167,6 +167,14 @@ static void ask(struct client_core *core)
     }
 }
 
+void client_mtu_next_seed(struct client_core *core)
+{
+    const struct client_mtu *mtu = &core->mtu;
+    const bool is_between_rounds = mtu->searching && core->now_ns < mtu->due_ns;
+    if (is_between_rounds && mtu->answered == 0 && !MUTANT(search_stays_with_the_dead))
+        ask(core);
+}
+
 /* What was answered is what passes. If nothing was, the node is down, and nothing is known. */
 static void conclude(struct client_core *core)
 {

@@ -345,9 +345,6 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     const uint32_t joins = set.paused                    ? 0
                            : set.count > m->config.joins ? set.count
                                                          : m->config.joins;
-    /* Even heads are worth a replica less for a while, but not where members are missing already.
-     */
-    const bool whole = m->plan.report.usable >= class->replicas;
     /* No chain gives up a replica for memory that a lower quota is about to provide, or while no
      * member can join. */
     const bool keeps = (capacity_quota_will_fall(m) && !MUTANT(replicas_go_before_quota)) ||
@@ -355,7 +352,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
         .joins_member =
             set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
-        .reorders = whole ? 1 : 0,
+        .reorders = 1,
         .min_members = (uint8_t)(keeps ? class->replicas : class->min_members)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MOST - steps->count, &progress);
@@ -392,17 +389,57 @@ static void look_at_capacities(
             m->plan.member[i].capacity = capacity_vnodes(m, i, class, what);
 }
 
+/* Leaves the members that stay in the chain in their order, and puts the others behind them.
+ * `leaver` is as in struct state_chain. */
+static void keep_order(const struct plan_chain *now, unsigned leaver, struct plan_chain *target)
+{
+    struct plan_chain kept = {.joiner = RING_NO_MEMBER};
+    bool taken[PLAN_LENGTH_MAX] = {false};
+    for (unsigned i = 0; i <= now->length; i++) {
+        const uint16_t member = i < now->length ? now->member[i] : now->joiner;
+        for (unsigned j = 0; j < target->length && i + 1 != leaver; j++) {
+            taken[j] |= target->member[j] == member;
+            if (target->member[j] == member)
+                kept.member[kept.length++] = member;
+        }
+    }
+    for (unsigned j = 0; j < target->length; j++)
+        if (!taken[j])
+            kept.member[kept.length++] = target->member[j];
+    *target = kept;
+}
+
+/*
+ * To change the order of a chain, a member leaves it and joins again. That is not done to a chain
+ * that is short, or that would fall too low because no other member can hold a copy meanwhile.
+ */
+static void drop_impossible_orders(const struct membership *m, const struct ring_class *class,
+    uint16_t usable, struct plan_chain *target)
+{
+    const bool has_helper = usable > class->replicas;
+    const bool is_possible = has_helper || class->replicas > plan_turn_minimum(class->min_members);
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        if (!is_possible || target[p].length < class->replicas)
+            keep_order(&m->plan.chain[p], m->state.chain[p].leaver, &target[p]);
+}
+
 /* The chains of all classes as they should be, by m->plan.member and m->plan.chain. The report is
  * that of class 0: a small class may have memory on few members. */
-static void make_target(struct membership *m, struct plan_chain *target, struct plan_report *report)
+static struct plan_report make_target(struct membership *m, struct plan_chain *target)
 {
+    struct plan_report report = {0};
     for (uint16_t i = 0; i <= m->state.more; i++) {
         const struct ring_class *class = state_class(&m->state, i);
         const struct plan_input in = plan_input_of(m, class);
         look_at_capacities(m, class, CAPACITY_TARGET);
-        struct plan_report of_other;
-        plan_target(&in, m->plan.scratch, target + class->first, i == 0 ? report : &of_other);
+        struct plan_report of_class;
+        plan_target(&in, m->plan.scratch, target + class->first, &of_class);
+        if (i == 0)
+            report = of_class;
+        if (!MUTANT(plan_shows_any_order))
+            drop_impossible_orders(m, class, of_class.usable, target);
     }
+    return report;
 }
 
 uint64_t leader_target_of(struct membership *m, struct state_member *members,
@@ -419,7 +456,7 @@ uint64_t leader_target_of(struct membership *m, struct state_member *members,
         if (capacity_is_configured(m) && m->capacity.fits > 0 && m->capacity.fits < quota)
             m->state.shape.class.kv_blocks = m->capacity.fits;
         number = look_at_members(m);
-        make_target(m, target, report);
+        *report = make_target(m, target);
     }
     m->state.shape.class.kv_blocks = quota;
     m->state.member = now;
@@ -475,7 +512,7 @@ static bool steps_of_plan(struct membership *m)
         return false; /* a member that is up has not said how much memory it has */
     const uint64_t members = look_at_members(m);
     if (m->plan.shown.members != 0 ? !target_is_shown(m) : members != m->plan.target_members) {
-        make_target(m, m->plan.target, &m->plan.report);
+        (void)make_target(m, m->plan.target);
         m->plan.shown.members = 0;
     }
     m->plan.target_members = members;

@@ -468,7 +468,6 @@ struct chain_plan {
     struct plan_chain *target;  /* [partitions] */
     struct worker_load *load;   /* [members_most * TORC_WORKERS_MAX] */
     void *scratch;
-    struct plan_report report;
     struct plan_progress progress;
 };
 

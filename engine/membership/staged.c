@@ -113,42 +113,6 @@ static uint32_t number_of(const struct membership *m)
     return number != 0 ? number : 1;
 }
 
-/* Leaves the members that stay in the chain in their order, and puts the others behind them.
- * `leaver` is as in struct state_chain. */
-static void keep_order(const struct plan_chain *now, unsigned leaver, struct plan_chain *target)
-{
-    struct plan_chain kept = {.joiner = RING_NO_MEMBER};
-    bool taken[PLAN_LENGTH_MAX] = {false};
-    for (unsigned i = 0; i <= now->length; i++) {
-        const uint16_t member = i < now->length ? now->member[i] : now->joiner;
-        for (unsigned j = 0; j < target->length && i + 1 != leaver; j++) {
-            taken[j] |= target->member[j] == member;
-            if (target->member[j] == member)
-                kept.member[kept.length++] = member;
-        }
-    }
-    for (unsigned j = 0; j < target->length; j++)
-        if (!taken[j])
-            kept.member[kept.length++] = target->member[j];
-    *target = kept;
-}
-
-/*
- * To change the order of a chain, a member leaves it and joins again. The leader does not do that
- * to a chain that is short, or that would fall below min_members. So the plan does not show it.
- */
-static void drop_impossible_orders(struct membership *m)
-{
-    const uint32_t usable = m->staged.report.usable;
-    for (uint32_t p = 0; p < m->state.places && !MUTANT(plan_shows_any_order); p++) {
-        const struct ring_class *class = state_class_of(&m->state, p);
-        struct plan_chain *target = &m->staged.target[p];
-        const bool is_short = target->length < class->replicas;
-        if (is_short || (usable == class->replicas && class->min_members >= class->replicas))
-            keep_order(&m->plan.chain[p], m->state.chain[p].leaver, target);
-    }
-}
-
 void staged_update(struct membership *m)
 {
     struct staged_plan *plan = &m->staged;
@@ -156,8 +120,6 @@ void staged_update(struct membership *m)
         plan->member[i] = MUTANT(plan_of_today) ? m->state.member[i]
                                                 : state_member_committed(&m->state.member[i]);
     plan->target_members = leader_target_of(m, plan->member, plan->target, &plan->report);
-    if (plan->target_members != 0)
-        drop_impossible_orders(m);
     plan->usable = m->plan.usable;
     look_for_faults(m, plan->target_members != 0);
     plan->number = plan->target_members != 0 ? number_of(m) : 0;
@@ -199,8 +161,6 @@ enum staged_answer staged_commit(struct membership *m, uint32_t number)
     if (!consensus_propose(m, command, bytes))
         return STAGED_LATER;
     memcpy(m->plan.target, m->staged.target, sizeof *m->plan.target * m->state.places);
-    if (!MUTANT(commit_keeps_report))
-        m->plan.report = m->staged.report;
     m->plan.target_members = m->staged.target_members;
     m->plan.shown = all_have_place(m) ? m->staged.usable : (struct plan_usable){0};
     return STAGED_PROPOSED;

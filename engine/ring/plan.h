@@ -114,6 +114,13 @@ struct plan_limits {
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
 };
 
+/* The fewest full members that a rotation leaves in a chain: even heads are never worth the risk of
+ * a single copy. */
+static inline uint8_t plan_turn_minimum(uint8_t min_members)
+{
+    return min_members > 2 ? min_members : 2;
+}
+
 /* What is between the chains now and the target. All 0: it is reached. */
 struct plan_progress {
     uint32_t joining; /* chains with a joiner */
@@ -134,7 +141,8 @@ struct plan_progress {
  *    member is outside the chain) stay; a member that is gone, as soon as another is not.
  *  - For rotations of a chain without a spare member, another member joins for the time being. Only
  *    if none can, a member leaves a chain of N: one chain at a time, while no other chain is short
- *    of its target, and respecting min_members.
+ *    of its target, and never below plan_turn_minimum. A chain whose target has fewer than N
+ *    members is not rotated.
  *  - A joiner that the target does not want, and no rotation needs, leaves.
  *
  * The same chains, members, target and limits give the same steps; so do steps that were asked for

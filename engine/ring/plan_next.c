@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/arena.h"
+#include "engine/base/mutant.h"
 #include "engine/ring/plan_inside.h"
 
 /* What a member has to do with joins. */
@@ -85,10 +86,10 @@ static void next_look_members(const struct next *next, struct next_chain *chain)
     }
 }
 
-/* A chain that is short for want of room stays in its order: to rotate it would take room. */
+/* A chain that lacks members keeps its order: a rotation would take memory, or one more member. */
 static bool next_rotates(const struct next *next, const struct plan_chain *target)
 {
-    return next->limits->reorders > 0 && target->length >= next->whole;
+    return next->limits->reorders > 0 && target->length >= next->in->replicas;
 }
 
 static struct next_chain next_look(const struct next *next, uint32_t partition)
@@ -216,7 +217,9 @@ static void next_turn(struct next *next, const struct next_chain *chain)
         return;
     uint16_t outsider = next_outsider(next, chain);
     if (outsider == RING_NO_MEMBER) {
-        next_lower(next, chain, chain->rotated);
+        if (chain->present > plan_turn_minimum(next->limits->min_members) ||
+            MUTANT(turn_leaves_one_copy))
+            next_lower(next, chain, chain->rotated);
     } else if (next_may_join(next, chain, outsider)) {
         next_emit(next, chain, PLAN_JOIN, outsider);
         next->turning++;
@@ -296,7 +299,7 @@ static void next_measure(struct next *next, uint32_t partition)
     for (int i = 0; i < target->length; i++) {
         bool here = chain_has(now, target->member[i]);
         progress->joins += !here;
-        progress->rotations += here && i >= settled && target->length >= next->whole;
+        progress->rotations += here && i >= settled && target->length >= next->in->replicas;
     }
     for (int i = 0; i < now->length; i++)
         progress->leaves += !chain_has(target, now->member[i]);

@@ -306,7 +306,7 @@ static uint64_t run_longest_call_ns(const struct plan *plan)
     if (!run_is_calm(plan))
         return 0;
     /* a new client may ask the member that is down for the ring first */
-    return RUN_SERVICE_NS + (plan->crash_every_ns != 0 ? RUN_SEED_NS : 0);
+    return RUN_SERVICE_NS + (plan->crash_every_ns + plan->loop_every_ns != 0 ? RUN_SEED_NS : 0);
 }
 
 static void run_check_service(struct run *run)

@@ -213,6 +213,20 @@ static bool lose_what_is_long(struct fake *fake, struct fake_packet *packet)
     return packet->bytes > wire_mtu_packet_bytes(1400) - WIRE_AUTH_BYTES;
 }
 
+static void a_dead_seed_costs_a_new_client_behind_a_tunnel_one_pause(void **state)
+{
+    (void)state;
+    for (uint32_t dead = 0; dead < FAKE_MEMBERS; dead++) {
+        struct fake *fake = fake_new();
+        fake->harm = lose_what_is_long;
+        fake->gone = 1u << dead;
+        fake_start(fake);
+        fake_run(fake, 2 * fake->config.fetch_retry_ns + 2 * MS, MS / 10);
+        assert_non_null(client_core_ring(fake->core));
+        fake_free(fake);
+    }
+}
+
 /* The search takes 400 ms, since packets may be merely lost. Calls need not wait for its end. */
 static void a_ring_comes_while_the_path_is_measured(void **state)
 {
@@ -335,6 +349,7 @@ static void a_member_not_heard_yet_is_waited_for(void **state)
 TEST_GROUP(client_ring)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_dead_seed_costs_a_new_client_behind_a_tunnel_one_pause),
         cmocka_unit_test_setup_teardown(an_image_of_many_pieces_is_put_together, setup, teardown),
         cmocka_unit_test_setup_teardown(
             half_of_all_packets_lost_or_damaged_only_delay_the_ring, setup, teardown),

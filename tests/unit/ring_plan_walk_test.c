@@ -75,6 +75,8 @@ static void walk_leave(struct walk *walk, const struct plan_step *step)
     if (lowers) {
         assert_true(walk_present(walk, chain) > 1);
         assert_true(walk_present(walk, chain) > walk->limits.min_members);
+        const bool returns = planned_has(&walk->planned.target[step->partition], step->member);
+        assert_true(!returns || walk_present(walk, chain) > 2);
         assert_true(walk->crowded || !walk_has_outsider(walk, chain));
     }
     planned_remove(chain, step->member);
@@ -219,18 +221,26 @@ static void walk_free(struct walk *walk)
     free(walk->again);
 }
 
-/* What was reached is even, and its own target. */
+/* True if chains can change their order: they are complete, and two copies stay meanwhile. */
+static bool walk_can_turn(const struct walk *walk)
+{
+    const uint16_t usable = walk->planned.report.usable, replicas = walk->planned.in.replicas;
+    return usable > replicas || (usable == replicas && replicas > 2);
+}
+
+/* What was reached is even, and its own target, but for an order that cannot change. */
 static void walk_check_reached(struct walk *walk)
 {
     struct planned *planned = &walk->planned;
     struct plan_progress progress;
-    planned_check(planned, planned->chain);
     planned_target(planned);
+    planned_check(planned, walk_can_turn(walk) ? planned->chain : planned->target);
     assert_int_equal(planned->report.joins, 0);
     assert_int_equal(planned->report.leaves, 0);
-    assert_int_equal(planned->report.rotations, 0);
     assert_int_equal(walk_ask(walk, &progress), 0);
-    assert_int_equal(progress.joins + progress.leaves + progress.rotations + progress.below, 0);
+    assert_int_equal(progress.joins + progress.leaves + progress.below, 0);
+    if (walk_can_turn(walk))
+        assert_int_equal(planned->report.rotations + progress.rotations, 0);
 }
 
 static void however_members_come_and_go_balance_is_reached_and_no_step_harms(void **state)
@@ -316,7 +326,8 @@ static void chains_end_in_as_many_racks_as_there_are(void **state)
             walk_settle(&walk);
             planned_target(&walk.planned);
             racks_check(&walk);
-            if (walk.planned.report.joins + walk.planned.report.rotations > 0)
+            if (walk.planned.report.joins > 0 ||
+                (walk.planned.report.rotations > 0 && walk_can_turn(&walk)))
                 fail_msg("seed %lu: %u joins, %u rotations of what was reached",
                     (unsigned long)walk.seed, walk.planned.report.joins,
                     walk.planned.report.rotations);
