@@ -243,8 +243,9 @@ static bool adopt_is_in_chain(const struct ring *ring, uint32_t place, uint16_t 
 
 /*
  * Durability `disk`: while a chain waits for a log, whoever has one keeps it; so does who came back
- * with one as long as the chain lacks members; and so does a node that is about to stop: it returns
- * with what is on its disk, and needs only what changed since.
+ * with one as long as the chain lacks members and the worker has memory to spare; and so does a
+ * node that is about to stop: it returns with what is on its disk, and needs only what changed
+ * since.
  */
 static bool adopt_keeps(const struct worker *worker, const struct ring *ring, uint32_t vnode,
     uint32_t place, uint16_t self)
@@ -258,6 +259,8 @@ static bool adopt_keeps(const struct worker *worker, const struct ring *ring, ui
         return true;
     if (ring->chain_length[place] == 0 || (kept && self == RING_NO_MEMBER))
         return true; /* that ring is of before this node came back */
+    if (worker->lacks_room && !MUTANT(kept_while_chain_is_short))
+        return false; /* that chain's joiner may wait for memory that it keeps for this worker's */
     return kept && ring->chain_begun[place] == worker->vnodes.chains.live[vnode].begun &&
            ring->chain_length[place] < ring_class_of(ring, place)->replicas;
 }
@@ -293,7 +296,7 @@ static void adopt_chain(
         /* it keeps what it has, but has no say any more: others may have gone on without it */
         if (set->vnode[vnode].use == VNODE_IN_CHAIN)
             vnode_stay_outside(set, vnode);
-        worker->keeps_unneeded |= self == RING_NO_MEMBER;
+        worker->keeps_unneeded |= self == RING_NO_MEMBER || ring->chain_length[place] > 0;
         return;
     }
     if (vnode != VNODE_NONE && set->vnode[vnode].use == VNODE_KEPT) {
@@ -329,7 +332,7 @@ static uint16_t adopt_self(const struct worker *worker, const struct ring *ring)
 }
 
 /*
- * A node that restarts keeps all its data until it is up in the ring. Chains that were repaired
+ * A node that restarts keeps all its data until it is up in the ring. Chains that went on
  * meanwhile do not need that data, but the node joins them faster with it. So the data stays until
  * its chain changes, or until other vnodes need the memory or the slot.
  */
@@ -339,9 +342,11 @@ static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t 
     if (self == RING_NO_MEMBER || (set->lost_slots == 0 && vnode_limits_all_fit(set)))
         return;
     worker->keeps_unneeded = false;
+    worker->lacks_room = true;
     for (uint32_t i = 0; i < worker->vnodes_most; i++)
         if (set->vnode[i].use == VNODE_KEPT && set->vnode[i].place != RING_NO_PLACE)
             adopt_chain(worker, ring, set->vnode[i].place, self);
+    worker->lacks_room = false;
 }
 
 static void adopt_chains(struct worker *worker, const struct ring *ring)
