@@ -32,6 +32,13 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have fewer replicas than configured"
           description: "Start members that are down, or add one (torc member add)."
+      - alert: TorcTransfersPaused
+        expr: max(torc_transfers_paused{job="torc"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Transfers have been paused for an hour"
+          description: "No lost replica is replaced until: torc transfers resume"
       - alert: TorcMemberIsolated
         expr: max(torc_members{job="torc",state="severed"}) > 0
         for: 1m

@@ -235,6 +235,9 @@ static void write_cluster(FILE *out, const struct facts *stats, const struct fac
     fprintf(out, "torc_is_leader %d\n", leader != 0 && leader == facts_number(stats, "node.id"));
     head(out, "torc_has_leader", "gauge", "1 if this node knows a leader.");
     fprintf(out, "torc_has_leader %d\n", leader != 0);
+    head(out, "torc_transfers_paused", "gauge",
+        "1 if transfers are paused: no replica is replaced.");
+    fprintf(out, "torc_transfers_paused %d\n", facts_find(status, "cluster.transfers") != NULL);
     one(out, status, "chains.short", "torc_partitions_short", "gauge",
         "Partitions with fewer replicas than configured.");
     one(out, status, "chains.waiting", "torc_partitions_waiting", "gauge",

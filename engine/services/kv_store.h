@@ -19,7 +19,7 @@
 #include <assert.h>
 #include <string.h>
 #ifdef __SSE2__
-#include <immintrin.h>
+#include <emmintrin.h>
 #endif
 
 #include "engine/base/assert.h"

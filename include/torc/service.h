@@ -250,9 +250,8 @@ struct torc_service_ops {
      * A snapshot never makes a command fail, wait or answer differently. When a command changes or
      * removes something that was not read yet, the service keeps the old content in separate
      * memory, which is sized at start. If this memory is full, the snapshot fails, not the command.
-     * Provide all of these calls or none. Without them no member can join once the log lacks an
-     * entry. The time of each call is bounded by the size of a piece or by its budget, not by the
-     * size of the vnode.
+     * Every service needs all of these calls: a node refuses one that lacks any. The time of each
+     * call is bounded by the size of a piece or by its budget, not by the size of the vnode.
      *
      * A member that returns with an older state needs only what changed since:
      *

@@ -29,6 +29,8 @@ lab_tests = {
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-calls': executable('cluster-calls', 'calls_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-own-scan': executable('cluster-own-scan', 'own_scan_test.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-torcd': executable('cluster-torcd', 'torcd_test.c', 'torcd_process.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_dep, net_dep, cmocka]),
   'cluster-torcd-data': executable('cluster-torcd-data', 'torcd_data_test.c', 'torcd_process.c',
@@ -68,7 +70,7 @@ if get_option('b_sanitize') == 'none'
   # These need time rather than a sanitizer, which has seen the same nodes above.
   test('lab-pause', files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'timing'], is_parallel: false, timeout: 180)
-  test('lab-join', files('lab_join'), env: lab_env, depends: [torcd, torc], suite: ['bench', 'timing'],
+  test('lab-join', files('lab_join'), env: lab_env, depends: [torcd, torc], suite: ['bench', 'long'],
     is_parallel: false, timeout: 300)
   test('lab-stop', files('lab_stop'), env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['bench', 'timing'], is_parallel: false, timeout: 300)

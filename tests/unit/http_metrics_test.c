@@ -85,6 +85,10 @@ static void members_are_counted_by_state(void **state)
     check_has(text, "torc_members{state=\"up\"} 2\ntorc_members{state=\"down\"} 1\n");
     check_has(text, "torc_partitions_short 4\n");
     check_has(text, "torc_is_leader 0\n");
+    check_has(text, "torc_transfers_paused 0\n");
+    free(text);
+    text = written("node.id 1\n", "cluster.leader 2\ncluster.transfers paused\n");
+    check_has(text, "torc_transfers_paused 1\n");
     free(text);
 }
 
