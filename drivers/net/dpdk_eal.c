@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <rte_alarm.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_lcore.h>
@@ -192,11 +193,38 @@ int torc_dpdk_eal_start(const struct torc_dpdk_eal_config *config, char *error, 
     return 0;
 }
 
+#define PARK_MS 2000u /* how long the interrupt thread is waited for */
+
+static bool interrupts_parked;
+
+static void park_for_ever(void *unused)
+{
+    (void)unused;
+    __atomic_store_n(&interrupts_parked, true, __ATOMIC_RELEASE);
+    for (;;)
+        pause();
+}
+
+/*
+ * rte_eal_cleanup unmaps memory that EAL's interrupt thread reads, and does not end that thread. It
+ * crashed if it was still busy with a port that had just been closed. Alarms run in that thread, so
+ * one that never returns keeps it out of the way.
+ */
+static void park_interrupt_thread(void)
+{
+    if (rte_eal_alarm_set(1, park_for_ever, NULL) != 0)
+        return;
+    for (unsigned ms = 0; ms < PARK_MS && !__atomic_load_n(&interrupts_parked, __ATOMIC_ACQUIRE);
+         ms++)
+        usleep(1000);
+}
+
 void torc_dpdk_eal_stop(void)
 {
     if (!eal_running)
         return;
     eal_running = false;
+    park_interrupt_thread();
     rte_eal_cleanup();
     eal_log_close();
 }

@@ -382,6 +382,7 @@
         "a new client probes the path to the next seed only a round later")                        \
     X(kept_while_chain_is_short,                                                                   \
         "recovered data of a short chain keeps its memory while joins wait for it")                \
+    X(status_before_command, "the status after a command may be the text from before it")          \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

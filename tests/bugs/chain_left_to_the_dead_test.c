@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * For the sake of even heads a member left a chain of two, to join it again at its end. The other
+ * A member left a chain of two without a replacement, as one does that is about to stop. The other
  * one had died a millisecond before, which nobody knew yet: nothing was left of the chain.
  */
 #include "tests/harness/group.h"
@@ -17,7 +17,8 @@ static void a_chain_is_left_only_to_who_answers(void **unused)
         uint32_t gone = (leader + 1) % 3, leaving = (leader + 2) % 3;
         sim_kill(sim, gone);
         sim_run(sim, before_ms * MS);
-        assert_int_equal(sim_ask(sim, WIRE_VERB_REMOVE, leaving + 1, 0), TORC_STATUS_OK);
+        sim->node[leaving].meeting.stopping = 1;
+        sim_run(sim, 3 * MS);
         sim_start(sim, gone);
         for (uint64_t end_ns = sim->now_ns + 1000 * MS; sim->now_ns < end_ns;) {
             sim_tick(sim);

@@ -60,10 +60,27 @@ static bool lose_kept(
     return false;
 }
 
-/* Each worker has memory for its own share, and for one vnode more. */
-static void what_another_worker_joins_with_makes_way(void **unused)
+/* Fails if a worker of node 2 keeps old data of a chain that its other worker joins. */
+static bool is_whole_without_twins(struct world *world, void *context)
 {
-    (void)unused;
+    (void)context;
+    for (unsigned w = 0; w < 2; w++) {
+        const struct vnode_set *set = &world_node(world, 2)->worker[w]->vnodes;
+        for (uint32_t i = 0; i < set->chains.vnodes && set->ring != NULL; i++) {
+            const uint32_t place = set->vnode[i].place;
+            if (set->vnode[i].use != VNODE_KEPT ||
+                ring_chain_places(set->ring, place) == set->ring->chain_length[place])
+                continue;
+            const struct ring_replica joiner =
+                ring_chain(set->ring, place)[set->ring->chain_length[place]];
+            assert_int_not_equal(set->ring->member[joiner.member].id, 2);
+        }
+    }
+    return world_whole(world);
+}
+
+static void join_on_other_workers(bool has_spare_memory)
+{
     struct hand hand[PARTITIONS];
     struct world *world = world_create(&(struct world_config){.seed = 8,
         .nodes = 3,
@@ -81,8 +98,17 @@ static void what_another_worker_joins_with_makes_way(void **unused)
     world_run(world, 3 * TALE_MS);
     world_lose_if(world, lose_kept, NULL);
     world_start(world, 2);
-    durable_whole(world);
+    for (unsigned w = 0; w < 2 && has_spare_memory; w++)
+        world_node(world, 2)->worker[w]->vnodes.service_blocks *= 2;
+    assert_true(world_run_until(world, is_whole_without_twins, NULL, 5000 * TALE_MS));
     world_destroy(world);
+}
+
+static void what_another_worker_joins_with_makes_way(void **unused)
+{
+    (void)unused;
+    join_on_other_workers(false); /* each has memory for its own share, and for one vnode more */
+    join_on_other_workers(true);
 }
 
 TEST_GROUP(joined_where_it_had_nothing)

@@ -68,6 +68,7 @@ bugs_groups = [
   'snapshot_thawed_before_its_answer',
   'starting_control_spins',
   'state_mixed_from_two',
+  'status_before_command',
   'two_states_in_one_batch',
   'vote_taken_from_the_last',
   'votes_split_again',

@@ -2,7 +2,7 @@
  *
  * After a member had failed, the others had too little memory for all replicas under the quota. The
  * plan took replicas from complete chains to make room, a moment before the leader lowered the
- * quota so that all of them fitted. These chains had one copy for no reason.
+ * quota so that all of them fitted. These chains lacked a copy for no reason.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +16,7 @@
 
 #define MS         1000000ull
 #define PARTITIONS 12u
-#define REPLICAS   2u
+#define REPLICAS   3u
 
 /* Fails if a chain that was complete is short. True if all are complete, and without node 3. */
 static bool is_repaired(struct world *world, void *context)
@@ -39,7 +39,7 @@ static void complete_chains_stay_complete(void **unused)
     (void)unused;
     bool was_complete[PARTITIONS] = {false};
     struct world *world = world_create(&(struct world_config){.seed = 1,
-        .nodes = 3,
+        .nodes = 5,
         .partitions = PARTITIONS,
         .replicas = REPLICAS,
         .claim = TORC_CLAIM_SPREAD,

@@ -28,7 +28,7 @@ EXCEPTIONS = {
 
 FREESTANDING = {"assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h",
                 "stddef.h", "stdint.h", "stdatomic.h", "stdnoreturn.h"}
-ENGINE_SYSTEM = FREESTANDING | {"string.h", "endian.h", "immintrin.h", "x86intrin.h",
+ENGINE_SYSTEM = FREESTANDING | {"string.h", "endian.h", "emmintrin.h",
                                 "nmmintrin.h", "xxhash.h", "isa-l/crc.h", "isa-l.h", "crc.h",
                                 "openssl/sha.h", "openssl/evp.h"}
 # RCU is behind four calls in one file.
