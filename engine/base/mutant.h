@@ -52,7 +52,6 @@
     X(answer_not_kept, "the answers to requests are not remembered")                               \
     X(answer_slot_unchecked, "whatever lies in the slot of a number is its answer")                \
     X(answer_of_another, "a retry gets the answer to the session's newest request")                \
-    X(lowest_not_raised, "sessions forget what their clients do not await any more")               \
     X(stale_taken, "a request that its client does not await any more is taken")                   \
     X(window_one_more, "a session's window is taken for one larger than it is")                    \
     X(unknown_session_created, "a session that is not known is created")                           \
@@ -383,6 +382,7 @@
     X(kept_while_chain_is_short,                                                                   \
         "recovered data of a short chain keeps its memory while joins wait for it")                \
     X(status_before_command, "the status after a command may be the text from before it")          \
+    X(lowest_not_raised, "sessions forget what their clients do not await any more")               \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

@@ -4,7 +4,7 @@
 # gcc calls what lines.c answers, and only without a sanitizer of its own. Warnings come where it is compiled as ever.
 if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and not get_option('mutants')
   sharing_code = static_library('sharing_code', engine_sources, host_worker_sources, net_socket_sources,
-    c_args: ['-D_GNU_SOURCE', '-fsanitize=thread', '-O1', '-g1', '-w'], include_directories: [include, root],
+    c_args: ['-D_GNU_SOURCE', '-fsanitize=thread', '-O0', '-g1', '-w'], include_directories: [include, root],
     dependencies: [engine_deps, host_deps], build_by_default: false)
   test('stress-sharing', executable('stress-test-sharing', 'lines.c', 'sharing_test.c',
     c_args: '-D_GNU_SOURCE', link_whole: sharing_code,
