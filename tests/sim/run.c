@@ -357,15 +357,12 @@ static void run_heal(struct run *run)
         weather_look_again(run->weather);
     }
     admin_mend(run->admin);
-    if (!world_serving(run->world, 30 * S)) {
-        /* clients may have written more than fits as often as it should be there */
-        if (!world_lacks_memory(run->world))
-            fail_whole(run, "after everything healed the cluster does not serve");
-        run->healed_ns = world_now_ns(run->world);
-        return;
-    }
-    if (!world_run_until(run->world, run_whole, run, 30 * S))
-        fail_whole(run, "after everything healed the chains are not whole and balanced");
+    const bool serves = world_serving(run->world, 30 * S);
+    const bool is_whole = serves && world_run_until(run->world, run_whole, run, 30 * S);
+    /* Clients may have written more than there is memory for in all replicas. */
+    if (!is_whole && !world_lacks_memory(run->world))
+        fail_whole(run, serves ? "after everything healed the chains are not whole and balanced"
+                               : "after everything healed the cluster does not serve");
     run->healed_ns = world_now_ns(run->world);
 }
 
