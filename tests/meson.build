@@ -23,6 +23,7 @@ subdir('unit')
 torc_check_history = executable('torc-check-history', 'sim/check_history.c', 'sim/checker.c',
   'sim/history.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])
 subdir('cluster')
+door_tests = [] # that see planted bugs
 if lua.found()
   subdir('redis')
 endif
@@ -78,7 +79,7 @@ if get_option('mutants')
   test('mutants-counted', python, args: [files('mutants_of_tests.py'), '--self-test'], suite: 'mutants')
   test('mutants-of-tests', python, args: [files('mutants_of_tests.py', '../engine/base/mutant.h',
     'mutants_of_tests.txt'), meson.project_build_root()], depends: [test_bugs, test_cluster, test_flux, test_raft_store,
-    test_unit, torc_sim], suite: 'mutants', timeout: 600)
+    test_unit, torc_sim] + door_tests, suite: 'mutants', timeout: 600)
 else
   # What is shipped has nothing of them.
   test('sim-no-mutants', python, args: [files('sim/no_mutants.py'), nm.full_path(), engine], suite: 'sim')

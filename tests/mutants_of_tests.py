@@ -6,7 +6,8 @@ usage: mutants_of_tests.py HEADER LIST BUILD [NAME...] | --self-test
 
 HEADER is engine/base/mutant.h, whose RAFT_MUTANTS and TEST_MUTANTS these are. LIST has a line for each bug: its name,
 then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a test under tests/, FOLDER/GROUP all tests
-of a file; storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
+of a file; door:NAME is tests/redis/NAME_test.c,
+storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
 scans:SEED one with a client that scans, plans:SEED one with an operator who plans, world:NAME that of tests/bugs/NAME.seed.
 
 A bug counts as seen if the program passes without it and fails with it. A program that does not end
@@ -50,6 +51,8 @@ def command_of(build: str, program: str) -> list[str]:
         folder, _, tests = program.partition("/")
         alone = os.path.join(build, "tests", folder, "test-" + tests.partition(":")[0].replace("_", "-"))
         return [alone if os.path.exists(alone) else os.path.join(build, "tests", folder, "test-" + folder), tests]
+    if kind == "door":
+        return [os.path.join(build, "tests/redis/unit-test-redis-" + seed)]
     if kind == "storm":
         return [os.path.join(build, "tests/flux/test-flux"), "flux_storm", seed]
     if kind == "world":

@@ -12,6 +12,7 @@
 #include "drivers/redis/commands.h"
 #include "drivers/redis/trouble.h"
 #include "engine/base/assert.h"
+#include "engine/base/mutant.h"
 
 static void work(struct connection *connection);
 
@@ -301,7 +302,7 @@ static bool is_allowed(struct command *command)
 {
     struct connection *connection = command->connection;
     const struct login *login = connection->login;
-    if ((login != NULL && login->state == LOGIN_VALID) ||
+    if ((login != NULL && (login->state == LOGIN_VALID || MUTANT(revoked_stays_connected))) ||
         (command->kind->flags & COMMAND_NO_AUTH) != 0)
         return true;
     reply_error(&command->reply, "%s",

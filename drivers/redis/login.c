@@ -13,6 +13,7 @@
 
 #include "drivers/redis/door.h"
 #include "engine/base/assert.h"
+#include "engine/base/mutant.h"
 
 #define FRESH_NS     UINT64_C(1000000000)
 #define UNUSED_NS    UINT64_C(60000000000)
@@ -48,7 +49,8 @@ static struct login *find(const struct door *door, const struct login *like, enu
 {
     for (struct login *i = door->logins; i != NULL; i = i->next)
         if (i != like && i != &door->own && i->state == state && strcmp(i->name, like->name) == 0 &&
-            CRYPTO_memcmp(i->secret, like->secret, sizeof i->secret) == 0)
+            (CRYPTO_memcmp(i->secret, like->secret, sizeof i->secret) == 0 ||
+                MUTANT(login_by_name)))
             return i;
     return NULL;
 }
@@ -93,7 +95,7 @@ static bool has_place(const struct door *door, uint64_t origin)
     for (const struct login *i = door->logins; i != NULL; i = i->next) {
         all++;
         checking += i->state == LOGIN_CHECKING;
-        of_host += i->state == LOGIN_CHECKING && i->origin == origin;
+        of_host += i->state == LOGIN_CHECKING && i->origin == origin && !MUTANT(logins_of_one_host);
     }
     return all < LOGINS_MAX && checking < LOGIN_CHECKS_MAX && of_host < LOGIN_HOST_CHECKS_MAX;
 }
@@ -133,7 +135,7 @@ struct login *login_open(
         !copy_word(secret, wanted.secret, sizeof wanted.secret))
         return NULL;
     struct login *login = find(door, &wanted, LOGIN_VALID);
-    if (login == NULL || door->now_ns - login->accepted_ns >= FRESH_NS)
+    if (login == NULL || (door->now_ns - login->accepted_ns >= FRESH_NS && !MUTANT(login_for_ever)))
         login = find(door, &wanted, LOGIN_CHECKING);
     if (login == NULL)
         login = create(door, &wanted, error);

@@ -383,6 +383,11 @@
         "recovered data of a short chain keeps its memory while joins wait for it")                \
     X(status_before_command, "the status after a command may be the text from before it")          \
     X(lowest_not_raised, "sessions forget what their clients do not await any more")               \
+    X(refused_secret_kept, "an account's client goes on with the secret that a node has dropped")  \
+    X(login_by_name, "the Redis door takes any secret for an account that is logged in")           \
+    X(login_for_ever, "the Redis door does not ask the nodes about a secret that it has seen")     \
+    X(logins_of_one_host, "one host may take all places for logins in progress")                   \
+    X(revoked_stays_connected, "a connection of a revoked account goes on")                        \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

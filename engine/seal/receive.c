@@ -301,7 +301,7 @@ static bool take_plain(struct seal *seal, const struct torc_rx *rx)
         return true;
     }
     /* The node may have dropped the older secret. The next packet to it is signed with each. */
-    if (is_refusal(rx) && seal->account != 0 && seal->several)
+    if (is_refusal(rx) && seal->account != 0 && seal->several && !MUTANT(refused_secret_kept))
         seal_address_note(seal, rx->from, 0);
     if (is_refusal(rx) || MUTANT(unsigned_taken))
         return true;

@@ -6,8 +6,12 @@ test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c
 redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'table.c'),
   dependencies: [redis_door_dep, engine_dep, cmocka])
 foreach name : ['commands', 'database', 'door', 'login', 'scan']
-  test('unit-redis-' + name, executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
-    dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
+  program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
+    dependencies: [redis_door_dep, engine_dep, cmocka])
+  test('unit-redis-' + name, program, suite: 'unit')
+  if name == 'login'
+    door_tests += program
+  endif
 endforeach
 # The door and libtorc in a simulated world.
 test('cluster-redis-world', executable('cluster-redis-world', 'world_test.c', c_args: '-D_GNU_SOURCE',

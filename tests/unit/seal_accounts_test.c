@@ -212,6 +212,31 @@ static void an_account_lasts_as_long_as_its_key(void **state)
     assert_int_equal(scene->node->seal->refusals.count[ACCOUNT_REFUSED_old_key], 1);
 }
 
+static void a_refused_client_tries_both_secrets(void **state)
+{
+    struct scene *scene = *state;
+    struct seal_end *client = scene->client[1], *node = scene->node;
+    const struct seal_policy cluster = {.secret = {seal_fixture_secret(1), seal_fixture_secret(2)}};
+    const struct seal_policy both = forger_policy(&node->crypt, &cluster, &scene->row[1]);
+    seal_keys_write(&client->keys, &both);
+    answer(scene, (const uint16_t[]){1}, 1); /* so it learns that the node has only the first */
+    assert_int_equal(answers_opened(client, node), 1);
+    (void)seal_end_send(client, node, SAMPLE_WRITE, 0); /* now and then it tries both anyway */
+    (void)seal_end_send(client, node, SAMPLE_WRITE, 0);
+    seal_end_policy(node, SEAL_SIGN, 2, 0);
+    assert_int_equal(seal_end_send(client, node, SAMPLE_WRITE, 0), 1);
+    assert_int_equal(seal_end_hear(node, client), 0);
+
+    const struct {
+        struct wire_packet header;
+        struct wire_chunk chunk;
+    } refusal = {{.type = WIRE_CHUNK, .length = sizeof refusal},
+        {.kind = WIRE_INFO_RING, .status = TORC_STATUS_DENIED}};
+    seal_end_take(client, node->address, (const uint8_t *)&refusal, sizeof refusal);
+    assert_int_equal(seal_end_send(client, node, SAMPLE_WRITE, 0), 2);
+    assert_int_equal(seal_end_hear(node, client), 1);
+}
+
 /* ---- what an account cannot spoil ---- */
 
 static void an_account_moves_neither_time_nor_windows_of_others(void **state)
@@ -284,6 +309,7 @@ TEST_GROUP(seal_accounts)
         SCENE(an_account_encrypts_once_a_node_does),
         SCENE(renewal_and_removal_count_from_the_next_packet),
         SCENE(an_account_lasts_as_long_as_its_key),
+        SCENE(a_refused_client_tries_both_secrets),
         SCENE(an_account_moves_neither_time_nor_windows_of_others),
         SCENE(an_account_leaves_places_for_others),
         SCENE(senders_ahead_of_time_leave_places_for_others),
