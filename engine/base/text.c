@@ -41,6 +41,18 @@ void text_add_number(struct text *text, uint64_t number)
         text_add_char(text, digits[--count]);
 }
 
+void text_add_field(struct text *text, const char *name, uint64_t number)
+{
+    text_add(text, name);
+    text_add_number(text, number);
+}
+
+void text_add_line(struct text *text, const char *name, uint64_t number)
+{
+    text_add_field(text, name, number);
+    text_add(text, "\n");
+}
+
 void text_add_address(struct text *text, uint32_t ip, uint16_t port)
 {
     for (int shift = 24; shift >= 0; shift -= 8) {

@@ -13,18 +13,6 @@ struct share {
     uint64_t vnode_bytes; /* that each of its vnodes holds on average */
 };
 
-static void field(struct text *text, const char *name, uint64_t value)
-{
-    text_add(text, name);
-    text_add_number(text, value);
-}
-
-static void line(struct text *text, const char *name, uint64_t value)
-{
-    field(text, name, value);
-    text_add(text, "\n");
-}
-
 /* ---- transfers ---- */
 
 struct transfer {
@@ -92,7 +80,7 @@ static void write_stages(const struct membership *m, struct text *text)
         const struct state_member *member = &m->state.member[i];
         if (member->stage == COMMAND_STAGE_NONE)
             continue;
-        field(text, "stage.", member->id);
+        text_add_field(text, "stage.", member->id);
         text_add(text, " name=");
         text_add(text, member->name);
         text_add(text, " what=");
@@ -107,7 +95,7 @@ static void write_fault(const struct membership *m, struct text *text)
         return;
     text_add(text, "plan.fault ");
     if (m->staged.fault_id != 0)
-        field(text, "node ", m->staged.fault_id);
+        text_add_field(text, "node ", m->staged.fault_id);
     text_add(text, m->staged.fault);
     text_add(text, "\n");
 }
@@ -124,17 +112,18 @@ static void write_transfers(struct membership *m, struct text *text, struct shar
         bytes += transfer.bytes;
         if (count++ >= STAGED_TRANSFERS_MAX)
             continue;
-        field(text, "transfer.", transfer.place - class->first);
+        text_add_field(text, "transfer.", transfer.place - class->first);
         if (class->number != 0)
-            field(text, " class=", class->number);
-        field(text, " from=", m->state.member[transfer.from].id);
-        field(text, " to=", m->state.member[transfer.to].id);
-        field(text, " bytes=", transfer.bytes);
-        line(text, " ms=", pace_ms(m, transfer.bytes));
+            text_add_field(text, " class=", class->number);
+        text_add_field(text, " from=", m->state.member[transfer.from].id);
+        text_add_field(text, " to=", m->state.member[transfer.to].id);
+        text_add_field(text, " bytes=", transfer.bytes);
+        text_add_line(text, " ms=", pace_ms(m, transfer.bytes));
     }
-    line(text, "plan.transfers ", count);
-    line(text, "plan.unlisted ", count > STAGED_TRANSFERS_MAX ? count - STAGED_TRANSFERS_MAX : 0);
-    line(text, "plan.bytes ", bytes);
+    text_add_line(text, "plan.transfers ", count);
+    text_add_line(
+        text, "plan.unlisted ", count > STAGED_TRANSFERS_MAX ? count - STAGED_TRANSFERS_MAX : 0);
+    text_add_line(text, "plan.bytes ", bytes);
 }
 
 static void write_shares(const struct membership *m, struct text *text, const struct share *share)
@@ -147,16 +136,16 @@ static void write_shares(const struct membership *m, struct text *text, const st
         if (m->state.member[i].state == STATE_FREE)
             continue;
         longest_ms = ms > longest_ms ? ms : longest_ms;
-        field(text, "share.", m->state.member[i].id);
-        field(text, " before=", of->before);
-        field(text, " after=", of->after);
-        field(text, " heads_before=", of->heads_before);
-        field(text, " heads_after=", of->heads_after);
-        field(text, " in_bytes=", of->in_bytes);
-        field(text, " out_bytes=", of->out_bytes);
-        line(text, " ms=", ms);
+        text_add_field(text, "share.", m->state.member[i].id);
+        text_add_field(text, " before=", of->before);
+        text_add_field(text, " after=", of->after);
+        text_add_field(text, " heads_before=", of->heads_before);
+        text_add_field(text, " heads_after=", of->heads_after);
+        text_add_field(text, " in_bytes=", of->in_bytes);
+        text_add_field(text, " out_bytes=", of->out_bytes);
+        text_add_line(text, " ms=", ms);
     }
-    line(text, "plan.ms ", longest_ms);
+    text_add_line(text, "plan.ms ", longest_ms);
     text_add(text, pace_is_measured(m) ? "plan.measured yes\n" : "plan.measured no\n");
 }
 
@@ -174,15 +163,15 @@ void staged_write(struct membership *m)
     struct share share[TORC_NODES_MAX] = {0};
     struct text text;
     text_init(&text, m->staged.text, m->staged.room);
-    line(&text, "plan.leads ", m->leader.leading && m->state.claimed);
+    text_add_line(&text, "plan.leads ", m->leader.leading && m->state.claimed);
     if (m->leader.leading && m->state.claimed) {
         staged_update(m);
-        line(&text, "plan.number ", m->staged.number);
+        text_add_line(&text, "plan.number ", m->staged.number);
         write_fault(m, &text);
         write_stages(m, &text);
         if (m->staged.number != 0) {
             look_at_shares(m, share);
-            line(&text, "plan.short ", count_short(m));
+            text_add_line(&text, "plan.short ", count_short(m));
             write_transfers(m, &text, share);
             write_shares(m, &text, share);
         }

@@ -20,26 +20,14 @@ void transfers_text_create(struct membership *m, struct arena *arena, uint32_t p
     m->transfers.status = arena_take(arena, m->transfers.room);
 }
 
-static void field(struct text *text, const char *name, uint64_t value)
-{
-    text_add(text, name);
-    text_add_number(text, value);
-}
-
-static void line(struct text *text, const char *name, uint64_t value)
-{
-    field(text, name, value);
-    text_add(text, "\n");
-}
-
 /* Partition, class and chain epoch name one transfer on every node. */
 static void write_name(
     const struct state *state, struct text *text, const char *kind, uint32_t place)
 {
     const struct ring_class *class = state_class_of(state, place);
-    field(text, kind, place - class->first);
-    field(text, " class=", class->number);
-    field(text, " epoch=", state->chain[place].epoch);
+    text_add_field(text, kind, place - class->first);
+    text_add_field(text, " class=", class->number);
+    text_add_field(text, " epoch=", state->chain[place].epoch);
 }
 
 static void write_own(const struct membership *m, struct text *text)
@@ -49,11 +37,11 @@ static void write_own(const struct membership *m, struct text *text)
         if (!transfers_own(m, p, &side))
             continue;
         write_name(&m->state, text, "own.", p);
-        field(text, " bytes=", side.bytes);
+        text_add_field(text, " bytes=", side.bytes);
         if (side.is_target) {
-            field(text, " copied=", side.copied);
-            field(text, " ms=", side.copy_ns / 1000000);
-            field(text, " again=", side.tries);
+            text_add_field(text, " copied=", side.copied);
+            text_add_field(text, " ms=", side.copy_ns / 1000000);
+            text_add_field(text, " again=", side.tries);
         }
         text_add(text, " why=");
         text_add(text, transfer_why_name(side.why));
@@ -105,9 +93,9 @@ static void write_running(const struct state *state, struct text *text, struct s
             continue;
         const struct ring_replica *tail = &state_places(state, p)[state->chain[p].length - 1];
         write_name(state, text, "transfer.", p);
-        field(text, " from=", state->member[tail[0].member].id);
-        field(text, " to=", state->member[tail[1].member].id);
-        line(text, " bytes=", add_left(sums, p, tail[0].member, tail[1].member));
+        text_add_field(text, " from=", state->member[tail[0].member].id);
+        text_add_field(text, " to=", state->member[tail[1].member].id);
+        text_add_line(text, " bytes=", add_left(sums, p, tail[0].member, tail[1].member));
     }
 }
 
@@ -118,27 +106,27 @@ static void write_left(const struct membership *m, struct text *text, const stru
             continue;
         text_add(text, "queue.");
         text_add(text, transfer_why_name(why));
-        line(text, " ", sums->by_why[why]);
+        text_add_line(text, " ", sums->by_why[why]);
     }
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct left *left = &sums->left[i];
         if (left->in + left->out == 0)
             continue;
-        field(text, "node.", m->state.member[i].id);
-        field(text, " in=", left->in);
-        field(text, " in_bytes=", left->in_bytes);
-        field(text, " out=", left->out);
-        line(text, " out_bytes=", left->out_bytes);
+        text_add_field(text, "node.", m->state.member[i].id);
+        text_add_field(text, " in=", left->in);
+        text_add_field(text, " in_bytes=", left->in_bytes);
+        text_add_field(text, " out=", left->out);
+        text_add_line(text, " out_bytes=", left->out_bytes);
     }
 }
 
 static void write_limits(const struct membership *m, struct text *text)
 {
     const struct transfer_limits limits = transfers_limits(m);
-    line(text, "limit.count ", limits.count);
-    line(text, "limit.per_node ", limits.per_node);
+    text_add_line(text, "limit.count ", limits.count);
+    text_add_line(text, "limit.per_node ", limits.per_node);
     if (limits.bandwidth != WIRE_TRANSFERS_DEFAULT)
-        line(text, "limit.bandwidth ", limits.bandwidth);
+        text_add_line(text, "limit.bandwidth ", limits.bandwidth);
     text_add(text, limits.paused ? "limit.paused yes\n" : "limit.paused no\n");
 }
 
@@ -157,12 +145,12 @@ static void write_cluster(struct membership *m, struct text *text)
     transfers_walk_queue(m, add_queued, &sums);
     write_limits(m, text);
     text_add(text, rests ? "transfers.rest yes\n" : "transfers.rest no\n");
-    line(text, "transfers.queued ", sums.queued);
-    line(text, "transfers.queued_bytes ", sums.queued_bytes);
-    line(text, "transfers.leaving ", counts.leaving);
-    line(text, "transfers.done ", m->pace.done);
-    line(text, "transfers.done_bytes ", m->pace.done_bytes);
-    line(text, "transfers.pace ", pace_is_measured(m) ? pace_bytes_s(m) : 0);
+    text_add_line(text, "transfers.queued ", sums.queued);
+    text_add_line(text, "transfers.queued_bytes ", sums.queued_bytes);
+    text_add_line(text, "transfers.leaving ", counts.leaving);
+    text_add_line(text, "transfers.done ", m->pace.done);
+    text_add_line(text, "transfers.done_bytes ", m->pace.done_bytes);
+    text_add_line(text, "transfers.pace ", pace_is_measured(m) ? pace_bytes_s(m) : 0);
     write_running(&m->state, text, &sums);
     write_left(m, text, &sums);
 }
@@ -172,8 +160,8 @@ void transfers_text_write(struct membership *m)
     struct text text;
     const bool leads = m->leader.leading && m->state.claimed;
     text_init(&text, m->transfers.status, m->transfers.room);
-    line(&text, "transfers.leads ", leads);
-    line(&text, "transfers.epoch ", m->state.epoch);
+    text_add_line(&text, "transfers.leads ", leads);
+    text_add_line(&text, "transfers.epoch ", m->state.epoch);
     if (leads)
         write_cluster(m, &text);
     write_own(m, &text);
