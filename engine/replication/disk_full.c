@@ -4,6 +4,9 @@
  * committed, so a write would only wait. The member repeats a DISK_FULL frame, which each member
  * before it passes on. The head answers writes with NO_SPACE until no such frame has come for
  * FULL_FORGET_NS.
+ *
+ * A member learns of its own full disk in worker_write (node/worker.c), which sets `no_space`. A
+ * head refuses writes for that in vnode_create.
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"

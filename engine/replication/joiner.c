@@ -163,9 +163,9 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     if (join_pauses(set, vnode))
         return;
     join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
-    const bool admitted = vnode_limits_admit(set, vnode);
-    live->held = admitted ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
-    if (!admitted && !MUTANT(fetch_held_for_memory))
+    const bool has_memory = vnode_limits_admit(set, vnode);
+    live->held = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
+    if (!has_memory && !MUTANT(fetch_held_for_memory))
         return; /* other vnodes have to give memory back first, which may need a fetch */
     if (fetch_of(set, vnode) == NULL) {
         struct vnode_fetch *fetch = fetch_of(set, VNODE_NONE);
@@ -174,7 +174,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
         *fetch = (struct vnode_fetch){.vnode = vnode};
         live->serial = ++set->join_serial;
     }
-    if (!admitted)
+    if (!has_memory)
         return;
     live->held = TRANSFER_MOVES;
     uint32_t marks = live->marks.count;

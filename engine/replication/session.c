@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
+ * Exactly once (rule 11). The head recognizes a repeated request here, and every member checks
+ * again before it applies an entry (vnode_apply_request).
+ *
  * A vnode's sessions lie in an open-addressing table of cache lines, by the id's hash, never more
  * than two thirds full; removal shifts back what follows, so there are no tombstones. Answers and
  * requests in flight lie apart, 16 and 8 bytes a slot, by the session's index, which it keeps when

@@ -242,7 +242,7 @@ struct vnode_set {
     struct torc_ahead ahead[TORC_AHEAD_MOST]; /* keys of vnode_prefetch, for the service */
 };
 
-/* May this node answer linearizable reads now (rule 6)? */
+/* May this node answer linearizable reads now (rule 6)? worker_read_lease looks at the clock. */
 static inline bool vnode_lease_in_force(const struct vnode_set *set)
 {
     return (set->chains.lease || MUTANT(lease_ignored)) && set->ring != NULL;

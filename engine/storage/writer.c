@@ -197,7 +197,7 @@ static bool writer_ask(struct disk_writer *writer, struct torc_disk_request *req
             writer_ask_write(writer, request);
             return true;
         }
-        writer->phase = DISK_WRITER_FULL;
+        writer->phase = DISK_WRITER_SEGMENT_FULL;
     }
     if (!writer_may_start(writer))
         return false;

@@ -43,7 +43,7 @@ enum disk_writer_segment {
     DISK_WRITER_NONE = 0,
     DISK_WRITER_STARTING = 1,
     DISK_WRITER_OPEN = 2,
-    DISK_WRITER_FULL = 3,   /* a new segment begins when all batches are synced */
+    DISK_WRITER_SEGMENT_FULL = 3, /* a new segment begins when all batches are synced */
     DISK_WRITER_BROKEN = 4, /* a write failed; a new one begins when all requests have completed */
 };
 
@@ -129,7 +129,7 @@ bool disk_writer_remove(struct disk_writer *writer, uint64_t segment);
 static inline void disk_writer_turn(struct disk_writer *writer)
 {
     if (writer->phase == DISK_WRITER_OPEN)
-        writer->phase = DISK_WRITER_FULL;
+        writer->phase = DISK_WRITER_SEGMENT_FULL;
 }
 
 /* Gets up to `max` requests. The caller must give all of them to the driver. */
