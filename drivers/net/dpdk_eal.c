@@ -9,11 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <rte_alarm.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
+#include <rte_interrupts.h>
 #include <rte_lcore.h>
 #include <rte_log.h>
 
@@ -207,16 +208,22 @@ static void park_for_ever(void *unused)
 
 /*
  * rte_eal_cleanup unmaps memory that EAL's interrupt thread reads, and does not end that thread. It
- * crashed if it was still busy with a port that had just been closed. Alarms run in that thread, so
- * one that never returns keeps it out of the way.
+ * crashed if it was still busy with a port that had just been closed. So it gets an interrupt whose
+ * handler never returns. An alarm would not do: rte_eal_cleanup waits for those.
  */
 static void park_interrupt_thread(void)
 {
-    if (rte_eal_alarm_set(1, park_for_ever, NULL) != 0)
-        return;
-    for (unsigned ms = 0; ms < PARK_MS && !__atomic_load_n(&interrupts_parked, __ATOMIC_ACQUIRE);
-         ms++)
+    const int fd = eventfd(1, EFD_CLOEXEC); /* readable at once */
+    struct rte_intr_handle *handle = rte_intr_instance_alloc(RTE_INTR_INSTANCE_F_PRIVATE);
+    const bool is_raised = fd >= 0 && handle != NULL && rte_intr_fd_set(handle, fd) == 0 &&
+                           rte_intr_type_set(handle, RTE_INTR_HANDLE_EXT) == 0 &&
+                           rte_intr_callback_register(handle, park_for_ever, NULL) == 0;
+    rte_intr_instance_free(handle); /* EAL has a copy */
+    for (unsigned ms = 0; is_raised && ms < PARK_MS; ms++) {
+        if (__atomic_load_n(&interrupts_parked, __ATOMIC_ACQUIRE))
+            return;
         usleep(1000);
+    }
 }
 
 void torc_dpdk_eal_stop(void)

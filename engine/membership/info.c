@@ -30,17 +30,14 @@ static struct info_source info_stats(struct control *control, uint32_t offset)
         (const uint8_t *)control->stats, control->stats_bytes, control->stats_generation};
 }
 
-/* A text that `write` makes anew when it is asked for, unless it is fresh. What a command changed
- * shows at once. */
+/* A text that `write` makes anew when it is asked for, unless it is fresh. */
 static struct info_source info_text(struct membership *m, struct status_text *text,
     void (*write)(struct membership *m), uint32_t offset)
 {
     uint64_t now_ns = m->control->now_ns;
-    const bool is_outdated = text->made_for != m->state.changes && !MUTANT(status_before_command);
-    if (offset == 0 && (text->generation == 0 || is_outdated ||
-                           now_ns - text->made_ns >= CONTROL_STATS_FRESH_NS)) {
+    if (offset == 0 &&
+        (text->generation == 0 || now_ns - text->made_ns >= CONTROL_STATS_FRESH_NS)) {
         write(m);
-        text->made_for = m->state.changes;
         text->made_ns = now_ns;
         text->generation++;
     }
@@ -50,6 +47,22 @@ static struct info_source info_text(struct membership *m, struct status_text *te
 static struct info_source info_live(struct membership *m, uint32_t offset)
 {
     return info_text(m, &m->text, status_write, offset);
+}
+
+void info_status_outdated(struct membership *m)
+{
+    if (!MUTANT(status_before_command))
+        m->text.made_ns = m->control->now_ns - CONTROL_STATS_FRESH_NS;
+}
+
+/* What a command changed shows at once. */
+static struct info_source info_transfers(struct membership *m, uint32_t offset)
+{
+    if (offset == 0 && m->transfers.made_for != m->state.changes) {
+        m->transfers.made_for = m->state.changes;
+        m->transfers.made_ns = m->control->now_ns - CONTROL_STATS_FRESH_NS;
+    }
+    return info_text(m, &m->transfers, transfers_text_write, offset);
 }
 
 const char *control_stats_text(struct control *control, uint32_t *bytes)
@@ -137,8 +150,7 @@ static struct info_source info_source(
     if (info->kind == WIRE_INFO_PLAN)
         return info_plan(control->membership, info->offset);
     if (info->kind == WIRE_INFO_TRANSFERS)
-        return info_text(control->membership, &control->membership->transfers, transfers_text_write,
-            info->offset);
+        return info_transfers(control->membership, info->offset);
     if (info->kind == WIRE_INFO_SNAPSHOT)
         return info_snapshot(control, info->offset);
     if (info->kind == WIRE_INFO_RING) {

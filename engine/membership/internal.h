@@ -147,6 +147,9 @@ bool leader_plan_is_done(const struct membership *m);
 uint64_t leader_target_of(struct membership *m, struct state_member *members,
     struct plan_chain *target, struct plan_report *report);
 
+/* info.c: the next question for the status gets a new text. */
+void info_status_outdated(struct membership *m);
+
 /* Steps for one command: false once it is full. */
 struct steps {
     struct membership *m;

@@ -510,7 +510,7 @@ struct status_text {
     char *status;
     uint32_t room, bytes;
     uint64_t made_ns, generation;
-    uint64_t made_for; /* state.changes */
+    uint64_t made_for; /* state.changes; of transfers only */
 };
 
 /* Each part is written by the file that its comment names. */

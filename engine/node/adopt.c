@@ -331,21 +331,32 @@ static uint16_t adopt_self(const struct worker *worker, const struct ring *ring)
     return ring->member[self].incarnation == worker->incarnation ? self : RING_NO_MEMBER;
 }
 
-/*
- * A node that restarts keeps all its data until it is up in the ring. Chains that went on
- * meanwhile do not need that data, but the node joins them faster with it. So the data stays until
- * its chain changes, or until other vnodes need the memory or the slot.
- */
-static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t self)
+static void adopt_kept_again(struct worker *worker, const struct ring *ring, uint16_t self)
 {
-    struct vnode_set *set = &worker->vnodes;
-    if (self == RING_NO_MEMBER || (set->lost_slots == 0 && vnode_limits_all_fit(set)))
-        return;
+    const struct vnode_set *set = &worker->vnodes;
     worker->keeps_unneeded = false;
-    worker->lacks_room = true;
     for (uint32_t i = 0; i < worker->vnodes_most; i++)
         if (set->vnode[i].use == VNODE_KEPT && set->vnode[i].place != RING_NO_PLACE)
             adopt_chain(worker, ring, set->vnode[i].place, self);
+}
+
+/*
+ * A node that restarts keeps all its data until it is up in the ring. Chains that went on
+ * meanwhile do not need that data, but the node joins them faster with it. So the data stays until
+ * its chain changes, or until other vnodes need the memory or the slot. That of complete chains
+ * goes first.
+ */
+static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t self)
+{
+    const struct vnode_set *set = &worker->vnodes;
+    if (self == RING_NO_MEMBER || (set->lost_slots == 0 && vnode_limits_all_fit(set)))
+        return;
+    adopt_kept_again(worker, ring, self);
+    const bool has_slots_soon = set->lost_slots == 0 || set->clear_first != VNODE_NONE;
+    if (has_slots_soon && vnode_limits_all_fit(set))
+        return;
+    worker->lacks_room = true;
+    adopt_kept_again(worker, ring, self);
     worker->lacks_room = false;
 }
 

@@ -162,25 +162,25 @@ static bool limits_may_change(const struct vnode_set *set, uint32_t vnode)
            (refuses == 0 || (refuses == VNODE_LEASED && set->chains.lease));
 }
 
-/*
- * Returns the blocks that all other vnodes of the worker may use. Each counts with its own quota or
- * the ring's, whichever is higher, since a LIMITS entry may be on its way.
- */
+/* Returns the blocks that a vnode may use: its own quota or the ring's, whichever is higher, since
+ * a LIMITS entry may be on its way. */
+static uint64_t limits_promised(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->vnode[vnode].rests)
+        return limits_used(set, vnode);
+    const uint64_t has = limits_blocks(set, vnode, set->limits[vnode]);
+    const uint64_t gets =
+        set->vnode[vnode].use == VNODE_IN_CHAIN ? vnode_class(set, vnode)->kv_blocks : 0;
+    return has > gets ? has : gets;
+}
+
+/* Returns the blocks that all other vnodes of the worker may use. */
 static uint64_t limits_of_others(const struct vnode_set *set, uint32_t except)
 {
     uint64_t sum = 0;
-    for (uint32_t i = 0; i < set->chains.vnodes; i++) {
-        if (i == except || set->vnode[i].use == VNODE_FREE)
-            continue;
-        if (set->vnode[i].rests) {
-            sum += limits_used(set, i);
-            continue;
-        }
-        const uint64_t has = limits_blocks(set, i, set->limits[i]);
-        const uint64_t gets =
-            set->vnode[i].use == VNODE_IN_CHAIN ? vnode_class(set, i)->kv_blocks : 0;
-        sum += has > gets ? has : gets;
-    }
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (i != except && set->vnode[i].use != VNODE_FREE)
+            sum += limits_promised(set, i);
     return sum;
 }
 
@@ -210,8 +210,11 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
 
 bool vnode_limits_all_fit(const struct vnode_set *set)
 {
-    return set->service->ops->limit == NULL ||
-           limits_of_others(set, VNODE_NONE) <= set->service_blocks;
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes && set->service->ops->limit != NULL; i++)
+        if (set->vnode[i].use != VNODE_FREE && set->vnode[i].use != VNODE_CLEARING)
+            sum += limits_promised(set, i);
+    return sum <= set->service_blocks;
 }
 
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)

@@ -89,7 +89,8 @@ struct torc_net_ops {
     /* Gives each of tx[0..max) a buffer and returns the number that have one. Buffers that the last
      * step left unused stay. */
     uint32_t (*buffers)(struct torc_net *net, unsigned queue, struct torc_tx *tx, uint32_t max);
-    /* Sends the first `count` buffers of tx; they belong to the driver from then on. */
+    /* Sends the first `count` buffers of tx; they belong to the driver from then on, which may
+     * reorder those for different receivers. */
     void (*send)(
         struct torc_net *net, unsigned queue, struct torc_tx *tx, uint32_t count, uint64_t now_ns);
     /*
