@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "drivers/host/nearest.h"
 #include "tools/torc_cli.h"
@@ -22,7 +23,7 @@ static bool is_among(const char *words, const char *word)
     const size_t length = strlen(word);
     for (; words != NULL && *words != 0; words += strspn(words, " ")) {
         const size_t next = strcspn(words, " ");
-        if (next == length && strncmp(words, word, length) == 0)
+        if (next == length && strncasecmp(words, word, length) == 0)
             return true;
         words += next;
     }

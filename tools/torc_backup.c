@@ -251,6 +251,12 @@ bool backup_read(struct backup_reader *reader)
     if (reader->ended)
         return false;
     const char *wrong = wrong_block(reader);
+    if (wrong != NULL && reader->at == 0 && memcmp(&reader->block, "REDIS", 5) == 0) {
+        cli_say(reader->cli,
+            "%s: it is not a torc backup but a Redis RDB file, which torc cannot read",
+            reader->path);
+        return false;
+    }
     if (wrong != NULL) {
         cli_say(reader->cli,
             "%s: %s (at byte %" PRIu64 "). Restore another backup, or copy this one again",

@@ -48,19 +48,21 @@ json_t *bucket_json(const struct torc_bucket_info *bucket)
 
 void bucket_print_head(void)
 {
-    printf("%-32s %5s  %-12s %-13s %8s  %-5s %-10s %-6s %s\n", "BUCKET", "ID", "PART", "READ",
-        "REPLICAS", "HASH", "DURABILITY", "EVICT", "SERVICE");
+    printf("%-32s %5s  %-12s %-13s %8s  %-5s %-10s %-6s %-9s %s\n", "BUCKET", "ID", "PART", "READ",
+        "REPLICAS", "HASH", "DURABILITY", "EVICT", "TTL", "SERVICE");
 }
 
 void bucket_print_row(const struct torc_bucket_info *bucket)
 {
-    char part[16];
+    char part[16], ttl[32] = "none";
     part_text(bucket, part);
-    printf("%-32s %5u  %-12s %-13s %8u  %-5s %-10s %-6s %s\n", bucket->name, bucket->id, part,
+    if (bucket->ttl_ms != 0)
+        snprintf(ttl, sizeof ttl, "%.10gs", (double)bucket->ttl_ms / 1e3);
+    printf("%-32s %5u  %-12s %-13s %8u  %-5s %-10s %-6s %-9s %s\n", bucket->name, bucket->id, part,
         bucket_level_names[bucket->read], bucket->replicas,
         bucket->hash == TORC_HASH_SHA1 ? "sha1" : "xxh3",
         bucket->durability == TORC_DURABILITY_DISK ? "disk" : "memory", evictions[bucket->eviction],
-        bucket->service);
+        ttl, bucket->service);
 }
 
 /* ---- how full ---- */

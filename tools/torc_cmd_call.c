@@ -184,7 +184,8 @@ const struct cli_verb cli_verbs_call[] = {
         .usage = "OPERATION KEY [VALUE]\n--hex DIGITS OPERATION [VALUE]",
         .what = "send a command to a service (your own code on the nodes)",
         .more = "The service says what its operations mean: 16 to 127 are writes, 129 to 239 "
-                "reads; 128 reads the value as torc get does.",
+                "reads; 128 reads the value as torc get does. A bucket without a service of yours "
+                "has the key-value store: there 16 is a put, and overwrites the key.",
         .fields = CLI_ITEMS({"key", "the key; null if it is not UTF-8"},
             {"outcome", "done, refused (no effect), or unknown (it may have taken effect)"},
             {"status", "OK, NOT_FOUND, or why not"},
@@ -195,9 +196,9 @@ const struct cli_verb cli_verbs_call[] = {
             {"retries", "how many packets were sent again"},
             {"stale", "true: the answer may be old"},
             {"value, value_hex", "what a read answers; null if nothing"}),
-        .examples = CLI_ITEMS({"call 16 visits", "operation 16 on the key visits"},
-            {"call 17 visits --argument 5", "with a number"},
-            {"call 129 visits --to each", "what each replica answers to a read"}),
+        .examples = CLI_ITEMS({"call 16 home --bucket pages", "operation 16 on the key home"},
+            {"call 17 home --bucket pages --argument 5", "with a number"},
+            {"call 129 home --bucket pages --to each", "what each replica answers to a read"}),
         .also = "invoke command service rpc",
         .options = CLI_CLUSTER | CLI_BUCKET | CLI_HEX | CLI_LEVEL | CLI_RAW,
         .own = call_rows,

@@ -126,8 +126,9 @@ static void explain_late(const struct call *call, const char *why)
             "KEY shows it",
             seconds, why);
     else
-        cli_say(call->cli, "not done within %g s: %s; torc status shows which nodes are missing",
-            seconds, why);
+        cli_say(call->cli, "not done within %g s: %s%s", seconds, why,
+            strstr(why, "torc status") != NULL ? ""
+                                               : "; torc status shows which nodes are missing");
 }
 
 /* One line for a person where it did not end well. */
@@ -253,6 +254,28 @@ static int run_add(struct cli *cli)
     return status;
 }
 
+static int cas(struct torc_client *client, struct call *call)
+{
+    const struct cli *cli = call->cli;
+    if (cli->expiry == 0)
+        return torc_cas(client, call->key, call->key_bytes, call->value, call->value_bytes,
+            call->version, cli->timeout_ns, &call->result);
+    struct torc_called called = {0};
+    struct torc_call with_expiry = {.operation = TORC_OPERATION_CAS,
+        .key = call->key,
+        .key_bytes = call->key_bytes,
+        .value = call->value,
+        .value_bytes = call->value_bytes,
+        .argument = call->version,
+        .timeout_ns = cli->timeout_ns,
+        .expiry = cli->expiry};
+    if (cli->bucket != NULL) /* cli_connect has found it */
+        (void)torc_client_bucket(client, cli->bucket, cli->timeout_ns, &with_expiry.bucket);
+    const int code = torc_call(client, &with_expiry, NULL, 0, &called);
+    call->result = called.result;
+    return code;
+}
+
 static int run_cas(struct cli *cli)
 {
     struct call call = {.cli = cli};
@@ -274,10 +297,7 @@ static int run_cas(struct cli *cli)
     int status = take_value(&call);
     struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
     if (client != NULL)
-        status = end(&call,
-            torc_cas(client, call.key, call.key_bytes, call.value, call.value_bytes, call.version,
-                cli->timeout_ns, &call.result),
-            false);
+        status = end(&call, cas(client, &call), false);
     torc_client_close(client);
     return status;
 }
@@ -435,9 +455,11 @@ const struct cli_verb cli_verbs_kv[] = {
                 "the key does not exist.\n\n" VALUE_TEXT,
         .fields = CLI_ITEMS(RESULT_FIELDS),
         .examples =
-            CLI_ITEMS({"cas lock 0 me", "stores the value me only if the key lock does not exist"}),
-        .also = "compare-and-set swap",
+            CLI_ITEMS({"cas lock 0 me", "stores the value me only if the key lock does not exist"},
+                {"cas lock 0 me --ttl 10", "the same for ten seconds, like SET NX EX in Redis"}),
+        .also = "compare-and-set swap setnx",
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
+        .own = put_rows,
         .arguments_min = 3,
         .arguments_max = 3,
         .run = run_cas},

@@ -244,6 +244,11 @@ static int member_drain(const struct cli *cli, uint32_t node)
         cli_say(cli, "node %u is not safe to stop: %s", node, drain.why);
     else if (!cli->json)
         print_drained(&drain);
+    if (!drain.safe && drain.left >= 0 && drain.copies < drain.of && !cli->json)
+        cli_say(cli,
+            "it stays drained, and the others can hold only %lld of %lld replicas: torc member "
+            "drain %u --off ends that",
+            drain.copies, drain.of, node);
     return drain.safe ? CLI_DONE : CLI_NO;
 }
 

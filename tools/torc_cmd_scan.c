@@ -188,6 +188,9 @@ void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor, bool 
     } else if (total) {
         printf("%" PRIu64 "\n", keys);
     }
+    if (keys == 0 && cursor == 0 && cli->prefix != NULL && strchr(cli->prefix, '*') != NULL)
+        cli_say(cli, "no key begins with %s; a * in a prefix is no wildcard: leave it out",
+            cli->prefix);
     if (cursor != 0)
         cli_say(cli, "there are more keys; to continue, add --from %" PRIu64, cursor);
 }
@@ -240,9 +243,11 @@ static int run_count(struct cli *cli)
 
 static int run_delete(struct cli *cli)
 {
-    if (cli->prefix != NULL)
+    if (cli->prefix != NULL && cli->arguments == 0)
         return run(cli, false, submit_delete);
-    cli_say(cli, "--prefix is missing: it says which keys to delete; torc del KEY deletes one key");
+    cli_say(cli, "%s; torc del KEY deletes one key",
+        cli->arguments != 0 ? "too many arguments: this deletes all keys with a --prefix"
+                            : "--prefix is missing: it says which keys to delete");
     return CLI_USAGE;
 }
 
@@ -346,6 +351,6 @@ const struct cli_verb cli_verbs_scan[] = {
             CLI_ITEMS({"delete --prefix session:", "deletes all keys that begin with session:"}),
         .options = CLI_CLUSTER | CLI_BUCKET,
         .own = walk_rows,
-        .arguments_max = 0,
+        .arguments_max = 1, /* which it refuses in its own words */
         .run = run_delete},
     {0}};

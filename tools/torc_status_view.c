@@ -170,7 +170,9 @@ static void print_member(const struct status *status, const json_t *member)
         json_is_true(json_object_get(member, "safe_to_stop"))  ? "  safe to stop"
         : json_is_true(json_object_get(member, "vote_needed")) ? "  its vote is needed"
                                                                : "");
-    if (json_object_get(member, "unheard_by") != NULL)
+    if (json_object_get(member, "unheard_by") != NULL && silent)
+        printf("%6s  it does not answer: check that its torcd runs, then the network\n", "");
+    else if (json_object_get(member, "unheard_by") != NULL)
         printf("%6s  data packets do not pass between it and node %s: check firewall, MTU and "
                "cabling\n",
             "", status_text(member, "unheard_by"));
@@ -197,13 +199,13 @@ static const char *why_text(const char *why)
 {
     static const char *const known[][2] = {
         {"waits_for_reset", "all nodes that held its data have lost it: torc partition reset "
-                            "--accept-loss starts it empty"},
+                            "NUMBER --accept-loss starts it empty"},
         {"starts_empty", "starts empty, as an operator ordered"},
         {"waits_for_member",
             "waits for the last node that holds its data, which is down: start it"},
         {"waits_for_log", "all its replicas restarted: it waits for one with a complete log, or "
                           "for all of them; if all logs are damaged, torc partition reset "
-                          "--accept-loss continues with the longest log"},
+                          "NUMBER --accept-loss continues with the longest log"},
         {"joining", "a replica is being copied to a node: see torc transfers"},
         {"leaving", "a replica is leaving a node"},
         {"severed", "a node that should hold a replica is isolated: see above"},
@@ -315,17 +317,16 @@ static void print_store(const char *whose, const json_t *store)
         return;
     const long long keys = status_number(store, "keys"), refused = status_number(store, "refused");
     const long long percent = status_number(store, "fullest_percent");
-    printf("%s: %lld key%s, %s of %s", whose, keys, keys == 1 ? "" : "s",
-        status_size(status_number(store, "bytes"), used),
+    const bool is_complete = !json_is_false(json_object_get(store, "complete"));
+    printf("%s: %s%lld key%s, %s of %s", whose, is_complete ? "" : "at least ", keys,
+        keys == 1 ? "" : "s", status_size(status_number(store, "bytes"), used),
         status_size(status_number(store, "quota"), quota));
     if (percent > 0 || keys == 0) /* partitions that evict do not count */
         printf("; fullest partition: %lld at %lld %%", status_number(store, "fullest_partition"),
             percent);
     if (refused > 0)
         printf("; %lld write%s refused as FULL", refused, refused == 1 ? "" : "s");
-    puts(json_is_false(json_object_get(store, "complete"))
-             ? " (some members did not answer and are not counted)"
-             : "");
+    puts(is_complete ? "" : " (some members did not answer and are not counted)");
 }
 
 /* The cluster counts each partition once, a node each replica that it has. */

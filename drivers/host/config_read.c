@@ -91,6 +91,11 @@ static int unknown_key(
         return config_wrong_at(report, name->start_mark, path,
             "a space is missing after the colon; write \"%.*s: %s\"", (int)(colon - key), key,
             colon + 1);
+    const char *dot = strchr(key, '.');
+    if (dot != NULL && dot != key && dot[1] != 0)
+        return config_wrong_at(report, name->start_mark, path,
+            "no such key; write \"%.*s:\" in one line, and \"%s:\" indented below it",
+            (int)(dot - key), key, dot + 1);
     struct nearest nearest = {.typed = key};
     for (const struct config_field *i = place->section->fields; i->key != NULL; i++)
         nearest_try(&nearest, i->key);

@@ -34,6 +34,9 @@ static const struct {
 } wrong[] = {
     /* keys */
     {1, "nod: 2", "t.yaml:1:1: nod: no such key; did you mean node?"},
+    {1, "memory.kv: 1GiB",
+        "t.yaml:1:1: memory.kv: no such key; write \"memory:\" in one line, and \"kv:\" indented "
+        "below it"},
     {4, "  partitons: 64", "t.yaml:4:3: cluster.partitons: no such key; did you mean partitions?"},
     {12, MEMBER3(", core: 1"),
         "t.yaml:12:57: cluster.members[2].core: no such key; expected " MEMBER_KEYS},
