@@ -109,4 +109,4 @@ executable('peer-redis-wait', files('peer/redis_wait.c'), c_args: '-D_GNU_SOURCE
 # Those of its rows that need no packages.
 test('bench-peers', files('peers'), args: ['--quick', '--json', '--build', meson.project_build_root(),
   'udp', 'limits'], depends: [torcd, torc, bench_disk] + (get_option('dpdk') ? [bench_port] : []),
-  suite: 'bench', is_parallel: false, timeout: 120)
+  suite: ['bench', 'long'], is_parallel: false, timeout: 120)

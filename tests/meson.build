@@ -4,7 +4,7 @@
 # or threads, and what measures time, is is_parallel: false. A second suite says where tools/test runs a test:
 #   lab      real processes in real time: under AddressSanitizer, one after the other
 #   timing   measures time, or wants the library as shipped: under gcc, alone
-#   long     measures time for long what a world holds, too: only with tools/test --all
+#   long     tries a benchmark, or times what a simulated world holds, too: only with tools/test --all
 #   guard    counts instructions, alike on every machine: under gcc, beside others
 #   house    looks at the sources: once
 cmocka_as_is = dependency('cmocka')
@@ -76,6 +76,7 @@ test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '0.0
   '--keep', meson.current_build_dir()], suite: 'sim', timeout: 60)
 if get_option('mutants')
   test('sim-mutants', torc_sim, args: ['--mutant', 'all'], suite: 'mutants', timeout: 300)
+  test('cluster-live-joins', test_cluster, args: 'live:writers_do_not_notice_who_joins', suite: 'mutants', timeout: 120)
   test('mutants-counted', python, args: [files('mutants_of_tests.py'), '--self-test'], suite: 'mutants')
   test('mutants-of-tests', python, args: [files('mutants_of_tests.py', '../engine/base/mutant.h',
     'mutants_of_tests.txt'), meson.project_build_root()], depends: [test_bugs, test_cluster, test_flux, test_raft_store,
