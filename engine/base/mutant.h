@@ -388,6 +388,7 @@
     X(login_for_ever, "the Redis door does not ask the nodes about a secret that it has seen")     \
     X(logins_of_one_host, "one host may take all places for logins in progress")                   \
     X(revoked_stays_connected, "a connection of a revoked account goes on")                        \
+    X(spare_without_memory, "a member that has memory for no replica is to hold one for a while")  \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

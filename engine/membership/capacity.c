@@ -240,15 +240,20 @@ uint32_t capacity_vnodes(
     struct membership *m, uint16_t slot, const struct ring_class *class, enum capacity_purpose what)
 {
     const struct capacity *rooms = &m->capacity;
-    const uint32_t current = class->kv_blocks, spare = what == CAPACITY_STEPS;
+    const struct room_member *member = &rooms->member[slot];
+    const uint32_t current = class->kv_blocks;
     if (!services_suffice(m, slot, class))
         return 0;
-    if (rooms->member[slot].workers == 0 || current == 0)
+    if (member->workers == 0 || current == 0)
         return m->state.member[slot].capacity;
+    /* A member keeps memory free for one vnode more, unless it is too small for a single one. */
+    const bool holds_any = class->number != 0 ? shares_of(m, class->number)[slot] > 0
+                                              : member->blocks >= current && member->slots > 0;
+    const uint32_t spare = what == CAPACITY_STEPS && (holds_any || MUTANT(spare_without_memory));
     if (class->number != 0)
         return shares_of(m, class->number)[slot] + spare;
     const uint32_t quota = what == CAPACITY_STEPS ? current : quota_aim(current, rooms->fits);
-    return room_capacity(&rooms->member[slot], class->partitions, quota) + spare;
+    return room_capacity(member, class->partitions, quota) + spare;
 }
 
 bool capacity_is_known(struct membership *m)
