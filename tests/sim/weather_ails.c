@@ -51,7 +51,8 @@ static uint64_t ails_alike(struct torc_disk *of, const struct torc_disk_segment 
     const bool alike = bytes > 0 && copied > 0 && memcmp(data[0], data[1], AILS_RAFT_ROOM) == 0;
     free(data[0]);
     free(data[1]);
-    return alike ? (uint64_t)bytes : 0;
+    /* A torn write may have made one of them longer, by zeros. */
+    return alike ? (uint64_t)(bytes < copied ? bytes : copied) : 0;
 }
 
 /* Always the same copy of the two: what is lost in both is lost. */
