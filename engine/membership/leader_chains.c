@@ -490,6 +490,7 @@ static void add_classes(struct steps *steps)
 {
     struct membership *m = steps->m;
     const bool is_limited = (m->state.transfers.count | m->state.transfers.per_node) != 0;
+    m->plan.progress = (struct plan_progress){0};
     for (int repairs = is_limited; repairs >= 0; repairs--) {
         for (uint16_t i = 0; i <= m->state.more; i++) {
             const struct ring_class *class = state_class(&m->state, i);
@@ -499,6 +500,18 @@ static void add_classes(struct steps *steps)
             add_planned(steps, class);
         }
     }
+}
+
+/*
+ * The first chains of `claim: blocks` are their own target, however much memory their members have.
+ * True if one has lost a replica and nothing is done about it: its member may be unable to return.
+ */
+static bool blocks_are_stuck(const struct steps *steps)
+{
+    const struct membership *m = steps->m;
+    return m->state.shape.claim == TORC_CLAIM_BLOCKS && capacity_is_configured(m) &&
+           m->plan.shown.members == 0 && steps->count == 0 && m->plan.progress.joining == 0 &&
+           m->plan.progress.below > 0 && !MUTANT(blocks_beyond_memory);
 }
 
 static bool steps_of_plan(struct membership *m)
@@ -520,8 +533,11 @@ static bool steps_of_plan(struct membership *m)
     add_restarts(&steps);
     if (steps.count > 0)
         return steps_propose(&steps);
-    m->plan.progress = (struct plan_progress){0};
     add_classes(&steps);
+    if (blocks_are_stuck(&steps)) {
+        (void)make_target(m, m->plan.target);
+        add_classes(&steps);
+    }
     if (steps.count == 0 && transfers_rest(m, &counts))
         pace_note_rest(m);
     return steps_propose(&steps);
