@@ -132,7 +132,7 @@ static void take_record(struct task *task, const struct torc_result *result)
             read_record(task);
             return;
         }
-        record.value.at = task->value.bytes;
+        record.value.at = record.value.bytes != 0 ? task->value.bytes : (const uint8_t *)"";
     }
     change_record(task, &record);
 }

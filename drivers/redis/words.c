@@ -46,10 +46,12 @@ bool word_is(struct word word, const char *name)
 
 bool word_number(struct word word, int64_t *number)
 {
+    if (word.bytes == 0 || word.bytes > 20)
+        return false;
     const bool minus = word.bytes > 1 && word.at[0] == '-';
     const uint8_t *digit = word.at + minus, *end = word.at + word.bytes;
     uint64_t sum = 0;
-    if (word.bytes == 0 || word.bytes > 20 || (*digit == '0' && word.bytes != 1))
+    if (*digit == '0' && word.bytes != 1)
         return false;
     for (; digit < end; digit++)
         if (*digit < '0' || *digit > '9' || __builtin_mul_overflow(sum, UINT64_C(10), &sum) ||

@@ -266,6 +266,9 @@ static void test_exec(void **state)
     settle(table);
     assert_non_null(strstr(table->said, "QUEUED\r\n-ERR torc-redis runs a MULTI on one key only"));
     table->settings.exec_splits = true;
+    check(table, "SET empty \"\"\r\nMULTI\r\nINCR empty\r\nDEL empty\r\nEXEC\r\n",
+        "+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n"
+        "-ERR value is not an integer or out of range\r\n:1\r\n");
     check(table, "MULTI\r\nSET a 1\r\nPING\r\nINCR b\r\nMGET a b\r\nEXEC\r\nGET a\r\n",
         "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n"
         "*4\r\n+OK\r\n+PONG\r\n:1\r\n*2\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n1\r\n");
