@@ -241,14 +241,16 @@ static bool adopt_is_in_chain(const struct ring *ring, uint32_t place, uint16_t 
     return false;
 }
 
+/* What becomes of recovered data of a chain that serves without this node, and lacks a replica. */
+enum adopt_short_chains { SHORT_CHAINS_KEPT, SHORT_CHAINS_DROPPED };
+
 /*
- * Durability `disk`: while a chain waits for a log, whoever has one keeps it; so does who came back
- * with one as long as the chain lacks members and the worker has memory to spare; and so does a
- * node that is about to stop: it returns with what is on its disk, and needs only what changed
- * since.
+ * True if the worker keeps the data on disk of a chain that it is not in: while the chain waits for
+ * a log; while the node stops, so that it needs only the changes when it returns; and after a
+ * restart, while the chain lacks a replica.
  */
 static bool adopt_keeps(const struct worker *worker, const struct ring *ring, uint32_t vnode,
-    uint32_t place, uint16_t self)
+    uint32_t place, uint16_t self, enum adopt_short_chains short_chains)
 {
     const bool kept = worker->vnodes.vnode[vnode].use == VNODE_KEPT;
     if (!worker->vnodes.vnode[vnode].durable)
@@ -259,8 +261,8 @@ static bool adopt_keeps(const struct worker *worker, const struct ring *ring, ui
         return true;
     if (ring->chain_length[place] == 0 || (kept && self == RING_NO_MEMBER))
         return true; /* that ring is of before this node came back */
-    if (worker->lacks_room && !MUTANT(kept_while_chain_is_short))
-        return false; /* that chain's joiner may wait for memory that it keeps for this worker's */
+    if (short_chains == SHORT_CHAINS_DROPPED && !MUTANT(kept_while_chain_is_short))
+        return false;
     return kept && ring->chain_begun[place] == worker->vnodes.chains.live[vnode].begun &&
            ring->chain_length[place] < ring_class_of(ring, place)->replicas;
 }
@@ -279,8 +281,8 @@ static uint32_t adopt_take(struct vnode_set *set, const struct ring *ring, uint3
 }
 
 /* One chain that is another than the one adopted before. */
-static void adopt_chain(
-    struct worker *worker, const struct ring *ring, uint32_t place, uint16_t self)
+static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t place,
+    uint16_t self, enum adopt_short_chains short_chains)
 {
     struct vnode_set *set = &worker->vnodes;
     uint32_t vnode = set->by_place[place];
@@ -292,7 +294,8 @@ static void adopt_chain(
     bool here = position < places;
     bool same = vnode != VNODE_NONE && set->chains.live[vnode].begun == ring->chain_begun[place];
     worker->seen_epoch[place] = ring->chain_epoch[place];
-    if (vnode != VNODE_NONE && !here && adopt_keeps(worker, ring, vnode, place, self)) {
+    if (vnode != VNODE_NONE && !here &&
+        adopt_keeps(worker, ring, vnode, place, self, short_chains)) {
         /* it keeps what it has, but has no say any more: others may have gone on without it */
         if (set->vnode[vnode].use == VNODE_IN_CHAIN)
             vnode_stay_outside(set, vnode);
@@ -331,33 +334,34 @@ static uint16_t adopt_self(const struct worker *worker, const struct ring *ring)
     return ring->member[self].incarnation == worker->incarnation ? self : RING_NO_MEMBER;
 }
 
-static void adopt_kept_again(struct worker *worker, const struct ring *ring, uint16_t self)
+/* Drops the recovered vnodes that adopt_keeps no longer keeps. */
+static void adopt_drop_kept(struct worker *worker, const struct ring *ring, uint16_t self,
+    enum adopt_short_chains short_chains)
 {
     const struct vnode_set *set = &worker->vnodes;
     worker->keeps_unneeded = false;
     for (uint32_t i = 0; i < worker->vnodes_most; i++)
         if (set->vnode[i].use == VNODE_KEPT && set->vnode[i].place != RING_NO_PLACE)
-            adopt_chain(worker, ring, set->vnode[i].place, self);
+            adopt_chain(worker, ring, set->vnode[i].place, self, short_chains);
 }
 
 /*
  * A node that restarts keeps all its data until it is up in the ring. Chains that went on
  * meanwhile do not need that data, but the node joins them faster with it. So the data stays until
- * its chain changes, or until other vnodes need the memory or the slot. That of complete chains
- * goes first.
+ * its chain changes, or until other vnodes need the memory or the slot. The data of
+ * complete chains is dropped first.
  */
 static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t self)
 {
     const struct vnode_set *set = &worker->vnodes;
     if (self == RING_NO_MEMBER || (set->lost_slots == 0 && vnode_limits_all_fit(set)))
         return;
-    adopt_kept_again(worker, ring, self);
+    adopt_drop_kept(worker, ring, self, SHORT_CHAINS_KEPT);
     const bool has_slots_soon = set->lost_slots == 0 || set->clear_first != VNODE_NONE;
     if (has_slots_soon && vnode_limits_all_fit(set))
         return;
-    worker->lacks_room = true;
-    adopt_kept_again(worker, ring, self);
-    worker->lacks_room = false;
+    /* Else two nodes that each keep what the other joins would wait for each other's memory. */
+    adopt_drop_kept(worker, ring, self, SHORT_CHAINS_DROPPED);
 }
 
 static void adopt_chains(struct worker *worker, const struct ring *ring)
@@ -378,7 +382,7 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
             continue;
         for (uint32_t p = first; p < first + count; p++)
             if (ring->chain_epoch[p] != worker->seen_epoch[p])
-                adopt_chain(worker, ring, p, self);
+                adopt_chain(worker, ring, p, self, SHORT_CHAINS_KEPT);
     }
     if (worker->keeps_unneeded && !MUTANT(kept_holds_memory))
         adopt_kept(worker, ring, self);

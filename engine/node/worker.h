@@ -57,7 +57,6 @@ struct worker {
     uint32_t links_most;
     uint32_t credit;          /* of a link */
     bool keeps_unneeded;      /* may have recovered vnodes whose chains serve without it */
-    bool lacks_room;          /* during an adoption: those make way for its other vnodes */
     uint64_t *seen_epoch;     /* [places] chain epoch of the ring that was adopted; 0: none */
     uint32_t *link_by_peer;   /* [members * workers_most] link, or WORKER_NO_LINK */
     uint64_t *number_by_peer; /* [members * workers_most] next packet number where there is none */
