@@ -4,7 +4,7 @@
 # or threads, and what measures time, is is_parallel: false. A second suite says where tools/test runs a test:
 #   lab      real processes in real time: under AddressSanitizer, one after the other
 #   timing   measures time, or wants the library as shipped: under gcc, alone
-#   long     tries a benchmark, or times what a simulated world holds, too: only with tools/test --all
+#   long     benchmarks that take too long for every change: only with tools/test --all
 #   guard    counts instructions, alike on every machine: under gcc, beside others
 #   house    looks at the sources: once
 cmocka_as_is = dependency('cmocka')

@@ -246,8 +246,8 @@ static int member_drain(const struct cli *cli, uint32_t node)
         print_drained(&drain);
     if (!drain.safe && drain.left >= 0 && drain.copies < drain.of && !cli->json)
         cli_say(cli,
-            "it stays drained, and the others can hold only %lld of %lld replicas: torc member "
-            "drain %u --off ends that",
+            "the drain goes on, and partitions will have only %lld of %lld replicas; to end it: "
+            "torc member drain %u --off",
             drain.copies, drain.of, node);
     return drain.safe ? CLI_DONE : CLI_NO;
 }

@@ -351,6 +351,6 @@ const struct cli_verb cli_verbs_scan[] = {
             CLI_ITEMS({"delete --prefix session:", "deletes all keys that begin with session:"}),
         .options = CLI_CLUSTER | CLI_BUCKET,
         .own = walk_rows,
-        .arguments_max = 1, /* which it refuses in its own words */
+        .arguments_max = 1, /* run_delete refuses it, and names torc del */
         .run = run_delete},
     {0}};

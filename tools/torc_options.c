@@ -63,13 +63,10 @@ static int unknown_option(
     char typed[32];
     struct nearest nearest = {.typed = typed};
     snprintf(typed, sizeof typed, "%.*s", (int)length, text);
-    if (strcmp(text, "-p") == 0) {
-        cli_say(cli, "unknown option -p; --seed HOST:PORT says where the cluster is");
-        return CLI_USAGE;
-    }
     if (text[1] != '-') {
-        cli_say(cli, "unknown option %s; if this is a value, put -- before it: torc %s ... -- %s",
-            text, verb->name, text);
+        cli_say(cli, "unknown option %s; if this is a value, put -- before it: torc %s ... -- %s%s",
+            text, verb->name, text,
+            strcmp(text, "-p") == 0 ? "; for a port, use --seed HOST:PORT" : "");
         return CLI_USAGE;
     }
     for (const struct cli_row *row = verb->own; row != NULL && row->name != NULL; row++)

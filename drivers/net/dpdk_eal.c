@@ -207,9 +207,9 @@ static void park_for_ever(void *unused)
 }
 
 /*
- * rte_eal_cleanup unmaps memory that EAL's interrupt thread reads, and does not end that thread. It
- * crashed if it was still busy with a port that had just been closed. So it gets an interrupt whose
- * handler never returns. An alarm would not do: rte_eal_cleanup waits for those.
+ * rte_eal_cleanup unmaps memory that EAL's interrupt thread reads, and does not end that thread.
+ * The thread would crash if it were still busy with a port that was just closed. So it gets an
+ * interrupt whose handler never returns. An alarm would not do: rte_eal_cleanup waits for those.
  */
 static void park_interrupt_thread(void)
 {

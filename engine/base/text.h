@@ -19,8 +19,9 @@ struct text {
 void text_init(struct text *text, char *buffer, size_t bytes);
 void text_add(struct text *text, const char *string);
 void text_add_number(struct text *text, uint64_t number);
-/* A string, then a number; and the same with the end of a line. */
+/* Adds `name`, and the number right behind it. */
 void text_add_field(struct text *text, const char *name, uint64_t number);
+/* Like text_add_field, and ends the line. */
 void text_add_line(struct text *text, const char *name, uint64_t number);
 /* 127.0.0.1:7400 */
 void text_add_address(struct text *text, uint32_t ip, uint16_t port);

@@ -128,7 +128,8 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
         peers_update(m);
         removal_check_self(m);
     }
-    /* Steps come too often: readers of a long status would make each other begin again. */
+    /* Not after steps of chains: there are so many that no client could fetch all pieces of one
+     * text. */
     if (command_type(entry->data) != COMMAND_STEPS)
         info_status_outdated(m);
     if (m->leader.leading)

@@ -417,7 +417,8 @@ static void drop_impossible_orders(const struct membership *m, const struct ring
     uint16_t usable, struct plan_chain *target)
 {
     const bool has_helper = usable > class->replicas;
-    const bool is_possible = has_helper || class->replicas > plan_turn_minimum(class->min_members);
+    const bool is_possible =
+        has_helper || class->replicas > plan_rotation_minimum(class->min_members);
     for (uint32_t p = class->first; p < class->first + class->partitions; p++)
         if (!is_possible || target[p].length < class->replicas)
             keep_order(&m->plan.chain[p], m->state.chain[p].leaver, &target[p]);
@@ -503,8 +504,9 @@ static void add_classes(struct steps *steps)
 }
 
 /*
- * The first chains of `claim: blocks` are their own target, however much memory their members have.
- * True if one has lost a replica and nothing is done about it: its member may be unable to return.
+ * True if a chain lacks a replica and no join runs or can begin. With `claim: blocks` the target
+ * stays the first layout, whatever memory the members have. So it may wait for a member that has no
+ * memory to return, and has to be made anew.
  */
 static bool blocks_are_stuck(const struct steps *steps)
 {

@@ -334,7 +334,8 @@ void vnode_limits_formed(struct vnode_set *set, uint64_t blocks);
  */
 #define VNODE_UNPROMISED_UNKNOWN UINT64_MAX
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks);
-/* True if the worker has memory for all its vnodes under the quotas of the ring. */
+/* True if the worker has memory for all its vnodes under the quotas of the ring. Vnodes that are
+ * being cleared do not count. */
 bool vnode_limits_all_fit(const struct vnode_set *set);
 
 /* Removed buckets up to this id have no keys in the vnode, says its head; 0: of none. */

@@ -116,7 +116,7 @@ struct plan_limits {
 
 /* The fewest full members that a rotation leaves in a chain: even heads are never worth the risk of
  * a single copy. */
-static inline uint8_t plan_turn_minimum(uint8_t min_members)
+static inline uint8_t plan_rotation_minimum(uint8_t min_members)
 {
     return min_members > 2 ? min_members : 2;
 }
@@ -141,7 +141,7 @@ struct plan_progress {
  *    member is outside the chain) stay; a member that is gone, as soon as another is not.
  *  - For rotations of a chain without a spare member, another member joins for the time being. Only
  *    if none can, a member leaves a chain of N: one chain at a time, while no other chain is short
- *    of its target, and never below plan_turn_minimum. A chain whose target has fewer than N
+ *    of its target, and never below plan_rotation_minimum. A chain whose target has fewer than N
  *    members is not rotated.
  *  - A joiner that the target does not want, and no rotation needs, leaves.
  *

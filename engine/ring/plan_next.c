@@ -217,7 +217,7 @@ static void next_turn(struct next *next, const struct next_chain *chain)
         return;
     uint16_t outsider = next_outsider(next, chain);
     if (outsider == RING_NO_MEMBER) {
-        if (chain->present > plan_turn_minimum(next->limits->min_members) ||
+        if (chain->present > plan_rotation_minimum(next->limits->min_members) ||
             MUTANT(turn_leaves_one_copy))
             next_lower(next, chain, chain->rotated);
     } else if (next_may_join(next, chain, outsider)) {

@@ -190,7 +190,7 @@ static void writers_do_not_notice_who_joins(void **unused)
 {
     (void)unused;
     if (TESTS_SANITIZED)
-        skip(); /* a figure of many joins: the build with planted bugs runs it */
+        skip(); /* too slow here: the test cluster-live-joins runs it */
     struct calls normal = {0}, joining = {0};
     uint64_t took_ns = 0;
     for (uint64_t seed = 1; seed <= JOINS; seed++)

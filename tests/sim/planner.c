@@ -166,8 +166,9 @@ bool planner_left_too_few(const struct planner *planner)
     const struct state *state = fate_state(planner->fate);
     unsigned members = 0;
     for (uint16_t i = 0; i < state->slots; i++)
-        members += state->member[i].state != STATE_FREE &&
-                   (state->member[i].flags & STATE_LEAVING) == 0; /* else it has no vote */
+        members +=
+            state->member[i].state != STATE_FREE &&
+            (state->member[i].flags & STATE_LEAVING) == 0; /* a member that leaves has no vote */
     return members < 3;
 }
 
