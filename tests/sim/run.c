@@ -305,8 +305,12 @@ static uint64_t run_longest_call_ns(const struct plan *plan)
         return 100 * MS + 3 * plan->world.data_away_ns / 2 + RUN_SERVICE_NS;
     if (!run_is_calm(plan))
         return 0;
-    /* a new client may ask the member that is down for the ring first */
-    return RUN_SERVICE_NS + (plan->crash_every_ns + plan->loop_every_ns != 0 ? RUN_SEED_NS : 0);
+    /* A new client may ask the member that is down for the ring first. Where packets are signed,
+     * clients are replaced when they get their account. */
+    const bool has_accounts = plan->world.protect != 0 || plan->world.key_files;
+    const bool has_new_clients =
+        plan->crash_every_ns != 0 || (has_accounts && plan->loop_every_ns != 0);
+    return RUN_SERVICE_NS + (has_new_clients ? RUN_SEED_NS : 0);
 }
 
 static void run_check_service(struct run *run)
