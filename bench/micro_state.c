@@ -16,20 +16,23 @@
 static void micro_log(struct gbench *bench, int64_t entry_bytes)
 {
     const uint64_t bytes = 16u << 20;
+    struct log_index index[STATE_VNODES];
     struct arena counting = micro_counting();
-    log_create(&counting, bytes, STATE_VNODES, STATE_WINDOW);
+    log_create(&counting, bytes, STATE_VNODES, STATE_WINDOW, index, sizeof *index);
     struct arena arena = micro_arena(&counting);
-    struct log_stream *log = log_create(&arena, bytes, STATE_VNODES, STATE_WINDOW);
+    struct log_stream *log =
+        log_create(&arena, bytes, STATE_VNODES, STATE_WINDOW, index, sizeof *index);
     uint8_t entry[2048] = {0};
     uint32_t vnode = 0;
     while (gbench_next(bench, MICRO_BATCH))
         for (unsigned i = 0; i < MICRO_BATCH; i++) {
             vnode = (vnode + 1) % STATE_VNODES;
-            if (!log_room(log, (uint32_t)entry_bytes, 0, 3)) {
+            if (!log_room(log, (uint32_t)entry_bytes, 2)) {
                 gbench_skip(bench, "the log is full");
                 return;
             }
-            memcpy(log_append(log, vnode, (uint32_t)entry_bytes), entry, (size_t)entry_bytes);
+            memcpy(log_append(log, log_index(log, vnode), (uint16_t)vnode, (uint32_t)entry_bytes),
+                entry, (size_t)entry_bytes);
             const uint64_t last = log_last(log, vnode);
             if (last > STATE_WINDOW / 2)
                 log_release(log, vnode, last - STATE_WINDOW / 2);

@@ -409,6 +409,8 @@ bool client_scan_route(const struct client_core *core, struct client_request *re
 
 /* ---- session.c ---- */
 
+/* Gives a write its number if its session takes it now. False: nothing happened. */
+bool client_session_number(struct client_core *core, struct client_request *request);
 /* Gives a write its number, or parks it; true: it may be sent (perhaps to open the session). */
 bool client_session_admit(struct client_core *core, struct client_request *request);
 /* The answer to a SESSION_OPEN. */
@@ -429,6 +431,8 @@ void client_dispatch_sessions(struct client_core *core);
 
 /* Puts a request into a packet to its destination, or on the destination's list. */
 void client_send(struct client_core *core, struct client_request *request);
+/* The same for a write without an expiry that fits a packet, in an open session. */
+void client_send_write(struct client_core *core, struct client_request *request);
 /* Adds a SESSION_CLOSE for the partition's session; false: no room now. */
 bool client_send_close(struct client_core *core, uint32_t partition);
 /* Sends what waits on destinations that have room again. */

@@ -117,15 +117,21 @@ void client_read_elsewhere(struct client_core *core, struct client_request *requ
     request->place = (uint8_t)place_from(core, request->partition, next);
 }
 
+/* Returns the destination of a write. */
+static inline uint32_t head_of(struct client_core *core, const struct client_request *request)
+{
+    const uint32_t length = core->ring->chain_length[request->partition];
+    if (MUTANT(two_writers) && length > 0 && (request->deadline_ns & 1) != 0)
+        return destination_at(core, request->partition, length - 1);
+    return client_session_of(core, request)->head;
+}
+
 static inline uint32_t destination_of(struct client_core *core, struct client_request *request)
 {
-    const bool read = client_is_read(request);
-    if (!read && !MUTANT(two_writers))
-        return client_session_of(core, request)->head;
     const uint32_t length = core->ring->chain_length[request->partition];
-    if (length == 0)
-        return client_session_of(core, request)->head;
-    if (!read || MUTANT(read_anywhere))
+    if (!client_is_read(request) || length == 0)
+        return head_of(core, request);
+    if (MUTANT(read_anywhere))
         return destination_at(
             core, request->partition, (request->deadline_ns & 1) != 0 ? length - 1 : 0);
     if (request->place >= length)
@@ -235,7 +241,18 @@ static bool prepare(struct client_core *core, struct client_request *request)
     return admit_write(core, request);
 }
 
-void client_dispatch(struct client_core *core, struct client_request *request)
+/* True if the ring has the incarnation of the request's destination. Else the request waits. */
+static inline bool is_known(struct client_core *core, struct client_request *request)
+{
+    if (TORC_LIKELY(client_destination_of(core, request)->incarnation != 0))
+        return true;
+    client_park(core, request, CLIENT_UNROUTED);
+    client_ring_want(core);
+    return false;
+}
+
+__attribute__((flatten, noinline)) void client_dispatch(
+    struct client_core *core, struct client_request *request)
 {
     if (TORC_UNLIKELY(core->ring == NULL)) {
         without_ring(core, request);
@@ -244,15 +261,24 @@ void client_dispatch(struct client_core *core, struct client_request *request)
     if (!prepare(core, request))
         return;
     request->destination = destination_of(core, request);
-    if (TORC_UNLIKELY(client_destination_of(core, request)->incarnation == 0)) {
-        client_park(core, request, CLIENT_UNROUTED);
-        client_ring_want(core);
-        return;
-    }
-    client_send(core, request);
+    if (is_known(core, request))
+        client_send(core, request);
 }
 
-/* The way of almost every call: all that it takes is compiled into this loop. */
+/* client_dispatch for the first try of a usual write, as most calls are. */
+static inline void dispatch_write(struct client_core *core, struct client_request *request)
+{
+    route(core, request, NULL);
+    if (TORC_UNLIKELY(!client_session_number(core, request))) {
+        client_dispatch(core, request);
+        return;
+    }
+    request->destination = head_of(core, request);
+    if (is_known(core, request))
+        client_send_write(core, request);
+}
+
+/* All that a usual write takes is compiled into this loop. */
 __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core)
 {
     /* Only what is there now: a callback that submits what is refused at once must not keep the
@@ -260,8 +286,13 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
     const uint32_t end = core->submitted_put;
     while (core->submitted_taken != end) {
         const uint32_t index = core->submitted[core->submitted_taken++ & core->submitted_mask];
-        core->requests[index].state = CLIENT_DELAYED; /* on no list */
-        client_dispatch(core, &core->requests[index]);
+        struct client_request *request = &core->requests[index];
+        request->state = CLIENT_DELAYED; /* on no list */
+        if (TORC_LIKELY(core->ring != NULL && !request->read && !request->wants_large &&
+                        (request->bucket | request->class | request->flags) == 0))
+            dispatch_write(core, request);
+        else
+            client_dispatch(core, request);
     }
 }
 

@@ -57,20 +57,24 @@ static bool open_packet(struct client_core *core, struct client_destination *des
     const unsigned slot = (unsigned)__builtin_ctzll(~destination->busy);
     destination->slot = (uint8_t)slot;
     destination->busy |= 1ull << slot;
-    core->packet += core->packet == UINT32_MAX ? 2 : 1;
+    if (TORC_UNLIKELY(++core->packet == 0))
+        core->packet = 1;
     destination->stamp[slot] = core->packet;
-    if (!destination->opened)
+    if (!destination->opened) {
+        destination->opened = true;
         core->open_destination[core->open_destinations++] =
             (uint32_t)(destination - core->destinations);
-    destination->opened = true;
+    }
     return true;
 }
 
 static void seal(struct client_core *core, struct client_destination *destination)
 {
-    destination->tx->bytes = wire_seal_in(core->burst, &destination->builder, core->ring->cluster);
-    core->sent_long |= destination->tx->bytes > WIRE_MTU_MIN - WIRE_IP_UDP_BYTES;
+    const uint32_t bytes = wire_seal_in(core->burst, &destination->builder, core->ring->cluster);
+    destination->tx->bytes = bytes;
     destination->tx = NULL;
+    if (bytes > WIRE_MTU_MIN - WIRE_IP_UDP_BYTES)
+        core->sent_long = true;
 }
 
 void client_seal_all(struct client_core *core)
@@ -156,12 +160,13 @@ void client_wire_read(const struct client_core *core, const struct client_reques
     wire->awaited_behind = (uint16_t)answer_bytes(core, request);
 }
 
-/* A frame with room for a request of so many bytes, which is filled in by the caller. */
-static inline struct wire_request *add_frame(struct client_core *core, struct wire_builder *builder,
-    enum wire_frame_type type, uint32_t partition, uint32_t bytes)
+/* Adds a frame for a request of so many bytes, which the caller fills in. */
+static inline struct wire_request *add_frame(const struct client_core *core,
+    struct wire_builder *builder, enum wire_frame_type type, uint32_t partition, uint32_t bytes)
 {
-    struct wire_frame *frame = wire_add(builder, type, (uint32_t)sizeof *frame + bytes);
-    client_name_partition(core, partition, frame);
+    const struct ring_name name = ring_name_of(core->ring, partition);
+    struct wire_frame *frame = wire_add_for(builder, type, (uint32_t)sizeof *frame + bytes,
+        name.class | (uint32_t)name.partition << 16, core->ring->chain_epoch[partition]);
     return (struct wire_request *)(frame + 1);
 }
 
@@ -190,47 +195,33 @@ static void count_read(struct client_core *core, const struct client_request *re
         core->counters.reads_middle++;
 }
 
-/* `expires`: known where this is compiled, since most do not. */
-static inline __attribute__((always_inline)) bool add_request_of(struct client_core *core,
-    struct client_destination *destination, const struct client_request *request, bool expires)
+/* Adds a request to the destination's packet; false: it takes none now. */
+static inline __attribute__((always_inline)) bool add_request(struct client_core *core,
+    struct client_destination *destination, const struct client_request *request,
+    enum wire_frame_type type, uint32_t expiry_bytes)
 {
-    const uint32_t expiry_bytes = expires ? WIRE_EXPIRY_BYTES : 0;
-    const uint32_t bytes = (uint32_t)sizeof(struct wire_request) + expiry_bytes +
-                           request->key_bytes + request->value_bytes;
-    if (!make_room(core, destination, bytes))
+    const uint32_t key_bytes = request->key_bytes, value_bytes = request->value_bytes;
+    const uint32_t bytes =
+        (uint32_t)sizeof(struct wire_request) + expiry_bytes + key_bytes + value_bytes;
+    if (TORC_UNLIKELY(!make_room(core, destination, bytes)))
         return false;
-    const bool read = client_is_read(request);
-    struct wire_request *wire = add_frame(core, &destination->builder,
-        read ? WIRE_FRAME_READ : WIRE_FRAME_WRITE, request->partition, bytes);
-    if (read) {
+    struct wire_request *wire =
+        add_frame(core, &destination->builder, type, request->partition, bytes);
+    if (type == WIRE_FRAME_READ) {
         ((struct wire_frame *)wire)[-1].flags = request->level;
         count_read(core, request);
         client_wire_read(core, request, bytes, wire);
     } else {
         client_wire_write(core, request, bytes, wire);
     }
-    if (expires)
-        memcpy(wire + 1, &core->expiry[client_index(core, request)], expiry_bytes);
+    if (expiry_bytes != 0)
+        memcpy(wire + 1, &core->expiry[client_index(core, request)], WIRE_EXPIRY_BYTES);
     uint8_t *payload = (uint8_t *)(wire + 1) + expiry_bytes;
-    wire_copy_any(payload, request->key, request->key_bytes);
-    if (request->value_bytes != 0)
-        wire_copy_any(payload + request->key_bytes, request->value, request->value_bytes);
+    wire_copy_any(payload, request->key, key_bytes);
+    if (value_bytes != 0)
+        wire_copy_any(payload + key_bytes, request->value, value_bytes);
     wire_request_sign(wire);
     return true;
-}
-
-static __attribute__((noinline)) bool add_request_expiring(struct client_core *core,
-    struct client_destination *destination, const struct client_request *request)
-{
-    return add_request_of(core, destination, request, true);
-}
-
-static inline bool add_request(struct client_core *core, struct client_destination *destination,
-    const struct client_request *request)
-{
-    if (TORC_UNLIKELY((request->flags & WIRE_EXPIRES) != 0))
-        return add_request_expiring(core, destination, request);
-    return add_request_of(core, destination, request, false);
 }
 
 /* A session that this one replaces is given up first: others may need its place. */
@@ -247,18 +238,39 @@ static bool add_opening(struct client_core *core, struct client_destination *des
     return add_session_word(core, destination, request->partition, &open);
 }
 
-/* Into the packet being filled, or the next one; false: the destination takes none now. */
+/* Notes that the request is in the destination's packet. */
+static inline void placed(struct client_core *core, struct client_request *request,
+    const struct client_destination *destination)
+{
+    const uint8_t slot = destination->slot;
+    request->packet = destination->stamp[slot];
+    request->packet_slot = slot;
+    client_sent(core, request, destination);
+}
+
+/* Puts it into the packet being filled, or the next one; false: the destination takes none now. */
 static bool place(struct client_core *core, struct client_request *request,
     struct client_destination *destination)
 {
-    const bool added = TORC_UNLIKELY(request->opening) ? add_opening(core, destination, request)
-                                                       : add_request(core, destination, request);
-    if (!added)
-        return false;
-    request->packet = destination->stamp[destination->slot];
-    request->packet_slot = destination->slot;
-    client_sent(core, request, destination);
-    return true;
+    const uint32_t expiry_bytes = (request->flags & WIRE_EXPIRES) != 0 ? WIRE_EXPIRY_BYTES : 0;
+    bool added;
+    if (TORC_UNLIKELY(request->opening))
+        added = add_opening(core, destination, request);
+    else if (client_is_read(request))
+        added = add_request(core, destination, request, WIRE_FRAME_READ, 0);
+    else
+        added = add_request(core, destination, request, WIRE_FRAME_WRITE, expiry_bytes);
+    if (added)
+        placed(core, request, destination);
+    return added;
+}
+
+static __attribute__((noinline)) void wait_for(struct client_core *core,
+    struct client_request *request, struct client_destination *destination)
+{
+    client_park(core, request, CLIENT_PENDING);
+    if (core->burst->tx_used >= core->burst->tx_count)
+        client_destination_ready(core, destination);
 }
 
 bool client_send_close(struct client_core *core, uint32_t partition)
@@ -276,11 +288,18 @@ void client_send(struct client_core *core, struct client_request *request)
         return;
     }
     struct client_destination *destination = client_destination_of(core, request);
-    if (client_list_empty(&destination->pending) && place(core, request, destination))
-        return;
-    client_park(core, request, CLIENT_PENDING);
-    if (core->burst->tx_used >= core->burst->tx_count)
-        client_destination_ready(core, destination);
+    if (!client_list_empty(&destination->pending) || !place(core, request, destination))
+        wait_for(core, request, destination);
+}
+
+void client_send_write(struct client_core *core, struct client_request *request)
+{
+    struct client_destination *destination = client_destination_of(core, request);
+    if (TORC_LIKELY(client_list_empty(&destination->pending) &&
+                    add_request(core, destination, request, WIRE_FRAME_WRITE, 0)))
+        placed(core, request, destination);
+    else
+        wait_for(core, request, destination);
 }
 
 void client_dispatch_destinations(struct client_core *core)

@@ -57,31 +57,43 @@ static bool is_stale(const struct client_core *core, const struct client_session
     return core->now_ns - session->used_ns > core->session_idle_ns;
 }
 
-/* True if the session takes one more request now. */
-static bool has_room(struct client_core *core, struct client_session *session)
+/* True if the session is open, and takes one more request now. */
+static inline bool has_room(const struct client_core *core, const struct client_session *session)
 {
-    if (TORC_UNLIKELY(is_stale(core, session))) {
-        if (session->lowest != session->next)
-            return false; /* the answers to those in flight will tell */
-        session->state = CLIENT_SESSION_CLOSED;
-        core->counters.sessions_renewed++;
+    return session->state == CLIENT_SESSION_OPEN && !is_stale(core, session) &&
+           session->next - session->lowest <= core->session_mask + MUTANT(window_one_more);
+}
+
+/* Gives up a stale session for a new one. If requests are in flight, their answers will tell. */
+static void renew_if_stale(struct client_core *core, struct client_session *session)
+{
+    if (session->state != CLIENT_SESSION_OPEN || !is_stale(core, session) ||
+        session->lowest != session->next)
+        return;
+    session->state = CLIENT_SESSION_CLOSED;
+    core->counters.sessions_renewed++;
+}
+
+bool client_session_number(struct client_core *core, struct client_request *request)
+{
+    struct client_session *session = client_session_of(core, request);
+    if (TORC_UNLIKELY(!has_room(core, session)))
         return false;
-    }
-    return session->next - session->lowest <= core->session_mask + MUTANT(window_one_more);
+    const uint64_t number = session->next;
+    uint32_t *place = &session->numbers[number & core->session_mask];
+    TORC_ASSERT(*place == CLIENT_NONE);
+    *place = client_index(core, request);
+    session->next = number + 1;
+    request->number = number;
+    return true;
 }
 
 bool client_session_admit(struct client_core *core, struct client_request *request)
 {
     struct client_session *session = client_session_of(core, request);
-    if (request->opening)
+    if (request->opening || client_session_number(core, request))
         return true;
-    if (TORC_LIKELY(session->state == CLIENT_SESSION_OPEN) && has_room(core, session)) {
-        request->number = session->next++;
-        uint32_t *place = &session->numbers[request->number & core->session_mask];
-        TORC_ASSERT(*place == CLIENT_NONE);
-        *place = client_index(core, request);
-        return true;
-    }
+    renew_if_stale(core, session);
     if (session->state != CLIENT_SESSION_OPEN && session->carrier == CLIENT_NONE) {
         open_with(core, session, request);
         return true;
@@ -100,9 +112,10 @@ void client_dispatch_sessions(struct client_core *core)
         const struct client_request *last = client_request_at(core, session->waiting.last);
         struct client_request *request = NULL;
         while (request != last && !client_list_empty(&session->waiting)) {
-            if (session->state == CLIENT_SESSION_OPEN
-                    ? !has_room(core, session) && session->state == CLIENT_SESSION_OPEN
-                    : session->carrier != CLIENT_NONE)
+            const bool was_open = session->state == CLIENT_SESSION_OPEN;
+            renew_if_stale(core, session);
+            if (was_open ? session->state == CLIENT_SESSION_OPEN && !has_room(core, session)
+                         : session->carrier != CLIENT_NONE)
                 break;
             request = client_pop(core, &session->waiting);
             request->state = CLIENT_DELAYED;

@@ -99,13 +99,6 @@ void link_packet_start(struct link *link, struct wire_builder *builder, void *bu
         link_add_ack(link, builder, now_ns);
 }
 
-void link_packet_note(struct link *link, const struct link_frame *frame)
-{
-    TORC_ASSERT(link->building < LINK_PACKET_FRAMES);
-    link->frames[link->frames_put++ & (LINK_FRAMES - 1)] = *frame;
-    link->building++;
-}
-
 void link_packet_sent(struct link *link, uint64_t now_ns)
 {
     uint64_t number = link->next_number++;
@@ -317,6 +310,11 @@ enum link_receipt link_seen(const struct link *link, uint64_t number)
 static void link_shift_bitmap(struct link *link, uint64_t number)
 {
     uint64_t by = number - link->received_largest;
+    if (TORC_LIKELY(by == 1)) {
+        link->received_bitmap[1] = link->received_bitmap[1] << 1 | link->received_bitmap[0] >> 63;
+        link->received_bitmap[0] = link->received_bitmap[0] << 1 | (number > 1);
+        return;
+    }
     unsigned __int128 bits =
         (unsigned __int128)link->received_bitmap[1] << 64 | link->received_bitmap[0];
     bits = by >= WIRE_LINK_ACK_BITS ? 0 : bits << by;

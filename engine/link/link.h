@@ -149,7 +149,12 @@ void link_packet_start(struct link *link, struct wire_builder *builder, void *bu
  * Notes a frame that was just added to the packet. At most LINK_PACKET_FRAMES. A new frame only
  * where link_may_note said so.
  */
-void link_packet_note(struct link *link, const struct link_frame *frame);
+static inline void link_packet_note(struct link *link, const struct link_frame *frame)
+{
+    TORC_ASSERT(link->building < LINK_PACKET_FRAMES);
+    link->building++;
+    link->frames[link->frames_put++ & (LINK_FRAMES - 1)] = *frame;
+}
 
 /* May the packet that is being filled have another frame of so many bytes? */
 static inline bool link_packet_takes(const struct link *link, uint32_t bytes)

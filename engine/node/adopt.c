@@ -436,7 +436,7 @@ static inline bool is_reported(
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
     const uint64_t caught_up = set->chains.live[vnode].reported ? chain->epoch : 0;
-    return report->applied == state->applied && report->committed == chain->committed &&
+    return report->applied == chain->applied && report->committed == chain->committed &&
            report->last == log_last(set->chains.log, vnode) &&
            report->chain_epoch == chain->epoch && state->use == VNODE_IN_CHAIN &&
            report->place == state->place && report->caught_up == caught_up &&
@@ -478,7 +478,7 @@ static void adopt_report(void *context, uint32_t vnode)
         .differs = here && vnode_asks_to_leave(&worker->vnodes, vnode) ? chain->epoch : 0,
         .last = log_last(worker->vnodes.chains.log, vnode),
         .committed = chain->committed,
-        .applied = state->applied};
+        .applied = chain->applied};
     struct torc_usage usage = {0};
     if (here && service->ops->usage != NULL)
         service->ops->usage(service, vnode, &usage);

@@ -19,7 +19,7 @@ struct inside_vnode inside_vnode(const struct node *node, unsigned worker, uint3
         .last = log_last(set->chains.log, number),
         .released = log_released(set->chains.log, number),
         .committed = chain->committed,
-        .applied = set->vnode[number].applied,
+        .applied = set->chains.chain[number].applied,
         .sessions = session_count(set->sessions, number),
         .log = set->chains.log,
         .number = number};

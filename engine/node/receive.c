@@ -9,6 +9,7 @@
 #include "engine/node/accounts.h"
 #include "engine/node/worker.h"
 #include "engine/replication/datagram.h"
+#include "engine/replication/tail.h"
 #include "engine/replication/vnode_journal.h"
 
 static void receive_to_control(struct worker *worker, const struct torc_rx *rx)
@@ -73,33 +74,38 @@ static __attribute__((noinline)) void receive_stray(
         COUNT(counters->drop_not_a_vnode);
 }
 
-/* The vnode (or VNODE_NONE) of a partition that a frame speaks of, if it is in the frame's epoch;
- * else VNODE_NONE, counted. */
-static inline uint32_t receive_vnode(
+/* Returns the chain of a vnode (or VNODE_NONE) if it is in the frame's epoch. Else NULL, counted.
+ */
+static inline struct chain *receive_chain(
     struct worker *worker, const struct wire_frame *frame, uint16_t partition, uint32_t vnode)
 {
-    if (TORC_LIKELY(
-            vnode != VNODE_NONE &&
-            (frame->epoch == worker->vnodes.chains.chain[vnode].epoch || MUTANT(epoch_unchecked))))
-        return vnode;
+    struct chain *chains = worker->vnodes.chains.chain;
+    if (TORC_LIKELY(vnode != VNODE_NONE &&
+                    (frame->epoch == chains[vnode].epoch || MUTANT(epoch_unchecked))))
+        return &chains[vnode];
     receive_stray(worker, frame, partition);
-    return VNODE_NONE;
+    return NULL;
 }
 
-/* Commit numbers of vnodes whose chains are in one epoch. */
-static void receive_committed(
+static inline __attribute__((always_inline)) void receive_commit(
+    struct worker *worker, uint32_t link, const struct wire_frame *frame, struct wire_commit commit)
+{
+    struct vnode_set *set = &worker->vnodes;
+    struct chain *chain = receive_chain(
+        worker, frame, commit.partition, vnode_find(set, frame->class, commit.partition));
+    if (chain == NULL)
+        return;
+    chain_committed(&set->chains, chain, link, commit.sequence);
+    vnode_advance_soon(set, chain);
+}
+
+/* Commit indexes of vnodes whose chains are in one epoch. */
+static __attribute__((noinline, flatten)) void receive_committed(
     struct worker *worker, uint32_t link, const struct wire_committed *committed)
 {
-    uint32_t count = wire_commits(committed);
-    for (uint32_t i = 0; i < count; i++) {
-        struct wire_commit commit = wire_commit(committed, i);
-        uint32_t vnode = receive_vnode(worker, &committed->frame, commit.partition,
-            vnode_find(&worker->vnodes, committed->frame.class, commit.partition));
-        if (vnode == VNODE_NONE)
-            continue;
-        (void)chain_committed(&worker->vnodes.chains, vnode, link, commit.sequence);
-        vnode_advance_soon(&worker->vnodes, vnode);
-    }
+    receive_commit(worker, link, &committed->frame, wire_commit(committed, 0));
+    for (uint32_t i = 1, count = wire_commits(committed); i < count; i++)
+        receive_commit(worker, link, &committed->frame, wire_commit(committed, i));
 }
 
 /* Parts of large entries, and frames of chains that change, of joiners, and of reads. */
@@ -138,36 +144,37 @@ static enum chain_result receive_rare_frame(
     }
 }
 
-/* An entry down its chain. */
-static enum chain_result receive_forward(
-    struct worker *worker, uint32_t link, const struct wire_frame *frame)
+/*
+ * Takes the FORWARD frames from *cursor on, up to a frame of another type. Returns CHAIN_WITHHELD
+ * if there was no memory for one of them.
+ */
+static __attribute__((noinline, flatten)) enum chain_result receive_entries(
+    struct worker *worker, uint32_t link, const uint8_t **cursor, const uint8_t *end)
 {
-    struct chain_set *chains = &worker->vnodes.chains;
-    const struct wire_entry *entry = (const struct wire_entry *)(frame + 1);
-    uint32_t vnode =
-        receive_vnode(worker, frame, frame->partition, vnode_of_frame(&worker->vnodes, frame));
-    if (TORC_UNLIKELY(vnode == VNODE_NONE))
-        return CHAIN_TAKEN;
-    if (chain_pass(chains, vnode, link, entry)) {
-        vnode_pass(&worker->vnodes, vnode, entry);
-        return CHAIN_TAKEN;
-    }
-    enum chain_result result = chain_forward(chains, vnode, link, entry);
-    vnode_advance_soon(&worker->vnodes, vnode);
+    struct vnode_set *set = &worker->vnodes;
+    enum chain_result result = CHAIN_TAKEN;
+    const struct wire_frame *frame = (const struct wire_frame *)*cursor;
+    do {
+        const struct wire_entry *entry = (const struct wire_entry *)(frame + 1);
+        struct chain *chain =
+            receive_chain(worker, frame, frame->partition, vnode_of_frame(set, frame));
+        if (TORC_LIKELY(chain != NULL) && !tail_commit(set, chain, link, entry)) {
+            if (TORC_UNLIKELY(chain_forward(&set->chains, chain, link, entry) == CHAIN_WITHHELD))
+                result = CHAIN_WITHHELD;
+            vnode_advance_soon(set, chain);
+        }
+        frame = (const struct wire_frame *)((const uint8_t *)frame + frame->length);
+    } while ((const uint8_t *)frame != end && frame->type == WIRE_FRAME_FORWARD);
+    *cursor = (const uint8_t *)frame;
     return result;
 }
 
 /* Any other frame of a vnode from a peer. */
-static enum chain_result receive_chain_frame(
+static __attribute__((noinline)) enum chain_result receive_chain_frame(
     struct worker *worker, uint32_t link, const struct wire_frame *frame)
 {
-    if (frame->type == WIRE_FRAME_COMMITTED) {
-        receive_committed(worker, link, (const struct wire_committed *)frame);
-        return CHAIN_TAKEN;
-    }
-    uint32_t vnode =
-        receive_vnode(worker, frame, frame->partition, vnode_of_frame(&worker->vnodes, frame));
-    if (vnode == VNODE_NONE)
+    const uint32_t vnode = vnode_of_frame(&worker->vnodes, frame);
+    if (receive_chain(worker, frame, frame->partition, vnode) == NULL)
         return CHAIN_TAKEN;
     vnode_apply_all(&worker->vnodes);
     enum chain_result result = receive_rare_frame(worker, vnode, link, frame);
@@ -251,7 +258,11 @@ static void receive_data(struct worker *worker, const struct wire_view *view)
     while ((frame = wire_next(view, &cursor)) != NULL) {
         if (TORC_LIKELY(frame->type == WIRE_FRAME_FORWARD)) {
             eliciting = true;
-            withheld |= receive_forward(worker, number, frame) == CHAIN_WITHHELD;
+            cursor = (const uint8_t *)frame;
+            withheld |= receive_entries(worker, number, &cursor, view->end) == CHAIN_WITHHELD;
+        } else if (frame->type == WIRE_FRAME_COMMITTED) {
+            eliciting = true;
+            receive_committed(worker, number, (const struct wire_committed *)frame);
         } else if (frame->type == WIRE_FRAME_LINK_ACK) {
             link_acknowledged(link, (const struct wire_link_ack *)frame, chains->now_ns, counters);
             eliciting |= MUTANT(ack_echo);
@@ -272,8 +283,8 @@ static void receive_data(struct worker *worker, const struct wire_view *view)
     chain_activate(chains, number);
 }
 
-static void receive_request_frame(
-    struct worker *worker, const struct wire_frame *frame, struct vnode_client client)
+static inline __attribute__((always_inline)) void receive_request_frame(
+    struct worker *worker, const struct wire_frame *frame, const struct vnode_client *client)
 {
     if (TORC_LIKELY(frame->type == WIRE_FRAME_WRITE)) {
         vnode_write(&worker->vnodes, frame, client);
@@ -281,9 +292,9 @@ static void receive_request_frame(
     }
     vnode_apply_all(&worker->vnodes);
     if (frame->type == WIRE_FRAME_WRITE_PART)
-        vnode_write_part(&worker->vnodes, (const struct wire_write_part *)frame, client);
+        vnode_write_part(&worker->vnodes, (const struct wire_write_part *)frame, *client);
     else
-        vnode_read(&worker->vnodes, frame, client);
+        vnode_read(&worker->vnodes, frame, *client);
 }
 
 /* False, and answered, if a client's packet is not for this node as it is now. */
@@ -319,7 +330,7 @@ static __attribute__((noinline)) void receive_account_request(
     const struct wire_frame *frame;
     while ((frame = wire_next(view, &cursor)) != NULL)
         if ((frame = accounts_admit(worker, account, frame, from, &scan)) != NULL)
-            receive_request_frame(worker, frame, client);
+            receive_request_frame(worker, frame, &client);
 }
 
 /* A packet of a client. */
@@ -336,7 +347,7 @@ static void receive_request(
     const uint8_t *cursor = view->frames;
     const struct wire_frame *frame;
     while ((frame = wire_next(view, &cursor)) != NULL)
-        receive_request_frame(worker, frame, client);
+        receive_request_frame(worker, frame, &client);
 }
 
 /* One who speaks another version is told which ones are spoken here; control says who it is. */

@@ -177,8 +177,6 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->members = worker_members(config);
     w->links_most = links;
     w->vnodes_most = vnodes;
-    w->vnodes.chains.chain = ARENA_ARRAY(arena, struct chain, vnodes);
-    w->vnodes.chains.live = ARENA_ARRAY(arena, struct chain_live, vnodes);
     w->vnodes.vnode = ARENA_ARRAY(arena, struct vnode, vnodes);
     w->vnodes.limits = ARENA_ARRAY(arena, uint64_t, vnodes);
     w->vnodes.raised = ARENA_ARRAY(arena, uint64_t, vnodes);
@@ -191,12 +189,12 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->transfer = ARENA_ARRAY(arena, struct meeting_transfer, vnodes);
     w->silence = ARENA_ARRAY(arena, struct worker_silence, links);
     w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
-    w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, WORKER_WAITS);
+    w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, 1 + WORKER_WAITS);
     w->vnodes.waits = WORKER_WAITS;
     w->vnodes.early = ARENA_ARRAY(arena, struct vnode_early, VNODE_FETCHES * VNODE_FETCH_PIECES);
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
     size->rest = worker_cut(arena, &mark);
-    w->vnodes.chains.log = log_create(arena, config->log_bytes, vnodes, class->window);
+    chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
     size->log = worker_cut(arena, &mark);
     w->vnodes.sessions = session_create(arena, vnodes, class->sessions, class->session_window);
     size->sessions = worker_cut(arena, &mark);
@@ -219,10 +217,8 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
         worker->vnodes.service = service;
         memset(worker->vnodes.served_by, SERVICE_NONE, sizeof worker->vnodes.served_by);
         worker->vnodes.served_by[0] = service_number(service, node_service(config)->name);
-        worker->vnodes.apply_burst = service_burst_of(service);
         for (uint16_t i = WIRE_OP_PUT; !WIRE_OP_IS_READ(i); i++)
-            if (service_accepts_everywhere(service, i))
-                worker->vnodes.accepted[i / 64] |= UINT64_C(1) << i % 64;
+            worker->vnodes.accepted[i] = service_accepts_everywhere(service, i);
         for (uint32_t i = vnodes; i < quotas && service->ops->limit != NULL; i++)
             (void)service->ops->limit(service, i, 0);
     }
@@ -307,9 +303,10 @@ static bool worker_quiet(const struct worker *worker)
 {
     const struct chain_set *chains = &worker->vnodes.chains;
     for (uint32_t i = 0; i < chains->vnodes; i++) {
-        const struct vnode *vnode = &worker->vnodes.vnode[i];
-        const bool ends = (vnode->refuses & VNODE_OUTSIDE) == 0;
-        if (vnode->use == VNODE_IN_CHAIN && ends && vnode->applied != log_last(chains->log, i))
+        const struct chain *chain = &chains->chain[i];
+        const bool ends = (chain->refuses & CHAIN_REFUSES_OUTSIDE) == 0;
+        if (worker->vnodes.vnode[i].use == VNODE_IN_CHAIN && ends &&
+            chain->applied != chain->log.last)
             return false;
     }
     return chain_quiet(chains);

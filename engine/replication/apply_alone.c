@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Entries that are applied alone: those of the engine itself, and requests that may have been
- * answered before.
+ * Applies any entry, also those that the common path (apply.c) leaves alone: entries of the engine
+ * itself, requests that were answered before, and writes that change the service's index.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/replication/apply.h"
+#include "engine/replication/tail.h"
 
 _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
                    TORC_COMMAND_EXPIRES == (int)WIRE_EXPIRES &&
@@ -13,8 +13,9 @@ _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
                    TORC_COMMAND_RESTORES == (int)WIRE_RESTORES,
     "services get them as they are on the wire");
 
-void vnode_command_flags(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry,
-    struct torc_command *command)
+/* An expiry is part of the command, and may be the next that the vnode has to look at. */
+static void vnode_command_flags(struct vnode_set *set, uint32_t vnode,
+    const struct wire_entry *entry, struct torc_command *command)
 {
     const struct wire_request *request = &entry->request;
     command->key = wire_request_key(request);
@@ -28,13 +29,19 @@ void vnode_command_flags(struct vnode_set *set, uint32_t vnode, const struct wir
     vnode_due_at(set, command->expiry_ms);
 }
 
-void vnode_answer_rare(struct vnode_set *set, uint64_t epoch, const struct wire_entry *entry,
-    const struct wire_session *session, const struct torc_answer *answer)
+__attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const struct chain *chain,
+    const struct wire_entry *entry, const struct wire_session *session,
+    const struct torc_answer *answer)
 {
-    const struct vnode_caller caller = vnode_caller_of_entry(entry, session);
+    const struct vnode_caller caller = {
+        .address = {.ip = entry->client_ip, .port = entry->client_port},
+        .class = entry->class,
+        .partition = entry->partition,
+        .session = *session,
+        .number = entry->request.number};
     if (answer->status == TORC_STATUS_FULL)
         COUNT(set->counters->refused_full);
-    vnode_reply_answer(set, epoch, &caller, answer);
+    vnode_reply_answer(set, chain->epoch, &caller, answer);
 }
 
 static uint16_t vnode_verdict_status(enum session_verdict verdict)
@@ -42,9 +49,10 @@ static uint16_t vnode_verdict_status(enum session_verdict verdict)
     return verdict == SESSION_UNKNOWN ? TORC_STATUS_UNKNOWN_SESSION : TORC_STATUS_INVALID;
 }
 
-static void vnode_apply_request(struct vnode_set *set, uint32_t vnode,
+static void vnode_apply_request(struct vnode_set *set, const struct chain *chain,
     const struct wire_entry *entry, struct torc_answer *answer)
 {
+    const uint32_t vnode = chain->vnode;
     const struct wire_request *request = &entry->request;
     struct session *session;
     enum session_verdict verdict = session_apply(set->sessions, vnode, request, &session, answer);
@@ -56,8 +64,13 @@ static void vnode_apply_request(struct vnode_set *set, uint32_t vnode,
         *answer = (struct torc_answer){.status = vnode_verdict_status(verdict)};
         return;
     }
-    struct torc_command command;
-    vnode_entry_command(set, vnode, entry, &command);
+    struct torc_command command =
+        vnode_command(request, entry->hash, entry->sequence + chain->ahead, chain->time_ms);
+    if (TORC_UNLIKELY(request->flags != 0))
+        vnode_command_flags(set, vnode, entry, &command);
+    if (MUTANT(deletes_at_tail_only) && !chain_is_tail(chain) &&
+        command.operation == WIRE_OP_DELETE)
+        command.operation = WIRE_OP_NOOP;
     set->service->ops->apply(set->service, vnode, &command, answer);
     session_applied(set->sessions, vnode, session, request, answer);
 }
@@ -67,14 +80,15 @@ static void vnode_apply_time(struct vnode_set *set, uint32_t vnode, const struct
 {
     const struct torc_command command = {.operation = TORC_OPERATION_TIME,
         .sequence = vnode_service_number(set, vnode, entry->sequence),
-        .time_ms = set->vnode[vnode].time_ms};
+        .time_ms = set->chains.chain[vnode].time_ms};
     struct torc_answer unused;
     if (set->service->ops->due != NULL)
         set->service->ops->apply(set->service, vnode, &command, &unused);
 }
 
 /* What the engine itself does with entries. */
-static void vnode_apply_own(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+static __attribute__((noinline)) void vnode_apply_own(
+    struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const struct wire_request *request = &entry->request;
     struct wire_session session = request->session;
@@ -105,17 +119,18 @@ static void vnode_apply_own(struct vnode_set *set, uint32_t vnode, const struct 
     default:
         answer.status = TORC_STATUS_NO_SERVICE;
     }
-    vnode_answer(set, vnode, entry, &session, &answer);
+    tail_answer(set, &set->chains.chain[vnode], entry, &session, &answer);
 }
 
-void vnode_apply_alone(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+__attribute__((noinline)) void vnode_apply_alone(
+    struct vnode_set *set, struct chain *chain, const struct wire_entry *entry)
 {
-    set->vnode[vnode].time_ms = wire_entry_time(entry);
+    chain->time_ms = wire_entry_time(entry);
     if (entry->request.operation < WIRE_OP_PUT) {
-        vnode_apply_own(set, vnode, entry);
+        vnode_apply_own(set, chain->vnode, entry);
         return;
     }
     struct torc_answer answer;
-    vnode_apply_request(set, vnode, entry, &answer);
-    vnode_answer(set, vnode, entry, &entry->request.session, &answer);
+    vnode_apply_request(set, chain, entry, &answer);
+    tail_answer(set, chain, entry, &entry->request.session, &answer);
 }

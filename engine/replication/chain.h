@@ -59,36 +59,56 @@ enum chain_due {
     CHAIN_DUE_NUMBER = 2, /* up: the commit number, or a joiner's acknowledgement */
 };
 
-/* One vnode. Two cache lines, of which a put touches the first alone: of thousands of vnodes none
- * is in the cache. */
+/* Why a head takes no writes: bits of chain.refuses. */
+enum chain_refuses {
+    CHAIN_REFUSES_TOO_FEW = 2,   /* the chain is shorter than min_members */
+    CHAIN_REFUSES_UNLEASED = 4,  /* it takes them under a lease only (on_loss: empty) */
+    CHAIN_REFUSES_DISK_FULL = 8, /* the disk of a member behind it is full: disk_full.c */
+    CHAIN_REFUSES_OUTSIDE = 16,  /* it is in the chain no more, and keeps what is on its disk */
+    CHAIN_REFUSES_NO_QUOTA = 32, /* its log does not say yet which quota holds: limits.c */
+};
+
+/*
+ * All that a put reads or writes of a vnode, in two cache lines: of thousands of vnodes, none is in
+ * the cache. Always log.released <= applied <= committed <= log.last, but at a joiner.
+ */
 struct chain {
     uint64_t epoch;           /* chain epoch */
-    uint64_t committed;       /* all up to it is committed, as far as is known here */
+    uint64_t committed;       /* commit index, as far as it is known here */
     uint64_t sent;            /* all up to it was sent to the successor at least once */
     uint64_t mark_epoch;      /* of the newest mark: that of the last entry */
     uint32_t link[2];         /* to the successor (CHAIN_DOWN), to the predecessor (CHAIN_UP) */
     uint32_t pending_next[2]; /* next item in the link's list of those with something to send */
     uint16_t class;
     uint16_t partition;
+    uint16_t vnode;      /* its own index */
+    uint16_t generation; /* grows with each change */
     uint8_t position;    /* 0: head; of a joiner: length */
     uint8_t length;      /* full members */
-    uint8_t places;      /* and the joiner */
-    bool pending[2];     /* is in that list */
-    uint8_t special;     /* enum chain_special */
-    uint8_t due[2];      /* enum chain_due */
-    uint16_t generation; /* grows with each change */
-    uint16_t parts_sent; /* of entry sent + 1, when it is large */
+    uint8_t steps;       /* members behind this one, a joiner counted */
+    bool is_tail;
+    bool pending[2]; /* is in the link's list */
+    uint8_t due[2];  /* enum chain_due */
 
-    uint32_t parked; /* first parked entry, or PARK_NONE */
-    uint32_t stalled_next;
-    bool stalled;          /* is in the set's list of those whose next entry waits for log memory */
-    uint64_t scan_awaited; /* the entry whose commit was awaited when chain_scan last looked, */
-    uint64_t scan_ns;      /* and since when it has been that one */
+    struct log_index log;
+    uint64_t applied; /* entries up to it were applied */
+    uint64_t time_ms; /* of the last of them */
+    uint64_t made_ms; /* head: of the newest entry in its log */
+    uint64_t ahead;   /* the service knows an entry by its number plus this: restored.c */
+    union {
+        uint64_t unusual; /* 0 in the common case */
+        struct {
+            uint8_t special;     /* enum chain_special */
+            uint8_t refuses;     /* enum chain_refuses */
+            uint16_t read_first; /* first read that waits for a read index, or VNODE_NO_WAIT */
+            uint32_t parked;     /* first entry that came early, or PARK_NONE */
+        };
+    };
 } __attribute__((aligned(64)));
-static_assert(offsetof(struct chain, parked) == 64, "the first cache line ends here");
 static_assert(sizeof(struct chain) == 128, "two cache lines");
+static_assert(PARK_NONE == 0, "in chain.unusual");
 
-/* What a vnode needs only when its chain changes. */
+/* What a vnode needs only when its chain changes, or something went wrong. */
 struct chain_live {
     uint64_t begun; /* epoch at which the chain began empty */
     uint64_t base;  /* what this member held at the change (rule 5) */
@@ -115,6 +135,11 @@ struct chain_live {
     /* of all */
     bool timed; /* is in the set's list of those that repeat SYNC */
     uint32_t timed_next;
+    uint16_t parts_sent; /* of entry sent + 1, when it is large */
+    bool stalled;        /* is in the set's list of those whose next entry waits for log memory */
+    uint32_t stalled_next;
+    uint64_t scan_awaited; /* the entry whose commit was awaited when chain_scan last looked, */
+    uint64_t scan_ns;      /* and since when it has been that one */
 };
 
 /* All chains of a worker and what they share. */
@@ -147,11 +172,31 @@ static inline bool chain_is_head(const struct chain *chain)
 }
 static inline bool chain_is_tail(const struct chain *chain)
 {
-    return chain->position + 1 == chain->length;
+    return chain->is_tail;
 }
 
-/* Sets one vnode up, with nothing in its log. */
-void chain_init(struct chain *chain, uint16_t class, uint16_t partition);
+/* `places`: the full members and the joiner. */
+static inline void chain_set_position(
+    struct chain *chain, uint8_t position, uint8_t length, uint8_t places)
+{
+    chain->position = position;
+    chain->length = length;
+    chain->steps = (uint8_t)(places - position - 1);
+    chain->is_tail = position + 1 == length;
+}
+
+/* Class and partition, as frames and entries have them. */
+static inline uint32_t chain_partition_word(const struct chain *chain)
+{
+    return wire_partition_word(&chain->class);
+}
+
+/* Cuts chains, `live` and the log from the arena. The arguments are those of log_create. */
+void chain_set_create(struct chain_set *set, struct arena *arena, uint64_t log_bytes,
+    uint32_t vnodes, uint32_t window);
+
+/* Sets a vnode up whose log is empty. */
+void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t partition);
 
 /* ---- chain_change.c ---- */
 
@@ -249,22 +294,14 @@ enum chain_result {
     CHAIN_WITHHELD, /* no memory is free: the packet must not be acknowledged */
 };
 
-/* ---- receive.c ---- from the link `from`; frames that wire_open passed, of the chain's epoch */
-
-/*
- * Commits the next entry at a tail without a joiner, without a copy in the log. True: the caller
- * must apply the entry now. False: call chain_forward instead.
- */
-bool chain_pass(
-    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_entry *entry);
+/* ---- middle.c, out_of_order.c ---- frames of the chain's epoch that came on the link `from` */
 
 enum chain_result chain_forward(
-    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_entry *entry);
+    struct chain_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry);
 enum chain_result chain_forward_part(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_forward_part *part);
 /* A COMMITTED speaks of several vnodes: one call for each. */
-enum chain_result chain_committed(
-    struct chain_set *set, uint32_t vnode, uint32_t from, uint64_t sequence);
+void chain_committed(struct chain_set *set, struct chain *chain, uint32_t from, uint64_t sequence);
 enum chain_result chain_sync(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_sync *sync);
 enum chain_result chain_synced(

@@ -12,7 +12,7 @@
 #include "engine/replication/chain.h"
 #include "engine/replication/chain_internal.h"
 
-void chain_mark(struct chain_set *set, uint32_t vnode, uint64_t epoch)
+__attribute__((noinline)) void chain_mark(struct chain_set *set, uint32_t vnode, uint64_t epoch)
 {
     if (epoch < set->chain[vnode].mark_epoch) {
         COUNT(set->counters->drop_misplaced_entry); /* no correct head creates such an entry */
@@ -49,16 +49,30 @@ uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode)
     return (chain->special & CHAIN_DISK) != 0 ? chain_spares(set, vnode, number) : number;
 }
 
-void chain_init(struct chain *chain, uint16_t class, uint16_t partition)
+void chain_set_create(struct chain_set *set, struct arena *arena, uint64_t log_bytes,
+    uint32_t vnodes, uint32_t window)
 {
+    set->chain = ARENA_ARRAY(arena, struct chain, vnodes);
+    set->live = ARENA_ARRAY(arena, struct chain_live, vnodes);
+    set->log = log_create(arena, log_bytes, vnodes, window,
+        set->chain != NULL ? &set->chain->log : NULL, sizeof *set->chain);
+}
+
+void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t partition)
+{
+    struct chain *chain = &set->chain[vnode];
+    struct chain_live *live = &set->live[vnode];
     *chain = (struct chain){.class = class,
         .partition = partition,
-        .length = 1,
-        .places = 1,
+        .vnode = (uint16_t)vnode,
+        .generation = (uint16_t)(chain->generation + 1),
         .link = {CHAIN_NO_LINK, CHAIN_NO_LINK},
         .pending_next = {CHAIN_NO_ITEM, CHAIN_NO_ITEM},
-        .parked = PARK_NONE,
-        .stalled_next = CHAIN_NO_ITEM};
+        .log = chain->log};
+    chain_set_position(chain, 0, 1, 1);
+    live->marks.count = 0;
+    live->parts_sent = 0;
+    live->scan_awaited = CHAIN_NOTHING_AWAITED;
 }
 
 /* ---- the change ---- */
@@ -89,7 +103,7 @@ static void chain_forget(struct chain_set *set, uint32_t vnode)
     chain_unpend(set, vnode);
     chain_drop_waiting(set, vnode);
     chain->generation++;
-    chain->parts_sent = 0;
+    live->parts_sent = 0;
     chain->due[CHAIN_UP] = chain->due[CHAIN_DOWN] = 0;
     live->serial = live->joined = live->told = live->vouched = 0;
     live->agreed = live->heard = live->counted = live->reported = live->whole = false;
@@ -132,9 +146,8 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     chain_forget(set, vnode);
     chain->special = chain_special_of(chain, place);
     chain->epoch = place->epoch;
-    chain->position = place->position;
-    chain->length = place->length;
-    chain->places = (uint8_t)(place->length + place->joined);
+    chain_set_position(
+        chain, place->position, place->length, (uint8_t)(place->length + place->joined));
     chain->link[CHAIN_UP] = place->link[CHAIN_UP];
     chain->link[CHAIN_DOWN] = place->link[CHAIN_DOWN];
     chain->sent = chain->committed;
@@ -155,7 +168,7 @@ void chain_leave(struct chain_set *set, uint32_t vnode)
     log_begin(set->log, vnode, 0);
     chain->special = CHAIN_CLOSED;
     chain->committed = chain->sent = 0;
-    chain->position = chain->length = chain->places = 1;
+    chain_set_position(chain, 1, 1, 1); /* neither head nor tail */
     chain->link[CHAIN_UP] = chain->link[CHAIN_DOWN] = CHAIN_NO_LINK;
 }
 
@@ -184,7 +197,7 @@ enum chain_result chain_sync(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_sync *sync)
 {
     struct chain *chain = &set->chain[vnode];
-    if ((chain->special & CHAIN_JOINER) != 0 || !chain_from(set, vnode, from, CHAIN_UP))
+    if ((chain->special & CHAIN_JOINER) != 0 || !chain_from(set, chain, from, CHAIN_UP))
         return CHAIN_TAKEN;
     if (sync->committed > log_last(set->log, vnode)) { /* a full member has all that is committed */
         COUNT(set->counters->drop_bad_sync);
@@ -205,7 +218,7 @@ enum chain_result chain_synced(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_synced *synced)
 {
     struct chain *chain = &set->chain[vnode];
-    if ((chain->special & CHAIN_JOINED) != 0 || !chain_from(set, vnode, from, CHAIN_DOWN))
+    if ((chain->special & CHAIN_JOINED) != 0 || !chain_from(set, chain, from, CHAIN_DOWN))
         return CHAIN_TAKEN;
     if ((chain->special & CHAIN_UNSYNCED) == 0)
         return CHAIN_TAKEN; /* a repetition */

@@ -15,29 +15,71 @@ void chain_appended_special(struct chain_set *set, uint32_t vnode);
 /* Notes the first entry of another epoch than those before. */
 void chain_mark(struct chain_set *set, uint32_t vnode, uint64_t epoch);
 
-/* The entry was appended: it is sent on or, at the tail, committed. */
-static inline void chain_appended(
-    struct chain_set *set, uint32_t vnode, const struct wire_entry *entry)
+/* True if the log has memory, and the vnode's window a place, for an entry of so many bytes. */
+static inline __attribute__((always_inline)) bool chain_has_room(
+    struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
-    struct chain *chain = &set->chain[vnode];
+    return !log_window_full(set->log, &chain->log) && log_room(set->log, bytes, chain->steps);
+}
+
+/* Commits the last entry, as a tail does with each one that it has (rule 4, durability memory). */
+static inline void chain_commit_last(struct chain_set *set, struct chain *chain)
+{
+    chain->committed = chain->log.last;
+    if (!chain_is_head(chain))
+        chain_list(set, chain, CHAIN_UP);
+}
+
+/* Call it for each entry that was appended. Sends it on or, at the tail, commits it. */
+static inline __attribute__((always_inline)) void chain_appended(
+    struct chain_set *set, struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
+{
     if (TORC_UNLIKELY(entry->epoch != chain->mark_epoch))
-        chain_mark(set, vnode, entry->epoch);
+        chain_mark(set, chain->vnode, entry->epoch);
     if (TORC_UNLIKELY(chain->special != 0)) {
-        chain_appended_special(set, vnode);
+        chain_appended_special(set, chain->vnode);
         return;
     }
-    if (!chain_is_tail(chain)) {
-        if (TORC_UNLIKELY(!chain_send_now(set, vnode, chain, entry)))
-            chain_pend(set, vnode, CHAIN_DOWN);
-        if (MUTANT(head_commits) && chain_is_head(chain))
-            chain->committed = log_last(set->log, vnode);
-        if (!MUTANT(middle_commits) || chain_is_head(chain))
-            return;
-    }
-    /* "the tail commits what it has" (rule 4, durability memory) */
-    chain->committed = log_last(set->log, vnode);
-    if (!chain_is_head(chain))
-        chain_pend(set, vnode, CHAIN_UP);
+    if (!chain_is_tail(chain) && TORC_UNLIKELY(!chain_send_now(set, chain, entry, bytes)))
+        chain_pend(set, chain->vnode, CHAIN_DOWN);
+    if (chain_is_tail(chain) ||
+        (chain_is_head(chain) ? MUTANT(head_commits) : MUTANT(middle_commits)))
+        chain_commit_last(set, chain);
+}
+
+/* Appends the predecessor's next entry. chain_has_room has just returned true. */
+static inline __attribute__((always_inline)) void chain_append(
+    struct chain_set *set, struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
+{
+    TORC_ASSERT(entry->sequence == chain->log.last + 1 || MUTANT(append_out_of_order) ||
+                MUTANT(duplicate_appended));
+    wire_copy(log_append(set->log, &chain->log, chain->vnode, bytes), entry, bytes);
+    COUNT(set->counters->entries_received);
+    chain_appended(
+        set, chain, entry, bytes); /* as it came: what was just written is slow to read */
+}
+
+/* True if the entry is of the chain's partition. */
+static inline bool chain_has(const struct chain *chain, const struct wire_entry *entry)
+{
+    return wire_partition_word(&entry->class) == chain_partition_word(chain);
+}
+
+/* True if entries may wait for earlier ones: parked, or in fragments. */
+static inline bool chain_waits(const struct chain_set *set, const struct chain *chain)
+{
+    return TORC_UNLIKELY((chain->parked | set->parts.used) != 0);
+}
+
+/* out_of_order.c: keeps an entry that came early; appends what follows the log without a gap. */
+enum chain_result chain_park(
+    struct chain_set *set, struct chain *chain, const struct wire_entry *entry);
+void chain_append_waiting(struct chain_set *set, uint32_t vnode);
+
+/* False for a joiner that has not agreed with the tail yet on what it has. */
+static inline bool chain_takes(const struct chain_set *set, const struct chain *chain)
+{
+    return TORC_LIKELY((chain->special & CHAIN_JOINER) == 0) || set->live[chain->vnode].agreed;
 }
 
 /* Something is due in that direction. */
@@ -60,8 +102,14 @@ static inline bool chain_sends(const struct chain_set *set, uint32_t vnode)
 }
 
 /* Did the frame come from the neighbour in that direction? Counts it if not. */
-bool chain_from(
-    const struct chain_set *set, uint32_t vnode, uint32_t from, enum chain_direction direction);
+static inline bool chain_from(const struct chain_set *set, const struct chain *chain, uint32_t from,
+    enum chain_direction direction)
+{
+    if (TORC_LIKELY(chain->link[direction] == from))
+        return true;
+    COUNT(set->counters->drop_not_neighbour);
+    return false;
+}
 
 /* Up to where all is on the disks of this member and of all before it. */
 uint64_t chain_stored_here(const struct chain_set *set, uint32_t vnode);

@@ -40,7 +40,7 @@ void chain_commit(struct chain_set *set, uint32_t vnode)
         chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_TOLD);
 }
 
-void chain_appended_special(struct chain_set *set, uint32_t vnode)
+__attribute__((noinline)) void chain_appended_special(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
     if ((chain->special & CHAIN_DISK) != 0)

@@ -113,7 +113,7 @@ void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire
         ops->usage(set->service, vnode, &usage);
     /* `applied` counts the later entries of this burst already, but the service has none yet. */
     *digest = (struct vnode_digest){.comparison = entry->request.argument,
-        .number = MUTANT(digest_of_later) ? set->vnode[vnode].applied : entry->sequence,
+        .number = MUTANT(digest_of_later) ? set->chains.chain[vnode].applied : entry->sequence,
         .keys = usage.keys,
         .marked = digest->marked,
         .judged = digest->judged,
@@ -135,7 +135,7 @@ static void digest_step(struct vnode_set *set)
 {
     const struct vnode_digest *digest = &set->digest;
     TORC_ASSERT(digest->what == WIRE_DIGEST_WORKING && digest->vnode != VNODE_NONE);
-    const bool has_changed = set->vnode[digest->vnode].applied != digest->number;
+    const bool has_changed = set->chains.chain[digest->vnode].applied != digest->number;
     if (digest->frozen == NULL && has_changed && !MUTANT(digest_of_now))
         digest_end(set, WIRE_DIGEST_GAVE_WAY);
     else
@@ -185,7 +185,7 @@ bool vnode_asks_to_leave(const struct vnode_set *set, uint32_t vnode)
 bool vnode_digest_wants_snapshot(const struct vnode_set *set, uint32_t vnode, uint64_t common)
 {
     const struct log_stream *log = set->chains.log;
-    for (uint64_t i = 1; common == 0 && i <= set->vnode[vnode].applied; i++)
+    for (uint64_t i = 1; common == 0 && i <= set->chains.chain[vnode].applied; i++)
         if (vnode_is_digest_mark(log_entry(log, vnode, i)))
             return !MUTANT(differing_replays);
     return false;

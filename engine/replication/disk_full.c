@@ -38,17 +38,17 @@ enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_
         full_say(set, vnode);
         return CHAIN_TAKEN;
     }
-    set->vnode[vnode].refuses |= VNODE_DISK_FULL;
+    set->chains.chain[vnode].refuses |= CHAIN_REFUSES_DISK_FULL;
     set->disk->vnode[vnode].full_ns = set->chains.now_ns;
     return CHAIN_TAKEN;
 }
 
 void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     if (set->no_space && !chain_is_head(&set->chains.chain[vnode]))
         full_say(set, vnode);
-    if ((state->refuses & VNODE_DISK_FULL) != 0 &&
+    if ((chain->refuses & CHAIN_REFUSES_DISK_FULL) != 0 &&
         set->chains.now_ns - set->disk->vnode[vnode].full_ns >= FULL_FORGET_NS)
-        state->refuses &= (uint8_t)~VNODE_DISK_FULL;
+        chain->refuses &= (uint8_t)~CHAIN_REFUSES_DISK_FULL;
 }

@@ -122,7 +122,8 @@ enum chain_result chain_stored(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_stored *stored)
 {
     struct chain_live *live = &set->live[vnode];
-    if ((set->chain[vnode].special & CHAIN_JOINER) != 0 || !chain_from(set, vnode, from, CHAIN_UP))
+    if ((set->chain[vnode].special & CHAIN_JOINER) != 0 ||
+        !chain_from(set, &set->chain[vnode], from, CHAIN_UP))
         return CHAIN_TAKEN;
     if (stored->sequence <= live->vouched)
         return CHAIN_TAKEN; /* a repetition */
@@ -146,10 +147,11 @@ void chain_restore_begin(
 int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const uint32_t bytes = wire_entry_bytes(entry);
-    if (log_window_full(set->log, vnode) || !log_room(set->log, bytes, 0, 1))
+    struct chain *chain = &set->chain[vnode];
+    if (log_window_full(set->log, &chain->log) || !log_room(set->log, bytes, 0))
         return -TORC_ENOMEM;
-    memcpy(log_append(set->log, vnode, bytes), entry, bytes);
-    if (entry->epoch != set->chain[vnode].mark_epoch)
+    memcpy(log_append(set->log, &chain->log, chain->vnode, bytes), entry, bytes);
+    if (entry->epoch != chain->mark_epoch)
         chain_mark(set, vnode, entry->epoch);
     return 0;
 }

@@ -12,8 +12,10 @@
 bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
     return state->gave_up == 0 &&
-           (state->refuses == 0 || (state->refuses == VNODE_LEASED && set->chains.lease)) &&
+           (chain->refuses == 0 ||
+               (chain->refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease)) &&
            vnode_may_append(set, vnode);
 }
 
@@ -21,17 +23,18 @@ bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
 static uint64_t time_of_vnode(struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
     if (state->use != VNODE_IN_CHAIN || !chain_is_head(&set->chains.chain[vnode]))
         return UINT64_MAX;
     const uint64_t due_ms = set->service->ops->due(set->service, vnode);
     if (due_ms == 0)
         return UINT64_MAX;
-    const uint64_t next_ms = state->made_ms + VNODE_TIME_MS;
+    const uint64_t next_ms = chain->made_ms + VNODE_TIME_MS;
     const uint64_t at_ms = due_ms > next_ms ? due_ms : next_ms;
     if (at_ms > set->time_ms)
         return at_ms;
-    const bool under_way = log_last(set->chains.log, vnode) > state->applied;
-    if ((under_way && state->made_ms >= due_ms) || !vnode_may_append_unasked(set, vnode) ||
+    const bool under_way = log_last(set->chains.log, vnode) > chain->applied;
+    if ((under_way && chain->made_ms >= due_ms) || !vnode_may_append_unasked(set, vnode) ||
         MUTANT(time_never_added))
         return set->time_ms + VNODE_TIME_MS;
     struct wire_request request = {.length = sizeof request, .operation = WIRE_OP_TIME};
@@ -66,7 +69,7 @@ bool vnode_time_matters(
     if (due_ms == 0 || due_ms > then_ms || MUTANT(due_is_clean))
         return false;
     struct torc_command command =
-        vnode_command(request, vnode_usual_hash(request), 0, set->vnode[vnode].time_ms);
+        vnode_command(request, vnode_usual_hash(request), 0, set->chains.chain[vnode].time_ms);
     struct torc_answer now = {0}, then = {0};
     uint8_t none[1];
     ops->read(set->service, vnode, &command, none, 0, &now);

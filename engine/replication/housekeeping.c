@@ -7,7 +7,7 @@
 
 static void vnode_scan_sessions(struct vnode_set *set, uint32_t vnode)
 {
-    if (set->ring != NULL && set->vnode[vnode].refuses == 0 &&
+    if (set->ring != NULL && set->chains.chain[vnode].refuses == 0 &&
         chain_is_head(&set->chains.chain[vnode]))
         vnode_close_idle(set, vnode, (uint64_t)set->ring->class[0].session_idle_ms * 1000000);
 }
@@ -70,7 +70,7 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_scan_rare(set, vnode);
         if (TORC_UNLIKELY((set->chains.chain[vnode].special & CHAIN_JOINED) != 0))
             vnode_joiner_scan(set, vnode);
-        if (TORC_UNLIKELY(set->vnode[vnode].read_first != VNODE_NONE))
+        if (TORC_UNLIKELY(set->chains.chain[vnode].read_first != VNODE_NO_WAIT))
             vnode_waits_ask(set, vnode);
         vnode_scan_lease(set, vnode);
         if (set->vnode[vnode].durable)

@@ -25,7 +25,7 @@ void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, ui
     live->agreed = true;
     live->heard = false;
     chain->sent = number;
-    chain->parts_sent = 0;
+    live->parts_sent = 0;
     chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_TOLD);
 }
 
@@ -42,7 +42,7 @@ enum chain_result chain_joined(
 {
     struct chain *chain = &set->chain[vnode];
     struct chain_live *live = &set->live[vnode];
-    if ((chain->special & CHAIN_JOINED) == 0 || !chain_from(set, vnode, from, CHAIN_DOWN))
+    if ((chain->special & CHAIN_JOINED) == 0 || !chain_from(set, chain, from, CHAIN_DOWN))
         return CHAIN_TAKEN;
     if (!live->agreed || joined->serial != live->serial) {
         /* The agreement that it belongs to is void. A snapshot of it is needed no more. */
@@ -58,12 +58,12 @@ enum chain_result chain_joined(
     if (!live->heard) { /* the joiner ignored what was sent before it agreed */
         live->heard = true;
         chain->sent = joined->number;
-        chain->parts_sent = 0;
+        live->parts_sent = 0;
         chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_TOLD);
     }
     if (chain->sent < live->joined) {
         chain->sent = live->joined;
-        chain->parts_sent = 0;
+        live->parts_sent = 0;
     }
     chain_commit(set, vnode);
     return CHAIN_TAKEN;

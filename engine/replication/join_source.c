@@ -104,7 +104,7 @@ struct vnode_frozen *vnode_frozen_begin(
 {
     vnode_digest_make_way(set, vnode, for_whom);
     struct vnode_frozen *frozen = frozen_place(set, vnode, for_whom);
-    const uint64_t number = set->vnode[vnode].applied;
+    const uint64_t number = set->chains.chain[vnode].applied;
     const uint64_t known = vnode_service_number(set, vnode, number);
     const struct torc_service_ops *ops = set->service->ops;
     if (frozen == NULL || ops->freeze == NULL || ops->freeze(set->service, vnode, known) != 0)
@@ -121,8 +121,8 @@ struct vnode_frozen *vnode_frozen_begin(
         .touched_ns = set->chains.now_ns,
         .marks = set->chains.live[vnode].marks,
         .limits = set->limits[vnode],
-        .time_ms = set->vnode[vnode].time_ms,
-        .ahead = set->vnode[vnode].ahead,
+        .time_ms = set->chains.chain[vnode].time_ms,
+        .ahead = set->chains.chain[vnode].ahead,
         .raised = set->raised[vnode]};
     marks_cut(&frozen->marks, number);
     if (for_whom == VNODE_FOR_JOINER)

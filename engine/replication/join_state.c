@@ -22,7 +22,7 @@ static void look_at_whole(const struct vnode_set *set, uint32_t vnode, struct vn
     const struct chain_live *live = &set->chains.live[vnode];
     const struct link *link = &set->chains.link[set->chains.chain[vnode].link[CHAIN_UP]];
     const uint64_t last = log_last(set->chains.log, vnode);
-    out->mark += set->vnode[vnode].applied;
+    out->mark += set->chains.chain[vnode].applied;
     if (set->vnode[vnode].durable && (!live->durable || live->stored < last))
         out->awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
     else if (link->in_flight > 0 || link->backoff > 0)

@@ -57,10 +57,11 @@ static void join_unlist(struct vnode_set *set, uint32_t vnode)
 static void join_void(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     chain_join_drop(&set->chains, vnode, set->chains.live[vnode].serial, 0);
     vnode_disk_void(set, vnode);
     set->chains.live[vnode].agreed = false;
-    state->applied = 0;
+    chain->applied = 0;
     state->join = VNODE_JOIN_CLEAR;
 }
 
@@ -72,6 +73,7 @@ static void join_void(struct vnode_set *set, uint32_t vnode)
 static bool join_mend(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     struct chain_live *live = &set->chains.live[vnode];
     struct vnode_fetch *fetch = fetch_of(set, vnode);
     if (fetch == NULL || fetch->since == 0 || state->join == VNODE_JOIN_CLEAR)
@@ -86,7 +88,7 @@ static bool join_mend(struct vnode_set *set, uint32_t vnode)
     live->agreed = false;
     live->marks = fetch->since_marks;
     set->chains.chain[vnode].mark_epoch = marks_newest(&live->marks);
-    state->applied = fetch->since;
+    chain->applied = fetch->since;
     state->join = VNODE_JOIN_MEND;
     return true;
 }
@@ -185,7 +187,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
         return;
     ask->serial = live->serial;
     ask->last = log_last(set->chains.log, vnode);
-    ask->applied = set->vnode[vnode].applied;
+    ask->applied = set->chains.chain[vnode].applied;
     ask->marks = marks;
     ask->reserved = 0;
     memcpy(ask + 1, live->marks.mark, marks * sizeof(struct wire_mark));
@@ -194,7 +196,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
 
 static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
 {
-    if (agreed->number < set->vnode[vnode].applied ||
+    if (agreed->number < set->chains.chain[vnode].applied ||
         agreed->number > log_last(set->chains.log, vnode)) {
         COUNT(set->counters->drop_bad_sync);
         return;
@@ -212,6 +214,7 @@ static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_j
 {
     struct vnode_fetch *fetch = fetch_of(set, vnode);
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     TORC_ASSERT(fetch != NULL);
     *fetch = (struct vnode_fetch){.vnode = vnode,
         .snapshot = agreed->snapshot,
@@ -221,13 +224,13 @@ static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_j
         .begun_ns = set->chains.now_ns,
         .part = WIRE_SNAPSHOT_MARKS};
     if (agreed->verdict == WIRE_JOIN_DELTA) {
-        fetch->since = state->applied;
+        fetch->since = chain->applied;
         fetch->since_marks = set->chains.live[vnode].marks;
         marks_cut(&fetch->since_marks, fetch->since);
     }
     chain_join_drop(&set->chains, vnode, agreed->serial, agreed->number);
     vnode_disk_void(set, vnode);
-    state->applied = agreed->number; /* nothing is applied before the snapshot is complete */
+    chain->applied = agreed->number; /* nothing is applied before the snapshot is complete */
     state->join = VNODE_JOIN_EMPTY;
     join_at(set, vnode, set->chains.now_ns);
 }
@@ -236,7 +239,7 @@ static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_j
 static bool join_can_build(
     const struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
 {
-    const uint64_t applied = set->vnode[vnode].applied;
+    const uint64_t applied = set->chains.chain[vnode].applied;
     return applied != 0 && applied <= agreed->number && set->service->ops->restore_since != NULL;
 }
 
@@ -379,7 +382,7 @@ static int piece_restore_vnode(
         (record.limits != 0 && !wire_limits_are_sane(record.limits)) ||
         !vnode_raise_taken(set, vnode, number, &record))
         return -TORC_EINVAL;
-    set->vnode[vnode].time_ms = record.time;
+    set->chains.chain[vnode].time_ms = record.time;
     vnode_limits_set(set, vnode, record.limits);
     return 0;
 }

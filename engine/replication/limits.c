@@ -34,7 +34,7 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
     const struct torc_service_ops *ops = set->service->ops;
     set->limits[vnode] = limits;
     if (limits != 0)
-        set->vnode[vnode].refuses &= (uint8_t)~VNODE_UNSAID;
+        set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
     if (ops->limit == NULL || set->vnode[vnode].rests)
         return true;
     if (!ops->limit(set->service, vnode, limits_blocks(set, vnode, limits)))
@@ -137,7 +137,7 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
         return false;
     /* A service may make a long record of a short command. */
     const uint64_t most = 2 * (uint64_t)(TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX);
-    const uint64_t entries = log_last(set->chains.log, vnode) - set->vnode[vnode].applied;
+    const uint64_t entries = log_last(set->chains.log, vnode) - set->chains.chain[vnode].applied;
     set->service->ops->usage(set->service, vnode, &usage);
     return usage.bytes + entries * most > usage.quota;
 }
@@ -146,7 +146,7 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
 static bool limits_in_flight(const struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;
-    for (uint64_t i = set->vnode[vnode].applied + 1; i <= log_last(log, vnode); i++)
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++)
         if (log_entry(log, vnode, i)->request.operation == WIRE_OP_LIMITS)
             return !MUTANT(limit_repeated);
     return false;
@@ -155,11 +155,13 @@ static bool limits_in_flight(const struct vnode_set *set, uint32_t vnode)
 static bool limits_may_change(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
     /* A chain that is too short for clients' writes may have to lower its quota to grow. */
-    const uint8_t refuses = state->refuses & (uint8_t) ~(VNODE_TOO_FEW | VNODE_UNSAID);
+    const uint8_t refuses =
+        chain->refuses & (uint8_t) ~(CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_NO_QUOTA);
     return set->ring != NULL && set->service->ops->limit != NULL && state->gave_up == 0 &&
            chain_is_head(&set->chains.chain[vnode]) &&
-           (refuses == 0 || (refuses == VNODE_LEASED && set->chains.lease));
+           (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
 }
 
 /* Returns the blocks that a vnode may use: its own quota or the ring's, whichever is higher, since

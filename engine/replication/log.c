@@ -47,7 +47,8 @@ static void log_limits(struct log_stream *log)
     }
 }
 
-struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window)
+struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window,
+    struct log_index *first, size_t stride)
 {
     TORC_ASSERT(window != 0 && (window & (window - 1)) == 0 && window <= LOG_WINDOW_MAX);
     TORC_ASSERT(vnodes <= LOG_VNODES_MAX);
@@ -58,19 +59,21 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
     uint32_t segments = (uint32_t)((bytes - (uint64_t)large * LOG_LARGE_BYTES) / LOG_SEGMENT_BYTES);
     uint64_t memory_bytes =
         (uint64_t)segments * LOG_SEGMENT_BYTES + (uint64_t)large * LOG_LARGE_BYTES;
-    size_t stride = sizeof(struct log_vnode) + window * sizeof(uint32_t);
-    stride = (stride + ARENA_ALIGN - 1) / ARENA_ALIGN * ARENA_ALIGN; /* begins a cache line */
+    /* A cache line more, so that the same slots of all vnodes do not compete for a set of the
+     * cache. */
+    const size_t handles = window + ARENA_ALIGN / sizeof(uint32_t);
 
     struct log_stream *log = ARENA_ARRAY(arena, struct log_stream, 1);
     uint8_t *memory = ARENA_ARRAY(arena, uint8_t, memory_bytes);
-    uint8_t *index = ARENA_ARRAY(arena, uint8_t, vnodes * stride);
+    uint32_t *handle = ARENA_ARRAY(arena, uint32_t, vnodes * handles);
     uint32_t *live = ARENA_ARRAY(arena, uint32_t, segments);
     uint32_t *free = ARENA_ARRAY(arena, uint32_t, segments);
     uint32_t *large_free = ARENA_ARRAY(arena, uint32_t, large);
     if (log == NULL)
         return NULL;
     *log = (struct log_stream){.memory = memory,
-        .index = index,
+        .index = (uint8_t *)first,
+        .end = LOG_SEGMENT_BYTES,
         .live = live,
         .free = free,
         .large_free = large_free,
@@ -80,6 +83,8 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
         .segments = segments,
         .large_slots = large,
         .large_first = segments << (LOG_SEGMENT_SHIFT - 3)};
+    for (uint32_t i = 0; i < vnodes; i++)
+        *log_index(log, i) = (struct log_index){.handle = handle + i * handles};
     for (uint32_t i = segments; i-- > 1;) /* segment 0 is current, 1 the next */
         free[log->free_count++] = i;
     for (uint32_t i = large; i-- > 0;)
@@ -90,19 +95,19 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
 
 /* ---- large entries ---- */
 
-bool log_room_large(const struct log_stream *log, uint32_t steps)
+bool log_room_large(const struct log_stream *log, uint32_t bytes, uint32_t steps)
 {
+    TORC_ASSERT(bytes <= WIRE_ENTRY_BYTES_MAX);
     return log->large_slots - log->large_free_count < log->large_limit[steps];
 }
 
-struct log_record *log_take_large(struct log_stream *log)
+uint64_t log_take_large(struct log_stream *log)
 {
     TORC_ASSERT(log->large_free_count != 0);
     uint64_t slot = log->large_free[--log->large_free_count];
     if (MUTANT(large_slot_twice))
         slot = 0;
-    return (struct log_record *)(log->memory + (uint64_t)log->large_first * WIRE_ALIGN +
-                                 slot * LOG_LARGE_BYTES);
+    return (uint64_t)log->large_first * WIRE_ALIGN + slot * LOG_LARGE_BYTES;
 }
 
 void log_give_large(struct log_stream *log, uint32_t handle)
@@ -114,32 +119,38 @@ void log_give_large(struct log_stream *log, uint32_t handle)
 
 /* ---- segments ---- */
 
-void log_segment_free(struct log_stream *log, uint32_t segment)
+/* The segment that is being filled. */
+static uint32_t log_current(const struct log_stream *log)
 {
-    if (segment == log->current)
-        log->fill = 0;
+    return (uint32_t)(log->end >> LOG_SEGMENT_SHIFT) - 1;
+}
+
+__attribute__((noinline)) void log_segment_free(struct log_stream *log, uint32_t segment)
+{
+    if (segment == log_current(log))
+        log->next = log->end - LOG_SEGMENT_BYTES;
     else
         log->free[log->free_count++] = segment;
 }
 
 static void log_segment_open(struct log_stream *log)
 {
-    TORC_ASSERT(log->free_count != 0 && log->live[log->current] != 0);
-    log->current = log->free[--log->free_count];
-    log->fill = 0;
+    TORC_ASSERT(log->free_count != 0 && log->live[log_current(log)] != 0);
+    log->next = (uint64_t)log->free[--log->free_count] << LOG_SEGMENT_SHIFT;
+    log->end = log->next + LOG_SEGMENT_BYTES;
 }
 
 void log_release(struct log_stream *log, uint32_t vnode, uint64_t sequence)
 {
-    struct log_vnode *index = log_vnode(log, vnode);
+    struct log_index *index = log_index(log, vnode);
     TORC_ASSERT(sequence <= index->last);
     while (index->released < sequence)
-        (void)log_release_next(log, vnode);
+        (void)log_release_next(log, index);
 }
 
 void log_cut(struct log_stream *log, uint32_t vnode, uint64_t sequence)
 {
-    struct log_vnode *index = log_vnode(log, vnode);
+    struct log_index *index = log_index(log, vnode);
     TORC_ASSERT(sequence >= index->released);
     while (index->last > sequence)
         (void)log_give(log, index->handle[index->last-- & log->mask]);
@@ -147,7 +158,7 @@ void log_cut(struct log_stream *log, uint32_t vnode, uint64_t sequence)
 
 void log_begin(struct log_stream *log, uint32_t vnode, uint64_t sequence)
 {
-    struct log_vnode *index = log_vnode(log, vnode);
+    struct log_index *index = log_index(log, vnode);
     TORC_ASSERT(index->last == index->released);
     index->last = index->released = sequence;
 }
@@ -157,15 +168,15 @@ void log_begin(struct log_stream *log, uint32_t vnode, uint64_t sequence)
 /* The sealed segment with the fewest live bytes. */
 static uint32_t log_segment_sparsest(const struct log_stream *log)
 {
-    uint32_t found = log->current;
+    uint32_t found = log_current(log);
     uint32_t fewest = UINT32_MAX;
     for (uint32_t i = 0; i < log->segments; i++) {
-        if (log->live[i] != 0 && log->live[i] < fewest && i != log->current) {
+        if (log->live[i] != 0 && log->live[i] < fewest && i != log_current(log)) {
             fewest = log->live[i];
             found = i;
         }
     }
-    TORC_ASSERT(found != log->current);
+    TORC_ASSERT(found != log_current(log));
     return found;
 }
 
@@ -173,21 +184,23 @@ static uint32_t log_segment_sparsest(const struct log_stream *log)
  * be a later one, elsewhere; and if none has it, what the slot says is of the past. */
 static bool log_record_live(const struct log_stream *log, const struct log_record *record)
 {
-    const struct log_vnode *index = log_vnode(log, record->vnode);
+    const struct log_index *index = log_index(log, record->vnode);
     uint64_t first = index->released + 1;
     uint64_t number = first + ((record->slot - first) & log->mask);
-    return number <= index->last && index->handle[record->slot] == log_handle(log, record);
+    return number <= index->last &&
+           index->handle[record->slot] ==
+               log_handle((uint64_t)((const uint8_t *)record - log->memory));
 }
 
 static void log_record_move(struct log_stream *log, const struct log_record *record)
 {
-    if (log->fill + record->bytes > LOG_SEGMENT_BYTES)
+    if (log->next + record->bytes > log->end)
         log_segment_open(log);
-    struct log_record *to = log_take(log, record->bytes);
-    memcpy(to, record, record->bytes);
+    const uint64_t to = log_take(log, record->bytes);
+    memcpy(log->memory + to, record, record->bytes);
     if (!MUTANT(compaction_forgets))
-        log_vnode(log, to->vnode)->handle[to->slot] = log_handle(log, to);
-    log->moved += to->bytes;
+        log_index(log, record->vnode)->handle[record->slot] = log_handle(to);
+    log->moved += record->bytes;
 }
 
 /* Moves the live records of the sparsest segment to where new ones go. */
@@ -205,11 +218,11 @@ static void log_compact(struct log_stream *log)
     }
 }
 
-void log_room_make(struct log_stream *log, uint32_t bytes)
+__attribute__((noinline)) void log_room_make(struct log_stream *log, uint32_t bytes)
 {
     if (log->free_count < 2)
         log_compact(log);
-    if (log->fill + bytes > LOG_SEGMENT_BYTES)
+    if (log->next + bytes > log->end)
         log_segment_open(log);
     TORC_ASSERT(log->free_count != 0);
 }

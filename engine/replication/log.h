@@ -10,7 +10,7 @@
  *
  *   segment   | record | record | record | ... | unused: less than the next record wanted |
  *   record    prefix: bytes, vnode, slot | entry, padded to 8 with zeros
- *   index     per vnode: last | released | handle[window], by number & (window - 1)
+ *   index     per vnode: last | released | handles, by number & (window - 1)
  *   handle    (entry - memory) / 8; at or above large_first: in a large slot
  *
  * Context: the worker that owns it.
@@ -35,46 +35,56 @@ static_assert(LOG_SEGMENT_BYTES == 1u << LOG_SEGMENT_SHIFT, "shift");
 
 struct log_stream;
 
+/* Where the entries of one vnode lie. Its owner keeps it beside what else a write needs. */
+struct log_index {
+    uint64_t last;     /* highest number appended */
+    uint64_t released; /* last - released is at most the window */
+    uint32_t *handle;  /* [window] */
+};
+
 /*
  * A stream of about `bytes` of memory (log_bytes_min at least) for `vnodes` vnodes with at most
  * `window` (a power of 2, to LOG_WINDOW_MAX) unreleased entries each. Half of the bytes is for
- * large entries. Beside them the index takes 16 + 4 * window bytes a vnode, rounded up to whole
- * cache lines, and each segment and slot 8 or 4. NULL when the arena only counts. log_bytes_min is
+ * large entries. Beside them a vnode's handles take 4 * window bytes and a cache line, and each
+ * segment and slot 8 or 4. Sets up the vnodes' indexes, which lie `stride` bytes apart from `first`
+ * on. NULL when the arena only counts. log_bytes_min is
  * the least that holds one of the largest entries for each place in the longest chain.
  */
 uint64_t log_bytes_min(void);
-struct log_stream *log_create(
-    struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window);
+struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window,
+    struct log_index *first, size_t stride);
+
+static inline struct log_index *log_index(const struct log_stream *log, uint32_t vnode);
 
 /*
- * Is there room for an entry of `bytes` from a member at `position` (0: head) of a chain of
- * `length`, a joiner counted? Who is nearer the tail may use more: each step away from it a
+ * Is there room for an entry of `bytes` from a member that has `steps` members behind it, a joiner
+ * counted? Who is nearer the tail may use more: each step away from it a
  * sixteenth less, but always at least one largest entry less. So streams that wait for each other
  * never all stand still (the structured buffer pool of Merlin and Schweitzer, 1980): a member that
  * is refused room holds an entry of a member's at least as near its tail, which waits, if it does,
  * for one that is nearer still; and a tail waits for nobody. Separate accounts for small and large
  * entries. Moves entries where that makes room: those of one segment at most in a call.
  */
-static inline bool log_room(
-    struct log_stream *log, uint32_t bytes, uint32_t position, uint32_t length);
+static inline bool log_room(struct log_stream *log, uint32_t bytes, uint32_t steps);
 
 /*
  * Counts the next entry of a vnode as appended and released at once, without a place for it. False,
  * and nothing changed: `sequence` is not the next, or there are entries that are not released.
  */
-static inline bool log_pass(struct log_stream *log, uint32_t vnode, uint64_t sequence);
+static inline bool log_pass(struct log_index *index, uint64_t sequence);
 
 /*
  * Room for the next entry (number log_last + 1) of a vnode: `bytes` unpadded, 8-aligned, padding
  * zeroed. Requires log_room(..) just before and a window that is not full. The entry counts as
  * appended at once; the caller fills it in before it calls anything else of the log.
  */
-static inline struct wire_entry *log_append(struct log_stream *log, uint32_t vnode, uint32_t bytes);
+static inline struct wire_entry *log_append(
+    struct log_stream *log, struct log_index *index, uint16_t vnode, uint32_t bytes);
 
 /* Highest number appended; highest released. last - released is at most the window. */
 static inline uint64_t log_last(const struct log_stream *log, uint32_t vnode);
 static inline uint64_t log_released(const struct log_stream *log, uint32_t vnode);
-static inline bool log_window_full(const struct log_stream *log, uint32_t vnode);
+static inline bool log_window_full(const struct log_stream *log, const struct log_index *index);
 
 /* The entry of a number in (released, last]. Valid until the next log_append or log_room of the
  * stream. */
@@ -86,7 +96,8 @@ void log_release(struct log_stream *log, uint32_t vnode, uint64_t sequence);
 
 /* Releases the next entry, of which there must be one. It stays where it is until the next
  * log_append or log_room of the stream. */
-static inline const struct wire_entry *log_release_next(struct log_stream *log, uint32_t vnode);
+static inline const struct wire_entry *log_release_next(
+    struct log_stream *log, struct log_index *index);
 
 /* Is so little of the stream in use that entries which nobody needs may stay for a while? */
 static inline bool log_roomy(const struct log_stream *log);
@@ -113,23 +124,16 @@ struct log_record {
 };
 static_assert(sizeof(struct log_record) % WIRE_ALIGN == 0, "entries are 8-aligned");
 
-/* Where the entries of one vnode lie. */
-struct log_vnode {
-    uint64_t last;
-    uint64_t released;
-    uint32_t handle[];
-};
-
 struct log_stream {
     uint8_t *memory;
-    uint8_t *index; /* vnodes times log_vnode, index_stride apart */
+    uint8_t *index; /* vnodes times log_index, index_stride apart */
     uint32_t *live; /* per segment: bytes of live records; 0: free, or current and empty */
     size_t index_stride;
     uint64_t used; /* live bytes in segments */
     uint32_t mask; /* window - 1 */
     uint32_t vnodes;
-    uint32_t current; /* the segment being filled */
-    uint32_t fill;    /* bytes of it that are taken */
+    uint64_t next; /* where in `memory` the next record goes */
+    uint64_t end;  /* of the segment that is being filled */
     uint32_t free_count;
     uint32_t segments;
     uint32_t *free; /* stack of free segments; one is always left for moving entries */
@@ -143,14 +147,14 @@ struct log_stream {
     uint32_t large_limit[LOG_CLASSES]; /* large slots, likewise */
 };
 
-bool log_room_large(const struct log_stream *log, uint32_t steps);
-struct log_record *log_take_large(struct log_stream *log);
+bool log_room_large(const struct log_stream *log, uint32_t bytes, uint32_t steps);
+uint64_t log_take_large(struct log_stream *log);
 /* Makes the current segment have `bytes` left. There is room by account. */
 void log_room_make(struct log_stream *log, uint32_t bytes);
 
-static inline struct log_vnode *log_vnode(const struct log_stream *log, uint32_t vnode)
+static inline struct log_index *log_index(const struct log_stream *log, uint32_t vnode)
 {
-    return (struct log_vnode *)(log->index + vnode * log->index_stride);
+    return (struct log_index *)(log->index + vnode * log->index_stride);
 }
 
 static inline uint32_t log_record_bytes(uint32_t entry_bytes)
@@ -160,26 +164,24 @@ static inline uint32_t log_record_bytes(uint32_t entry_bytes)
 
 static inline uint64_t log_last(const struct log_stream *log, uint32_t vnode)
 {
-    return log_vnode(log, vnode)->last;
+    return log_index(log, vnode)->last;
 }
 
 static inline uint64_t log_released(const struct log_stream *log, uint32_t vnode)
 {
-    return log_vnode(log, vnode)->released;
+    return log_index(log, vnode)->released;
 }
 
-static inline bool log_pass(struct log_stream *log, uint32_t vnode, uint64_t sequence)
+static inline bool log_pass(struct log_index *index, uint64_t sequence)
 {
-    struct log_vnode *index = log_vnode(log, vnode);
     if (TORC_UNLIKELY(index->last != index->released || sequence != index->last + 1))
         return false;
     index->last = index->released = sequence;
     return true;
 }
 
-static inline bool log_window_full(const struct log_stream *log, uint32_t vnode)
+static inline bool log_window_full(const struct log_stream *log, const struct log_index *index)
 {
-    const struct log_vnode *index = log_vnode(log, vnode);
     return index->last - index->released > log->mask;
 }
 
@@ -191,7 +193,7 @@ static inline bool log_roomy(const struct log_stream *log)
 static inline const struct wire_entry *log_entry(
     const struct log_stream *log, uint32_t vnode, uint64_t sequence)
 {
-    const struct log_vnode *index = log_vnode(log, vnode);
+    const struct log_index *index = log_index(log, vnode);
     TORC_ASSERT(sequence > index->released && sequence <= index->last);
     uint64_t handle = index->handle[sequence & log->mask];
     return (const struct wire_entry *)(log->memory + handle * WIRE_ALIGN);
@@ -203,79 +205,80 @@ void log_segment_free(struct log_stream *log, uint32_t segment);
 
 static inline void log_segment_give(struct log_stream *log, uint32_t segment, uint32_t bytes)
 {
-    TORC_ASSERT(log->live[segment] >= bytes);
-    if (TORC_UNLIKELY((log->live[segment] -= bytes) == 0))
-        log_segment_free(log, segment);
+    const int32_t live = (int32_t)(log->live[segment] -= bytes);
+    if (TORC_LIKELY(live > 0))
+        return;
+    TORC_ASSERT(live == 0);
+    log_segment_free(log, segment);
 }
 
-/* The entry of a handle lives no longer. */
+/* Frees the record of a handle, and returns its entry. */
 static inline const struct wire_entry *log_give(struct log_stream *log, uint32_t handle)
 {
     const struct log_record *record =
         (const struct log_record *)(log->memory + (uint64_t)handle * WIRE_ALIGN) - 1;
-    if (TORC_UNLIKELY(handle >= log->large_first)) {
+    const uint32_t bytes = record->bytes;
+    if (TORC_UNLIKELY(bytes > LOG_SMALL_BYTES)) {
         log_give_large(log, handle);
     } else {
-        log->used -= record->bytes;
-        log_segment_give(log, handle >> (LOG_SEGMENT_SHIFT - 3), record->bytes);
+        log->used -= bytes;
+        log_segment_give(log, handle >> (LOG_SEGMENT_SHIFT - 3), bytes);
     }
     return (const struct wire_entry *)(record + 1);
 }
 
-static inline const struct wire_entry *log_release_next(struct log_stream *log, uint32_t vnode)
+static inline const struct wire_entry *log_release_next(
+    struct log_stream *log, struct log_index *index)
 {
-    struct log_vnode *index = log_vnode(log, vnode);
     TORC_ASSERT(index->released < index->last);
     return log_give(log, index->handle[++index->released & log->mask]);
 }
 
-static inline bool log_room(
-    struct log_stream *log, uint32_t bytes, uint32_t position, uint32_t length)
+static inline bool log_room(struct log_stream *log, uint32_t bytes, uint32_t steps)
 {
-    uint32_t wanted = log_record_bytes(bytes);
-    uint32_t steps = length - 1 - position;
-    TORC_ASSERT(steps < LOG_CLASSES && bytes <= WIRE_ENTRY_BYTES_MAX);
+    const uint32_t wanted = log_record_bytes(bytes);
+    TORC_ASSERT(steps < LOG_CLASSES);
     if (TORC_UNLIKELY(wanted > LOG_SMALL_BYTES))
-        return log_room_large(log, steps);
+        return log_room_large(log, bytes, steps);
     if (TORC_UNLIKELY(log->used + wanted > log->limit[steps]))
         return false;
-    if (TORC_UNLIKELY(log->fill + wanted > LOG_SEGMENT_BYTES))
+    if (TORC_UNLIKELY(log->next + wanted > log->end))
         log_room_make(log, wanted);
     return true;
 }
 
-/* The next `bytes` of the current segment, which has them. */
-static inline struct log_record *log_take(struct log_stream *log, uint32_t bytes)
+/* Takes the next `bytes` of the current segment, which has them. Returns where they begin. */
+static inline uint64_t log_take(struct log_stream *log, uint32_t bytes)
 {
-    uint64_t offset = ((uint64_t)log->current << LOG_SEGMENT_SHIFT) + log->fill;
-    log->fill += bytes;
-    TORC_ASSERT(log->fill <= LOG_SEGMENT_BYTES);
-    log->live[log->current] += bytes;
-    return (struct log_record *)(log->memory + offset);
+    const uint64_t offset = log->next;
+    TORC_ASSERT(offset + bytes <= log->end);
+    log->next = offset + bytes;
+    log->live[offset >> LOG_SEGMENT_SHIFT] += bytes;
+    return offset;
 }
 
-static inline uint32_t log_handle(const struct log_stream *log, const struct log_record *record)
+/* The handle of the record that begins there. */
+static inline uint32_t log_handle(uint64_t offset)
 {
-    return (uint32_t)((uint64_t)((const uint8_t *)(record + 1) - log->memory) / WIRE_ALIGN);
+    return (uint32_t)((offset + sizeof(struct log_record)) / WIRE_ALIGN);
 }
 
-static inline struct wire_entry *log_append(struct log_stream *log, uint32_t vnode, uint32_t bytes)
+static inline struct wire_entry *log_append(
+    struct log_stream *log, struct log_index *index, uint16_t vnode, uint32_t bytes)
 {
-    struct log_vnode *index = log_vnode(log, vnode);
-    uint32_t wanted = log_record_bytes(bytes);
-    struct log_record *record;
-    TORC_ASSERT(vnode < log->vnodes && bytes >= sizeof(struct wire_entry));
-    TORC_ASSERT(index->last - index->released <= log->mask);
+    const uint32_t wanted = log_record_bytes(bytes);
+    TORC_ASSERT(!log_window_full(log, index));
+    const uint16_t slot = (uint16_t)(++index->last & log->mask);
+    uint64_t offset;
     if (TORC_LIKELY(wanted <= LOG_SMALL_BYTES)) {
-        record = log_take(log, wanted);
         log->used += wanted;
+        offset = log_take(log, wanted);
     } else {
-        record = log_take_large(log);
+        offset = log_take_large(log);
     }
-    uint32_t slot = (uint32_t)++index->last & log->mask;
-    *record =
-        (struct log_record){.bytes = wanted, .vnode = (uint16_t)vnode, .slot = (uint16_t)slot};
-    index->handle[slot] = log_handle(log, record);
+    struct log_record *record = (struct log_record *)(log->memory + offset);
+    index->handle[slot] = log_handle(offset);
+    *record = (struct log_record){.bytes = wanted, .vnode = vnode, .slot = slot};
     *(uint64_t *)((uint8_t *)record + wanted - WIRE_ALIGN) = 0; /* the padding, if any */
     return (struct wire_entry *)(record + 1);
 }

@@ -9,7 +9,7 @@ void outbox_begin(struct outbox *outbox, struct torc_burst *burst)
 {
     outbox->burst = burst;
     outbox->open = 0;
-    outbox->last = 0;
+    outbox->last = outbox->packet;
 }
 
 static void outbox_close(struct outbox *outbox, uint32_t number)
@@ -17,7 +17,7 @@ static void outbox_close(struct outbox *outbox, uint32_t number)
     struct outbox_packet *packet = &outbox->packet[number];
     packet->tx->bytes = wire_seal_in(outbox->burst, &packet->builder, outbox->cluster);
     COUNT(outbox->counters->tx_packets);
-    outbox->to[number] = (struct torc_addr){0};
+    packet->to = (struct torc_addr){0};
 }
 
 /* The length of a packet that is still empty: what every path takes, or what `room` needs. */
@@ -47,8 +47,8 @@ static struct wire_builder *outbox_start(
     struct outbox_packet *packet = &outbox->packet[number];
     tx->to = to;
     packet->tx = tx;
-    outbox->to[number] = to;
-    outbox->last = number;
+    packet->to = to;
+    outbox->last = packet;
     wire_start(&packet->builder, tx->data, outbox->packet_bytes, &outbox->header);
     return outbox_limit(outbox, &packet->builder, room);
 }
@@ -58,25 +58,27 @@ static uint32_t outbox_place(struct outbox *outbox, struct torc_addr to, bool *f
 {
     *found = true;
     for (uint32_t i = 0; i < outbox->open; i++)
-        if (outbox_is(outbox, i, to))
+        if (outbox_is(&outbox->packet[i], to))
             return i;
     *found = false;
     if (outbox->open < OUTBOX_OPEN)
         return outbox->open++;
-    uint32_t oldest = (outbox->last + 1) & (OUTBOX_OPEN - 1);
-    if (outbox->to[oldest].port != 0)
+    uint32_t oldest = (uint32_t)(outbox->last - outbox->packet + 1) & (OUTBOX_OPEN - 1);
+    if (outbox->packet[oldest].to.port != 0)
         outbox_close(outbox, oldest);
     return oldest;
 }
 
-struct wire_builder *outbox_open_other(struct outbox *outbox, struct torc_addr to, uint32_t room)
+__attribute__((noinline)) struct wire_builder *outbox_open_other(
+    struct outbox *outbox, uint32_t ip, uint16_t port, uint32_t room)
 {
+    const struct torc_addr to = {.ip = ip, .port = port};
     bool found;
     uint32_t number = outbox_place(outbox, to, &found);
     if (!found)
         return outbox_start(outbox, number, to, room);
     struct wire_builder *builder = &outbox->packet[number].builder;
-    outbox->last = number;
+    outbox->last = &outbox->packet[number];
     if (wire_room(builder) >= room)
         return builder;
     if (builder->frames == 0)
@@ -103,7 +105,7 @@ void outbox_take_back(struct wire_builder *builder, const struct wire_frame *fra
 void outbox_end(struct outbox *outbox)
 {
     for (uint32_t i = 0; i < outbox->open; i++)
-        if (outbox->to[i].port != 0)
+        if (outbox->packet[i].to.port != 0)
             outbox_close(outbox, i);
     outbox->open = 0;
 }

@@ -19,13 +19,13 @@
 struct outbox_packet {
     struct wire_builder builder;
     struct torc_tx *tx;
+    struct torc_addr to; /* port 0: the place is free */
 };
 
 struct outbox {
-    struct torc_addr to[OUTBOX_OPEN]; /* port 0: the place is free */
     struct outbox_packet packet[OUTBOX_OPEN];
-    uint32_t open; /* packets begun in this step */
-    uint32_t last; /* where the last answer went */
+    uint32_t open;              /* packets begun in this step */
+    struct outbox_packet *last; /* where the last answer went */
     struct torc_burst *burst;
     struct wire_packet header; /* sender, incarnation, worker of this node */
     uint64_t cluster;
@@ -46,7 +46,8 @@ static inline struct wire_builder *outbox_open(
     struct outbox *outbox, struct torc_addr to, uint32_t room);
 
 /* The same, wherever the last answer went. */
-struct wire_builder *outbox_open_other(struct outbox *outbox, struct torc_addr to, uint32_t room);
+struct wire_builder *outbox_open_other(
+    struct outbox *outbox, uint32_t ip, uint16_t port, uint32_t room);
 
 /* Shortens the frame that was added last to `bytes` (padded here). */
 void outbox_trim(struct wire_builder *builder, struct wire_frame *frame, uint32_t bytes);
@@ -57,20 +58,20 @@ void outbox_take_back(struct wire_builder *builder, const struct wire_frame *fra
 /* The step ends: seals what is open. */
 void outbox_end(struct outbox *outbox);
 
-/* Is that the place of the client's packet, which is open? */
-static inline bool outbox_is(const struct outbox *outbox, uint32_t number, struct torc_addr to)
+/* True if this is the client's packet, and open. */
+static inline bool outbox_is(const struct outbox_packet *packet, struct torc_addr to)
 {
-    return outbox->to[number].ip == to.ip && outbox->to[number].port == to.port;
+    return packet->to.ip == to.ip && packet->to.port == to.port;
 }
 
 static inline struct wire_builder *outbox_open(
     struct outbox *outbox, struct torc_addr to, uint32_t room)
 {
+    struct outbox_packet *last = outbox->last;
     TORC_ASSERT(to.port != 0);
-    if (TORC_LIKELY(outbox_is(outbox, outbox->last, to) &&
-                    wire_room(&outbox->packet[outbox->last].builder) >= room))
-        return &outbox->packet[outbox->last].builder;
-    return outbox_open_other(outbox, to, room);
+    if (TORC_LIKELY(outbox_is(last, to) && wire_room(&last->builder) >= room))
+        return &last->builder;
+    return outbox_open_other(outbox, to.ip, to.port, room);
 }
 
 #endif

@@ -25,47 +25,46 @@ static inline uint32_t chain_class(const struct chain *chain, enum chain_directi
 {
     if (MUTANT(link_classes_ignored))
         return 1;
-    return direction == CHAIN_UP ? 0 : (uint32_t)chain->places - chain->position - 1;
+    return direction == CHAIN_UP ? 0 : chain->steps;
 }
 
 /* ---- frames ---- */
 
-/* A frame of a vnode in the link's packet, its head filled in; NULL if it has no place there. */
+/* Adds a frame of a vnode to the link's packet, with its head filled in. NULL: it does not fit. */
 static inline __attribute__((always_inline)) void *chain_add_frame(
     struct link *link, const struct chain *chain, enum wire_frame_type type, uint32_t bytes)
 {
     if (!link_packet_takes(link, wire_pad(bytes)))
         return NULL;
-    struct wire_frame *frame = wire_add(&link->packet, type, bytes);
-    frame->class = chain->class;
-    frame->partition = chain->partition;
-    frame->epoch = chain->epoch;
-    return frame;
+    return wire_add_for(&link->packet, type, bytes, chain_partition_word(chain), chain->epoch);
 }
 
-/* The frame added last, of that vnode, must arrive. */
-static inline void chain_note(struct link *link, uint32_t class, uint32_t vnode,
-    const struct chain *chain, enum link_frame_kind kind, uint64_t sequence, uint32_t part)
+/* Notes that the frame that was added last must arrive. */
+static inline void chain_note(struct link *link, uint32_t class, const struct chain *chain,
+    enum link_frame_kind kind, uint64_t sequence, uint32_t part)
 {
-    const struct link_frame frame = {.sequence = sequence,
-        .vnode = (uint16_t)vnode,
-        .generation = chain->generation,
+    struct link_frame frame = {.sequence = sequence,
         .part = (uint16_t)part,
         .kind = (uint8_t)kind,
         .class = (uint8_t) class};
+    static_assert(
+        offsetof(struct chain, generation) == offsetof(struct chain, vnode) + 2 &&
+            offsetof(struct link_frame, generation) == offsetof(struct link_frame, vnode) + 2,
+        "copied together");
+    memcpy(&frame.vnode, &chain->vnode, 4);
     link_packet_note(link, &frame);
 }
 
+/* Adds a FORWARD with an entry of so many bytes. */
 static inline __attribute__((always_inline)) enum chain_fill chain_add_entry(struct link *link,
-    uint32_t class, uint32_t vnode, const struct chain *chain, const struct wire_entry *entry)
+    uint32_t class, const struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
 {
-    const uint32_t bytes = wire_entry_bytes(entry);
     struct wire_frame *frame =
         chain_add_frame(link, chain, WIRE_FRAME_FORWARD, (uint32_t)sizeof *frame + bytes);
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
+    chain_note(link, class, chain, LINK_FRAME_ENTRY, entry->sequence, 0);
     wire_copy(frame + 1, entry, bytes);
-    chain_note(link, class, vnode, chain, LINK_FRAME_ENTRY, entry->sequence, 0);
     return CHAIN_DONE;
 }
 
@@ -77,22 +76,46 @@ static inline __attribute__((always_inline)) enum chain_fill chain_add_entry(str
  */
 bool chain_next_packet(struct chain_set *set, struct link *link, const struct wire_entry *entry);
 
-/* Sends an entry that was just appended. False: others are before it, so it is for chain_pend. */
-static inline bool chain_send_now(
-    struct chain_set *set, uint32_t vnode, struct chain *chain, const struct wire_entry *entry)
+/* Sends the entry that was just appended. False: others are before it, so call chain_pend. */
+static inline __attribute__((always_inline)) bool chain_send_now(
+    struct chain_set *set, struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
 {
     struct link *link = &set->link[chain->link[CHAIN_DOWN]];
-    const uint32_t class = chain_class(chain, CHAIN_DOWN);
-    if (TORC_UNLIKELY(chain->pending[CHAIN_DOWN] || chain->sent + 1 != entry->sequence))
+    if (TORC_UNLIKELY(chain->pending[CHAIN_DOWN] || chain->sent + 1 != chain->log.last))
         return false;
-    while (TORC_UNLIKELY(chain_add_entry(link, class, vnode, chain, entry) == CHAIN_PACKET_FULL))
+    while (TORC_UNLIKELY(chain_add_entry(link, chain_class(chain, CHAIN_DOWN), chain, entry,
+                             bytes) == CHAIN_PACKET_FULL))
         if (!chain_next_packet(set, link, entry))
             return false;
-    chain->sent = entry->sequence;
+    chain->sent++;
     return true;
 }
 
 /* ---- pending.c ---- */
+
+/* An item is a vnode and a direction: its place in the list of one link. */
+static inline uint32_t chain_item(uint32_t vnode, enum chain_direction direction)
+{
+    return vnode * 2 + (uint32_t)direction;
+}
+
+/* chain_pend, inline for commit indexes. */
+static inline void chain_list(
+    struct chain_set *set, struct chain *chain, enum chain_direction direction)
+{
+    if (chain->pending[direction])
+        return;
+    const uint32_t number = chain->link[direction], class = chain_class(chain, direction);
+    TORC_ASSERT(number != CHAIN_NO_LINK);
+    struct link *link = &set->link[number];
+    chain->pending[direction] = true;
+    chain->pending_next[direction] = CHAIN_NO_ITEM;
+    *link->pending_end[class] = chain_item(chain->vnode, direction);
+    link->pending_end[class] = &chain->pending_next[direction];
+    link->pending_classes |= 1u << class;
+    if (TORC_UNLIKELY(!link->queued))
+        chain_activate(set, number);
+}
 
 /* The vnode has nothing to say in that direction any more. Returns the next item of its list. */
 static inline uint32_t chain_item_done(struct chain *chain, enum chain_direction direction)

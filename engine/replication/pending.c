@@ -16,32 +16,15 @@ void chain_activate(struct chain_set *set, uint32_t number)
     set->active = number;
 }
 
-/* An item is a vnode and a direction: its place in the list of one link. */
-static uint32_t chain_item(uint32_t vnode, enum chain_direction direction)
-{
-    return vnode * 2 + (uint32_t)direction;
-}
-
 static uint32_t *chain_item_next(struct chain_set *set, uint32_t item)
 {
     return &set->chain[item / 2].pending_next[item % 2];
 }
 
-void chain_pend(struct chain_set *set, uint32_t vnode, enum chain_direction direction)
+__attribute__((noinline)) void chain_pend(
+    struct chain_set *set, uint32_t vnode, enum chain_direction direction)
 {
-    struct chain *chain = &set->chain[vnode];
-    if (chain->pending[direction])
-        return;
-    TORC_ASSERT(chain->link[direction] != CHAIN_NO_LINK);
-    struct link *link = &set->link[chain->link[direction]];
-    const uint32_t class = chain_class(chain, direction);
-    chain->pending[direction] = true;
-    chain->pending_next[direction] = CHAIN_NO_ITEM;
-    *link->pending_end[class] = chain_item(vnode, direction);
-    link->pending_end[class] = &chain->pending_next[direction];
-    link->pending_classes |= 1u << class;
-    if (!link->queued)
-        chain_activate(set, chain->link[direction]);
+    chain_list(set, &set->chain[vnode], direction);
 }
 
 /* Takes one item out of its link's list. Before the vnode's place in its chain changes. */
@@ -77,4 +60,36 @@ void chain_unpend_link(struct chain_set *set, uint32_t number)
         chain_list_from(
             link, class, chain_item_done(&set->chain[item / 2], (enum chain_direction)(item % 2)));
     }
+}
+
+/* ---- chains that are stuck ---- */
+
+/* True if this member waits for one behind it. */
+static bool chain_scan_waits(const struct chain_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chain[vnode];
+    if (chain->link[CHAIN_DOWN] == CHAIN_NO_LINK || !chain_sends(set, vnode))
+        return false;
+    return log_last(set->log, vnode) > chain_passed(set, vnode);
+}
+
+void chain_scan(struct chain_set *set, uint32_t vnode)
+{
+    struct chain *chain = &set->chain[vnode];
+    struct chain_live *live = &set->live[vnode];
+    bool waiting = chain_scan_waits(set, vnode);
+    uint64_t awaited = waiting ? chain_passed(set, vnode) + 1 : CHAIN_NOTHING_AWAITED;
+    if (awaited != live->scan_awaited) {
+        live->scan_awaited = awaited;
+        live->scan_ns = set->now_ns;
+    }
+    if (!waiting)
+        return;
+    if (set->now_ns - live->scan_ns < CHAIN_STUCK_NS || set->link[chain->link[CHAIN_DOWN]].dead)
+        return;
+    COUNT(set->counters->chains_resent);
+    live->scan_ns = set->now_ns;
+    chain->sent = chain_passed(set, vnode);
+    live->parts_sent = 0;
+    chain_pend(set, vnode, CHAIN_DOWN);
 }

@@ -114,7 +114,7 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
 {
     struct vnode_caller caller = vnode_caller_of(frame, request, client);
     uint8_t flags = read_is(frame, WIRE_READ_LOCAL) ? WIRE_REPLY_STALE : 0;
-    const uint64_t time_ms = MUTANT(due_by_clock) ? set->time_ms : set->vnode[vnode].time_ms;
+    const uint64_t time_ms = MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms;
     struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0, time_ms);
     const uint32_t most = wire_read_value_max(request);
     const bool fills = request->operation == WIRE_OP_SCAN; /* whatever room it gets */
@@ -136,7 +136,7 @@ static bool read_is_dirty(
 {
     const struct log_stream *log = set->chains.log;
     uint64_t last = log_last(log, vnode);
-    uint64_t applied = set->vnode[vnode].applied;
+    uint64_t applied = set->chains.chain[vnode].applied;
     if (request->operation == WIRE_OP_SCAN) /* any entry may have a key of its */
         return last > applied;
     if (last - applied > VNODE_READ_SUFFIX)

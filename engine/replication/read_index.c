@@ -10,27 +10,29 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
 
-static void wait_free(struct vnode_set *set, uint32_t number)
+static void wait_free(struct vnode_set *set, uint16_t number)
 {
     set->wait[number].next = set->wait_free;
     set->wait_free = number;
 }
 
 /* Takes all of a vnode's out; the first of their list. */
-static uint32_t waits_take(struct vnode_set *set, uint32_t vnode)
+static uint16_t waits_take(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
-    uint32_t first = state->read_first;
-    state->read_first = state->read_last = VNODE_NONE;
+    struct chain *chain = &set->chains.chain[vnode];
+    uint16_t first = chain->read_first;
+    chain->read_first = state->read_last = VNODE_NO_WAIT;
     return first;
 }
 
-static void waits_put(struct vnode_set *set, uint32_t vnode, uint32_t number)
+static void waits_put(struct vnode_set *set, uint32_t vnode, uint16_t number)
 {
     struct vnode *state = &set->vnode[vnode];
-    set->wait[number].next = VNODE_NONE;
-    if (state->read_last == VNODE_NONE)
-        state->read_first = number;
+    struct chain *chain = &set->chains.chain[vnode];
+    set->wait[number].next = VNODE_NO_WAIT;
+    if (state->read_last == VNODE_NO_WAIT)
+        chain->read_first = number;
     else
         set->wait[state->read_last].next = number;
     state->read_last = number;
@@ -43,9 +45,9 @@ static struct vnode_caller wait_caller(const struct vnode_wait *wait)
 
 void vnode_waits_refuse(struct vnode_set *set, uint32_t vnode, uint16_t status)
 {
-    for (uint32_t number = waits_take(set, vnode); number != VNODE_NONE;) {
+    for (uint16_t number = waits_take(set, vnode); number != VNODE_NO_WAIT;) {
         struct vnode_caller caller = wait_caller(&set->wait[number]);
-        uint32_t next = set->wait[number].next;
+        uint16_t next = set->wait[number].next;
         vnode_reply(
             set, &caller, status, 0, status == TORC_STATUS_WRONG_EPOCH ? 0 : VNODE_BUSY_DELAY_US);
         wait_free(set, number);
@@ -70,12 +72,13 @@ static void waits_send(struct vnode_set *set, uint32_t vnode)
 static void waits_ask_next(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     if (state->read_asked != state->read_worded) { /* one is under way, or lost */
         if (set->chains.now_ns >= state->read_ns)
             waits_send(set, vnode);
         return;
     }
-    for (uint32_t i = state->read_first; i != VNODE_NONE; i = set->wait[i].next)
+    for (uint16_t i = chain->read_first; i != VNODE_NO_WAIT; i = set->wait[i].next)
         if (set->wait[i].asked > state->read_asked) {
             state->read_asked++;
             waits_send(set, vnode);
@@ -88,8 +91,8 @@ bool vnode_wait(
 {
     struct vnode *state = &set->vnode[vnode];
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
-    uint32_t number = set->wait_free;
-    if (number == VNODE_NONE || request->length > sizeof set->wait[number].request)
+    uint16_t number = set->wait_free;
+    if (number == VNODE_NO_WAIT || request->length > sizeof set->wait[number].request)
         return false;
     struct vnode_wait *wait = &set->wait[number];
     set->wait_free = wait->next;
@@ -106,10 +109,10 @@ bool vnode_wait(
 
 void vnode_waits_answer(struct vnode_set *set, uint32_t vnode)
 {
-    uint64_t applied = set->vnode[vnode].applied;
-    for (uint32_t number = waits_take(set, vnode); number != VNODE_NONE;) {
+    uint64_t applied = set->chains.chain[vnode].applied;
+    for (uint16_t number = waits_take(set, vnode); number != VNODE_NO_WAIT;) {
         struct vnode_wait *wait = &set->wait[number];
-        uint32_t next = wait->next;
+        uint16_t next = wait->next;
         if (wait->needs <= applied) {
             vnode_read_answer(
                 set, vnode, &wait->frame, (const struct wire_request *)wait->request, wait->client);
@@ -127,10 +130,11 @@ void vnode_waits_answer(struct vnode_set *set, uint32_t vnode)
 void vnode_waits_ask(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     uint64_t now_ns = set->chains.now_ns;
-    if (state->read_first == VNODE_NONE || now_ns < state->read_ns)
+    if (chain->read_first == VNODE_NO_WAIT || now_ns < state->read_ns)
         return;
-    if (now_ns - set->wait[state->read_first].came_ns > VNODE_READ_IDLE_NS) {
+    if (now_ns - set->wait[chain->read_first].came_ns > VNODE_READ_IDLE_NS) {
         vnode_waits_refuse(set, vnode, TORC_STATUS_BUSY);
         return;
     }
@@ -181,6 +185,7 @@ enum chain_result vnode_read_word(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_word *word)
 {
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     if (from != state->tail_link) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
@@ -193,7 +198,7 @@ enum chain_result vnode_read_word(
             word->status == TORC_STATUS_SETTLING ? TORC_STATUS_SETTLING : TORC_STATUS_NO_LEASE);
         return CHAIN_TAKEN;
     }
-    for (uint32_t i = state->read_first; i != VNODE_NONE; i = set->wait[i].next)
+    for (uint16_t i = chain->read_first; i != VNODE_NO_WAIT; i = set->wait[i].next)
         if (set->wait[i].asked <= word->number && set->wait[i].needs == UINT64_MAX)
             set->wait[i].needs = word->committed;
     vnode_waits_answer(set, vnode);

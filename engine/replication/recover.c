@@ -33,9 +33,9 @@ uint32_t vnode_restore_begin(
         vnode_limits_former(set, vnode);
     set->vnode[vnode].use = VNODE_KEPT;
     set->vnode[vnode].empty = false;
-    set->vnode[vnode].applied = base->number;
+    set->chains.chain[vnode].applied = base->number;
     chain->special = CHAIN_CLOSED;
-    chain->length = chain->places = 2; /* its head, that is: only a tail answers clients */
+    chain_set_position(chain, 0, 2, 2); /* as a head, since a tail would answer clients */
     chain->epoch = base->epoch;
     set->chains.live[vnode].begun = base->begun;
     chain_restore_begin(&set->chains, vnode, base->number, &none);

@@ -70,7 +70,7 @@ uint16_t vnode_cleared(const struct vnode_set *set, uint32_t vnode)
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
     const bool counts = chain_is_head(chain) && state->clears_epoch == chain->epoch;
-    return counts && state->applied >= state->cleared_at ? state->cleared : 0;
+    return counts && chain->applied >= state->cleared_at ? state->cleared : 0;
 }
 
 void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode)
@@ -82,8 +82,8 @@ void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode)
         state->cleared = state->clearing = 0;
     }
     if (set->ring == NULL || TORC_LIKELY(set->ring->buckets_gone == 0) || !chain_is_head(chain) ||
-        state->gave_up != 0 || (state->refuses & ~VNODE_LEASED) != 0 ||
-        (state->refuses != 0 && !set->chains.lease) || !vnode_may_append(set, vnode))
+        state->gave_up != 0 || (chain->refuses & ~CHAIN_REFUSES_UNLEASED) != 0 ||
+        (chain->refuses != 0 && !set->chains.lease) || !vnode_may_append(set, vnode))
         return;
     const struct ring_bucket *bucket = next_gone(set, vnode);
     if (bucket == NULL || MUTANT(removed_keys_stay))

@@ -8,12 +8,12 @@
 
 void park_init(struct park *park, struct arena *arena, uint32_t slots)
 {
-    struct park_slot *slot = ARENA_ARRAY(arena, struct park_slot, slots);
+    struct park_slot *slot = ARENA_ARRAY(arena, struct park_slot, 1 + (size_t)slots);
     if (slot == NULL)
         return;
-    for (uint32_t i = 0; i < slots; i++)
-        slot[i].next = i + 1 < slots ? i + 1 : PARK_NONE;
-    *park = (struct park){.slot = slot, .count = slots, .free = slots > 0 ? 0 : PARK_NONE};
+    for (uint32_t i = 1; i <= slots; i++)
+        slot[i].next = i < slots ? i + 1 : PARK_NONE;
+    *park = (struct park){.slot = slot, .count = slots, .free = slots > 0 ? 1 : PARK_NONE};
 }
 
 enum park_result park_keep(

@@ -14,7 +14,7 @@
 #include "engine/base/arena.h"
 #include "engine/wire/messages.h"
 
-#define PARK_NONE UINT32_MAX
+#define PARK_NONE 0u /* slots are numbered from 1 */
 
 struct park_slot {
     uint64_t sequence;

@@ -22,7 +22,7 @@ void vnode_restores(struct vnode_set *set, uint32_t vnode, const struct wire_ent
     TORC_ASSERT(used <= WIRE_RESTORED_MAX);
     if (used >= command->sequence && !MUTANT(raise_ignored)) {
         command->sequence = used + 1;
-        set->vnode[vnode].ahead = command->sequence - entry->sequence;
+        set->chains.chain[vnode].ahead = command->sequence - entry->sequence;
         set->raised[vnode] = entry->sequence;
     }
     command->argument = 0;
@@ -44,7 +44,7 @@ bool vnode_raise_taken(
     if (record->ahead > WIRE_RESTORED_MAX || record->raised > number ||
         (record->ahead == 0) != (record->raised == 0))
         return MUTANT(raise_not_given);
-    set->vnode[vnode].ahead = record->ahead;
+    set->chains.chain[vnode].ahead = record->ahead;
     set->raised[vnode] = record->raised;
     return true;
 }

@@ -16,39 +16,42 @@
 
 #define CHAIN_TIMEOUTS_GONE 6u /* in a row: the peer stopped, and will acknowledge nothing */
 
-/* Adds a commit number to the frame that says others, if that is the last. False: it needs one of
- * its own. */
-static bool chain_add_number(
-    struct chain_packet *packet, const struct chain *chain, uint64_t sequence)
+/* Adds a commit index to the COMMITTED frame at the packet's end. False: it needs its own frame. */
+static inline bool chain_add_number(
+    struct link *link, struct wire_committed *before, const struct chain *chain, uint64_t sequence)
 {
-    struct wire_builder *builder = &packet->link->packet;
-    struct wire_committed *before = packet->committed;
-    uint64_t word = (uint64_t)chain->partition << WIRE_COMMIT_BITS | sequence;
+    struct wire_builder *builder = &link->packet;
+    const uint64_t word = (uint64_t)chain->partition << WIRE_COMMIT_BITS | sequence;
     if (before == NULL || before->frame.epoch != chain->epoch ||
         before->frame.class != chain->class || sequence >> WIRE_COMMIT_BITS != 0 ||
-        !wire_is_last(builder, &before->frame) || !link_packet_takes(packet->link, sizeof word))
+        !wire_is_last(builder, &before->frame) || !link_packet_takes(link, sizeof word))
         return false;
     memcpy(wire_extend(builder, &before->frame, sizeof word), &word, sizeof word);
     return true;
 }
 
-inline enum chain_fill chain_put_number(
-    struct chain_packet *packet, uint32_t vnode, enum link_frame_kind kind)
+static inline __attribute__((always_inline)) enum chain_fill chain_put_commit(
+    struct chain_packet *packet, const struct chain *chain, enum link_frame_kind kind)
 {
-    const struct chain *chain = &packet->set->chain[vnode];
-    uint64_t sequence = chain->committed;
-    if (MUTANT(commit_beyond) && sequence < log_last(packet->set->log, vnode))
-        sequence++;
-    if (!chain_add_number(packet, chain, sequence)) {
+    struct link *link = packet->link;
+    const uint64_t sequence =
+        chain->committed + (MUTANT(commit_beyond) && chain->committed < chain->log.last);
+    if (TORC_UNLIKELY(!chain_add_number(link, packet->committed, chain, sequence))) {
         struct wire_committed *frame =
-            chain_add_frame(packet->link, chain, WIRE_FRAME_COMMITTED, (uint32_t)sizeof *frame);
+            chain_add_frame(link, chain, WIRE_FRAME_COMMITTED, (uint32_t)sizeof *frame);
         if (frame == NULL)
             return CHAIN_PACKET_FULL;
         frame->sequence = sequence;
         packet->committed = frame;
     }
-    chain_note(packet->link, packet->class, vnode, chain, kind, 0, 0);
+    chain_note(link, packet->class, chain, kind, 0, 0);
     return CHAIN_DONE;
+}
+
+enum chain_fill chain_put_number(
+    struct chain_packet *packet, uint32_t vnode, enum link_frame_kind kind)
+{
+    return chain_put_commit(packet, &packet->set->chain[vnode], kind);
 }
 
 /* The entries that the successor was never sent. */
@@ -60,14 +63,15 @@ static enum chain_fill chain_put_new(
     uint64_t passed = chain_passed(set, vnode);
     if (chain->sent < passed) {
         chain->sent = passed;
-        chain->parts_sent = 0;
+        set->live[vnode].parts_sent = 0;
     }
     uint64_t last = log_last(log, vnode);
     while (chain->sent < last) {
         const struct wire_entry *entry = log_entry(log, vnode, chain->sent + 1);
-        enum chain_fill fill = chain_entry_fits(entry) ? chain_add_entry(packet->link,
-                                                             packet->class, vnode, chain, entry)
-                                                       : chain_put_parts(packet, vnode, entry);
+        enum chain_fill fill = chain_entry_fits(entry)
+                                   ? chain_add_entry(packet->link, packet->class, chain, entry,
+                                         wire_entry_bytes(entry))
+                                   : chain_put_parts(packet, vnode, entry);
         if (MUTANT(full_packet_skips) && chain_entry_fits(entry) && fill == CHAIN_PACKET_FULL)
             chain->sent++;
         if (fill == CHAIN_PACKET_FULL)
@@ -77,25 +81,19 @@ static enum chain_fill chain_put_new(
     return CHAIN_DONE;
 }
 
-static enum chain_fill chain_put_down(
-    struct chain_packet *packet, uint32_t vnode, struct chain *chain)
+/* Adds all that an item has to send, if that is more than a commit index. */
+static __attribute__((noinline)) enum chain_fill chain_put_item(
+    struct chain_packet *packet, uint32_t item)
 {
+    const uint32_t vnode = item / 2;
+    struct chain *chain = &packet->set->chain[vnode];
+    if (item % 2 == CHAIN_UP)
+        return chain_put_up(packet, vnode);
     if (TORC_UNLIKELY(chain->due[CHAIN_DOWN] != 0) &&
         chain_put_due(packet, vnode) == CHAIN_PACKET_FULL)
         return CHAIN_PACKET_FULL;
     return TORC_LIKELY(chain_sends(packet->set, vnode)) ? chain_put_new(packet, vnode, chain)
                                                         : CHAIN_DONE;
-}
-
-/* All that a vnode has to say in a direction. */
-static enum chain_fill chain_put_item(struct chain_packet *packet, uint32_t vnode,
-    struct chain *chain, enum chain_direction direction)
-{
-    if (direction == CHAIN_DOWN)
-        return chain_put_down(packet, vnode, chain);
-    if (TORC_UNLIKELY(chain->due[CHAIN_UP] != 0 || (chain->special & CHAIN_JOINER) != 0))
-        return chain_put_up(packet, vnode);
-    return chain_put_number(packet, vnode, LINK_FRAME_COMMITTED);
 }
 
 /* What was lost of the class. */
@@ -113,15 +111,23 @@ static __attribute__((noinline)) enum chain_fill chain_put_lost(struct chain_pac
 }
 
 /* What is new of the class, vnode by vnode in the order they came. */
-static __attribute__((noinline)) enum chain_fill chain_put_pending(struct chain_packet *packet)
+static __attribute__((noinline)) enum chain_fill chain_put_pending(
+    struct chain_packet *restrict packet)
 {
+    struct chain *const chains = packet->set->chain;
     uint32_t item = packet->link->pending_first[packet->class];
     while (item != CHAIN_NO_ITEM) {
-        struct chain *chain = &packet->set->chain[item / 2];
-        const enum chain_direction direction = (enum chain_direction)(item % 2);
-        if (chain_put_item(packet, item / 2, chain, direction) == CHAIN_PACKET_FULL)
-            break;
-        item = chain_item_done(chain, direction);
+        struct chain *chain = &chains[item / 2];
+        if (TORC_LIKELY(item % 2 == CHAIN_UP && chain->due[CHAIN_UP] == 0 &&
+                        (chain->special & CHAIN_JOINER) == 0)) {
+            if (chain_put_commit(packet, chain, LINK_FRAME_COMMITTED) == CHAIN_PACKET_FULL)
+                break;
+            item = chain_item_done(chain, CHAIN_UP);
+        } else {
+            if (chain_put_item(packet, item) == CHAIN_PACKET_FULL)
+                break;
+            item = chain_item_done(chain, (enum chain_direction)(item % 2));
+        }
     }
     chain_list_from(packet->link, packet->class, item);
     return item == CHAIN_NO_ITEM ? CHAIN_DONE : CHAIN_PACKET_FULL;
@@ -203,7 +209,8 @@ void chain_end_packet(struct chain_set *set, struct link *link)
     COUNT(set->counters->tx_packets);
 }
 
-bool chain_next_packet(struct chain_set *set, struct link *link, const struct wire_entry *entry)
+__attribute__((noinline)) bool chain_next_packet(
+    struct chain_set *set, struct link *link, const struct wire_entry *entry)
 {
     const bool others_wait = (link->pending_classes & ~1u) != 0 || link_resend_any(link);
     if (set->burst == NULL || !chain_entry_fits(entry) || others_wait || link->backoff != 0)

@@ -24,21 +24,21 @@ static enum chain_fill chain_put_part(
     frame->total = total;
     frame->offset = offset;
     memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
-    chain_note(packet->link, packet->class, vnode, chain, LINK_FRAME_PART, entry->sequence, part);
+    chain_note(packet->link, packet->class, chain, LINK_FRAME_PART, entry->sequence, part);
     return CHAIN_DONE;
 }
 
 enum chain_fill chain_put_parts(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry)
 {
-    struct chain *chain = &packet->set->chain[vnode];
+    struct chain_live *live = &packet->set->live[vnode];
     uint32_t parts = (wire_entry_bytes(entry) + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES;
-    while (chain->parts_sent < parts) {
-        if (chain_put_part(packet, vnode, entry, chain->parts_sent) == CHAIN_PACKET_FULL)
+    while (live->parts_sent < parts) {
+        if (chain_put_part(packet, vnode, entry, live->parts_sent) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
-        chain->parts_sent++;
+        live->parts_sent++;
     }
-    chain->parts_sent = 0;
+    live->parts_sent = 0;
     return CHAIN_DONE;
 }
 
@@ -57,7 +57,7 @@ static enum chain_fill chain_put_joined(struct chain_packet *packet, uint32_t vn
         return CHAIN_PACKET_FULL;
     frame->serial = live->serial;
     frame->number = disk ? live->stored : log_last(set->log, vnode);
-    chain_note(packet->link, packet->class, vnode, chain, LINK_FRAME_COMMITTED, 0, 0);
+    chain_note(packet->link, packet->class, chain, LINK_FRAME_COMMITTED, 0, 0);
     return CHAIN_DONE;
 }
 
@@ -105,7 +105,7 @@ static enum chain_fill chain_put_stored(struct chain_packet *packet, uint32_t vn
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
     frame->sequence = chain_stored_here(packet->set, vnode);
-    chain_note(packet->link, packet->class, vnode, chain, LINK_FRAME_STORED, 0, 0);
+    chain_note(packet->link, packet->class, chain, LINK_FRAME_STORED, 0, 0);
     return CHAIN_DONE;
 }
 
@@ -141,10 +141,11 @@ enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
  * Will it be sent as news? chain_scan took back that it was ever sent. Such frames must not stand
  * before what is sent anew: the successor may withhold them until it has just that.
  */
-static bool chain_unsaid(const struct chain *chain, const struct link_frame *frame)
+static bool chain_unsaid(const struct chain_set *set, const struct link_frame *frame)
 {
+    const struct chain *chain = &set->chain[frame->vnode];
     if (frame->sequence == chain->sent + 1)
-        return frame->kind == LINK_FRAME_ENTRY || frame->part >= chain->parts_sent;
+        return frame->kind == LINK_FRAME_ENTRY || frame->part >= set->live[frame->vnode].parts_sent;
     return frame->sequence > chain->sent;
 }
 
@@ -165,12 +166,12 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
     if (!chain_sends(set, frame->vnode) ||
         (frame->sequence <= log_released(set->log, frame->vnode) && !MUTANT(resend_released)))
         return CHAIN_DONE; /* to a joiner that begins anew */
-    if (chain_unsaid(chain, frame))
+    if (chain_unsaid(packet->set, frame))
         return CHAIN_DONE;
     const struct wire_entry *entry = log_entry(set->log, frame->vnode, frame->sequence);
     enum chain_fill fill =
         frame->kind == LINK_FRAME_ENTRY
-            ? chain_add_entry(packet->link, packet->class, frame->vnode, chain, entry)
+            ? chain_add_entry(packet->link, packet->class, chain, entry, wire_entry_bytes(entry))
             : chain_put_part(packet, frame->vnode, entry, frame->part);
     if (fill == CHAIN_DONE)
         COUNT(set->counters->entries_resent);

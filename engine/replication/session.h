@@ -75,9 +75,9 @@ enum session_verdict {
 
 /*
  * `sessions` a vnode, `window` (power of 2) answers kept for each. NULL when the arena only counts.
- * A vnode takes, for each of its sessions, (16 + 8) * window bytes of answers and of requests in
- * flight, 16 of lists, and 64 for each place in a table of which at most two thirds are filled.
- * Each of SESSION_FROZEN_MOST snapshots takes 16 * window + 49 for each session of one vnode.
+ * A vnode takes, for each of its sessions, (16 + 4) * window bytes of answers and of skipped
+ * numbers, 16 of lists, and 64 for each place in a table of which at most two thirds are filled.
+ * Each of SESSION_FROZEN_MOST snapshots takes 16 * window + 57 for each session of one vnode.
  */
 struct session_table *session_create(
     struct arena *arena, uint32_t vnodes, uint32_t sessions, uint32_t window);
@@ -116,15 +116,6 @@ enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
     const struct wire_request *request, struct session **session, struct torc_answer *answer);
 void session_applied(struct session_table *table, uint32_t vnode, struct session *session,
     const struct wire_request *request, struct torc_answer *answer);
-/*
- * The same for many entries at a time. Is this request the next of its session, as most are? Then
- * it counts as applied, and its answer belongs into the slot that is returned, by session_answer,
- * before any other call on this session but session_next. NULL: it is for session_apply. `home` is
- * where the session should be: session_at_home.
- */
-struct session_slot *session_next(struct session_table *table, uint32_t vnode, struct session *home,
-    const struct wire_request *request);
-void session_answer(struct session_slot *slot, struct torc_answer *answer);
 
 /* ---- what a head keeps beside it ---- */
 

@@ -36,12 +36,9 @@ static int session_restore_first(
     if (session_count(table, vnode) == table->sessions)
         return -TORC_ENOMEM;
     struct session *session = session_make(table, vnode, &id, opener);
-    if (record->applied != 0) {
-        session->lowest = session_span_lowest(record->applied);
-        session->highest = session_span_highest(record->applied);
-    }
+    session->applied = record->applied;
     moving->filling = 1 + session->index;
-    moving->filled = session->lowest - 1;
+    moving->filled = record->applied != 0 ? session_span_lowest(record->applied) - 1 : 0;
     return 0;
 }
 
@@ -64,8 +61,11 @@ static int session_restore_answer(struct session_table *table, uint32_t vnode, u
     struct session_moving *moving = &table->moving[vnode];
     if (number <= moving->filled || number > highest)
         return -TORC_EINVAL;
-    table->answer[((size_t)(moving->filling - 1) << table->window_shift) +
-                  (number & (table->window - 1))] = *slot;
+    struct session *session =
+        &session_vnode_places(table, vnode)[table->where[moving->filling - 1]];
+    *session_answer_slot(table, session, number) = *slot;
+    if (number == highest)
+        session->answer = slot->answer;
     moving->filled = number;
     return 0;
 }

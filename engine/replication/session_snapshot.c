@@ -52,11 +52,13 @@ struct session_kept session_live(const struct session_table *table, uint32_t vno
     const struct session *session = &session_vnode_places(table, vnode)[table->where[number]];
     return (struct session_kept){.epoch = session->epoch,
         .number = session->number,
-        .applied = session->highest == 0 ? 0 : session_span(session->lowest, session->highest),
+        .applied = session->applied,
+        .answer = session->answer,
         .opener = {.life = session->life, .nonce = table->nonce[number]}};
 }
 
-void session_keep(struct session_table *table, uint32_t vnode, uint32_t index)
+__attribute__((noinline)) void session_keep(
+    struct session_table *table, uint32_t vnode, uint32_t index)
 {
     struct session_frozen *frozen = session_frozen_of(table, vnode);
     uint32_t local = index - vnode * table->sessions;
@@ -126,7 +128,7 @@ struct session_reader {
 };
 
 /* An answer as it travels; 0: there is none. */
-static uint64_t session_answer_word(const struct session_slot *slot)
+static uint64_t session_answer_travelling(const struct session_slot *slot)
 {
     if (slot->answer == 0)
         return 0;
@@ -141,8 +143,9 @@ static void session_count_answers(struct session_reader *reader, uint64_t from,
 {
     const uint64_t highest = session_span_highest(session->applied);
     for (uint64_t number = from; number <= highest && number != 0; number++) {
-        const struct session_slot *slot = &answer[number & (reader->table->window - 1)];
-        const uint32_t results = (slot->answer & SESSION_HAS_RESULT) != 0;
+        const struct session_slot slot =
+            session_kept_answer(reader->table, session, answer, number);
+        const uint32_t results = (slot.answer & SESSION_HAS_RESULT) != 0;
         const uint32_t bytes = (1 + results) * (uint32_t)sizeof(uint64_t);
         reader->looks++;
         if (reader->room < bytes) {
@@ -158,18 +161,20 @@ static void session_count_answers(struct session_reader *reader, uint64_t from,
 
 /* Puts them there: the answers, then the results. */
 static void session_read_answers(struct session_reader *reader, uint64_t from,
-    const struct session_slot *answer, const struct session_record *record)
+    const struct session_kept *session, const struct session_slot *answer,
+    const struct session_record *record)
 {
     uint8_t *result = reader->out + record->answers * sizeof(uint64_t);
     for (uint64_t number = from; number < from + record->answers; number++) {
-        const struct session_slot *slot = &answer[number & (reader->table->window - 1)];
-        const uint64_t word = session_answer_word(slot);
+        const struct session_slot slot =
+            session_kept_answer(reader->table, session, answer, number);
+        const uint64_t word = session_answer_travelling(&slot);
         memcpy(reader->out, &word, sizeof word);
         reader->out += sizeof word;
-        if ((slot->answer & SESSION_HAS_RESULT) == 0)
+        if ((slot.answer & SESSION_HAS_RESULT) == 0)
             continue;
-        memcpy(result, &slot->result, sizeof slot->result);
-        result += sizeof slot->result;
+        memcpy(result, &slot.result, sizeof slot.result);
+        result += sizeof slot.result;
     }
     reader->out = result;
 }
@@ -193,7 +198,7 @@ static int session_read_record(struct session_reader *reader, uint64_t from,
     reader->out += sizeof record;
     reader->room -= (uint32_t)sizeof record;
     session_count_answers(reader, from, session, answer, &record);
-    session_read_answers(reader, from, answer, &record);
+    session_read_answers(reader, from, session, answer, &record);
     memcpy(head, &record, sizeof record);
     return record.more == 0;
 }

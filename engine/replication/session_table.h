@@ -9,13 +9,14 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/session.h"
 
+/* All that the next request of a session touches, if its client awaits no earlier answer. */
 struct session {
     uint64_t epoch; /* the id */
     uint64_t number;
     uint64_t life;
     /* committed: changed by entries only */
-    uint64_t lowest;  /* highest lowest number still awaited, of all applied requests */
-    uint64_t highest; /* highest number applied */
+    uint64_t applied; /* session_span of the requests that were applied */
+    uint64_t answer;  /* to the highest of them, as in a slot; its result is in its slot */
     /* the head's own; means nothing unless `generation` is the vnode's */
     uint64_t appended; /* session_span of requests appended */
     uint64_t used_ns;  /* last request; UINT64_MAX: being closed */
@@ -46,7 +47,7 @@ static inline uint64_t session_span(uint64_t lowest, uint64_t highest)
 /*
  * The answer to a number: version in the lower 48 bits, SESSION_HAS_RESULT, and above it the status
  * and one more; 0: none. The slot of a number is that of no other between the lowest that is still
- * awaited and the highest that was applied.
+ * awaited and the highest that was applied. The answer to the highest is in the session itself.
  */
 struct session_slot {
     uint64_t answer;
@@ -74,6 +75,7 @@ struct session_kept {
     uint64_t epoch;
     uint64_t number;  /* 0: it was not open */
     uint64_t applied; /* session_span */
+    uint64_t answer;  /* to the highest */
     struct session_opener opener;
 };
 
@@ -91,7 +93,7 @@ struct session_frozen {
 struct session_table {
     struct session *place;       /* per vnode: places */
     struct session_slot *answer; /* per vnode and index: window */
-    uint32_t *in_flight;         /* per vnode and index: window marks; 0: nothing */
+    uint32_t *skipped;           /* per vnode and index: window marks (session_head.c) */
     uint64_t *nonce;             /* per vnode and index */
     uint32_t *where;             /* per vnode and index: its place; of one that is not open: none */
     uint32_t *unused;            /* per vnode: a stack of the indices that are not open */
@@ -121,6 +123,13 @@ static inline struct session_slot *session_answer_slot(
 {
     size_t first = (size_t)session->index << table->window_shift;
     return &table->answer[first + (number & (table->window - 1))];
+}
+
+static inline uint32_t *session_skipped_slot(
+    const struct session_table *table, const struct session *session, uint64_t number)
+{
+    const size_t first = (size_t)session->index << table->window_shift;
+    return &table->skipped[first + (number & (table->window - 1))];
 }
 
 static inline struct wire_session session_id(const struct session *session)
@@ -187,6 +196,25 @@ static inline enum session_verdict session_numbers(
     return SESSION_NEW;
 }
 
+/* Returns the span with one more request, which is within the window of its lowest number. */
+static inline uint64_t session_span_with(uint64_t span, const struct wire_request *request)
+{
+    uint64_t lowest = session_span_lowest(span), highest = session_span_highest(span);
+    if (request->number > highest)
+        highest = request->number;
+    if (session_lowest(request) > lowest && !MUTANT(lowest_not_raised))
+        lowest = session_lowest(request);
+    return session_span(lowest, highest);
+}
+
+/* The same for a request whose number follows the highest. Both candidates end in that number. */
+static inline uint64_t session_span_next(uint64_t span, const struct wire_request *request)
+{
+    const uint64_t same_lowest = span + (UINT64_C(1) << 48) + 1;
+    const uint64_t its_lowest = (uint64_t)request->awaited_behind << 48 | request->number;
+    return its_lowest < same_lowest && !MUTANT(lowest_not_raised) ? its_lowest : same_lowest;
+}
+
 /* The answer to a number that is not above the highest that was applied; false: it has none. */
 bool session_answered_before(const struct session_table *table, const struct session *session,
     uint64_t number, struct torc_answer *answer);
@@ -195,7 +223,7 @@ bool session_answered_before(const struct session_table *table, const struct ses
 static inline bool session_answered(const struct session_table *table,
     const struct session *session, uint64_t number, struct torc_answer *answer)
 {
-    return TORC_UNLIKELY(number <= session->highest) &&
+    return TORC_UNLIKELY(number <= session_span_highest(session->applied)) &&
            session_answered_before(table, session, number, answer);
 }
 
@@ -223,6 +251,55 @@ struct session *session_make(struct session_table *table, uint32_t vnode,
 
 /* A frozen vnode's session (by its index, open or not) is about to change. */
 void session_keep(struct session_table *table, uint32_t vnode, uint32_t index);
+
+/* Returns any answer as a slot has it, and writes its result to the slot of `number`. */
+uint64_t session_answer_any(const struct session_table *table, const struct session *session,
+    uint64_t number, struct torc_answer *answer);
+
+/* The same, inline for an OK without a result. */
+static inline uint64_t session_answer_word(const struct session_table *table,
+    const struct session *session, uint64_t number, struct torc_answer *answer)
+{
+    if (TORC_LIKELY((answer->version >> 48 | answer->status | answer->bytes) == 0) &&
+        !MUTANT(answer_not_kept))
+        return UINT64_C(1) << SESSION_STATUS | answer->version;
+    struct torc_answer copy = *answer; /* so that the caller's can stay in registers */
+    const uint64_t word = session_answer_any(table, session, number, &copy);
+    answer->version = copy.version;
+    answer->status = copy.status;
+    return word;
+}
+
+/* True if a committed request follows the highest that was applied, and is within the window. */
+static inline bool session_is_next(const struct session_table *table, const struct session *session,
+    const struct wire_request *request)
+{
+    return request->number == session_span_highest(session->applied) + 1 &&
+           session_numbers(table, request) == SESSION_NEW;
+}
+
+/* session_applied for such a request. */
+static inline __attribute__((always_inline)) void session_applied_next(struct session_table *table,
+    uint32_t vnode, struct session *session, const struct wire_request *request,
+    struct torc_answer *answer)
+{
+    if (TORC_UNLIKELY(table->frozen_now != 0))
+        session_keep(table, vnode, session->index);
+    session->applied = session_span_next(session->applied, request);
+    if (request->awaited_behind != 0) /* else nobody asks for the earlier answer any more */
+        session_answer_slot(table, session, request->number - 1)->answer = session->answer;
+    session->answer = session_answer_word(table, session, request->number, answer);
+}
+
+/* The answer to a number of a session that session_live or a snapshot gave. */
+static inline struct session_slot session_kept_answer(const struct session_table *table,
+    const struct session_kept *session, const struct session_slot *answers, uint64_t number)
+{
+    struct session_slot slot = answers[number & (table->window - 1)];
+    if (number == session_span_highest(session->applied))
+        slot.answer = session->answer;
+    return slot;
+}
 
 /* The committed part of a session (by its index within the vnode) as it is now, and where its
  * answers are. Number 0: it is not open. */

@@ -23,17 +23,9 @@
 #include "engine/ring/transfer.h"
 
 #define VNODE_NONE          UINT32_MAX
+#define VNODE_NO_WAIT       0u /* reads that wait are numbered from 1 */
 #define VNODE_BUSY_DELAY_US 200u
 #define VNODE_PART_IDLE_NS  2000000000u /* a client's large request is given up after so long */
-
-/* Why a head takes no writes: bits of vnode.refuses. */
-enum vnode_refuses {
-    VNODE_TOO_FEW = 2,   /* the chain is shorter than min_members */
-    VNODE_LEASED = 4,    /* it takes them under a lease only (on_loss: empty) */
-    VNODE_DISK_FULL = 8, /* the disk of a member behind it is full: disk_full.c */
-    VNODE_OUTSIDE = 16,  /* it is in the chain no more, and keeps what is on its disk */
-    VNODE_UNSAID = 32,   /* its log does not say yet which quota holds: limits.c */
-};
 
 enum vnode_use {
     VNODE_FREE = 0,
@@ -52,21 +44,16 @@ enum vnode_join {
     VNODE_JOIN_MEND,  /* a delta broke off: the tail is asked for another */
 };
 
+/* What a vnode has beside its chain. A put touches nothing of it. */
 struct vnode {
-    /* what every write looks at, side by side */
-    uint64_t applied;               /* entries up to it were applied and released */
-    uint64_t time_ms;               /* of the last of them */
-    uint64_t made_ms;               /* head: of the newest entry in its log */
-    uint32_t read_first, read_last; /* reads that wait for the tail's word, or for its entries */
-    uint8_t refuses;                /* enum vnode_refuses */
-    uint8_t use;                    /* enum vnode_use */
-    uint8_t join;                   /* enum vnode_join */
-    uint8_t join_tries;             /* that ended because it fell behind */
-    bool rests;                     /* its quota is not in force: limits.c */
-    bool empty;                     /* nothing was ever applied or restored since it was cleared */
-    bool durable;                   /* its class is on disk: the journal has what it has */
-    bool differs;                   /* its state, from that of the other replicas: digest.c */
-    uint64_t ahead;       /* the service knows an entry by its number and this: restored.c */
+    uint8_t use;          /* enum vnode_use */
+    uint8_t join;         /* enum vnode_join */
+    uint8_t join_tries;   /* that ended because it fell behind */
+    bool rests;           /* its quota is not in force: limits.c */
+    bool empty;           /* nothing was ever applied or restored since it was cleared */
+    bool durable;         /* its class is on disk: the journal has what it has */
+    bool differs;         /* its state, from that of the other replicas: digest.c */
+    uint16_t read_last;   /* of the list that begins at chain.read_first */
     uint64_t gave_up;     /* chain epoch in which it gave the chain up; 0: none (rule 6) */
     uint64_t read_asked;  /* number of the newest question to the tail */
     uint64_t read_worded; /* and of the newest that was answered */
@@ -82,8 +69,7 @@ struct vnode {
     uint16_t cleared;          /* bucket that was cleared last; 0: none */
     uint16_t clearing;         /* that is being cleared */
     uint64_t cleared_at;       /* number of the last entry that did so */
-} __attribute__((aligned(64)));
-static_assert(sizeof(struct vnode) == sizeof(struct chain), "found by the same offset");
+};
 
 #define VNODE_PREFETCH_MOST 64u /* entries, for one commit number: a packet says up to 64 */
 
@@ -170,7 +156,7 @@ struct vnode_digest {
 #define VNODE_WAIT_BYTES   (sizeof(struct wire_request) + TORC_KEY_BYTES_MAX)
 struct vnode_wait {
     struct torc_addr client;
-    uint32_t next;
+    uint16_t next;
     uint64_t asked; /* number of the question that it waits for */
     uint64_t needs; /* up to where must be applied; UINT64_MAX: the tail has not said it */
     uint64_t came_ns;
@@ -187,8 +173,8 @@ struct vnode_disk;
 struct vnode_set {
     struct chain_set chains;
     struct vnode *vnode;     /* [vnodes] */
-    struct vnode_wait *wait; /* [waits] */
-    uint32_t waits, wait_free;
+    struct vnode_wait *wait; /* [1 + waits] */
+    uint16_t waits, wait_free;
     uint32_t join_first;  /* joiners that are not whole */
     uint32_t free_first;  /* free slots */
     uint32_t clear_first; /* slots that clear */
@@ -214,11 +200,10 @@ struct vnode_set {
     uint8_t hash;        /* enum torc_hash, of class 0 */
     struct session_table *sessions;
     struct torc_service *service;
-    service_apply_burst *apply_burst; /* how it executes many commands */
     struct vnode_burst burst;
-    uint64_t accepted[4]; /* bit of each operation that the service accepts with argument 0 */
-    uint64_t *limits;     /* [vnodes] argument of the last LIMITS entry applied; 0: none yet */
-    uint64_t *raised;     /* [vnodes] number of the entry that raised vnode.ahead; 0: none did */
+    bool accepted[UINT8_MAX + 1]; /* by operation: the service accepts it with argument 0 */
+    uint64_t *limits; /* [vnodes] argument of the last LIMITS entry applied; 0: none yet */
+    uint64_t *raised; /* [vnodes] number of the entry that raised chain.ahead; 0: none did */
     uint64_t first_blocks[RING_CLASSES_MAX]; /* quota of a vnode of each class until then */
     uint8_t served_by[RING_CLASSES_MAX];     /* by class: service_number */
     uint64_t former_blocks;        /* of class 0, where its log is of disk format 1; 0: no less */
@@ -295,7 +280,8 @@ struct vnode_client {
     uint64_t life;
 };
 
-void vnode_write(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client);
+void vnode_write(
+    struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client);
 void vnode_write_part(
     struct vnode_set *set, const struct wire_write_part *part, struct vnode_client client);
 void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client);
@@ -391,40 +377,51 @@ struct vnode_transfer vnode_transfer(const struct vnode_set *set, uint32_t vnode
  * log. */
 void vnode_apply_committed(struct vnode_set *set, uint32_t vnode);
 
-/* An entry that chain_pass let pass is to be applied by the next vnode_apply_all, and its packet
- * kept until then. */
-void vnode_pass(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
-
-/* Did the chain commit what is not applied, or may its joiner wait for a word? */
-static inline bool vnode_is_behind(const struct vnode_set *set, uint32_t vnode)
+/* True if the chain has committed entries that are not applied, or a joiner that may wait. */
+static inline bool vnode_is_behind(const struct chain *chain)
 {
-    const struct chain *chain = &set->chains.chain[vnode];
-    return set->vnode[vnode].applied != chain->committed || (chain->special & CHAIN_JOINED) != 0 ||
+    return chain->applied != chain->committed || (chain->special & CHAIN_JOINED) != 0 ||
            MUTANT(apply_uncommitted);
 }
 
-/* vnode_apply_committed, if there is anything to do. After whatever may have committed something.
- */
+/* Calls vnode_apply_committed if there is anything to do. Call it after a possible commit. */
 static inline void vnode_advance(struct vnode_set *set, uint32_t vnode)
 {
-    if (vnode_is_behind(set, vnode))
+    if (vnode_is_behind(&set->chains.chain[vnode]))
         vnode_apply_committed(set, vnode);
 }
 
 /*
- * Applies all that waits for it: entries that passed, and those of vnode_advance_soon. Before
- * anything but writes and commit numbers is looked at, and at the end of a burst of packets.
+ * Applies the entries of vnode_burst_add and vnode_advance_soon. Call it before any frame but
+ * writes, entries and commit indexes, and at the end of a burst of packets.
  */
 void vnode_apply_all(struct vnode_set *set);
 
 /* vnode_advance at the next vnode_apply_all, together with others. */
-static inline void vnode_advance_soon(struct vnode_set *set, uint32_t vnode)
+static inline void vnode_advance_soon(struct vnode_set *set, struct chain *chain)
 {
-    if (!vnode_is_behind(set, vnode))
+    if (!vnode_is_behind(chain))
         return;
-    if (TORC_UNLIKELY(set->burst.vnodes == VNODE_BURST_VNODES))
+    if (TORC_UNLIKELY(set->burst.chains == VNODE_BURST_CHAINS))
         vnode_apply_all(set);
-    set->burst.vnode[set->burst.vnodes++] = vnode;
+    set->burst.chain[set->burst.chains++] = chain;
+}
+
+/* Applies the entries of vnode_burst_add. */
+void vnode_apply_burst(struct vnode_set *set);
+
+/* Adds a committed entry to those that are applied together. It must stay in place until then. */
+static inline void vnode_burst_add(
+    struct vnode_set *set, struct chain *chain, const struct wire_entry *entry)
+{
+    struct vnode_burst *burst = &set->burst;
+    if (TORC_UNLIKELY(burst->entries == VNODE_BURST_ENTRIES))
+        vnode_apply_burst(set);
+    const size_t at = burst->entries++;
+    burst->entry[at] = entry;
+    burst->of[at] = chain;
+    burst->key[at].hash = entry->hash;
+    burst->key[at].vnode = chain->vnode;
 }
 
 /* ---- expiry.c ---- */

@@ -20,17 +20,14 @@ void vnode_slots_init(struct vnode_set *set, uint32_t vnodes)
     set->join_ns = UINT64_MAX;
     set->digest = (struct vnode_digest){.vnode = VNODE_NONE, .step_ns = UINT64_MAX};
     for (uint32_t i = vnodes; i-- > 0;) {
-        set->vnode[i] = (struct vnode){.join_next = set->free_first,
-            .read_first = VNODE_NONE,
-            .read_last = VNODE_NONE,
-            .empty = true};
-        chain_init(&set->chains.chain[i], 0, 0);
+        set->vnode[i] = (struct vnode){.join_next = set->free_first, .empty = true};
+        chain_init(&set->chains, i, 0, 0);
         set->chains.chain[i].special = CHAIN_CLOSED;
         set->free_first = i;
         vnode_limits_free(set, i);
     }
-    set->wait_free = VNODE_NONE;
-    for (uint32_t i = set->waits; i-- > 0;) {
+    set->wait_free = VNODE_NO_WAIT;
+    for (uint16_t i = set->waits; i > VNODE_NO_WAIT; i--) {
         set->wait[i].next = set->wait_free;
         set->wait_free = i;
     }
@@ -64,23 +61,14 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
     service_serve(set->service, vnode, set->served_by[class]);
     if (!vnode_limits_set(set, vnode, 0))
         return VNODE_NONE;
-    uint16_t generation = chain->generation;
     set->free_first = state->join_next;
     *state = (struct vnode){.join_next = VNODE_NONE,
-        .read_first = VNODE_NONE,
-        .read_last = VNODE_NONE,
         .use = VNODE_IN_CHAIN,
         .tail_link = CHAIN_NO_LINK,
         .place = place,
         .durable = vnode_will_last(set, class),
         .empty = true};
-    bool stalled = chain->stalled;
-    uint32_t stalled_next = chain->stalled_next;
-    chain_init(chain, class, partition);
-    chain->generation = (uint16_t)(generation + 1);
-    chain->stalled = stalled; /* it may still be in that list */
-    chain->stalled_next = stalled_next;
-    set->chains.live[vnode].marks.count = 0;
+    chain_init(&set->chains, vnode, class, partition);
     vnode_disk_void(set, vnode);
     if (place != RING_NO_PLACE)
         set->by_place[place] = vnode;
@@ -108,7 +96,7 @@ static void vnode_fill_in_flight(struct vnode_set *set, uint32_t vnode)
     session_forget_in_flight(set->sessions, vnode);
     if (!chain_is_head(&set->chains.chain[vnode]) || MUTANT(in_flight_forgotten))
         return;
-    for (uint64_t i = set->vnode[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_request *request = &log_entry(log, vnode, i)->request;
         if (request->operation >= WIRE_OP_PUT)
             session_in_flight(set->sessions, vnode, request);
@@ -119,10 +107,10 @@ static void vnode_fill_in_flight(struct vnode_set *set, uint32_t vnode)
 static void vnode_time_goes_on(struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;
-    struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     const uint64_t last = log_last(log, vnode);
-    state->made_ms =
-        last > state->applied ? wire_entry_time(log_entry(log, vnode, last)) : state->time_ms;
+    chain->made_ms =
+        last > chain->applied ? wire_entry_time(log_entry(log, vnode, last)) : chain->time_ms;
 }
 
 static uint8_t vnode_refusals(
@@ -130,13 +118,13 @@ static uint8_t vnode_refusals(
 {
     uint8_t refuses = 0;
     if (set->ring != NULL && place->length < vnode_class(set, vnode)->min_members)
-        refuses |= VNODE_TOO_FEW;
+        refuses |= CHAIN_REFUSES_TOO_FEW;
     if (place->leased)
-        refuses |= VNODE_LEASED;
+        refuses |= CHAIN_REFUSES_UNLEASED;
     /* What is read again from disk must be under the quota that it was written under. */
     if (set->vnode[vnode].durable && set->limits[vnode] == 0 &&
         set->chains.chain[vnode].class != 0 && set->service->ops->limit != NULL)
-        refuses |= VNODE_UNSAID;
+        refuses |= CHAIN_REFUSES_NO_QUOTA;
     return refuses;
 }
 
@@ -144,6 +132,7 @@ void vnode_change(
     struct vnode_set *set, uint32_t vnode, const struct chain_place *place, uint32_t tail_link)
 {
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     vnode_waits_refuse(set, vnode, TORC_STATUS_WRONG_EPOCH);
     vnode_drop_requests(set, vnode);
     vnode_frozen_end(set, vnode);
@@ -153,7 +142,7 @@ void vnode_change(
         vnode_join_end(set, vnode);
     state->use = VNODE_IN_CHAIN; /* or was kept on disk until now */
     chain_change(&set->chains, vnode, place);
-    state->refuses = vnode_refusals(set, vnode, place);
+    chain->refuses = vnode_refusals(set, vnode, place);
     state->gave_up = 0;
     state->tail_link = tail_link;
     state->read_worded = state->read_asked;
@@ -191,7 +180,7 @@ static void vnode_send_on(struct vnode_set *set, uint32_t vnode)
     const struct log_stream *log = set->chains.log;
     if (set->vnode[vnode].use != VNODE_IN_CHAIN || !chain_is_head(&set->chains.chain[vnode]))
         return;
-    for (uint64_t i = set->vnode[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_entry *entry = log_entry(log, vnode, i);
         const struct wire_request *request = &entry->request;
         const struct vnode_caller caller = {
@@ -207,17 +196,18 @@ static void vnode_send_on(struct vnode_set *set, uint32_t vnode)
 
 void vnode_stay_outside(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode *state = &set->vnode[vnode];
-    if ((state->refuses & VNODE_OUTSIDE) != 0)
+    struct chain *chain = &set->chains.chain[vnode];
+    if ((chain->refuses & CHAIN_REFUSES_OUTSIDE) != 0)
         return;
     vnode_send_on(set, vnode);
     vnode_give_up(set, vnode);
-    state->refuses |= VNODE_OUTSIDE;
+    chain->refuses |= CHAIN_REFUSES_OUTSIDE;
 }
 
 void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
     TORC_ASSERT(state->use == VNODE_IN_CHAIN || state->use == VNODE_KEPT);
     vnode_send_on(set, vnode);
     vnode_waits_refuse(set, vnode, TORC_STATUS_WRONG_EPOCH);
@@ -230,8 +220,8 @@ void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
     vnode_disk_void(set, vnode);
     set->by_place[state->place] = VNODE_NONE;
     state->use = VNODE_CLEARING;
-    state->applied = 0;
-    state->time_ms = 0;
+    chain->applied = 0;
+    chain->time_ms = 0;
     state->join_next = set->clear_first;
     set->clear_first = vnode;
     vnode_report(set, vnode);
@@ -262,7 +252,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
             !ops->clear(set->service, vnode, VNODE_CLEAR_BUDGET))
             return false;
         vnode_limits_set(set, vnode, 0);
-        set->vnode[vnode].ahead = set->raised[vnode] = 0;
+        set->chains.chain[vnode].ahead = set->raised[vnode] = 0;
         set->vnode[vnode].empty = true;
     }
     return true;

@@ -10,23 +10,29 @@
 /* The epoch that an answer names: that of the caller's chain; of the ring, if it has none here. */
 uint64_t vnode_reply_epoch(const struct vnode_set *set, const struct vnode_caller *caller);
 
-/* A REPLY frame in a packet that has room for it, all but the status filled in. */
+/*
+ * Adds a REPLY to a packet that has room for it. `partition` is a wire_partition_word. The status,
+ * and all behind it, is 0.
+ */
+static inline struct wire_reply *vnode_reply_add(struct wire_builder *builder, uint32_t partition,
+    uint64_t epoch, const struct wire_session *session, uint64_t number, uint32_t value_bytes)
+{
+    struct wire_reply *reply = wire_add_for(
+        builder, WIRE_FRAME_REPLY, (uint32_t)sizeof *reply + value_bytes, partition, epoch);
+    reply->session = *session;
+    reply->number = number;
+    reply->status = reply->bytes = 0;
+    reply->delay_us = 0;
+    reply->version = 0;
+    reply->total = reply->offset = 0;
+    return reply;
+}
+
 static inline struct wire_reply *vnode_reply_frame(struct wire_builder *builder, uint64_t epoch,
     const struct vnode_caller *caller, uint32_t value_bytes)
 {
-    struct wire_reply *reply = (struct wire_reply *)wire_add(
-        builder, WIRE_FRAME_REPLY, (uint32_t)sizeof *reply + value_bytes);
-    reply->frame.class = caller->class;
-    reply->frame.partition = caller->partition;
-    reply->frame.epoch = epoch;
-    reply->session = caller->session;
-    reply->number = caller->number;
-    reply->delay_us = 0;
-    reply->version = 0;
-    reply->bytes = 0;
-    reply->total = 0;
-    reply->offset = 0;
-    return reply;
+    return vnode_reply_add(builder, wire_partition_word(&caller->class), epoch, &caller->session,
+        caller->number, value_bytes);
 }
 
 /* vnode_reply, for who knows the epoch. */
@@ -80,7 +86,7 @@ static inline uint64_t vnode_usual_hash(const struct wire_request *request)
 static inline uint64_t vnode_service_number(
     const struct vnode_set *set, uint32_t vnode, uint64_t sequence)
 {
-    return sequence + set->vnode[vnode].ahead;
+    return sequence + set->chains.chain[vnode].ahead;
 }
 /* Raises it as an entry with WIRE_RESTORES says, and makes a plain command of that. */
 void vnode_restores(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry,
@@ -97,12 +103,9 @@ static inline struct torc_command vnode_command(
 {
     const uint8_t *key = wire_usual_key(request);
     struct torc_command command; /* field by field: the expiry stays undefined */
-    static_assert(offsetof(struct torc_command, flags) == 1 &&
-                      offsetof(struct torc_command, key_bytes) == 2 &&
-                      offsetof(struct wire_request, key_bytes) ==
-                          offsetof(struct wire_request, operation) + 2,
-        "operation, flags and key_bytes lie alike");
-    memcpy(&command, &request->operation, 4);
+    command.operation = request->operation;
+    command.flags = request->flags;
+    command.key_bytes = request->key_bytes;
     command.value_bytes = wire_usual_value_bytes(request);
     command.key = key;
     command.value = key + request->key_bytes;
@@ -113,6 +116,9 @@ static inline struct torc_command vnode_command(
     command.bucket = request->bucket;
     return command;
 }
+
+/* apply_alone.c: applies any entry. */
+void vnode_apply_alone(struct vnode_set *set, struct chain *chain, const struct wire_entry *entry);
 
 /* ---- between the files that change a vnode ---- */
 
@@ -331,17 +337,13 @@ static inline bool vnode_owns_key(const struct ring *ring, const struct ring_cla
  * The head creates an entry now: its time, and where its key lies. Time never goes back in a log,
  * whatever the clocks of its heads do.
  */
-static inline uint64_t vnode_stamp(struct vnode_set *set, uint32_t vnode, uint16_t position)
+static inline uint64_t vnode_stamp(
+    const struct vnode_set *set, struct chain *chain, uint16_t position)
 {
-    struct vnode *state = &set->vnode[vnode];
-    if (set->time_ms > state->made_ms || MUTANT(time_goes_back))
-        state->made_ms = set->time_ms;
-    return wire_stamp(state->made_ms, position);
+    if (set->time_ms > chain->made_ms || MUTANT(time_goes_back))
+        chain->made_ms = set->time_ms;
+    return wire_stamp(chain->made_ms, position);
 }
-
-/* A client's request that came whole: decides, appends, answers. */
-void vnode_request(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
-    const struct vnode_caller *caller);
 
 /* May the head append an entry of its own, which no client asked for? */
 bool vnode_may_append(struct vnode_set *set, uint32_t vnode);

@@ -58,9 +58,6 @@ extern const struct torc_service_type kv_type;
 
 struct torc_service *kv_service(struct kv_store *kv);
 
-/* Executes many writes at a time: engine/services/service.h. */
-service_apply_burst kv_apply_burst;
-
 /* Blocks that a key and value of these lengths take. */
 uint32_t kv_blocks(uint32_t key_bytes, uint32_t value_bytes);
 

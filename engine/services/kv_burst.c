@@ -1,35 +1,40 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Many writes at a time: a loop over each kind of work, so that what they need from memory comes
- * while the loop goes on.
+ * Many writes at a time. Only the key-value store has places: other services execute each command.
  */
 #include "engine/services/kv_in_place.h"
+#include "engine/services/service.h"
 
-void kv_apply_burst(struct torc_service *service, struct service_write *write, uint32_t count)
+bool service_keys_ahead(struct torc_service *service, const struct torc_ahead *key, uint32_t count,
+    struct service_place **place)
 {
-    const struct kv_store *kv = kv_of(service);
-    const struct kv_bucket *home[SERVICE_BURST];
-    struct kv_item *item[SERVICE_BURST];
-    TORC_ASSERT(count <= SERVICE_BURST);
-    if (TORC_UNLIKELY(kv->special != 0)) {
-        service_apply_each(service, write, count);
-        return;
+    TORC_ASSERT(count <= TORC_AHEAD_MOST);
+    if (TORC_UNLIKELY(service->ops != &kv_ops || kv_of(service)->special != 0)) {
+        if (service->ops->prefetch != NULL)
+            service->ops->prefetch(service, key, count);
+        return false;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        home[i] = kv_home_plain(kv, write[i].vnode, write[i].command.hash);
+    const struct kv_store *kv = kv_of(service);
+    const struct kv_bucket *home[TORC_AHEAD_MOST];
+    for (size_t i = 0; i < count; i++) {
+        home[i] = kv_home_plain(kv, key[i].vnode, key[i].hash);
         __builtin_prefetch(home[i], 1);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        item[i] = kv_bucket_guess(kv, home[i], write[i].command.hash);
-        __builtin_prefetch(item[i], 1);
-        __builtin_prefetch((const void *)((uintptr_t)item[i] + 64), 1); /* NULL: none is there */
+    for (size_t i = 0; i < count; i++) {
+        struct kv_item *item = kv_bucket_guess(kv, home[i], key[i].hash);
+        __builtin_prefetch(item, 1);
+        __builtin_prefetch((const void *)((uintptr_t)item + 64), 1); /* NULL: none is there */
+        place[i] = (struct service_place *)item;
     }
-    uint32_t done = 0;
-    while (done < count && kv_is_in_place(item[done], &write[done].command)) {
-        kv_put_in_place(item[done], &write[done].command, &write[done].answer);
-        done++;
-    }
-    /* This one may change the index, and with it where the others find their items. */
-    for (; done < count; done++)
-        kv_ops.apply(service, write[done].vnode, &write[done].command, &write[done].answer);
+    return true;
+}
+
+inline __attribute__((always_inline)) bool service_put_at(
+    struct service_place *place, const struct torc_command *command, struct torc_answer *answer)
+{
+    struct kv_item *item = (struct kv_item *)place;
+    if (TORC_UNLIKELY(!kv_is_in_place(item, command)))
+        return false;
+    kv_put_in_place(item, command, answer);
+    return true;
 }

@@ -59,10 +59,7 @@ static inline bool kv_key_same(const uint8_t *one, const uint8_t *other, uint32_
  */
 static inline bool kv_is_in_place(const struct kv_item *item, const struct torc_command *command)
 {
-    uint16_t what; /* operation and flags */
-    static_assert(offsetof(struct torc_command, flags) == 1, "in one word");
-    memcpy(&what, command, sizeof what);
-    return what == KV_PUT && item != NULL && item->next == 0 &&
+    return command->operation == KV_PUT && command->flags == 0 && item != NULL && item->next == 0 &&
            command->key_bytes + command->value_bytes <= KV_ITEM_PAYLOAD &&
            item->key_bytes == command->key_bytes && item->bucket == command->bucket &&
            kv_key_same(item->bytes, command->key, command->key_bytes) && !MUTANT(kv_keeps_tail);

@@ -96,10 +96,3 @@ struct torc_service *service_create(struct arena *arena, const struct torc_servi
         records_init(user, records);
     return &user->service;
 }
-
-/* ---- bursts ---- */
-
-service_apply_burst *service_burst_of(const struct torc_service *service)
-{
-    return service->ops == kv_type.ops ? kv_apply_burst : service_apply_each;
-}

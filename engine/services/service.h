@@ -74,37 +74,22 @@ bool service_has_records(const struct torc_service *service);
 /* Does every service of the instance accept the operation with argument 0? */
 bool service_accepts_everywhere(const struct torc_service *service, uint16_t operation);
 
-struct wire_entry;
-struct session;
-struct session_slot;
-
-/* A committed write of a burst, and what the service answers to it. */
-struct service_write {
-    struct torc_command command;
-    struct torc_answer answer;
-    uint32_t vnode;
-    /* of no interest to the service: */
-    const struct wire_entry *entry;
-    union {
-        struct session *session;   /* where that of the request should be, */
-        struct session_slot *slot; /* then where its answer belongs */
-    };
-};
-static_assert(sizeof(struct service_write) == 128, "two cache lines");
-#define SERVICE_BURST TORC_AHEAD_MOST
+/* Where a service keeps the value of a key. */
+struct service_place;
 
 /*
- * Executes up to SERVICE_BURST committed writes in their order, as `apply` executes one, after it
- * has loaded what all of them need.
+ * Starts loading up to TORC_AHEAD_MOST keys. Returns true if it has also written a place for each
+ * key to `place`. Places are valid until the next call of the service other than service_put_at.
  */
-typedef void service_apply_burst(
-    struct torc_service *service, struct service_write *write, uint32_t count);
+bool service_keys_ahead(struct torc_service *service, const struct torc_ahead *key, uint32_t count,
+    struct service_place **place);
 
-/* How an instance does that. */
-service_apply_burst *service_burst_of(const struct torc_service *service);
-
-/* By its `prefetch` and `apply`, as any service can. */
-service_apply_burst service_apply_each;
+/*
+ * Executes a committed command as `apply` would, if it only writes a value to its key's place.
+ * False: nothing happened; call `apply`.
+ */
+bool service_put_at(
+    struct service_place *place, const struct torc_command *command, struct torc_answer *answer);
 
 /* The call of a user's service that a thread is in. */
 struct service_call {

@@ -9,13 +9,13 @@
 #include "engine/wire/frames.h"
 
 /* Bytes of a packet that frames may fill. */
-static uint32_t build_limit(uint32_t packet_bytes)
+static inline uint32_t build_limit(uint32_t packet_bytes)
 {
-    if (packet_bytes > WIRE_PACKET_BYTES)
-        return WIRE_LENGTH_MAX;
-    if (packet_bytes < WIRE_PACKET_MIN + WIRE_AUTH_BYTES)
-        return WIRE_PACKET_MIN; /* a peer that takes nothing: no room, and no harm */
-    return packet_bytes - WIRE_AUTH_BYTES;
+    const uint32_t limit = packet_bytes - WIRE_AUTH_BYTES;
+    if (TORC_LIKELY(limit >= WIRE_PACKET_MIN && limit <= WIRE_LENGTH_MAX))
+        return limit;
+    /* A peer that takes nothing gets no room, which does no harm. */
+    return packet_bytes > WIRE_PACKET_BYTES ? WIRE_LENGTH_MAX : WIRE_PACKET_MIN;
 }
 
 void wire_start(struct wire_builder *builder, void *buffer, uint32_t packet_bytes,
@@ -26,32 +26,71 @@ void wire_start(struct wire_builder *builder, void *buffer, uint32_t packet_byte
         .packet = buffer, .used = WIRE_PACKET_MIN, .limit = build_limit(packet_bytes)};
 }
 
-/* The packet's CRC. Its frames' lengths are our own: it is enough that they end where it does. */
-static uint32_t build_crc(const struct wire_builder *builder, uint64_t cluster)
+static inline void build_header(const struct wire_builder *builder, uint8_t version)
 {
-    uint32_t crc = wire_packet_crc_start(builder->packet, builder->used, cluster);
-    const uint8_t *at = builder->packet + WIRE_PACKET_MIN;
-    for (uint32_t left = builder->frames; left > 0; left--) {
+    struct wire_packet *header = (struct wire_packet *)builder->packet;
+    const uint32_t length = builder->used;
+    const uint16_t frames = builder->frames;
+    TORC_ASSERT(frames > 0);
+    header->magic = WIRE_MAGIC;
+    header->version = version;
+    header->length = (uint16_t)length;
+    header->frames = frames;
+}
+
+/* Continues the packet's CRC over the frames from `at` on, and writes it. Returns the length. */
+static __attribute__((noinline)) uint32_t build_crc(
+    struct wire_packet *header, const uint8_t *at, uint32_t crc)
+{
+    const uint8_t *end = (const uint8_t *)header + header->length;
+    while (at < end) {
         const struct wire_frame *frame = (const struct wire_frame *)at;
         crc = wire_crc_frame(crc, frame, frame->type);
         at += frame->length;
     }
-    TORC_ASSERT(builder->frames > 0 && at == builder->packet + builder->used);
-    return crc;
+    TORC_ASSERT(at == end);
+    header->crc = crc;
+    return header->length;
 }
 
-uint32_t wire_seal(struct wire_builder *builder, uint64_t cluster)
+/* The same, without a call as long as the frames are of this constant type. */
+static inline __attribute__((always_inline)) uint32_t build_crc_of(
+    struct wire_packet *header, uint32_t crc, enum wire_frame_type type)
 {
-    return wire_seal_as(builder, cluster, WIRE_VERSION);
+    const uint8_t *at = (const uint8_t *)(header + 1),
+                  *end = (const uint8_t *)header + header->length;
+    do {
+        const struct wire_frame *frame = (const struct wire_frame *)at;
+        if (frame->type != type ||
+            (type == WIRE_FRAME_REPLY && frame->length != sizeof(struct wire_reply)))
+            return build_crc(header, at, crc);
+        crc = wire_crc_frame(crc, frame, type);
+        at += frame->length;
+    } while (at < end);
+    header->crc = crc;
+    return header->length;
 }
 
-inline uint32_t wire_seal_as(struct wire_builder *builder, uint64_t cluster, uint8_t version)
+__attribute__((noinline)) uint32_t wire_seal(struct wire_builder *builder, uint64_t cluster)
 {
     struct wire_packet *header = (struct wire_packet *)builder->packet;
-    header->magic = WIRE_MAGIC;
-    header->version = version;
-    header->length = (uint16_t)builder->used;
-    header->frames = builder->frames;
-    header->crc = build_crc(builder, cluster);
-    return builder->used;
+    const uint8_t type = header->type;
+    if (TORC_UNLIKELY(!wire_is_data_path(type)))
+        return wire_seal_as(builder, cluster, WIRE_VERSION);
+    build_header(builder, WIRE_VERSION);
+    const uint32_t crc = wire_crc_header(header, cluster);
+    if (type == WIRE_REQUEST)
+        return build_crc_of(header, crc, WIRE_FRAME_WRITE);
+    if (type == WIRE_DATA)
+        return build_crc_of(header, crc, WIRE_FRAME_FORWARD);
+    return build_crc_of(header, crc, WIRE_FRAME_REPLY);
+}
+
+__attribute__((noinline)) uint32_t wire_seal_as(
+    struct wire_builder *builder, uint64_t cluster, uint8_t version)
+{
+    struct wire_packet *header = (struct wire_packet *)builder->packet;
+    build_header(builder, version);
+    return build_crc(header, (const uint8_t *)(header + 1),
+        wire_crc_header(header, wire_seed(header, builder->used, cluster)));
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Checks of requests and entries, inline in the walk over a packet's frames. The order is always:
- * lengths, so that nothing is read out of bounds; the CRC; what the fields mean.
+ * Checks of requests, entries and the frames of the data path, inline in the walk over a packet's
+ * frames. The order is always: lengths, so that nothing is read out of bounds; the CRC; what the
+ * fields mean.
  *
  * Internal to engine/wire.
  */
@@ -11,17 +12,20 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/wire/crc.h"
-#include "engine/wire/wire.h"
+#include "engine/wire/frames.h"
 
-static inline uint32_t check_request_crc(const struct wire_request *request)
+/* The length comes first, so that the rest is whole words if the request is. */
+static inline __attribute__((always_inline)) uint32_t check_request_crc(
+    const struct wire_request *request)
 {
-    return wire_crc_run(WIRE_CRC_START, (const uint8_t *)request + WIRE_REQUEST_CRC_START,
-        request->length - WIRE_REQUEST_CRC_START);
+    const size_t from = WIRE_REQUEST_CRC_START + sizeof request->length;
+    return wire_crc_run(wire_crc_four(WIRE_CRC_START, request->length),
+        (const uint8_t *)request + from, request->length - from);
 }
 
 static inline uint32_t check_entry_crc(const struct wire_entry *entry)
 {
-    return wire_crc_short(
+    return wire_crc_run(
         WIRE_CRC_START, (const uint8_t *)entry + WIRE_ENTRY_CRC_START, WIRE_ENTRY_CRC_BYTES);
 }
 
@@ -142,6 +146,125 @@ static inline __attribute__((always_inline)) enum wire_drop check_entry(
     if (WIRE_OP_IS_READ(entry->request.operation) || entry->sequence >> 48 != 0)
         return WIRE_DROP_bad_request;
     return WIRE_TAKEN;
+}
+
+/* ---- frames ---- */
+
+/* `type` is the frame's own, or 0 if that does not exist. Where it is a constant, so is the rule.
+ */
+static inline enum wire_drop check_rule(
+    const struct wire_frame *frame, uint32_t type, uint8_t packet_type)
+{
+    const struct wire_frame_rule *rule = &wire_frame_rules[type];
+    if ((rule->packets >> packet_type % 16u & 1) == 0)
+        return WIRE_DROP_bad_frame_type;
+    if (frame->length < rule->min || frame->length > rule->max)
+        return WIRE_DROP_bad_frame_length;
+    if (frame->flags > rule->flags)
+        return WIRE_DROP_bad_flags;
+    if (rule->of_no_vnode && (frame->class | frame->partition | frame->epoch) != 0)
+        return WIRE_DROP_bad_flags;
+    return WIRE_TAKEN;
+}
+
+/*
+ * Is what pads a frame 0, whose last eight bytes begin with `used` % 8 bytes of use, or are all of
+ * use?
+ */
+static inline enum wire_drop check_padding(const struct wire_frame *frame, uint32_t used)
+{
+    if (used % WIRE_ALIGN == 0)
+        return WIRE_TAKEN;
+    uint64_t last;
+    memcpy(&last, (const uint8_t *)frame + frame->length - sizeof last, sizeof last);
+    return last >> 8 * (used % WIRE_ALIGN) == 0 ? WIRE_TAKEN : WIRE_DROP_bad_padding;
+}
+
+/* Is the frame exactly `used` bytes and their padding long, and the padding 0? */
+static inline enum wire_drop check_end(const struct wire_frame *frame, uint32_t used)
+{
+    return frame->length == wire_pad(used) ? check_padding(frame, used)
+                                           : WIRE_DROP_bad_frame_length;
+}
+
+/*
+ * Do the bytes of an answer lie within the whole they are of? An answer without bytes may echo
+ * any offset that was asked for. 64 bits, since offset and total are anybody's.
+ */
+static inline bool piece_fits(uint64_t offset, uint64_t bytes, uint64_t total)
+{
+    return bytes == 0 || offset + bytes <= total;
+}
+
+/* room is more than 0, so a length that wraps around agrees with none. */
+static inline __attribute__((always_inline)) enum wire_drop check_forward(
+    const struct wire_frame *frame)
+{
+    const struct wire_entry *entry = (const struct wire_entry *)(frame + 1);
+    const uint32_t room = frame->length - (uint32_t)sizeof *frame;
+    if (wire_pad(wire_entry_bytes(entry)) != room)
+        return WIRE_DROP_bad_request;
+    const enum wire_drop drop = check_entry(entry, wire_entry_bytes(entry));
+    if (TORC_UNLIKELY(drop != WIRE_TAKEN))
+        return drop;
+    static_assert(
+        offsetof(struct wire_entry, partition) == offsetof(struct wire_entry, class) + 2 &&
+            offsetof(struct wire_frame, partition) == offsetof(struct wire_frame, class) + 2,
+        "class and partition are compared at once");
+    if (memcmp(&entry->class, &frame->class, 4) != 0)
+        return WIRE_DROP_bad_request;
+    return check_padding(frame, wire_entry_bytes(entry));
+}
+
+/* WRITE and READ. */
+static inline __attribute__((always_inline)) enum wire_drop check_write(
+    const struct wire_frame *frame, bool read)
+{
+    const struct wire_request *request = (const struct wire_request *)(frame + 1);
+    const uint32_t room = frame->length - (uint32_t)sizeof *frame;
+    if (wire_pad(request->length) != room)
+        return WIRE_DROP_bad_request;
+    const enum wire_drop drop = check_request(request, request->length);
+    if (TORC_UNLIKELY(drop != WIRE_TAKEN))
+        return drop;
+    if (WIRE_OP_IS_READ(request->operation) != read)
+        return WIRE_DROP_bad_request;
+    return check_padding(frame, request->length);
+}
+
+static inline enum wire_drop check_reply(const struct wire_frame *frame)
+{
+    const struct wire_reply *reply = (const struct wire_reply *)frame;
+    if (!piece_fits(reply->offset, reply->bytes, reply->total) ||
+        reply->total > TORC_VALUE_BYTES_MAX)
+        return WIRE_DROP_bad_request;
+    return check_end(frame, (uint32_t)sizeof *reply + reply->bytes);
+}
+
+static inline enum wire_drop check_link_ack(const struct wire_frame *frame)
+{
+    const struct wire_link_ack *ack = (const struct wire_link_ack *)frame;
+    return ack->reserved == 0 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
+}
+
+/* Checks the body of a frame of the data path. */
+static inline __attribute__((always_inline)) enum wire_drop check_usual_body(
+    const struct wire_frame *frame, uint32_t type)
+{
+    switch (type) {
+    case WIRE_FRAME_FORWARD:
+        return check_forward(frame);
+    case WIRE_FRAME_WRITE:
+        return check_write(frame, false);
+    case WIRE_FRAME_READ:
+        return check_write(frame, true);
+    case WIRE_FRAME_REPLY:
+        return check_reply(frame);
+    case WIRE_FRAME_LINK_ACK:
+        return check_link_ack(frame);
+    default:
+        return WIRE_TAKEN; /* any commit index is well formed */
+    }
 }
 
 #endif

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/wire/crc.h"
 
-#include "engine/base/assert.h"
 #include "engine/wire/frames.h"
 
-uint32_t wire_crc(uint32_t seed, const void *bytes, size_t count)
+__attribute__((noinline)) uint32_t wire_crc(uint32_t seed, const void *bytes, size_t count)
 {
     return wire_crc_run(seed, bytes, count);
 }
@@ -12,7 +11,7 @@ uint32_t wire_crc(uint32_t seed, const void *bytes, size_t count)
 uint64_t wire_seed(const void *packet, size_t bytes, uint64_t cluster)
 {
     const struct wire_packet *header = packet;
-    if (TORC_LIKELY(header->type >= WIRE_DATA && header->type <= WIRE_REPLY))
+    if (wire_is_data_path(header->type))
         return cluster;
     if (header->type == WIRE_HELLO || header->type == WIRE_REFUSE ||
         (header->type >= WIRE_PRESENT && header->type <= WIRE_ANSWER))
@@ -27,11 +26,19 @@ uint64_t wire_seed(const void *packet, size_t bytes, uint64_t cluster)
     return info->kind == WIRE_INFO_RING ? 0 : cluster;
 }
 
-#define PACKET_HEAD_RUN (WIRE_PACKET_MIN - offsetof(struct wire_packet, version))
-
-uint32_t wire_packet_crc_start(const uint8_t *packet, size_t bytes, uint64_t cluster)
+enum wire_drop wire_packet_crc(const void *packet, size_t bytes, uint64_t cluster, uint32_t *crc)
 {
-    const uint64_t seed = wire_seed(packet, bytes, cluster);
-    const uint32_t begun = wire_crc_short(WIRE_CRC_START, (const uint8_t *)&seed, sizeof seed);
-    return wire_crc_short(begun, packet + offsetof(struct wire_packet, version), PACKET_HEAD_RUN);
+    const uint8_t *at = (const uint8_t *)packet + WIRE_PACKET_MIN;
+    size_t left = bytes - WIRE_PACKET_MIN;
+    uint32_t frames = 0;
+    *crc = wire_crc_header(packet, wire_seed(packet, bytes, cluster));
+    for (; left != 0; frames++) {
+        const struct wire_frame *frame = (const struct wire_frame *)at;
+        if (!wire_frame_in_bounds(frame, left))
+            return WIRE_DROP_bad_frame_length;
+        *crc = wire_crc_frame(*crc, frame, frame->type);
+        at += frame->length;
+        left -= frame->length;
+    }
+    return wire_counts_frames(packet, frames) ? WIRE_TAKEN : WIRE_DROP_bad_frame_count;
 }

@@ -18,34 +18,91 @@ struct wire_frame_rule {
     uint8_t flags;    /* highest that the frame may have */
 };
 
-extern const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES];
+#define IN(type)        ((uint16_t)(1u << (type)))
+#define LONGEST         WIRE_FRAMES_BYTES
+#define PLUS_HEAD(type) (sizeof(struct wire_frame) + sizeof(struct type))
+#define PART_FLAGS      (WIRE_PART_BYTES / WIRE_ALIGN - 1)
+#define BEAT_LONGEST    (sizeof(struct wire_beat) + WIRE_SILENT_MOST * sizeof(struct wire_silent))
 
-/* Is a frame within the `left` bytes that its packet has from there on, at least a head, and
- * aligned? A length below that of a head becomes a large number. */
-static inline bool wire_frame_in_bounds(const struct wire_frame *frame, size_t left)
-{
-    return frame->length - sizeof *frame <= left - sizeof *frame && frame->length % WIRE_ALIGN == 0;
-}
+/* clang-format off */
+static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
+    /*                           min                               max                              packets           of no vnode, flags */
+    [0]                       = {0,                                0,                               0,                false, 0},
+    [WIRE_FRAME_HELLO]        = {sizeof(struct wire_hello),        sizeof(struct wire_hello),       IN(WIRE_HELLO),   true, 0},
+    [WIRE_FRAME_LINK_ACK]     = {sizeof(struct wire_link_ack),     sizeof(struct wire_link_ack),    IN(WIRE_DATA),    true, 0},
+    [WIRE_FRAME_FORWARD]      = {PLUS_HEAD(wire_entry),            LONGEST,                         IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_FORWARD_PART] = {sizeof(struct wire_forward_part), LONGEST,                         IN(WIRE_DATA),    false, PART_FLAGS},
+    [WIRE_FRAME_COMMITTED]    = {sizeof(struct wire_committed),    LONGEST,                         IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_EPOCH]        = {sizeof(struct wire_frame),        sizeof(struct wire_frame),       IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_WRITE]        = {PLUS_HEAD(wire_request),          LONGEST,                         IN(WIRE_REQUEST), false, 0},
+    [WIRE_FRAME_WRITE_PART]   = {sizeof(struct wire_write_part),   LONGEST,                         IN(WIRE_REQUEST), false, PART_FLAGS},
+    [WIRE_FRAME_PART_ACK]     = {sizeof(struct wire_part_ack),     sizeof(struct wire_part_ack),    IN(WIRE_REPLY),   false, PART_FLAGS},
+    [WIRE_FRAME_READ]         = {PLUS_HEAD(wire_request),          LONGEST,                         IN(WIRE_REQUEST), false, WIRE_READ_LEVELS - 1},
+    [WIRE_FRAME_REPLY]        = {sizeof(struct wire_reply),        LONGEST,                         IN(WIRE_REPLY),   false, WIRE_REPLY_STALE},
+    [WIRE_FRAME_INFO]         = {sizeof(struct wire_info),         LONGEST,                         IN(WIRE_INFO),    true, 0},
+    [WIRE_FRAME_CHUNK]        = {sizeof(struct wire_chunk),        LONGEST,                         IN(WIRE_CHUNK),   true, 0},
+    [WIRE_FRAME_REFUSE]       = {sizeof(struct wire_refuse),       sizeof(struct wire_refuse),      IN(WIRE_REFUSE),  true, 0},
+    [WIRE_FRAME_SYNC]         = {sizeof(struct wire_sync),         sizeof(struct wire_sync),        IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_SYNCED]       = {sizeof(struct wire_synced),       sizeof(struct wire_synced),      IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_JOIN_ASK]     = {sizeof(struct wire_join_ask),     LONGEST,                         IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_JOIN_AGREED]  = {sizeof(struct wire_join_agreed),  sizeof(struct wire_join_agreed), IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_SNAPSHOT_ASK] = {sizeof(struct wire_snapshot_ask), sizeof(struct wire_snapshot_ask), IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_SNAPSHOT_PIECE] = {sizeof(struct wire_snapshot_piece), LONGEST,                     IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_JOINED]       = {sizeof(struct wire_joined),       sizeof(struct wire_joined),      IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_READ_ASK]     = {sizeof(struct wire_read_ask),     sizeof(struct wire_read_ask),    IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_READ_WORD]    = {sizeof(struct wire_read_word),    sizeof(struct wire_read_word),   IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_READ_DOWN]    = {sizeof(struct wire_read_down) + sizeof(struct wire_request), LONGEST, IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_BEAT]         = {sizeof(struct wire_beat),         BEAT_LONGEST,                    IN(WIRE_CONTROL), true, 0},
+    [WIRE_FRAME_GRANT]        = {sizeof(struct wire_grant),        sizeof(struct wire_grant),       IN(WIRE_CONTROL), true, 0},
+    [WIRE_FRAME_REPORT]       = {sizeof(struct wire_report) + sizeof(struct wire_fact), LONGEST,    IN(WIRE_CONTROL), true, 0},
+    [WIRE_FRAME_RAFT]         = {sizeof(struct wire_raft) + 8,     LONGEST,                         IN(WIRE_CONTROL), true, 0},
+    [WIRE_FRAME_PRESENT]      = {sizeof(struct wire_present),      sizeof(struct wire_present),     IN(WIRE_PRESENT), true, 0},
+    [WIRE_FRAME_ADMIN]        = {sizeof(struct wire_answer),       LONGEST,                         IN(WIRE_ADMIN),   true, 0},
+    [WIRE_FRAME_ANSWER]       = {sizeof(struct wire_answer),       sizeof(struct wire_answer),      IN(WIRE_ANSWER),  true, 0},
+    [WIRE_FRAME_STORED]       = {sizeof(struct wire_stored),       sizeof(struct wire_stored),      IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_DISK_FULL]    = {sizeof(struct wire_frame),        sizeof(struct wire_frame),       IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_PROBE]        = {sizeof(struct wire_frame),        LONGEST,                         IN(WIRE_DATA),    true, 0},
+    [WIRE_FRAME_DIGEST]       = {sizeof(struct wire_digest),       sizeof(struct wire_digest),      IN(WIRE_CONTROL), true, 0},
+};
+/* clang-format on */
+#undef IN
+#undef LONGEST
+#undef PLUS_HEAD
+#undef PART_FLAGS
+#undef BEAT_LONGEST
 
 /*
- * The packet CRC as far as the end of the header; `bytes` at least WIRE_PACKET_MIN.
- *
- *   version ... header | head | body           | head | body ...
- *   '-- first run -----' '-- a run a frame; own CRCs are not covered
+ * True if a frame is aligned, and within the `left` bytes that its packet has from there on. A
+ * length below that of a head becomes a large number.
  */
-uint32_t wire_packet_crc_start(const uint8_t *packet, size_t bytes, uint64_t cluster);
+static inline bool wire_frame_in_bounds(const struct wire_frame *frame, size_t left)
+{
+    return left >= sizeof *frame && frame->length - sizeof *frame <= left - sizeof *frame &&
+           frame->length % WIRE_ALIGN == 0;
+}
+
+/* True if a packet may have so many frames, and its header says so. */
+static inline bool wire_counts_frames(const struct wire_packet *header, uint32_t frames)
+{
+    return frames == header->frames && frames != 0;
+}
+
+/* True for DATA, REQUEST and REPLY. */
+static inline bool wire_is_data_path(uint8_t packet_type)
+{
+    return packet_type >= WIRE_DATA && packet_type <= WIRE_REPLY;
+}
+
+/* Checks a frame that is in bounds against its rule and its own CRCs. */
+enum wire_drop wire_frame_check(const struct wire_frame *frame, uint8_t packet_type);
+
+/*
+ * Computes the CRC that a packet of at least WIRE_PACKET_MIN bytes should have. Returns WIRE_TAKEN,
+ * or bad_frame_length or bad_frame_count if its frames cannot be told apart.
+ */
+enum wire_drop wire_packet_crc(const void *packet, size_t bytes, uint64_t cluster, uint32_t *crc);
 
 /* wire_seal for the reader of another version, whose packets of this type are laid out alike. */
 uint32_t wire_seal_as(struct wire_builder *builder, uint64_t cluster, uint8_t version);
-
-/*
- * Walks the frames of a packet that came, continues its CRC from *crc over what wire_crc_frame
- * covers of each, and in the same walk checks them against their rules and their own CRCs: *fault
- * is the first thing that is wrong with them, which means something only once the packet's CRC is
- * known to be right. WIRE_TAKEN, bad_frame_length or bad_frame_count.
- */
-enum wire_drop wire_frames_open(const struct wire_view *view, uint32_t *crc, enum wire_drop *fault);
-/* The same without the packet's CRC. Returns the first thing that is wrong. */
-enum wire_drop wire_frames_open_signed(const struct wire_view *view);
 
 #endif

@@ -9,19 +9,21 @@ void wire_request_sign(struct wire_request *request)
     request->crc = check_request_crc(request);
 }
 
-void wire_entry_make(struct wire_entry *entry, const struct wire_entry_head *head)
+void wire_entry_make(struct wire_entry *entry, const struct wire_entry_head *head,
+    const struct wire_request *request)
 {
-    uint64_t word[6] = {WIRE_ENTRY_REQUEST | (uint32_t)head->client_port << 16,
-        head->class | (uint32_t)head->partition << 16 | (uint64_t)head->client_ip << 32,
-        head->epoch, head->sequence, head->hash, head->stamp};
-    uint64_t request; /* its CRC and length */
-    memcpy(&request, &entry->request, sizeof request);
-    uint32_t crc = wire_crc_four(WIRE_CRC_START, (uint32_t)word[0]);
-    for (unsigned i = 1; i < 6; i++)
+    const uint32_t kind = WIRE_ENTRY_REQUEST | (uint32_t)head->client.port << 16;
+    const uint64_t word[5] = {head->partition | (uint64_t)head->client.ip << 32, head->epoch,
+        head->sequence, head->hash, head->stamp};
+    static_assert(8 + sizeof word == offsetof(struct wire_entry, request), "all of the header");
+    uint64_t crc = wire_crc_four(WIRE_CRC_START, kind);
+    for (unsigned i = 0; i < 5; i++) {
         crc = wire_crc_word(crc, word[i]);
-    word[0] = word[0] << 32 | wire_crc_word(crc, request);
-    static_assert(sizeof word == offsetof(struct wire_entry, request), "all of the header");
-    memcpy(entry, word, sizeof word);
+        memcpy((uint8_t *)entry + (i + 1) * sizeof word[i], &word[i], sizeof word[i]);
+    }
+    crc = wire_crc_eight(crc, (const uint8_t *)request); /* its CRC and length */
+    const uint64_t first = (uint64_t)kind << 32 | crc;
+    memcpy(entry, &first, sizeof first);
 }
 
 void wire_entry_sign(struct wire_entry *entry)

@@ -129,25 +129,42 @@ static inline uint32_t wire_room(const struct wire_builder *builder)
     return builder->limit - builder->used;
 }
 
+/* Class and partition in one word. `class` points to the first of two such fields in a row. */
+static inline uint32_t wire_partition_word(const void *class)
+{
+    uint32_t word;
+    memcpy(&word, class, sizeof word);
+    return word;
+}
+
 /*
- * Adds a frame of `bytes` (head included; padded with zeros to 8 here) and returns its place, head
- * filled in with type and length, the rest of the head zero, the body uninitialised but for the
- * padding. The caller has checked wire_room against wire_pad(bytes).
+ * Adds a frame of `bytes`, its head included, and returns it. Fills in the head, without flags, and
+ * the padding. `partition` is a wire_partition_word. The caller has checked wire_room against
+ * wire_pad(bytes).
  */
-static inline struct wire_frame *wire_add(
-    struct wire_builder *builder, enum wire_frame_type type, uint32_t bytes)
+static inline void *wire_add_for(struct wire_builder *builder, enum wire_frame_type type,
+    uint32_t bytes, uint32_t partition, uint64_t epoch)
 {
     const uint32_t padded = wire_pad(bytes);
-    TORC_ASSERT(bytes >= sizeof(struct wire_frame) && bytes <= WIRE_FRAMES_BYTES);
     TORC_ASSERT(padded <= wire_room(builder));
     uint8_t *place = builder->packet + builder->used;
     const uint64_t zero = 0;
-    memcpy(place + padded - sizeof zero, &zero, sizeof zero); /* the padding is among these */
-    struct wire_frame *frame = (struct wire_frame *)place;
-    *frame = (struct wire_frame){.type = (uint8_t)type, .length = (uint16_t)padded};
+    const uint32_t first = type | padded << 16;
     builder->used += padded;
     builder->frames++;
-    return frame;
+    memcpy(place + padded - sizeof zero, &zero, sizeof zero); /* the padding is among these */
+    const uint64_t word = first | (uint64_t)partition << 32;
+    memcpy(place, &word, sizeof word);
+    memcpy(place + sizeof word, &epoch, sizeof epoch);
+    return place;
+}
+
+/* The same with class, partition and epoch 0. */
+static inline struct wire_frame *wire_add(
+    struct wire_builder *builder, enum wire_frame_type type, uint32_t bytes)
+{
+    TORC_ASSERT(bytes >= sizeof(struct wire_frame) && bytes <= WIRE_FRAMES_BYTES);
+    return wire_add_for(builder, type, bytes, 0, 0);
 }
 
 /* Is it the frame that was added last? */
@@ -163,8 +180,8 @@ static inline uint8_t *wire_extend(
 {
     uint8_t *place = builder->packet + builder->used;
     TORC_ASSERT(bytes <= wire_room(builder) && wire_is_last(builder, last));
-    last->length = (uint16_t)(last->length + bytes);
     builder->used += bytes;
+    last->length = (uint16_t)(last->length + bytes);
     return place;
 }
 
@@ -240,18 +257,17 @@ enum wire_drop wire_request_check(const struct wire_request *request, size_t byt
 
 /* What a head says of an entry with a client's request: the header but for its CRC. */
 struct wire_entry_head {
-    uint16_t client_port;
-    uint16_t class;
-    uint16_t partition;
-    uint32_t client_ip;
+    struct torc_addr client;
+    uint32_t partition; /* wire_partition_word */
     uint64_t epoch, sequence, hash, stamp;
 };
 
 /*
- * Writes the header of an entry, whose request is whole and signed, and signs it. In whole words:
+ * Writes and signs the header of an entry for this request, which is signed. In whole words:
  * what is read soon after it was written in smaller pieces makes the processor wait.
  */
-void wire_entry_make(struct wire_entry *entry, const struct wire_entry_head *head);
+void wire_entry_make(struct wire_entry *entry, const struct wire_entry_head *head,
+    const struct wire_request *request);
 
 /* Signs an entry's header in place; its request is whole and signed. */
 void wire_entry_sign(struct wire_entry *entry);
@@ -282,19 +298,21 @@ static inline void wire_copy_64(uint8_t *to, const uint8_t *from)
  */
 static inline void wire_copy(void *to, const void *from, uint32_t bytes)
 {
-    if (TORC_UNLIKELY(bytes > 512)) {
+    uint8_t *const to_end = (uint8_t *)to + bytes;
+    const uint8_t *const from_end = (const uint8_t *)from + bytes;
+    if (bytes <= 64) {
+        wire_copy_32(to, from);
+        wire_copy_32(to_end - 32, from_end - 32);
+        return;
+    }
+    if (TORC_UNLIKELY(bytes > 192)) {
         memcpy(to, from, bytes);
         return;
     }
-    if (bytes <= 64) {
-        wire_copy_32(to, from);
-        wire_copy_32((uint8_t *)to + bytes - 32, (const uint8_t *)from + bytes - 32);
-        return;
-    }
-    const size_t last = bytes - 64;
-    for (size_t at = 0; at < last; at += 64)
-        wire_copy_64((uint8_t *)to + at, (const uint8_t *)from + at);
-    wire_copy_64((uint8_t *)to + last, (const uint8_t *)from + last);
+    wire_copy_64(to, from);
+    if (bytes > 128)
+        wire_copy_64((uint8_t *)to + 64, (const uint8_t *)from + 64);
+    wire_copy_64(to_end - 64, from_end - 64);
 }
 
 /* Copies any number of bytes. Keys and values are mostly so short that a call of memcpy takes

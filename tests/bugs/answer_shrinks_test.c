@@ -40,7 +40,6 @@ static void who_asks_again_is_told_the_same(void **unused)
     boastful = *real;
     boastful.apply = apply;
     service->ops = &boastful;
-    vnodes->apply_burst = service_apply_each;
     const struct hand_reply first = hand_do(&hand, 0, WIRE_OP_PUT, key, "v", 0);
     hand_send(&hand, 0, 0, WIRE_OP_PUT, hand.number, key, "v", 0);
     const struct hand_reply again = hand_wait(&hand, hand.number, 50 * MS);

@@ -18,15 +18,15 @@ static void two_ways(struct chain_fixture *fixture)
 {
     fixture_chains(fixture, 2, 0, 2, WINDOW);
     struct chain *tail = &fixture->set.chain[1];
-    tail->position = 1;
+    chain_set_position(tail, 1, 2, 2);
     tail->link[CHAIN_DOWN] = CHAIN_NO_LINK;
     tail->link[CHAIN_UP] = LINK_DOWN;
 }
 
 static void tail_appends(struct chain_fixture *fixture, uint64_t sequence)
 {
-    enum chain_result result =
-        chain_forward(&fixture->set, 1, LINK_DOWN, fixture_entry(1, sequence, 20));
+    enum chain_result result = chain_forward(
+        &fixture->set, &fixture->set.chain[1], LINK_DOWN, fixture_entry(1, sequence, 20));
     assert_int_equal(result, CHAIN_TAKEN);
 }
 
@@ -95,7 +95,7 @@ static void entries_never_take_all_that_a_link_remembers(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 40, 0, 2, WINDOW);
     struct chain *tail = &fixture.set.chain[1];
-    tail->position = 1;
+    chain_set_position(tail, 1, 2, 2);
     tail->link[CHAIN_DOWN] = CHAIN_NO_LINK;
     tail->link[CHAIN_UP] = LINK_DOWN;
     fixture.set.link[LINK_DOWN].credit_now = LINK_WINDOW;
@@ -123,7 +123,7 @@ static void entries_nearer_their_tail_go_before_others_that_come_again(void **st
     for (unsigned i = 0; i < 16; i++)
         (void)fixture_create(&fixture, 0, 1000);
     assert_int_equal(fixture_flush(&fixture), 2);
-    fixture.set.chain[1].length = fixture.set.chain[1].places = 2;
+    chain_set_position(&fixture.set.chain[1], 0, 2, 2);
     (void)fixture_create(&fixture, 1, 20);
     fixture_lose_all(&fixture, LINK_DOWN);
     assert_int_equal(fixture_flush(&fixture), 2);

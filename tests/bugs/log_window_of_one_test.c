@@ -13,7 +13,7 @@ static void every_index_is_aligned_at_every_window(void **state)
         void *memory;
         struct log_stream *log = fixture_log(0, 5, window, &memory);
         for (uint32_t vnode = 0; vnode < 5; vnode++)
-            assert_int_equal((uintptr_t)log_vnode(log, vnode) % _Alignof(struct log_vnode), 0);
+            assert_int_equal((uintptr_t)log_index(log, vnode)->handle % sizeof(uint32_t), 0);
         free(memory);
     }
 }
@@ -27,11 +27,12 @@ static void vnodes_with_a_window_of_one_keep_apart(void **state)
         for (uint32_t vnode = 0; vnode < 3; vnode++) {
             if (number > 1) {
                 fixture_check(log_entry(log, vnode, number - 1), vnode, number - 1, 100);
-                assert_true(log_window_full(log, vnode));
+                assert_true(log_window_full(log, log_index(log, vnode)));
                 log_release(log, vnode, number - 1);
             }
-            assert_true(log_room(log, 100, 0, 1));
-            fixture_fill(log_append(log, vnode, 100), vnode, number, 100);
+            assert_true(log_room(log, 100, 0));
+            fixture_fill(
+                log_append(log, log_index(log, vnode), (uint16_t)vnode, 100), vnode, number, 100);
         }
     free(memory);
 }

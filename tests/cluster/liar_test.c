@@ -12,11 +12,11 @@
 #include <cmocka.h>
 
 #include "engine/replication/log.h"
+#include "engine/wire/frames.h"
 #include "tests/cluster/forge.h"
 #include "tests/cluster/parts.h"
 #include "tests/cluster/tale.h"
 #include "tests/harness/group.h"
-#include "tests/packet_crc.h"
 
 #define MS TALE_MS
 
@@ -101,7 +101,7 @@ static bool liar_sign(uint8_t *packet, uint32_t bytes)
         at += frame->length;
     }
     uint32_t crc = 0;
-    if (packet_crc(packet, bytes, WORLD_CLUSTER, &crc) != WIRE_TAKEN)
+    if (wire_packet_crc(packet, bytes, WORLD_CLUSTER, &crc) != WIRE_TAKEN)
         return false;
     ((struct wire_packet *)packet)->crc = crc;
     return true;

@@ -78,7 +78,7 @@ static bool member_has(struct world *world, unsigned id, uint32_t partition, str
     *has = (struct has){.limits = set->limits[vnode],
         .quota = usage.quota / KV_BLOCK_BYTES,
         .keys = usage.keys,
-        .applied = set->vnode[vnode].applied};
+        .applied = set->chains.chain[vnode].applied};
     while (!set->service->ops->digest(set->service, vnode, &at, &has->digest))
         ;
     return true;

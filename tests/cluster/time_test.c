@@ -27,7 +27,7 @@ static struct vnode_set *vnodes(struct world *world, unsigned id)
 static uint64_t log_time(struct world *world, unsigned id)
 {
     const struct vnode_set *set = vnodes(world, id);
-    return set->vnode[vnode_find(set, 0, 0)].time_ms;
+    return set->chains.chain[vnode_find(set, 0, 0)].time_ms;
 }
 
 /* A put; the time that its entry has on all members. */

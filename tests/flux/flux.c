@@ -444,7 +444,7 @@ uint64_t flux_last(struct flux *flux, unsigned node, uint32_t partition)
 
 uint64_t flux_applied(struct flux *flux, unsigned node, uint32_t partition)
 {
-    return flux->node[node].worker->vnodes.vnode[flux_vnode(flux, node, partition)].applied;
+    return flux->node[node].worker->vnodes.chains.chain[flux_vnode(flux, node, partition)].applied;
 }
 
 uint64_t flux_counter(struct flux *flux, size_t offset)

@@ -235,12 +235,12 @@ static void not_at_rest(struct flux *flux)
             printf("p%u node %u: epoch %llu of %llu, place %u of %u + %u, special %x, last %llu "
                    "committed %llu sent %llu, joined %llu%s%s%s, join %u, told %llu\n",
                 p, i, (unsigned long long)chain->epoch, (unsigned long long)flux->chain[p].epoch,
-                chain->position, chain->length, chain->places - chain->length, chain->special,
-                (unsigned long long)flux_last(flux, i, p), (unsigned long long)chain->committed,
-                (unsigned long long)chain->sent, (unsigned long long)live->joined,
-                live->agreed ? " agreed" : "", live->heard ? " heard" : "",
-                live->counted ? " counted" : "", worker->vnodes.vnode[vnode].join,
-                (unsigned long long)live->told);
+                chain->position, chain->length, chain->position + chain->steps + 1 - chain->length,
+                chain->special, (unsigned long long)flux_last(flux, i, p),
+                (unsigned long long)chain->committed, (unsigned long long)chain->sent,
+                (unsigned long long)live->joined, live->agreed ? " agreed" : "",
+                live->heard ? " heard" : "", live->counted ? " counted" : "",
+                worker->vnodes.vnode[vnode].join, (unsigned long long)live->told);
         }
     for (unsigned i = 0; i < FLUX_CLIENTS; i++)
         if (flux->client[i].busy)

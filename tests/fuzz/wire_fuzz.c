@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/wire/frames.h"
 #include "tests/fuzz/wire_fuzz.h"
-#include "tests/packet_crc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -73,7 +73,7 @@ static void seal(uint8_t *packet, size_t bytes, bool sign)
         header->frames++;
         at += frame->length;
     }
-    if (packet_crc(packet, bytes, FUZZ_CLUSTER, &crc) == WIRE_TAKEN)
+    if (wire_packet_crc(packet, bytes, FUZZ_CLUSTER, &crc) == WIRE_TAKEN)
         header->crc = crc;
 }
 

@@ -218,7 +218,7 @@ static uint64_t mark_of(
         if (set->fetch[i].vnode == vnode)
             mark = mark * 1000003 + set->fetch[i].bytes;
     mark = mark * 1000003 + set->vnode[vnode].join;
-    return mark * 1000003 + set->vnode[vnode].applied;
+    return mark * 1000003 + set->chains.chain[vnode].applied;
 }
 
 /* Returns how far the tail has got: 1 once it has heard the joiner, 2 once it has reported it. */

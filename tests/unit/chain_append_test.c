@@ -60,12 +60,15 @@ static void the_head_refuses_beyond_its_window(void **state)
     fixture_chains(&fixture, 2, 0, 2, CHAINS_WINDOW);
     for (unsigned i = 0; i < CHAINS_WINDOW; i++)
         (void)fixture_create(&fixture, 0, 10);
-    assert_ptr_equal(chain_refuses(&fixture.set, 0, 100), &fixture.counters.busy_window);
-    assert_null(chain_refuses(&fixture.set, 1, 100)); /* a vnode's window is its own */
-    (void)fixture_committed(&fixture, 0, 1);
-    assert_ptr_equal(chain_refuses(&fixture.set, 0, 100), &fixture.counters.busy_window);
+    assert_ptr_equal(
+        chain_refuses(&fixture.set, &fixture.set.chain[0], 100), &fixture.counters.busy_window);
+    assert_null(
+        chain_refuses(&fixture.set, &fixture.set.chain[1], 100)); /* a vnode's window is its own */
+    fixture_committed(&fixture, 0, 1);
+    assert_ptr_equal(
+        chain_refuses(&fixture.set, &fixture.set.chain[0], 100), &fixture.counters.busy_window);
     log_release(fixture.set.log, 0, 1); /* once it is applied */
-    assert_null(chain_refuses(&fixture.set, 0, 100));
+    assert_null(chain_refuses(&fixture.set, &fixture.set.chain[0], 100));
     free(fixture.memory);
 }
 
@@ -75,16 +78,17 @@ static void the_head_refuses_what_the_log_has_no_room_for(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 0, 2, 64);
     uint32_t created = 0;
-    while (chain_refuses(&fixture.set, 0, WIRE_ENTRY_BYTES_MAX) == NULL) {
+    while (chain_refuses(&fixture.set, &fixture.set.chain[0], WIRE_ENTRY_BYTES_MAX) == NULL) {
         (void)fixture_create(&fixture, 0, TORC_VALUE_BYTES_MAX);
         assert_true(++created < 64);
     }
     assert_true(created > 0);
-    assert_ptr_equal(
-        chain_refuses(&fixture.set, 0, WIRE_ENTRY_BYTES_MAX), &fixture.counters.busy_log);
-    assert_null(chain_refuses(&fixture.set, 0, 200)); /* small ones have an account of their own */
+    assert_ptr_equal(chain_refuses(&fixture.set, &fixture.set.chain[0], WIRE_ENTRY_BYTES_MAX),
+        &fixture.counters.busy_log);
+    assert_null(chain_refuses(
+        &fixture.set, &fixture.set.chain[0], 200)); /* small ones have an account of their own */
     log_release(fixture.set.log, 0, 1);
-    assert_null(chain_refuses(&fixture.set, 0, WIRE_ENTRY_BYTES_MAX));
+    assert_null(chain_refuses(&fixture.set, &fixture.set.chain[0], WIRE_ENTRY_BYTES_MAX));
     free(fixture.memory);
 }
 
@@ -94,7 +98,8 @@ static void only_a_head_creates(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 1, 3, CHAINS_WINDOW);
     const struct wire_entry *entry = fixture_entry(0, 1, 10);
-    EXPECT_ASSERTION(chain_create(&fixture.set, 0, &entry->request, (struct torc_addr){0}, 0, 0));
+    EXPECT_ASSERTION(chain_create(
+        &fixture.set, &fixture.set.chain[0], &entry->request, (struct torc_addr){0}, 0, 0));
     free(fixture.memory);
 }
 

@@ -5,7 +5,7 @@
 #ifndef UNIT_CHAIN_FIXTURE_H
 #define UNIT_CHAIN_FIXTURE_H
 
-#include "engine/replication/create.h"
+#include "engine/replication/head.h"
 #include "tests/unit/memory_fixture.h"
 
 #define CHAINS_CLUSTER 0x636861696e73u
@@ -49,9 +49,7 @@ static inline void fixture_chains_take(
     struct chain_fixture *fixture, struct arena *arena, uint32_t vnodes, uint32_t window)
 {
     struct chain_set *set = &fixture->set;
-    set->chain = ARENA_ARRAY(arena, struct chain, vnodes);
-    set->live = ARENA_ARRAY(arena, struct chain_live, vnodes);
-    set->log = log_create(arena, log_bytes_min(), vnodes, window);
+    chain_set_create(set, arena, log_bytes_min(), vnodes, window);
     set->link = link_create(arena, 2);
     park_init(&set->park, arena, CHAINS_PARKED);
     assembly_pool_init(&set->parts, arena, CHAINS_PARTS);
@@ -84,10 +82,9 @@ static inline void fixture_chains(struct chain_fixture *fixture, uint32_t vnodes
             (struct torc_addr){.ip = 10u + i, .port = 7400}, 64);
     for (uint32_t i = 0; i < vnodes; i++) {
         struct chain *chain = &set->chain[i];
-        chain_init(chain, 0, (uint16_t)(100 + i));
+        chain_init(set, i, 0, (uint16_t)(100 + i));
         chain->epoch = CHAINS_EPOCH;
-        chain->position = position;
-        chain->length = chain->places = length;
+        chain_set_position(chain, position, length, length);
         chain->link[CHAIN_DOWN] = position + 1 < length ? LINK_DOWN : CHAIN_NO_LINK;
         chain->link[CHAIN_UP] = position > 0 ? LINK_UP : CHAIN_NO_LINK;
     }
@@ -136,8 +133,8 @@ static inline void fixture_check_entry(
 static inline enum chain_result fixture_forward(
     struct chain_fixture *fixture, uint32_t vnode, uint64_t sequence, uint32_t value_bytes)
 {
-    return chain_forward(
-        &fixture->set, vnode, LINK_UP, fixture_entry(vnode, sequence, value_bytes));
+    return chain_forward(&fixture->set, &fixture->set.chain[vnode], LINK_UP,
+        fixture_entry(vnode, sequence, value_bytes));
 }
 
 /* Part `part` of an entry that was cut into parts of that length comes from the predecessor. */
@@ -168,10 +165,10 @@ static inline uint32_t fixture_parts(const struct wire_entry *entry)
     return (wire_entry_bytes(entry) + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES;
 }
 
-static inline enum chain_result fixture_committed(
+static inline void fixture_committed(
     struct chain_fixture *fixture, uint32_t vnode, uint64_t sequence)
 {
-    return chain_committed(&fixture->set, vnode, LINK_DOWN, sequence);
+    chain_committed(&fixture->set, &fixture->set.chain[vnode], LINK_DOWN, sequence);
 }
 
 /* The head creates an entry. */
@@ -180,8 +177,8 @@ static inline const struct wire_entry *fixture_create(
 {
     struct wire_entry *entry =
         fixture_entry(vnode, log_last(fixture->set.log, vnode) + 1, value_bytes);
-    assert_null(chain_refuses(&fixture->set, vnode, wire_entry_bytes(entry)));
-    return chain_create(&fixture->set, vnode, &entry->request,
+    assert_null(chain_refuses(&fixture->set, &fixture->set.chain[vnode], wire_entry_bytes(entry)));
+    return chain_create(&fixture->set, &fixture->set.chain[vnode], &entry->request,
         (struct torc_addr){.ip = 0x7f000001, .port = 9}, 7, 8);
 }
 

@@ -2,6 +2,7 @@
  *
  * Each decision about a frame of a chain: appended, parked, put together, dropped, withheld.
  */
+#include "engine/replication/tail.h"
 #include "tests/harness/group.h"
 #include "tests/unit/chain_fixture.h"
 
@@ -99,7 +100,7 @@ static void what_no_slot_is_left_for_comes_again(void **state)
 
 static bool passes(struct chain_fixture *fixture, uint32_t from, uint64_t sequence)
 {
-    return chain_pass(&fixture->set, 0, from, fixture_entry(0, sequence, 40));
+    return chain_pass(&fixture->set, &fixture->set.chain[0], from, fixture_entry(0, sequence, 40));
 }
 
 static void a_tail_keeps_nothing_of_an_entry_that_it_commits_as_it_comes(void **state)
@@ -128,7 +129,7 @@ static void a_tail_keeps_nothing_of_an_entry_that_it_commits_as_it_comes(void **
     fixture.set.chain[0].special = CHAIN_JOINED;
     assert_false(passes(&fixture, LINK_UP, 5)); /* the joiner may need it again */
     fixture.set.chain[0].special = 0;
-    fixture.set.chain[0].position = 1;
+    chain_set_position(&fixture.set.chain[0], 1, 3, 3);
     assert_false(passes(&fixture, LINK_UP, 5)); /* so may the successor */
     free(fixture.memory);
 }
@@ -141,10 +142,11 @@ static void frames_from_others_than_the_neighbour_change_nothing(void **state)
     struct wire_forward_part part = {.sequence = 1, .total = 5000};
     (void)fixture_forward(&fixture, 0, 1, 40);
     const struct wire_entry *entry = fixture_entry(0, 2, 40);
-    assert_int_equal(chain_forward(&fixture.set, 0, LINK_DOWN, entry), CHAIN_TAKEN);
-    assert_int_equal(chain_forward(&fixture.set, 0, 7, entry), CHAIN_TAKEN);
+    assert_int_equal(
+        chain_forward(&fixture.set, &fixture.set.chain[0], LINK_DOWN, entry), CHAIN_TAKEN);
+    assert_int_equal(chain_forward(&fixture.set, &fixture.set.chain[0], 7, entry), CHAIN_TAKEN);
     assert_int_equal(chain_forward_part(&fixture.set, 0, LINK_DOWN, &part), CHAIN_TAKEN);
-    assert_int_equal(chain_committed(&fixture.set, 0, LINK_UP, 1), CHAIN_TAKEN);
+    chain_committed(&fixture.set, &fixture.set.chain[0], LINK_UP, 1);
     assert_true(fixture.counters.drop_not_neighbour == 4);
     assert_true(log_last(fixture.set.log, 0) == 1);
     assert_true(fixture.set.chain[0].committed == 0);
@@ -159,18 +161,22 @@ static void an_entry_of_another_vnode_is_dropped(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 2, 1, 3, CHAINS_WINDOW);
     struct wire_entry *entry = fixture_entry(1, 1, 40);
-    assert_int_equal(chain_forward(&fixture.set, 0, LINK_UP, entry), CHAIN_TAKEN);
+    assert_int_equal(
+        chain_forward(&fixture.set, &fixture.set.chain[0], LINK_UP, entry), CHAIN_TAKEN);
     entry = fixture_entry(0, 1, 40);
     entry->class = 3;
-    assert_int_equal(chain_forward(&fixture.set, 0, LINK_UP, entry), CHAIN_TAKEN);
+    assert_int_equal(
+        chain_forward(&fixture.set, &fixture.set.chain[0], LINK_UP, entry), CHAIN_TAKEN);
     entry = fixture_entry(0, 1, 40);
     entry->epoch = CHAINS_EPOCH + 1; /* created in an epoch that is yet to come */
-    assert_int_equal(chain_forward(&fixture.set, 0, LINK_UP, entry), CHAIN_TAKEN);
+    assert_int_equal(
+        chain_forward(&fixture.set, &fixture.set.chain[0], LINK_UP, entry), CHAIN_TAKEN);
     assert_true(fixture.counters.drop_misplaced_entry == 3);
     assert_true(log_last(fixture.set.log, 0) == 0 && log_last(fixture.set.log, 1) == 0);
     entry = fixture_entry(0, 1, 40);
     entry->epoch = CHAINS_EPOCH - 1; /* entries keep the epoch that they were created in */
-    assert_int_equal(chain_forward(&fixture.set, 0, LINK_UP, entry), CHAIN_TAKEN);
+    assert_int_equal(
+        chain_forward(&fixture.set, &fixture.set.chain[0], LINK_UP, entry), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 1);
     free(fixture.memory);
 }
@@ -184,7 +190,7 @@ static void beyond_the_window_an_entry_is_withheld(void **state)
         assert_int_equal(fixture_forward(&fixture, 0, i, 40), CHAIN_TAKEN);
     assert_int_equal(fixture_forward(&fixture, 0, CHAINS_WINDOW + 1, 40), CHAIN_WITHHELD);
     assert_true(fixture.counters.drop_withheld == 1);
-    (void)fixture_committed(&fixture, 0, 1);
+    fixture_committed(&fixture, 0, 1);
     log_release(fixture.set.log, 0, 1);
     assert_int_equal(fixture_forward(&fixture, 0, CHAINS_WINDOW + 1, 40), CHAIN_TAKEN);
     free(fixture.memory);
@@ -200,16 +206,16 @@ static void a_commit_number_goes_up_the_chain(void **state)
     for (uint64_t i = 1; i <= 4; i++)
         (void)fixture_forward(&fixture, 0, i, 40);
     (void)fixture_flush(&fixture);
-    assert_int_equal(fixture_committed(&fixture, 0, 3), CHAIN_TAKEN);
+    fixture_committed(&fixture, 0, 3);
     assert_true(fixture.set.chain[0].committed == 3);
-    assert_int_equal(fixture_committed(&fixture, 0, 2), CHAIN_TAKEN); /* an older word */
-    assert_int_equal(fixture_committed(&fixture, 0, 3), CHAIN_TAKEN);
+    fixture_committed(&fixture, 0, 2); /* an older word */
+    fixture_committed(&fixture, 0, 3);
     assert_true(fixture.set.chain[0].committed == 3);
     assert_int_equal(fixture_flush(&fixture), 1);
     assert_int_equal(fixture.seen_count, 1);
     assert_true(fixture.seen[0].type == WIRE_FRAME_COMMITTED && fixture.seen[0].sequence == 3);
     assert_int_equal(fixture.seen[0].link, LINK_UP);
-    assert_int_equal(fixture_committed(&fixture, 0, 3), CHAIN_TAKEN); /* nothing new to say */
+    fixture_committed(&fixture, 0, 3); /* nothing new to say */
     assert_int_equal(fixture_flush(&fixture), 0);
     free(fixture.memory);
 }
@@ -221,8 +227,8 @@ static void a_commit_number_beyond_the_log_is_not_believed(void **state)
     fixture_chains(&fixture, 1, 1, 3, CHAINS_WINDOW);
     (void)fixture_forward(&fixture, 0, 1, 40);
     (void)fixture_forward(&fixture, 0, 3, 40); /* parked is not held */
-    assert_int_equal(fixture_committed(&fixture, 0, 2), CHAIN_TAKEN);
-    assert_int_equal(fixture_committed(&fixture, 0, UINT64_MAX), CHAIN_TAKEN);
+    fixture_committed(&fixture, 0, 2);
+    fixture_committed(&fixture, 0, UINT64_MAX);
     assert_true(fixture.counters.drop_bad_committed == 2);
     assert_true(fixture.set.chain[0].committed == 0);
     free(fixture.memory);
@@ -235,7 +241,7 @@ static void the_head_has_nobody_to_pass_a_commit_number_to(void **state)
     fixture_chains(&fixture, 1, 0, 2, CHAINS_WINDOW);
     (void)fixture_create(&fixture, 0, 10);
     (void)fixture_flush(&fixture);
-    assert_int_equal(fixture_committed(&fixture, 0, 1), CHAIN_TAKEN);
+    fixture_committed(&fixture, 0, 1);
     assert_true(fixture.set.chain[0].committed == 1);
     assert_int_equal(fixture_flush(&fixture), 0);
     free(fixture.memory);
@@ -400,7 +406,7 @@ static void an_entry_that_is_not_what_its_parts_said_is_given_up(void **state)
 static uint64_t fill_large(struct chain_fixture *fixture, uint32_t vnode)
 {
     uint64_t sequence = 1;
-    for (; log_room(fixture->set.log, WIRE_ENTRY_BYTES_MAX, 1, 3); sequence++) {
+    for (; log_room(fixture->set.log, WIRE_ENTRY_BYTES_MAX, 1); sequence++) {
         const struct wire_entry *entry = fixture_entry(vnode, sequence, TORC_VALUE_BYTES_MAX);
         for (uint32_t part = 0; part < fixture_parts(entry); part++)
             assert_int_equal(fixture_forward_part(fixture, vnode, entry, part), CHAIN_TAKEN);

@@ -161,7 +161,7 @@ static void what_is_committed_already_need_not_be_sent(void **state)
     fixture_chains(&fixture, 1, 0, 3, CHAINS_WINDOW);
     for (unsigned i = 0; i < 4; i++)
         (void)fixture_create(&fixture, 0, 20);
-    (void)fixture_committed(&fixture, 0, 3); /* the successor had them from before */
+    fixture_committed(&fixture, 0, 3); /* the successor had them from before */
     log_release(fixture.set.log, 0, 3);
     assert_int_equal(fixture_flush(&fixture), 1);
     assert_int_equal(fixture.seen_count, 1);
@@ -201,13 +201,13 @@ static void what_was_lost_and_is_committed_is_forgotten(void **state)
         (void)fixture_create(&fixture, 0, 20);
     (void)fixture_flush(&fixture);
     fixture_lose_all(&fixture, LINK_DOWN); /* only their acknowledgement was */
-    (void)fixture_committed(&fixture, 0, 2);
+    fixture_committed(&fixture, 0, 2);
     log_release(fixture.set.log, 0, 2);
     assert_int_equal(fixture_flush(&fixture), 1);
     assert_int_equal(fixture.seen_count, 1);
     assert_true(fixture.seen[0].sequence == 3);
     fixture_lose_all(&fixture, LINK_DOWN);
-    (void)fixture_committed(&fixture, 0, 3);
+    fixture_committed(&fixture, 0, 3);
     log_release(fixture.set.log, 0, 3);
     assert_int_equal(fixture_flush(&fixture), 0); /* nothing is left to say: no empty packet */
     assert_true(chain_quiet(&fixture.set));
@@ -245,7 +245,7 @@ static void a_stuck_chain_sends_all_again_in_the_end(void **state)
     fixture_ack_all(&fixture, LINK_DOWN); /* the links believe that all is well */
     fixture.set.now_ns += CHAIN_STUCK_NS - 1;
     chain_scan(&fixture.set, 0);
-    (void)fixture_committed(&fixture, 0, 1);
+    fixture_committed(&fixture, 0, 1);
     fixture.set.now_ns += 1;
     chain_scan(&fixture.set, 0); /* it moved */
     fixture.set.now_ns += CHAIN_STUCK_NS - 1;
@@ -334,7 +334,7 @@ static void the_next_large_entry_begins_with_its_first_part(void **state)
     chain_scan(&fixture.set, 0);
     fixture.tx_count = 2;
     assert_int_equal(fixture_flush(&fixture), 2);
-    (void)fixture_committed(&fixture, 0, 1);
+    fixture_committed(&fixture, 0, 1);
     (void)fixture_create(&fixture, 0, 5000);
     fixture.tx_count = CHAINS_TX;
     (void)fixture_flush(&fixture);
@@ -397,7 +397,7 @@ static void a_link_with_nothing_to_do_leaves_the_list(void **state)
     (void)fixture_flush(&fixture);
     assert_int_equal(fixture.set.active, CHAIN_NO_LINK);
     assert_true(fixture.burst.wake_ns == UINT64_MAX);
-    (void)fixture_committed(&fixture, 0, 1);
+    fixture_committed(&fixture, 0, 1);
     assert_int_equal(fixture.set.active, LINK_UP);
     assert_int_equal(fixture_flush(&fixture), 1);
     free(fixture.memory);

@@ -7,9 +7,10 @@
 
 static void append(struct log_stream *log, uint32_t vnode, uint32_t bytes)
 {
-    assert_true(log_room(log, bytes, 0, 1));
+    assert_true(log_room(log, bytes, 0));
     uint64_t number = log_last(log, vnode) + 1;
-    fixture_fill(log_append(log, vnode, bytes), vnode, number, bytes);
+    fixture_fill(
+        log_append(log, log_index(log, vnode), (uint16_t)vnode, bytes), vnode, number, bytes);
     fixture_check(log_entry(log, vnode, number), vnode, number, bytes);
 }
 
@@ -21,7 +22,7 @@ static void a_new_log_is_empty(void **state)
     for (uint32_t v = 0; v < 3; v++) {
         assert_true(log_last(log, v) == 0);
         assert_true(log_released(log, v) == 0);
-        assert_false(log_window_full(log, v));
+        assert_false(log_window_full(log, log_index(log, v)));
     }
     assert_true(log_used_bytes(log) == 0);
     assert_true(log_capacity_bytes(log) <= log_bytes_min());
@@ -35,13 +36,13 @@ static void the_window_bounds_what_is_unreleased(void **state)
     struct log_stream *log = fixture_log(0, 2, 4, &memory);
     for (int i = 0; i < 4; i++)
         append(log, 1, 100);
-    assert_true(log_window_full(log, 1));
-    assert_false(log_window_full(log, 0));
-    EXPECT_ASSERTION((void)log_append(log, 1, 100));
+    assert_true(log_window_full(log, log_index(log, 1)));
+    assert_false(log_window_full(log, log_index(log, 0)));
+    EXPECT_ASSERTION((void)log_append(log, log_index(log, 1), 1, 100));
     log_release(log, 1, 1);
-    assert_false(log_window_full(log, 1));
+    assert_false(log_window_full(log, log_index(log, 1)));
     append(log, 1, 100);
-    assert_true(log_window_full(log, 1));
+    assert_true(log_window_full(log, log_index(log, 1)));
     free(memory);
 }
 
@@ -109,7 +110,7 @@ static void holds_65536_vnodes(void **state)
     static const uint32_t some[] = {0, 1, 32767, 32768, 65534, 65535};
     for (int round = 0; round < 4000; round++)
         for (size_t i = 0; i < sizeof some / sizeof *some; i++) {
-            if (log_window_full(log, some[i]))
+            if (log_window_full(log, log_index(log, some[i])))
                 log_release(log, some[i], log_last(log, some[i]) - (i == 0 ? 7 : 1));
             append(log, some[i], 96 + (uint32_t)i * 500);
         }
@@ -147,15 +148,15 @@ static void a_member_nearer_the_tail_may_use_more(void **state)
     for (uint32_t position = 0; position < TORC_REPLICAS_MAX + 1; position++) {
         uint32_t length = TORC_REPLICAS_MAX + 1;
         uint32_t more = 0;
-        for (; log_room(log, LOG_SMALL_BYTES - 16, position, length); more++)
-            (void)log_append(log, 0, LOG_SMALL_BYTES - 16);
+        for (; log_room(log, LOG_SMALL_BYTES - 16, length - 1 - position); more++)
+            (void)log_append(log, log_index(log, 0), 0, LOG_SMALL_BYTES - 16);
         assert_true(more >= 1);
-        for (more = 0; log_room(log, WIRE_ENTRY_BYTES_MAX, position, length); more++)
-            (void)log_append(log, 0, WIRE_ENTRY_BYTES_MAX);
+        for (more = 0; log_room(log, WIRE_ENTRY_BYTES_MAX, length - 1 - position); more++)
+            (void)log_append(log, log_index(log, 0), 0, WIRE_ENTRY_BYTES_MAX);
         assert_true(more >= 1);
     }
-    assert_false(log_room(log, LOG_SMALL_BYTES - 16, 0, 1));
-    assert_true(log_room(log, 96, 0, 1) || log_used_bytes(log) + 104 > log_capacity_bytes(log));
+    assert_false(log_room(log, LOG_SMALL_BYTES - 16, 0));
+    assert_true(log_room(log, 96, 0) || log_used_bytes(log) + 104 > log_capacity_bytes(log));
     free(memory);
 }
 

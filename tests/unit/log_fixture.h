@@ -9,14 +9,21 @@
 #include "engine/replication/log.h"
 #include "tests/unit/memory_fixture.h"
 
+static inline struct log_stream *fixture_log_create(
+    struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window)
+{
+    struct log_index *index = ARENA_ARRAY(arena, struct log_index, vnodes);
+    return log_create(arena, bytes, vnodes, window, index, sizeof *index);
+}
+
 /* free(*memory) when done. */
 static inline struct log_stream *fixture_log(
     uint64_t bytes, uint32_t vnodes, uint32_t window, void **memory)
 {
     struct arena counting = memory_counting();
-    assert_null(log_create(&counting, bytes, vnodes, window));
+    assert_null(fixture_log_create(&counting, bytes, vnodes, window));
     struct arena arena = memory_counted(counting);
-    struct log_stream *log = log_create(&arena, bytes, vnodes, window);
+    struct log_stream *log = fixture_log_create(&arena, bytes, vnodes, window);
     assert_non_null(log);
     assert_int_equal(arena.used, counting.used);
     *memory = arena.base;

@@ -35,13 +35,14 @@ static void count(struct model *model, uint32_t bytes, int sign)
 static bool append(struct log_stream *log, struct model *model, uint32_t vnode, uint32_t bytes)
 {
     bool full = model->last[vnode] - model->released[vnode] == WINDOW;
-    assert_int_equal(log_window_full(log, vnode), full);
-    if (full || !log_room(log, bytes, 0, 1))
+    assert_int_equal(log_window_full(log, log_index(log, vnode)), full);
+    if (full || !log_room(log, bytes, 0))
         return false;
     uint64_t number = ++model->last[vnode];
     model->bytes[vnode][number % WINDOW] = bytes;
     count(model, bytes, 1);
-    fixture_fill(log_append(log, vnode, bytes), vnode, number, bytes);
+    fixture_fill(
+        log_append(log, log_index(log, vnode), (uint16_t)vnode, bytes), vnode, number, bytes);
     return true;
 }
 
@@ -141,14 +142,14 @@ static void one_straggling_entry_in_each_segment_blocks_nobody(void **state)
     uint32_t bytes = 1008;
     uint64_t straggler = 0;
     for (uint64_t n = 1; n <= 40000; n++) {
-        assert_true(log_room(log, bytes, 0, 3));
-        fixture_fill(log_append(log, 1, bytes), 1, n, bytes);
+        assert_true(log_room(log, bytes, 2));
+        fixture_fill(log_append(log, log_index(log, 1), 1, bytes), 1, n, bytes);
         if (n % 50 == 0)
             log_release(log, 1, n);
         if (n % 100 != 0)
             continue;
-        assert_true(log_room(log, 96, 0, 3));
-        fixture_fill(log_append(log, 0, 96), 0, ++straggler, 96);
+        assert_true(log_room(log, 96, 2));
+        fixture_fill(log_append(log, log_index(log, 0), 0, 96), 0, ++straggler, 96);
     }
     assert_true(straggler == 400);
     for (uint64_t n = 1; n <= straggler; n++)

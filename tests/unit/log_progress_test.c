@@ -56,12 +56,12 @@ static bool advance(struct cluster *cluster, uint32_t number, uint32_t position)
     uint64_t before =
         position == 0 ? chain->created : log_last(cluster->log[chain->node[position - 1]], number);
     uint64_t next = log_last(log, number) + 1;
-    if (next > before || log_window_full(log, number))
+    if (next > before || log_window_full(log, log_index(log, number)))
         return false;
     uint32_t bytes = chain->bytes[next % WINDOW];
-    if (!log_room(log, bytes, cluster->positions ? position : chain->length - 1, chain->length))
+    if (!log_room(log, bytes, cluster->positions ? chain->length - 1 - position : 0))
         return false;
-    (void)log_append(log, number, bytes);
+    (void)log_append(log, log_index(log, number), (uint16_t)number, bytes);
     return true;
 }
 

@@ -144,7 +144,7 @@ static void sixteen_clients_are_open_and_the_next_closes_the_oldest(void **state
     assert_int_equal(fixture->burst.tx_used, OUTBOX_OPEN);
     assert_true(answer(fixture, client(100), 1, 0));
     assert_true(fixture->counters.tx_packets == 1);
-    assert_int_equal(fixture->outbox.to[0].ip, client(100).ip);
+    assert_int_equal(fixture->outbox.packet[0].to.ip, client(100).ip);
     assert_true(answer(fixture, client(1), 1, 0)); /* the second is not closed */
     assert_int_equal(fixture->burst.tx_used, OUTBOX_OPEN + 1);
     assert_true(answer(fixture, client(0), 1, 0)); /* the first begins anew */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/unit/wire_samples.h"
-#include "tests/packet_crc.h"
+#include "engine/wire/frames.h"
 
 #include <string.h>
 
@@ -447,7 +447,7 @@ size_t sample_build(enum sample sample, uint8_t *packet)
 void sample_reseal(uint8_t *packet, size_t bytes)
 {
     uint32_t crc = 0;
-    if (packet_crc(packet, bytes, SAMPLE_CLUSTER, &crc) == WIRE_TAKEN)
+    if (wire_packet_crc(packet, bytes, SAMPLE_CLUSTER, &crc) == WIRE_TAKEN)
         memcpy(packet + offsetof(struct wire_packet, crc), &crc, sizeof crc);
 }
 

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * How a head makes an entry of a request. head.c has the common case, head_request.c the others.
+ */
+#ifndef REPLICATION_HEAD_H
+#define REPLICATION_HEAD_H
+
+#include "engine/replication/chain_internal.h"
+#include "engine/replication/vnode_internal.h"
+
+/* Bytes of the entry for a request, unpadded. */
+static inline uint32_t head_entry_bytes(const struct wire_request *request)
+{
+    return (uint32_t)(sizeof(struct wire_entry) - sizeof *request) + request->length;
+}
+
+/* Returns the counter that says why the log takes no entry of `bytes` now, or NULL if it does. */
+static inline uint64_t *chain_refuses(
+    struct chain_set *set, const struct chain *chain, uint32_t bytes)
+{
+    if (TORC_LIKELY(chain_has_room(set, chain, bytes)))
+        return NULL;
+    return log_window_full(set->log, &chain->log) ? &set->counters->busy_window
+                                                  : &set->counters->busy_log;
+}
+
+/*
+ * Appends the next entry (rule 1), signs it and sends it on. A chain of one commits it at once.
+ * chain_has_room has just returned true. `hash` and `stamp` are the entry's.
+ */
+static inline __attribute__((always_inline)) const struct wire_entry *chain_create(
+    struct chain_set *set, struct chain *chain, const struct wire_request *request,
+    struct torc_addr client, uint64_t hash, uint64_t stamp)
+{
+    const uint32_t length = request->length, bytes = head_entry_bytes(request);
+    TORC_ASSERT(chain_is_head(chain) || MUTANT(two_writers));
+    struct wire_entry *entry = log_append(set->log, &chain->log, chain->vnode, bytes);
+    const struct wire_entry_head head = {.client = client,
+        .partition = chain_partition_word(chain),
+        .epoch = chain->epoch,
+        .sequence = chain->log.last + MUTANT(number_skipped),
+        .hash = hash,
+        .stamp = stamp};
+    wire_entry_make(entry, &head, request);
+    wire_copy(&entry->request, request, length);
+    COUNT(set->counters->entries_created);
+    set->created = chain->vnode;
+    chain_appended(set, chain, entry, bytes);
+    return entry;
+}
+
+/* The same with the present time. Without a key, `hash` and `position` are 0. */
+static inline __attribute__((always_inline)) void head_create(struct vnode_set *set,
+    struct chain *chain, const struct wire_request *request, struct torc_addr client, uint64_t hash,
+    uint16_t position)
+{
+    if (MUTANT(reply_before_commit) && request->operation >= WIRE_OP_PUT) {
+        const struct wire_frame frame = {.class = chain->class, .partition = chain->partition};
+        const struct vnode_caller caller = vnode_caller_of(&frame, request, client);
+        vnode_reply(set, &caller, TORC_STATUS_OK, chain->log.last + 1, 0);
+    }
+    chain_create(&set->chains, chain, request, client, hash, vnode_stamp(set, chain, position));
+}
+
+/* ---- head_request.c ---- */
+
+/* head_create, and applies the entry if it is committed at once. */
+void head_create_rare(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    struct torc_addr client, uint64_t hash, uint16_t position);
+
+/* Handles any WRITE frame. */
+void head_write_rare(
+    struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client);
+
+/* Returns the vnode whose head this is in the frame's epoch. Else answers, and returns VNODE_NONE.
+ */
+uint32_t head_find(struct vnode_set *set, const struct wire_frame *frame,
+    const struct vnode_caller *caller, uint64_t nonce);
+
+/* Appends a whole request, or answers it. */
+void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    const struct vnode_caller *caller);
+
+/* Appends a new request if there is room, else answers BUSY or NO_SPACE. */
+void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    uint64_t hash, uint16_t position, const struct vnode_caller *caller);
+
+/* Answers a request that its session did not call new, if an answer is due. */
+void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdict verdict,
+    const struct vnode_caller *caller, const struct torc_answer *answer);
+
+/* False while the node stops, or its disk is full. */
+bool head_takes_entries(const struct vnode_set *set, uint32_t vnode);
+
+/* Returns OK if the vnode's service accepts the write, else the status that refuses it. */
+uint16_t head_accepts(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request);
+
+/* ---- head_sessions.c ---- */
+
+void head_open_session(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    struct vnode_caller caller);
+/* Ends the session of a client that leaves. If that fails, idleness ends it later. */
+void head_close_session(
+    struct vnode_set *set, uint32_t vnode, const struct wire_request *request, uint64_t life);
+
+#endif

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Requests that the common path (head.c) leaves alone: those with a bucket or flags, those that are
+ * repeated or refused, and those of the engine itself.
+ */
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/replication/head.h"
+
+bool vnode_has_bucket_any(
+    const struct ring *ring, const struct ring_class *class, const struct wire_request *request)
+{
+    const struct ring_bucket *bucket =
+        ring_bucket_find(ring->bucket, ring->buckets, request->bucket);
+    return bucket != NULL && bucket->class == class->number &&
+           (bucket->state == RING_BUCKET_SERVES || MUTANT(removed_bucket_serves));
+}
+
+__attribute__((noinline)) bool vnode_places_key_any(const struct ring *ring,
+    const struct ring_class *class, const struct wire_request *request, uint64_t hash,
+    uint16_t partition, uint16_t *position)
+{
+    const struct ring_bucket *bucket =
+        ring_bucket_find(ring->bucket, ring->buckets, request->bucket);
+    if (bucket == NULL)
+        return false; /* it was removed meanwhile */
+    const struct ring_hash place = ring_hash_part(
+        (enum torc_hash) class->hash, bucket, hash, wire_request_key(request), request->key_bytes);
+    *position = ring_position(class->partitions, ring_hash_top(&place), partition);
+    return ring_partition(class, &place) == partition;
+}
+
+static void vnode_busy(
+    struct vnode_set *set, const struct vnode_caller *caller, const struct wire_request *request)
+{
+    uint64_t nonce = request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
+    if (!MUTANT(busy_silent))
+        vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
+}
+
+void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    uint64_t hash, uint16_t position, const struct vnode_caller *caller)
+{
+    uint32_t bytes = (uint32_t)(sizeof(struct wire_entry) - sizeof *request) + request->length;
+    const bool draining = set->draining;
+    uint64_t *why = draining ? &set->counters->busy_draining
+                             : chain_refuses(&set->chains, &set->chains.chain[vnode], bytes);
+    if (draining || why != NULL) {
+        COUNT(*why);
+        vnode_busy(set, caller, request);
+        return;
+    }
+    if (TORC_UNLIKELY(set->no_space) && set->vnode[vnode].durable && !MUTANT(full_disk_ignored)) {
+        uint64_t nonce = request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
+        COUNT(set->counters->refused_no_space);
+        vnode_reply(set, caller, TORC_STATUS_NO_SPACE, nonce, 100 * VNODE_BUSY_DELAY_US);
+        return;
+    }
+    if (request->operation >= WIRE_OP_PUT)
+        session_in_flight(set->sessions, vnode, request);
+    head_create_rare(set, vnode, request, caller->address, hash, position);
+}
+
+bool head_takes_entries(const struct vnode_set *set, uint32_t vnode)
+{
+    return !set->draining &&
+           (!set->no_space || !set->vnode[vnode].durable || MUTANT(full_disk_ends_sessions));
+}
+
+__attribute__((noinline)) uint16_t head_accepts(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    return MUTANT(unknown_is_logged)
+               ? TORC_STATUS_OK
+               : service_accepts(set->service, vnode, request->operation, request->argument);
+}
+
+bool vnode_may_append(struct vnode_set *set, uint32_t vnode)
+{
+    return head_takes_entries(set, vnode) && chain_refuses(&set->chains, &set->chains.chain[vnode],
+                                                 (uint32_t)sizeof(struct wire_entry)) == NULL;
+}
+
+void head_create_rare(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    struct torc_addr client, uint64_t hash, uint16_t position)
+{
+    head_create(set, &set->chains.chain[vnode], request, client, hash, position);
+    vnode_advance(set, vnode);
+}
+
+void vnode_append_own(struct vnode_set *set, uint32_t vnode, struct wire_request *request)
+{
+    wire_request_sign(request);
+    head_create_rare(set, vnode, request, (struct torc_addr){0}, 0, 0);
+}
+
+/*
+ * Is the session's own entry in the log, not yet known here as committed? The client heard of it
+ * from the tail, before this member did.
+ */
+static bool vnode_session_to_come(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_session *session)
+{
+    const struct log_stream *log = set->chains.log;
+    const uint64_t sequence = session->number & SESSION_NUMBER_MAX;
+    if (sequence <= set->chains.chain[vnode].applied || sequence > log_last(log, vnode))
+        return false;
+    const struct wire_entry *entry = log_entry(log, vnode, sequence);
+    return entry->request.operation == WIRE_OP_SESSION_OPEN &&
+           session_epoch(entry) == session->epoch && session_number(entry) == session->number;
+}
+
+void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdict verdict,
+    const struct vnode_caller *caller, const struct torc_answer *answer)
+{
+    switch (verdict) {
+    case SESSION_IN_FLIGHT: /* the tail will answer, or, once it is applied here, this member */
+        COUNT(set->counters->retry_in_flight);
+        break;
+    case SESSION_ANSWERED:
+        COUNT(set->counters->answered_again);
+        vnode_reply_answer(set, vnode_reply_epoch(set, caller), caller, answer);
+        break;
+    case SESSION_STALE:
+        COUNT(set->counters->drop_stale_request);
+        break;
+    case SESSION_AHEAD:
+        vnode_reply(set, caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
+        break;
+    default:
+        if (vnode_session_to_come(set, vnode, &caller->session))
+            vnode_reply(set, caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
+        else
+            vnode_reply(set, caller, TORC_STATUS_UNKNOWN_SESSION, 0, 0);
+    }
+}
+
+/* Does the head take no new writes now? Then it says why. */
+static bool vnode_refused(
+    struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller, uint64_t nonce)
+{
+    uint8_t refuses = set->chains.chain[vnode].refuses;
+    if (TORC_LIKELY(refuses == 0))
+        return false;
+    if ((refuses & CHAIN_REFUSES_TOO_FEW) != 0) {
+        COUNT(set->counters->refused_too_few);
+        vnode_reply(set, caller, TORC_STATUS_TOO_FEW, nonce, 100 * VNODE_BUSY_DELAY_US);
+    } else if ((refuses & CHAIN_REFUSES_DISK_FULL) != 0) {
+        COUNT(set->counters->refused_no_space);
+        vnode_reply(set, caller, TORC_STATUS_NO_SPACE, nonce, 100 * VNODE_BUSY_DELAY_US);
+    } else if ((refuses & CHAIN_REFUSES_NO_QUOTA) != 0) {
+        vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
+    } else if (!set->chains.lease) {
+        COUNT(set->counters->refused_no_lease);
+        vnode_reply(set, caller, TORC_STATUS_NO_LEASE, nonce, VNODE_BUSY_DELAY_US);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/*
+ * What this release cannot carry out is refused before it is in a log: a later release would carry
+ * it out when it reads that log, and so have another state than the others. Returns OK if it can.
+ */
+static uint16_t vnode_unknown(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    const struct torc_service *service = set->service;
+    if (!vnode_has_bucket(set->ring, vnode_class(set, vnode), request))
+        return TORC_STATUS_NO_BUCKET;
+    if (request->bucket != 0 && request->operation < WIRE_OP_PUT)
+        return TORC_STATUS_INVALID;
+    if (request->operation == WIRE_OP_NOOP || request->operation == WIRE_OP_TIME ||
+        request->operation == WIRE_OP_LIMITS || request->operation == WIRE_OP_CLEAR)
+        return TORC_STATUS_INVALID; /* those are for heads alone */
+    if ((request->flags & WIRE_RESTORES) != 0)
+        return vnode_restores_refusal(set, request);
+    if (request->flags != 0) {
+        if (request->flags > (WIRE_EXPIRES | WIRE_KEEPS_EXPIRY) ||
+            request->operation < WIRE_OP_PUT || service->ops->due == NULL)
+            return TORC_STATUS_INVALID;
+        if (set->time_ms == 0)
+            return TORC_STATUS_NOT_READY; /* nobody could say when the key ends */
+    }
+    if (request->operation < WIRE_OP_PUT)
+        return request->operation <= WIRE_OP_SESSION_CLOSE ? TORC_STATUS_OK
+                                                           : TORC_STATUS_NO_SERVICE;
+    return head_accepts(set, vnode, request);
+}
+
+void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    const struct vnode_caller *caller)
+{
+    const uint16_t unknown = vnode_unknown(set, vnode, request);
+    if (unknown != TORC_STATUS_OK) {
+        vnode_reply(set, caller, unknown, 0, 0);
+        return;
+    }
+    if (request->operation == WIRE_OP_SESSION_OPEN) {
+        if (request->session.epoch != caller->life) {
+            vnode_reply(set, caller, TORC_STATUS_INVALID, request->argument, 0);
+            return;
+        }
+        if (vnode_refused(set, vnode, caller, request->argument))
+            return;
+        head_open_session(set, vnode, request, *caller);
+        return;
+    }
+    if (request->operation == WIRE_OP_SESSION_CLOSE) {
+        head_close_session(set, vnode, request, caller->life);
+        return;
+    }
+    if (WIRE_OP_IS_READ(request->operation)) {
+        vnode_reply(set, caller, TORC_STATUS_INVALID, 0, 0);
+        return;
+    }
+    struct torc_answer answer;
+    enum session_verdict verdict =
+        session_request(set->sessions, vnode, request, caller->life, set->chains.now_ns, &answer);
+    if (verdict != SESSION_NEW) {
+        head_answer_known(set, vnode, verdict, caller, &answer);
+        return;
+    }
+    if (vnode_refused(set, vnode, caller, 0))
+        return;
+    uint16_t position;
+    uint64_t hash = vnode_hash(request);
+    if (vnode_places_key(
+            set->ring, vnode_class(set, vnode), request, hash, caller->partition, &position))
+        head_append(set, vnode, request, hash, position, caller);
+    else
+        vnode_reply(set, caller, TORC_STATUS_WRONG_PARTITION, 0, 0);
+}
+
+uint32_t head_find(struct vnode_set *set, const struct wire_frame *frame,
+    const struct vnode_caller *caller, uint64_t nonce)
+{
+    uint32_t vnode = vnode_find(set, frame->class, frame->partition);
+    if (vnode == VNODE_NONE || (set->chains.chain[vnode].refuses & CHAIN_REFUSES_OUTSIDE) != 0 ||
+        (!chain_is_head(&set->chains.chain[vnode]) && !MUTANT(two_writers))) {
+        COUNT(set->counters->drop_not_a_vnode);
+        const bool waits = vnode_waits(set, frame);
+        vnode_reply(set, caller, waits ? TORC_STATUS_WAITING : TORC_STATUS_WRONG_NODE, nonce,
+            waits ? 100 * VNODE_BUSY_DELAY_US : 0);
+        return VNODE_NONE;
+    }
+    uint64_t epoch = set->chains.chain[vnode].epoch;
+    if (frame->epoch != epoch) {
+        if (frame->epoch < epoch)
+            COUNT(set->counters->drop_old_epoch);
+        else
+            COUNT(set->counters->drop_new_epoch);
+        vnode_reply(set, caller, TORC_STATUS_WRONG_EPOCH, nonce, 0);
+        return VNODE_NONE;
+    }
+    return vnode;
+}
+
+__attribute__((noinline)) void head_write_rare(
+    struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
+{
+    vnode_apply_all(set);
+    const struct wire_request *request = (const struct wire_request *)(frame + 1);
+    struct vnode_caller caller = vnode_caller_of(frame, request, client.address);
+    caller.life = client.life;
+    uint64_t nonce = request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
+    uint32_t vnode = head_find(set, frame, &caller, nonce);
+    if (vnode != VNODE_NONE)
+        head_request(set, vnode, request, &caller);
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A put between head and tail. The member appends the predecessor's next entry (rule 2), and sends
+ * it on. Later the successor's commit index arrives, and goes on towards the head.
+ *
+ * A tail comes here, too, if it has to keep the entry: for its disk, or for a joiner.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/chain_internal.h"
+
+enum chain_result chain_forward(
+    struct chain_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry)
+{
+    if (!chain_from(set, chain, from, CHAIN_UP) || !chain_takes(set, chain))
+        return CHAIN_TAKEN;
+    if (TORC_UNLIKELY(!chain_has(chain, entry) || entry->epoch > chain->epoch)) {
+        COUNT(set->counters->drop_misplaced_entry);
+        return CHAIN_TAKEN;
+    }
+    uint64_t last = chain->log.last;
+    if (MUTANT(duplicate_appended) && entry->sequence == last && last > chain->committed)
+        last--;
+    if (TORC_UNLIKELY(entry->sequence != last + 1)) {
+        if (entry->sequence <= last) {
+            COUNT(set->counters->drop_duplicate_entry);
+            return CHAIN_TAKEN;
+        }
+        if (!MUTANT(append_out_of_order))
+            return MUTANT(park_forgets) ? CHAIN_TAKEN : chain_park(set, chain, entry);
+    }
+    const uint32_t bytes = wire_entry_bytes(entry);
+    if (TORC_UNLIKELY(!chain_has_room(set, chain, bytes))) {
+        COUNT(set->counters->drop_withheld);
+        return CHAIN_WITHHELD;
+    }
+    chain_append(set, chain, entry, bytes);
+    if (chain_waits(set, chain))
+        chain_append_waiting(set, chain->vnode);
+    return CHAIN_TAKEN;
+}
+
+/* A joiner gets the tail's commit index. It ignores one that comes before it agreed (rule 7). */
+static __attribute__((noinline)) void chain_told(
+    struct chain_set *set, const struct chain *chain, uint32_t from, uint64_t sequence)
+{
+    struct chain_live *live = &set->live[chain->vnode];
+    if ((chain->special & CHAIN_JOINED) != 0) {
+        COUNT(set->counters->drop_not_neighbour); /* a joiner sends no commit index */
+        return;
+    }
+    if (!chain_from(set, chain, from, CHAIN_UP) || !live->agreed)
+        return;
+    if (sequence > live->told)
+        live->told = sequence;
+    chain_join_commit(set, chain->vnode);
+}
+
+void chain_committed(struct chain_set *set, struct chain *chain, uint32_t from, uint64_t sequence)
+{
+    if (TORC_UNLIKELY((chain->special & (CHAIN_JOINER | CHAIN_JOINED)) != 0)) {
+        chain_told(set, chain, from, sequence);
+        return;
+    }
+    if (!chain_from(set, chain, from, CHAIN_DOWN))
+        return;
+    if (TORC_UNLIKELY(sequence > chain->log.last)) {
+        COUNT(set->counters->drop_bad_committed); /* a successor has no more than this member */
+        return;
+    }
+    if (sequence <= chain->committed && !MUTANT(commit_goes_back))
+        return;
+    chain->committed = sequence + (MUTANT(commit_ahead) && sequence < chain->log.last);
+    if (!chain_is_head(chain) && !MUTANT(commit_unsent))
+        chain_list(set, chain, CHAIN_UP);
+}

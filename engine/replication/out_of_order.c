@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Entries that cannot be appended when they arrive: early ones, large ones that come in fragments,
+ * and those that wait for memory of the log.
+ */
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/replication/chain_internal.h"
+
+static struct assembly_name chain_part_name(uint32_t vnode, uint64_t sequence)
+{
+    return (struct assembly_name){.vnode = vnode, .minor = sequence};
+}
+
+static void chain_stall(struct chain_set *set, uint32_t vnode)
+{
+    struct chain_live *live = &set->live[vnode];
+    if (live->stalled)
+        return;
+    live->stalled = true;
+    live->stalled_next = set->stalled;
+    set->stalled = vnode;
+}
+
+/* Appends the next entry from its assembly, if it is whole. False if there is none such or no room.
+ */
+static bool chain_append_assembled(struct chain_set *set, uint32_t vnode)
+{
+    uint64_t next = log_last(set->log, vnode) + 1;
+    struct assembly_name name = chain_part_name(vnode, next);
+    struct assembly *assembly = assembly_find(&set->parts, &name);
+    if (assembly == NULL || !assembly_whole(assembly))
+        return false;
+    if (!chain_has_room(set, &set->chain[vnode], assembly->total)) {
+        chain_stall(set, vnode);
+        return false;
+    }
+    chain_append(
+        set, &set->chain[vnode], (const struct wire_entry *)assembly->bytes, assembly->total);
+    assembly_end(&set->parts, assembly);
+    return true;
+}
+
+/* Appends the next entry from the parked ones. False if it is not there or there is no room. */
+static bool chain_append_parked(struct chain_set *set, uint32_t vnode)
+{
+    struct chain *chain = &set->chain[vnode];
+    uint64_t next = log_last(set->log, vnode) + 1;
+    const struct park_slot *slot = park_first(&set->park, chain->parked, next);
+    if (slot == NULL)
+        return false;
+    if (slot->sequence == next && !MUTANT(park_drops_first)) {
+        if (!chain_has_room(set, chain, slot->bytes)) {
+            chain_stall(set, vnode);
+            return false;
+        }
+        chain_append(set, chain, (const struct wire_entry *)slot->entry, slot->bytes);
+    }
+    park_drop_first(&set->park, &chain->parked);
+    return true;
+}
+
+__attribute__((noinline)) void chain_append_waiting(struct chain_set *set, uint32_t vnode)
+{
+    while (chain_append_parked(set, vnode) || chain_append_assembled(set, vnode))
+        ;
+}
+
+__attribute__((noinline)) enum chain_result chain_park(
+    struct chain_set *set, struct chain *chain, const struct wire_entry *entry)
+{
+    switch (park_keep(&set->park, &chain->parked, entry, wire_entry_bytes(entry))) {
+    case PARK_KEPT:
+        COUNT(set->counters->parked);
+        return CHAIN_TAKEN;
+    case PARK_KNOWN:
+        COUNT(set->counters->drop_duplicate_entry);
+        return CHAIN_TAKEN;
+    default:
+        COUNT(set->counters->drop_withheld);
+        return CHAIN_WITHHELD;
+    }
+}
+
+/*
+ * An assembly for a part. The last free one is for an entry that is the next of its vnode: it can
+ * be appended and freed as soon as it is whole, whatever else waits, so that assemblies never all
+ * wait for one that finds none.
+ */
+static struct assembly *chain_assembly(
+    struct chain_set *set, uint32_t vnode, const struct wire_forward_part *part)
+{
+    struct assembly_name name = chain_part_name(vnode, part->sequence);
+    struct assembly *assembly = assembly_find(&set->parts, &name);
+    const uint32_t part_bytes = wire_part_bytes(&part->frame);
+    bool next = part->sequence == log_last(set->log, vnode) + 1;
+    if (assembly == NULL && !next && set->parts.used + 1 >= set->parts.count)
+        return NULL;
+    if (assembly == NULL)
+        assembly = assembly_start(&set->parts, &name, part->total, set->now_ns);
+    if (assembly != NULL && assembly->part_bytes != part_bytes && !assembly_whole(assembly))
+        assembly_cut(assembly, part_bytes); /* the path to here takes less than it did */
+    return assembly;
+}
+
+/* A whole entry out of parts: is it what its frame and its signatures say? */
+static bool chain_assembled_right(
+    struct chain_set *set, uint32_t vnode, const struct assembly *assembly)
+{
+    const struct chain *chain = &set->chain[vnode];
+    const struct wire_entry *entry = (const struct wire_entry *)assembly->bytes;
+    return wire_entry_check(entry, assembly->total) == WIRE_TAKEN && entry->class == chain->class &&
+           entry->partition == chain->partition && entry->epoch <= chain->epoch &&
+           entry->sequence == assembly->name.minor;
+}
+
+enum chain_result chain_forward_part(
+    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_forward_part *part)
+{
+    if (!chain_from(set, &set->chain[vnode], from, CHAIN_UP) ||
+        !chain_takes(set, &set->chain[vnode]))
+        return CHAIN_TAKEN;
+    if (part->sequence <= log_last(set->log, vnode)) {
+        COUNT(set->counters->drop_duplicate_entry);
+        return CHAIN_TAKEN;
+    }
+    struct assembly *assembly = chain_assembly(set, vnode, part);
+    if (assembly == NULL) {
+        COUNT(set->counters->drop_withheld);
+        return CHAIN_WITHHELD;
+    }
+    bool was_whole = assembly_whole(assembly);
+    if (!assembly_add(
+            assembly, part->total, part->offset, (const uint8_t *)(part + 1), set->now_ns)) {
+        COUNT(set->counters->drop_bad_part);
+        return CHAIN_TAKEN;
+    }
+    if (was_whole || !assembly_whole(assembly))
+        return CHAIN_TAKEN;
+    if (!chain_assembled_right(set, vnode, assembly)) {
+        COUNT(set->counters->drop_bad_part);
+        assembly_end(&set->parts, assembly);
+        return CHAIN_WITHHELD;
+    }
+    chain_append_waiting(set, vnode);
+    return CHAIN_TAKEN;
+}
+
+void chain_scan_parts(struct chain_set *set)
+{
+    for (uint32_t i = 0; i < set->parts.count && set->parts.used > 0; i++) {
+        struct assembly *assembly = &set->parts.assembly[i];
+        if (assembly->used && !assembly_whole(assembly) &&
+            set->now_ns - assembly->touched_ns >= CHAIN_PART_IDLE_NS) {
+            COUNT(set->counters->parts_given_up);
+            assembly_end(&set->parts, assembly);
+        }
+    }
+}
+
+uint32_t chain_stalled_take(struct chain_set *set)
+{
+    uint32_t first = set->stalled;
+    set->stalled = CHAIN_NO_ITEM;
+    return first;
+}
+
+uint32_t chain_retry(struct chain_set *set, uint32_t vnode)
+{
+    struct chain_live *live = &set->live[vnode];
+    uint32_t next = live->stalled_next;
+    live->stalled = false;
+    chain_append_waiting(set, vnode);
+    return next;
+}

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A put at the tail. All members have the entry, so it is committed as it arrives (rule 4). The
+ * tail applies it from its packet, without a copy in the log, and answers the client.
+ */
+#ifndef REPLICATION_TAIL_H
+#define REPLICATION_TAIL_H
+
+#include "engine/replication/chain_internal.h"
+#include "engine/replication/vnode_internal.h"
+
+/*
+ * Commits the predecessor's next entry at a tail that need not keep it. True: the caller must apply
+ * the entry. False: nothing happened; call chain_forward instead.
+ */
+static inline bool chain_pass(
+    struct chain_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry)
+{
+    if (!chain_is_tail(chain) ||
+        TORC_UNLIKELY(chain->unusual != 0 || chain->link[CHAIN_UP] != from))
+        return false;
+    if (TORC_UNLIKELY(!chain_has(chain, entry) || entry->epoch != chain->mark_epoch) ||
+        chain_waits(set, chain) || !log_pass(&chain->log, entry->sequence))
+        return false;
+    chain_commit_last(set, chain);
+    COUNT(set->counters->entries_received);
+    return true;
+}
+
+/* chain_pass, and applies the entry with the next vnode_apply_all. Keep its packet until then. */
+static inline bool tail_commit(
+    struct vnode_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry)
+{
+    if (!chain_pass(&set->chains, chain, from, entry))
+        return false;
+    TORC_ASSERT(chain->applied + 1 == chain->committed);
+    chain->applied++;
+    vnode_burst_add(set, chain, entry);
+    return true;
+}
+
+/* Answers with a result, or with FULL. */
+void tail_answer_rare(struct vnode_set *set, const struct chain *chain,
+    const struct wire_entry *entry, const struct wire_session *session,
+    const struct torc_answer *answer);
+
+/* Answers the client of an entry that was applied, if this member is the tail. */
+static inline __attribute__((always_inline)) void tail_answer(struct vnode_set *set,
+    const struct chain *chain, const struct wire_entry *entry, const struct wire_session *session,
+    const struct torc_answer *answer)
+{
+    if ((!chain_is_tail(chain) && !MUTANT(answered_by_all)) || entry->client_port == 0)
+        return;
+    if (TORC_UNLIKELY(answer->bytes != 0 || answer->status == TORC_STATUS_FULL)) {
+        const struct torc_answer copy = *answer; /* so that the usual one can stay in registers */
+        tail_answer_rare(set, chain, entry, session, &copy);
+        return;
+    }
+    struct wire_builder *builder = outbox_open(&set->outbox,
+        (struct torc_addr){.ip = entry->client_ip, .port = entry->client_port},
+        sizeof(struct wire_reply));
+    if (TORC_UNLIKELY(builder == NULL))
+        return;
+    struct wire_reply *reply = vnode_reply_add(
+        builder, chain_partition_word(chain), chain->epoch, session, entry->request.number, 0);
+    reply->status = answer->status;
+    reply->version = answer->version;
+    COUNT(set->counters->client_replies);
+}
+
+#endif
