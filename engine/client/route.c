@@ -7,6 +7,8 @@
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
 
+#define PREFETCH_PARTITIONS_MIN 1024u
+
 static bool asks_tail(const struct client_core *core, const struct client_request *request)
 {
     return !core->config.spread_reads ||
@@ -268,7 +270,8 @@ __attribute__((flatten, noinline)) void client_dispatch(
 /* client_dispatch for the first try of a usual write, as most calls are. */
 static inline void dispatch_write(struct client_core *core, struct client_request *request)
 {
-    route(core, request, NULL);
+    if (!request->routed)
+        route(core, request, NULL);
     if (TORC_UNLIKELY(!client_session_number(core, request))) {
         client_dispatch(core, request);
         return;
@@ -278,18 +281,48 @@ static inline void dispatch_write(struct client_core *core, struct client_reques
         client_send_write(core, request);
 }
 
+static inline bool is_usual_write(const struct client_request *request)
+{
+    return !request->read && !request->wants_large && (request->bucket | request->class | request->flags) == 0;
+}
+
+static inline struct client_request *submitted_at(const struct client_core *core, uint32_t number)
+{
+    return &core->requests[core->submitted[number & core->submitted_mask]];
+}
+
+/* With many partitions, a write's session is in no near cache. Asks for those of all at once. */
+static __attribute__((noinline)) void prefetch_sessions(struct client_core *core, uint32_t end)
+{
+    for (uint32_t i = core->submitted_taken; i != end; i++) {
+        struct client_request *request = submitted_at(core, i);
+        if (!is_usual_write(request))
+            continue;
+        route(core, request, NULL);
+        __builtin_prefetch(client_session_of(core, request), 1);
+        __builtin_prefetch(&core->ring->chain_epoch[request->partition]);
+    }
+    for (uint32_t i = core->submitted_taken; i != end; i++) {
+        const struct client_request *request = submitted_at(core, i);
+        if (!request->routed)
+            continue;
+        const struct client_session *session = client_session_of(core, request);
+        __builtin_prefetch(&session->numbers[session->next & core->session_mask], 1);
+    }
+}
+
 /* All that a usual write takes is compiled into this loop. */
 __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core)
 {
     /* Only what is there now: a callback that submits what is refused at once must not keep the
      * step for ever. */
     const uint32_t end = core->submitted_put;
+    if (core->ring != NULL && core->ring->partitions >= PREFETCH_PARTITIONS_MIN)
+        prefetch_sessions(core, end);
     while (core->submitted_taken != end) {
-        const uint32_t index = core->submitted[core->submitted_taken++ & core->submitted_mask];
-        struct client_request *request = &core->requests[index];
+        struct client_request *request = submitted_at(core, core->submitted_taken++);
         request->state = CLIENT_DELAYED; /* on no list */
-        if (TORC_LIKELY(core->ring != NULL && !request->read && !request->wants_large &&
-                        (request->bucket | request->class | request->flags) == 0))
+        if (TORC_LIKELY(core->ring != NULL && is_usual_write(request)))
             dispatch_write(core, request);
         else
             client_dispatch(core, request);

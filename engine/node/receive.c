@@ -399,37 +399,21 @@ static void receive_packet(
     }
 }
 
-/* Starts loading what a client's requests will touch first: a head its session, a read its key. */
-static void receive_prefetch(struct worker *worker, const struct wire_view *view)
-{
-    struct vnode_set *set = &worker->vnodes;
-    const uint8_t *cursor = view->frames;
-    const struct wire_frame *frame;
-    while ((frame = wire_next(view, &cursor)) != NULL) {
-        const uint32_t vnode = vnode_of_frame(set, frame);
-        const struct wire_request *request = (const struct wire_request *)(frame + 1);
-        if (vnode == VNODE_NONE)
-            continue;
-        if (frame->type == WIRE_FRAME_WRITE)
-            session_prefetch(set->sessions, vnode, &request->session);
-        else if (frame->type == WIRE_FRAME_READ)
-            vnode_prefetch(set, vnode, request);
-    }
-}
-
 void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t count)
 {
+    struct vnode_set *set = &worker->vnodes;
     enum wire_drop drop[TORC_RX_BURST];
     TORC_ASSERT(count <= TORC_RX_BURST);
     COUNT_ADD(worker->side->counters.rx_packets, count);
     for (uint32_t i = 0; i < count; i++) {
-        drop[i] = wire_open(rx[i].data, rx[i].bytes, worker->cluster, &worker->view[i]);
-        if (TORC_UNLIKELY(drop[i] != WIRE_TAKEN))
-            COUNT(worker->side->drops[drop[i]]);
-        else if (worker->view[i].header.type == WIRE_REQUEST)
-            receive_prefetch(worker, &worker->view[i]);
+        struct wire_view *view = &worker->view[i];
+        drop[i] = wire_open(rx[i].data, rx[i].bytes, worker->cluster, view);
+        if (TORC_LIKELY(drop[i] == WIRE_TAKEN))
+            continue;
+        COUNT(worker->side->drops[drop[i]]);
+        view->frames = view->end = NULL;
     }
-    vnode_prefetch_end(&worker->vnodes);
+    vnode_prefetch(set, worker->view, count);
     for (uint32_t i = 0; i < count; i++) {
         if (TORC_UNLIKELY(rx[i].from.port == 0))
             COUNT(worker->side->counters.drop_no_port);
@@ -438,5 +422,5 @@ void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t co
         else if (drop[i] == WIRE_DROP_bad_version)
             receive_other_version(worker, &worker->view[i], &rx[i]);
     }
-    vnode_apply_all(&worker->vnodes);
+    vnode_apply_all(set);
 }

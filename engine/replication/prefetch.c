@@ -1,23 +1,128 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a burst of reads will touch is asked for before any of them is answered.
+ * Asks for the memory that a burst of packets will touch, before any of its frames is handled. So
+ * the processor waits once for many cache lines, and not once for each.
  */
+#include "engine/replication/session_table.h"
 #include "engine/replication/vnode_internal.h"
 
-void vnode_prefetch_end(struct vnode_set *set)
+/* The state of fewer vnodes stays in the second-level cache: asking for it would only cost time. */
+#define PREFETCH_VNODES_MIN 512u
+#define PREFETCH_FRAMES     128u /* that are asked for together */
+
+struct prefetch_frames {
+    uint32_t count;
+    struct {
+        uint16_t class, partition;
+        uint32_t vnode;
+    } frame[PREFETCH_FRAMES];
+};
+
+/* Each loop needs what the loop before it has asked for. */
+static void prefetch_chains(const struct vnode_set *set, struct prefetch_frames *frames)
 {
-    if (set->ahead_count != 0 && TORC_LIKELY(set->service->ops->prefetch != NULL))
-        set->service->ops->prefetch(set->service, set->ahead, set->ahead_count);
-    set->ahead_count = 0;
+    const struct chain *chains = set->chains.chain;
+    const uint32_t mask = set->chains.log->mask;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < frames->count; i++) {
+        const uint32_t vnode = vnode_find(set, frames->frame[i].class, frames->frame[i].partition);
+        if (vnode == VNODE_NONE)
+            continue;
+        frames->frame[count++].vnode = vnode;
+        __builtin_prefetch(&chains[vnode], 1);
+        __builtin_prefetch(&chains[vnode].log, 1);
+        __builtin_prefetch(&set->sessions->generation[vnode]);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct chain *chain = &chains[frames->frame[i].vnode];
+        if (!chain_is_tail(chain))
+            __builtin_prefetch(&chain->log.handle[(chain->log.released + 1) & mask], 1);
+    }
+    frames->count = 0;
+    __asm__ volatile(""); /* gcc drops the call of a function that only prefetches */
 }
 
-/* The hash of a request with an expiry is another: then what is loaded is of no use. */
-void vnode_prefetch(struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+static inline void prefetch_add(
+    const struct vnode_set *set, struct prefetch_frames *frames, uint16_t class, uint16_t partition)
 {
-    if (TORC_UNLIKELY(request->key_bytes == 0))
-        return;
-    set->ahead[set->ahead_count++] =
-        (struct torc_ahead){.hash = vnode_usual_hash(request), .vnode = vnode};
-    if (TORC_UNLIKELY(set->ahead_count == TORC_AHEAD_MOST))
-        vnode_prefetch_end(set);
+    if (frames->count == PREFETCH_FRAMES)
+        prefetch_chains(set, frames);
+    frames->frame[frames->count].class = class;
+    frames->frame[frames->count++].partition = partition;
+    if (class == 0 && partition < set->partitions)
+        __builtin_prefetch(&set->by_place[partition]);
+}
+
+/* The vnodes that the frames are for. */
+static __attribute__((noinline)) void prefetch_vnodes(
+    const struct vnode_set *set, const struct wire_view *view, uint32_t count)
+{
+    struct prefetch_frames frames;
+    frames.count = 0;
+    for (const struct wire_view *end = view + count; view < end; view++) {
+        const uint8_t *cursor = view->frames;
+        for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
+            prefetch_add(set, &frames, frame->class, frame->partition);
+            if (frame->type != WIRE_FRAME_COMMITTED)
+                continue;
+            const struct wire_committed *committed = (const struct wire_committed *)frame;
+            for (uint32_t i = 1; i < wire_commits(committed); i++)
+                prefetch_add(set, &frames, frame->class, wire_commit(committed, i).partition);
+        }
+    }
+    prefetch_chains(set, &frames);
+}
+
+static void prefetch_keys(const struct vnode_set *set, const struct torc_ahead *key, uint32_t count)
+{
+    if (count != 0 && set->service->ops->prefetch != NULL)
+        set->service->ops->prefetch(set->service, key, count);
+}
+
+/* The key of each read. Its hash is wrong if the request has an expiry, which does no harm. */
+static __attribute__((noinline)) void prefetch_reads(
+    const struct vnode_set *set, const struct wire_view *view, const struct wire_view *end)
+{
+    struct torc_ahead key[TORC_AHEAD_MOST];
+    uint32_t keys = 0;
+    for (; view < end; view++) {
+        const uint8_t *cursor = view->frames;
+        for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
+            const struct wire_request *request = (const struct wire_request *)(frame + 1);
+            const uint32_t vnode = frame->type == WIRE_FRAME_READ ? vnode_of_frame(set, frame) : VNODE_NONE;
+            if (vnode == VNODE_NONE)
+                continue;
+            key[keys++] = (struct torc_ahead){.hash = vnode_usual_hash(request), .vnode = vnode};
+            if (keys < TORC_AHEAD_MOST)
+                continue;
+            prefetch_keys(set, key, keys);
+            keys = 0;
+        }
+    }
+    prefetch_keys(set, key, keys);
+}
+
+__attribute__((noinline)) void vnode_prefetch(const struct vnode_set *set, const struct wire_view *view, uint32_t count)
+{
+    const struct session_places places = session_places_of(set->sessions);
+    const struct wire_view *first_read = NULL, *const end = view + count;
+    if (set->chains.vnodes >= PREFETCH_VNODES_MIN)
+        prefetch_vnodes(set, view, count);
+    for (; view < end; view++) {
+        if (view->header.type != WIRE_REQUEST)
+            continue;
+        const uint8_t *cursor = view->frames;
+        for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
+            if (frame->type != WIRE_FRAME_WRITE) {
+                first_read = first_read != NULL ? first_read : view;
+                continue;
+            }
+            const struct wire_request *request = (const struct wire_request *)(frame + 1);
+            const uint32_t vnode = vnode_of_frame(set, frame);
+            if (TORC_LIKELY(vnode != VNODE_NONE))
+                __builtin_prefetch(session_at_home(places, vnode, &request->session), 1);
+        }
+    }
+    if (first_read != NULL)
+        prefetch_reads(set, first_read, end);
 }

@@ -94,12 +94,6 @@ struct session *session_look_up(
     return session_find(table, vnode, id);
 }
 
-void session_prefetch(
-    const struct session_table *table, uint32_t vnode, const struct wire_session *id)
-{
-    __builtin_prefetch(session_at_home(session_places_of(table), vnode, id), 1);
-}
-
 /* ---- opening and closing ---- */
 
 static const struct session *session_opened_by(

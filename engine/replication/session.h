@@ -88,10 +88,6 @@ struct session_table *session_create(
  */
 void session_clock(struct session_table *table, uint64_t now_ns);
 
-/* Starts loading what the other calls will touch. */
-void session_prefetch(
-    const struct session_table *table, uint32_t vnode, const struct wire_session *id);
-
 /* ---- committed state: on every member, in log order ---- */
 
 /*

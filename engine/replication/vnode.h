@@ -71,8 +71,6 @@ struct vnode {
     uint64_t cleared_at;       /* number of the last entry that did so */
 };
 
-#define VNODE_PREFETCH_MOST 64u /* entries, for one commit number: a packet says up to 64 */
-
 /* Whom a snapshot is for. */
 enum vnode_frozen_for { VNODE_FOR_JOINER, VNODE_FOR_DISK, VNODE_FOR_SCAN, VNODE_FOR_DIGEST };
 
@@ -223,8 +221,6 @@ struct vnode_set {
     uint32_t scan_rare;     /* vnodes still to be looked at for what is rare */
     uint64_t scan_revision; /* of the ring at the last scan */
     struct vnode_digest digest;
-    uint32_t ahead_count;
-    struct torc_ahead ahead[TORC_AHEAD_MOST]; /* keys of vnode_prefetch, for the service */
 };
 
 /* May this node answer linearizable reads now (rule 6)? worker_read_lease looks at the clock. */
@@ -265,12 +261,8 @@ static inline const struct ring_class *vnode_class(const struct vnode_set *set, 
     return &set->ring->class[set->chains.chain[vnode].class];
 }
 
-/*
- * Starts loading what a read will touch; what of the service, many at a time, the last of them at
- * vnode_prefetch_end. Pure hints.
- */
-void vnode_prefetch(struct vnode_set *set, uint32_t vnode, const struct wire_request *request);
-void vnode_prefetch_end(struct vnode_set *set);
+/* prefetch.c: starts loading what the frames of these packets will touch. It changes nothing. */
+void vnode_prefetch(const struct vnode_set *set, const struct wire_view *view, uint32_t count);
 
 /* ---- head.c, read.c ---- frames from clients; wire_open has passed them */
 

@@ -414,12 +414,15 @@ static inline uint32_t kv_bucket_match(const struct kv_bucket *bucket, uint16_t 
     return kv_bucket_match_shifted(bucket, 0, tag);
 }
 
-/* The first item of a bucket that a hash may mean; NULL: none. */
+/* The first item below a home bucket that has the hash's tag; NULL: none. */
 static inline struct kv_item *kv_bucket_guess(
     const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t hash)
 {
-    uint32_t match = kv_bucket_match(bucket, kv_tag(hash));
-    return match == 0 ? NULL : kv_item_at(kv, bucket->block[__builtin_ctz(match)]);
+    uint32_t match;
+    while (TORC_UNLIKELY((match = kv_bucket_match(bucket, kv_tag(hash))) == 0))
+        if ((bucket = kv_bucket_next(kv, bucket)) == NULL)
+            return NULL;
+    return kv_item_at(kv, bucket->block[__builtin_ctz(match)]);
 }
 
 /* The hash that commands on an item's key carry. */

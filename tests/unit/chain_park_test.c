@@ -135,7 +135,7 @@ static void lists_are_ordered_and_apart(void **state)
     struct park park = fixture_park(SLOTS, &memory);
     uint32_t first[LISTS], count = 0;
     memset(held, 0, sizeof held);
-    memset(first, 0xff, sizeof first);
+    memset(first, PARK_NONE, sizeof first);
     for (unsigned i = 0; i < 20000; i++) {
         uint32_t list = prng_below(&prng, LISTS);
         uint32_t number = prng_below(&prng, NUMBERS);

@@ -52,7 +52,6 @@ static inline enum session_verdict fixture_ask(
 {
     struct wire_request request = fixture_request(id, number, behind);
     struct torc_answer answer;
-    session_prefetch(table, 0, &id);
     return session_request(table, 0, &request, FIXTURE_LIFE, 1, &answer);
 }
 
