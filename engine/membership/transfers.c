@@ -80,8 +80,10 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
         return false;
     const struct meeting_transfer *report = report_of(m, place, source[is_target].worker);
     *side = (struct transfer_side){.is_target = is_target};
-    if (m->state.member[source[is_target].member].incarnation != m->control->config.incarnation) {
-        side->why = TRANSFER_NODE_SILENT; /* the process that took part has ended */
+    if (m->state.member[source[is_target].member].incarnation != m->control->config.incarnation ||
+        m->consensus.phase == PHASE_FAILED) {
+        side->why =
+            TRANSFER_NODE_SILENT; /* the process that took part has ended, or serves no more */
         return true;
     }
     if (report == NULL) {

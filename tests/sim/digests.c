@@ -51,8 +51,9 @@ void sim_digests_follow(struct sim_digests *digests, struct world *world, unsign
 
 struct damage {
     struct sim_digests *digests;
-    uint64_t version; /* of the key */
-    uint8_t right;    /* the first byte of its value */
+    uint64_t version;  /* of the key */
+    uint8_t right;     /* the first byte of its value */
+    bool was_reported; /* a replica has said that it differs */
     unsigned nodes;
     uint64_t epoch; /* of the chain, when it was last searched for copies */
 };
@@ -92,25 +93,35 @@ static bool is_any_damaged(struct world *world, struct damage *damage)
     return false;
 }
 
-/* The key may also be gone: the operator can lower the memory of a bucket that evicts. */
-static bool is_found(struct world *world, void *context)
+/* Notes who has copied the changed byte, and does what an operator would do. */
+static void follow_damage(struct world *world, struct damage *damage)
 {
-    struct damage *damage = context;
     struct sim_digests *digests = damage->digests;
     const uint64_t epoch = world_ring(world)->chain_epoch[digests->place];
     for (unsigned id = 1; id <= damage->nodes && epoch != damage->epoch; id++)
         digests->wrong |= (uint32_t)is_damaged(world, damage, id) << id;
     damage->epoch = epoch;
     trust_if_undecided(world, digests);
+}
+
+/* The key may also be gone: the operator can lower the memory of a bucket that evicts. */
+static bool is_found(struct world *world, void *context)
+{
+    struct damage *damage = context;
+    const struct sim_digests *digests = damage->digests;
+    follow_damage(world, damage);
     for (unsigned id = 1; id <= damage->nodes; id++)
         if ((digests->wrong >> id & 1) != 0 && tamper_is_reported(world, id, digests->place))
-            return true;
+            return damage->was_reported = true;
     return !is_any_damaged(world, damage);
 }
 
+/* A replica that left by the plan before it was found may bring the byte back from its disk. */
 static bool is_repaired(struct world *world, void *context)
 {
     struct damage *damage = context;
+    if (!damage->was_reported)
+        follow_damage(world, damage);
     return world_whole(world) && !is_any_damaged(world, damage);
 }
 
