@@ -141,8 +141,8 @@ static bool cluster_nodes(struct cluster *cluster)
     struct node_config config = {.ring = spec,
         .config_hash = 1,
         .receive_packets = CLUSTER_DESCRIPTORS,
-        .members_most = spec.members,
-        .vnodes_most = spec.partitions,
+        .members_max = spec.members,
+        .vnodes_max = spec.partitions,
         .membership = {.heartbeat_ns = CLUSTER_HEARTBEAT_NS, .lease_ns = CLUSTER_LEASE_NS}};
     config.plan = ring_build(&spec, bench_memory(ring_bytes(&spec)), &why);
     if (config.plan == NULL)

@@ -28,7 +28,7 @@ static uint32_t leader_of(const struct cluster *cluster)
 static bool is_leased(const struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->nodes; i++)
-        if (cluster->node[i].alive && cluster->node[i].meeting.lease.until_ns <= cluster->now_ns)
+        if (cluster->node[i].alive && cluster->node[i].shared.lease.until_ns <= cluster->now_ns)
             return false;
     return true;
 }

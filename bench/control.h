@@ -30,8 +30,8 @@ struct cluster;
 struct node {
     const struct cluster *cluster;
     struct control *control;
-    struct meeting meeting;
-    struct meeting_worker *side;
+    struct shared shared;
+    struct shared_worker *side;
     struct membership_store store;
     struct ring_member member[CONFIGURED + 1];
     uint64_t incarnation;

@@ -63,7 +63,7 @@ static void state_form(struct state *state, const struct cluster *cluster)
     form->config_hash = CONFIG_HASH;
     form->partitions = cluster->partitions;
     form->replicas = 3;
-    form->members_most = TORC_NODES_MAX;
+    form->members_max = TORC_NODES_MAX;
     form->on_loss = COMMAND_LOSS_WAIT;
     form->min_members = 1;
     form->hash = TORC_HASH_XXH3;
@@ -219,7 +219,7 @@ static struct control *node_take(struct cluster *cluster, uint32_t index,
 {
     struct node *node = &cluster->node[index];
     struct membership_config live = {.disk = disk_of(index),
-        .members_most = TORC_NODES_MAX,
+        .members_max = TORC_NODES_MAX,
         .voters = CONFIGURED,
         .slots = REPORTS,
         .kv_blocks = 1u << 23,
@@ -235,16 +235,16 @@ static struct control *node_take(struct cluster *cluster, uint32_t index,
         .present_interval_ns = 100 * MS,
         .membership = &live};
     const uint32_t mailbox = index < CONFIGURED ? MAILBOX : MAILBOX / 16;
-    struct meeting_worker *side = ARENA_ARRAY(arena, struct meeting_worker, 1);
-    struct meeting_report *report = ARENA_ARRAY(arena, struct meeting_report, REPORTS);
-    mailbox_init(side != NULL ? &node->meeting.from_control : NULL, arena, mailbox);
+    struct shared_worker *side = ARENA_ARRAY(arena, struct shared_worker, 1);
+    struct shared_report *report = ARENA_ARRAY(arena, struct shared_report, REPORTS);
+    mailbox_init(side != NULL ? &node->shared.from_control : NULL, arena, mailbox);
     mailbox_init(side != NULL ? &side->to_control : NULL, arena, mailbox);
     if (side != NULL) {
         side->report = report;
         side->report_count = REPORTS;
         node->side = side;
     }
-    return control_create(arena, &config, &node->meeting);
+    return control_create(arena, &config, &node->shared);
 }
 
 void node_start(struct cluster *cluster, uint32_t index, uint64_t incarnation)
@@ -265,10 +265,10 @@ void node_start(struct cluster *cluster, uint32_t index, uint64_t incarnation)
     (void)node_take(cluster, index, &spec, plan, &arena);
     arena_init(&arena, memory_of(arena.used), arena.used);
     node->control = node_take(cluster, index, &spec, plan, &arena);
-    node->meeting.workers = 1;
-    node->meeting.worker = node->side;
+    node->shared.workers = 1;
+    node->shared.worker = node->side;
     for (uint32_t i = 0; i < REPORTS; i++)
-        node->side->report[i].place = MEETING_NO_PLACE;
+        node->side->report[i].place = SHARED_NO_PLACE;
     if (index >= CONFIGURED)
         node->control->membership->ring.published = UINT64_MAX;
     node->alive = true;
@@ -282,7 +282,7 @@ static void report(
     if (*used == REPORTS)
         return;
     node->side->report[(*used)++] =
-        (struct meeting_report){.place = partition, .caught_up = caught_up, .gave_up = gave_up};
+        (struct shared_report){.place = partition, .caught_up = caught_up, .gave_up = gave_up};
     node->side->reports++;
 }
 
@@ -318,8 +318,8 @@ static void work(struct cluster *cluster, struct node *node)
         if (chain->leaver != 0 && replica[chain->leaver - 1].member == self)
             report(node, &used, p, 0, chain->epoch);
     }
-    while (used < REPORTS && node->side->report[used].place != MEETING_NO_PLACE)
-        node->side->report[used++].place = MEETING_NO_PLACE;
+    while (used < REPORTS && node->side->report[used].place != SHARED_NO_PLACE)
+        node->side->report[used++].place = SHARED_NO_PLACE;
 }
 
 /* ---- network and time ---- */
@@ -335,7 +335,7 @@ static void deliver(struct cluster *cluster, uint32_t from)
     struct node *node = &cluster->node[from];
     const struct mailbox_packet *packet;
     const struct torc_addr own = {.ip = FIRST_IP + from, .port = 7000};
-    while ((packet = mailbox_peek(&node->meeting.from_control)) != NULL) {
+    while ((packet = mailbox_peek(&node->shared.from_control)) != NULL) {
         uint32_t to = packet->address.ip - FIRST_IP;
         count(&node->sent, packet->bytes);
         if (to < cluster->nodes && cluster->node[to].alive) {
@@ -344,7 +344,7 @@ static void deliver(struct cluster *cluster, uint32_t from)
             cluster->full +=
                 !mailbox_put(&cluster->node[to].side->to_control, packet->data, packet->bytes, own);
         }
-        mailbox_pop(&node->meeting.from_control, 1);
+        mailbox_pop(&node->shared.from_control, 1);
     }
 }
 

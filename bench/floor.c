@@ -14,7 +14,7 @@ static uint32_t floor_entry_bytes(uint32_t value_bytes)
     return RTE_ALIGN((uint32_t)sizeof(struct floor_entry) + value_bytes, 8);
 }
 
-uint32_t floor_batch_most(uint32_t value_bytes)
+uint32_t floor_batch_max(uint32_t value_bytes)
 {
     return (FLOOR_FRAME_BYTES - (uint32_t)FLOOR_HEADERS) / floor_entry_bytes(value_bytes);
 }
@@ -80,7 +80,7 @@ static void floor_fill(struct floor *floor)
 
 struct floor *floor_create(const struct floor_config *config, const char **why)
 {
-    if (config->batch == 0 || config->batch > floor_batch_most(config->value_bytes)) {
+    if (config->batch == 0 || config->batch > floor_batch_max(config->value_bytes)) {
         *why = "so many entries of that size fit no packet";
         return NULL;
     }

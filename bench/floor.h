@@ -36,7 +36,7 @@ struct floor_config {
 };
 
 /* Entries of that size that fit one packet. */
-uint32_t floor_batch_most(uint32_t value_bytes);
+uint32_t floor_batch_max(uint32_t value_bytes);
 
 /* NULL, and *why, if DPDK or the configuration does not have it. */
 struct floor *floor_create(const struct floor_config *config, const char **why);

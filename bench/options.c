@@ -143,7 +143,7 @@ static bool options_set(struct options *options, int option, const char *text)
 
 static bool options_agree(struct options *options)
 {
-    uint32_t most = floor_batch_most(options->value_bytes);
+    uint32_t most = floor_batch_max(options->value_bytes);
     if (options->batch > most) {
         (void)fprintf(stderr,
             "bench-chain: --batch: %u entries of %u bytes do not fit into a packet; use at most "

@@ -177,7 +177,7 @@ bool backup_open(struct backup_reader *reader, const struct cli *cli, const char
     struct stat status;
     const bool is_input = strcmp(path, "-") == 0;
     *reader = (struct backup_reader){.cli = cli, .path = is_input ? "standard input" : path};
-    reader->body = malloc(BACKUP_BODY_MOST);
+    reader->body = malloc(BACKUP_BODY_MAX);
     reader->file = is_input ? copy_input(cli) : open(path, O_RDONLY | O_CLOEXEC);
     if (reader->file < 0 && !is_input)
         cli_say(cli, "%s cannot be read: %s", path, strerror(errno));
@@ -221,8 +221,8 @@ static const char *wrong_head(const struct backup_reader *reader)
         return reader->at == 0 ? "it is not a torc backup" : "it is damaged";
     if (block->version != BACKUP_VERSION)
         return "a newer release of torc wrote it; use that release";
-    return block->bytes <= BACKUP_BODY_MOST && block->number == reader->blocks ? NULL
-                                                                               : "it is damaged";
+    return block->bytes <= BACKUP_BODY_MAX && block->number == reader->blocks ? NULL
+                                                                              : "it is damaged";
 }
 
 static const char *wrong_block(struct backup_reader *reader)

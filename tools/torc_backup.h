@@ -13,9 +13,9 @@
 #include "engine/wire/messages.h"
 #include "tools/torc_cli.h"
 
-#define BACKUP_MAGIC     "TORCBKUP" /* 8 bytes, with which each block begins */
-#define BACKUP_VERSION   1u
-#define BACKUP_BODY_MOST (UINT32_C(1) << 20)
+#define BACKUP_MAGIC    "TORCBKUP" /* 8 bytes, with which each block begins */
+#define BACKUP_VERSION  1u
+#define BACKUP_BODY_MAX (UINT32_C(1) << 20)
 
 enum backup_kind {
     BACKUP_HEAD = 1,    /* struct backup_head */
@@ -114,7 +114,7 @@ struct backup_reader {
     uint64_t blocks; /* read so far */
     bool ended;      /* the last one was the end */
     struct backup_block block;
-    uint8_t *body; /* of the block that was read last: BACKUP_BODY_MOST */
+    uint8_t *body; /* of the block that was read last: BACKUP_BODY_MAX */
 };
 
 /* "-": standard input, which is copied to a temporary file first. False after a line on stderr. */

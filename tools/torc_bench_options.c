@@ -227,10 +227,10 @@ const struct bench_options *bench_options_of(struct cli *cli)
         cli_say(cli, "--steps chooses its rates itself: leave out --rate");
     else if (options->curve_svg != NULL && options->search_us == 0 && options->steps == 0)
         cli_say(cli, "--curve-svg needs several rates: add --steps or --search");
-    else if (cli->history != NULL && cli->value_bytes < LOAD_NUMBER_LEAST)
+    else if (cli->history != NULL && cli->value_bytes < LOAD_NUMBER_MIN)
         cli_say(cli,
             "--history: needs --value of at least %u, so that each value identifies its write",
-            LOAD_NUMBER_LEAST);
+            LOAD_NUMBER_MIN);
     else
         return options;
     return NULL;

@@ -7,14 +7,14 @@
 
 #include "drivers/host/client_host.h"
 
-#define READERS_MAX   16u
-#define AGAIN_MOST    40u /* times that one partition is begun anew */
-#define AGAIN_NS      UINT64_C(50000000)
-#define BUFFERED_MOST (UINT64_C(256) << 20) /* then no other partition begins */
-#define PATIENCE_NS   UINT64_C(30000000000) /* in which a cluster that lost a node goes on */
-#define TRY_AGAIN_NS  UINT64_C(100000000)
-#define LOOK_AHEAD    256u /* partitions */
-#define NO_CORE       UINT32_MAX
+#define READERS_MAX  16u
+#define AGAIN_MAX    40u /* times that one partition is begun anew */
+#define AGAIN_NS     UINT64_C(50000000)
+#define BUFFERED_MAX (UINT64_C(256) << 20) /* then no other partition begins */
+#define PATIENCE_NS  UINT64_C(30000000000) /* in which a cluster that lost a node goes on */
+#define TRY_AGAIN_NS UINT64_C(100000000)
+#define LOOK_AHEAD   256u /* partitions */
+#define NO_CORE      UINT32_MAX
 
 /* Reads one partition at a time. */
 struct reader {
@@ -147,7 +147,7 @@ static uint32_t next_partition(struct run *run)
 
 static void find_work(struct run *run)
 {
-    for (uint32_t i = 0; i < READERS_MAX && run->buffered < BUFFERED_MOST; i++) {
+    for (uint32_t i = 0; i < READERS_MAX && run->buffered < BUFFERED_MAX; i++) {
         struct reader *reader = &run->reader[i];
         if (reader->used)
             continue;
@@ -180,7 +180,7 @@ static int say_failure(const struct run *run)
 static int go_on(struct reader *reader, uint64_t now_ns)
 {
     struct frozen_scan *scan = reader->run->scan;
-    if (reader->again >= AGAIN_MOST) {
+    if (reader->again >= AGAIN_MAX) {
         cli_say(scan->cli,
             "partition %u cannot be read as of one moment, since too many of its keys change "
             "during the scan, or its replicas keep changing; try again when fewer clients write",

@@ -249,11 +249,11 @@ static int connect_all(struct mix *mix)
 int load_mix(struct cli *cli)
 {
     int status = CLI_NO;
-    if (cli->value_bytes < LOAD_NUMBER_LEAST) {
+    if (cli->value_bytes < LOAD_NUMBER_MIN) {
         cli_say(cli,
             "--value %" PRIu64
             ": with --seconds, each value identifies its write, which takes at least %u bytes",
-            cli->value_bytes, LOAD_NUMBER_LEAST);
+            cli->value_bytes, LOAD_NUMBER_MIN);
         return CLI_USAGE;
     }
     struct mix *mix = calloc(1, sizeof *mix);

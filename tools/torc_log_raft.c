@@ -8,12 +8,12 @@
 #include "drivers/host/storage.h"
 #include "tools/torc_log.h"
 
-#define RAFT_STATE_MOST                                                                            \
+#define RAFT_STATE_MAX                                                                             \
     (64u << 20) /* the largest state of a cluster: only what is used is touched */
 
 static int restore_into(struct host_storage *storage)
 {
-    const struct raft_config config = {.id = 1, .snapshot_bytes = RAFT_STATE_MOST};
+    const struct raft_config config = {.id = 1, .snapshot_bytes = RAFT_STATE_MAX};
     struct arena arena;
     arena_init(&arena, NULL, 0);
     (void)raft_create(&arena, &config);

@@ -100,9 +100,9 @@ static void ask_one(
 /* What a node may take, so that all that are left get their turn. */
 static uint64_t patience(uint64_t timeout_ns, uint64_t until_ns, uint32_t left)
 {
-    const uint64_t now_ns = cli_now_ns(), least_ns = timeout_ns / 64, most_ns = timeout_ns / 8;
+    const uint64_t now_ns = cli_now_ns(), min_ns = timeout_ns / 64, max_ns = timeout_ns / 8;
     const uint64_t share_ns = now_ns < until_ns ? (until_ns - now_ns) / left : 0;
-    return share_ns < least_ns ? least_ns : share_ns < most_ns ? share_ns : most_ns;
+    return share_ns < min_ns ? min_ns : share_ns < max_ns ? share_ns : max_ns;
 }
 
 /* What was safe while there was a leader need not be any more. */

@@ -7,7 +7,7 @@
 
 #include "tools/torc_status.h"
 
-#define NAMED_MOST 8u /* nodes that a sentence lists */
+#define NAMED_MAX 8u /* nodes that a sentence lists */
 
 /* ---- why nobody leads ---- */
 
@@ -32,7 +32,7 @@ __attribute__((format(printf, 2, 3))) static void add(struct line *line, const c
 /* "node 3", "nodes 1, 2 and 3" */
 static void add_nodes(struct line *line, const json_t *nodes)
 {
-    const size_t count = json_array_size(nodes), shown = count < NAMED_MOST ? count : NAMED_MOST;
+    const size_t count = json_array_size(nodes), shown = count < NAMED_MAX ? count : NAMED_MAX;
     add(line, count == 1 ? "node" : "nodes");
     for (size_t i = 0; i < shown; i++)
         add(line, "%s%lld",

@@ -13,9 +13,9 @@
 #include "drivers/host/client_host.h"
 #include "engine/services/kv.h"
 
-#define SCAN_INSIDE     1u  /* stands for a place in cursors of frozen scans */
-#define SCAN_AGAIN_MOST 16u /* times that torc_scan begins one partition anew */
-#define SCAN_AGAIN_NS   UINT64_C(20000000)
+#define SCAN_INSIDE    1u  /* stands for a place in cursors of frozen scans */
+#define SCAN_AGAIN_MAX 16u /* times that torc_scan begins one partition anew */
+#define SCAN_AGAIN_NS  UINT64_C(20000000)
 
 static_assert(TORC_OPERATION_SCAN == WIRE_OP_SCAN, "the operation is that on the wire");
 static_assert(TORC_SCAN_PARTITION == TORC_SCAN_PLACES, "a partition's places");
@@ -268,7 +268,7 @@ int torc_scan(struct torc_client *client, const struct torc_scan *scan, torc_sca
             const bool never = false;
             client_poll_until(client, &never, client_now_ns() + ++again * SCAN_AGAIN_NS);
         }
-        status = walk.again && again < SCAN_AGAIN_MOST ? 0 : client_error_of(&walk.result);
+        status = walk.again && again < SCAN_AGAIN_MAX ? 0 : client_error_of(&walk.result);
     }
     if (cursor != NULL)
         *cursor = walk.cursor;

@@ -72,11 +72,11 @@ static void node_live(const struct host_config *config, struct node_config *node
     const struct host_cluster *cluster = &config->cluster;
     const bool is_static = cluster->membership == HOST_MEMBERSHIP_STATIC;
     uint16_t workers = config->member[config->self].workers;
-    node->peer_workers_most = TORC_WORKERS_MAX;
-    node->vnodes_most = config->slots;
-    node->places_most = (uint32_t)cluster->partitions + MORE_PLACES;
-    if (node->places_most > RING_PLACES_MAX)
-        node->places_most = RING_PLACES_MAX;
+    node->peer_workers_max = TORC_WORKERS_MAX;
+    node->vnodes_max = config->slots;
+    node->places_max = (uint32_t)cluster->partitions + MORE_PLACES;
+    if (node->places_max > RING_PLACES_MAX)
+        node->places_max = RING_PLACES_MAX;
     node->kv_vnodes = config_kv_vnodes(config, workers);
     node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
         .slots = config->slots,

@@ -326,19 +326,19 @@ static void pause_ns(long ns)
 }
 
 /* Returns what follows if the node stops in this state. */
-static const char *left_text(enum meeting_left left)
+static const char *left_text(enum shared_left left)
 {
     switch (left) {
-    case MEETING_LEFT:
+    case SHARED_LEFT:
         return "stopping: the other members have taken over all of this node's partitions";
-    case MEETING_NEEDED:
+    case SHARED_NEEDED:
         return "stopping: too few other members hold some of this node's partitions; these are "
                "served again once this node's lease has ended, or this node is back";
-    case MEETING_NO_LEADER:
+    case SHARED_NO_LEADER:
         return "stopping: no leader answers, so the other members take over this node's partitions "
                "only once there is a leader and this node's lease has ended";
-    case MEETING_NOT_LET_GO:
-    case MEETING_STAYS:
+    case SHARED_NOT_LET_GO:
+    case SHARED_STAYS:
         break;
     }
     return "stopping: the leader did not move this node's partitions in time, so the other members "
@@ -351,13 +351,13 @@ static const char *left_text(enum meeting_left left)
  */
 static void leave(struct torc_node *node, uint64_t deadline_ns)
 {
-    enum meeting_left left;
+    enum shared_left left;
     node_leave(node->engine);
-    while ((left = node_left(node->engine)) == MEETING_STAYS && host_now_ns() < deadline_ns)
+    while ((left = node_left(node->engine)) == SHARED_STAYS && host_now_ns() < deadline_ns)
         pause_ns(DRAIN_POLL_NS);
     host_trace(&node->trace, "%s", left_text(left));
     const uint64_t now_ns = host_now_ns();
-    if ((left == MEETING_LEFT || left == MEETING_NEEDED) && now_ns < deadline_ns)
+    if ((left == SHARED_LEFT || left == SHARED_NEEDED) && now_ns < deadline_ns)
         pause_ns(deadline_ns - now_ns < LINGER_NS ? (long)(deadline_ns - now_ns) : LINGER_NS);
 }
 
@@ -381,10 +381,10 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
         "stopping: hands its partitions to the other members and finishes writes, for at most %u "
         "ms",
         drain_ms);
-    const uint64_t now_ns = host_now_ns(), most_ns = (uint64_t)drain_ms * 1000000u;
+    const uint64_t now_ns = host_now_ns(), max_ns = (uint64_t)drain_ms * 1000000u;
     if (drain_ms > 0)
-        leave(node, now_ns + most_ns / 2);
-    bool drained = drain(node, now_ns + most_ns);
+        leave(node, now_ns + max_ns / 2);
+    bool drained = drain(node, now_ns + max_ns);
     end_threads(node);
     close_port(node);
     host_live_close(node);

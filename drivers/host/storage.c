@@ -9,15 +9,15 @@
 
 #include "drivers/host/storage_read.h"
 
-#define STORAGE_REQUESTS      32u
-#define STORAGE_COMPLETIONS   32u
-#define STORAGE_PAUSE_NS      1000000000u /* until a failed copy is tried again */
-#define STORAGE_PAUSE_MOST_NS 3600000000000u
+#define STORAGE_REQUESTS     32u
+#define STORAGE_COMPLETIONS  32u
+#define STORAGE_PAUSE_NS     1000000000u /* until a failed copy is tried again */
+#define STORAGE_PAUSE_MAX_NS 3600000000000u
 
 struct host_storage {
     struct torc_disk *disk;
     struct raft_store *store;
-    struct disk_twin twin; /* writes the log to both copies */
+    struct disk_mirror mirror; /* writes the log to both copies */
     void *memory;
     struct raft *raft; /* of the last persist; NULL: there was none */
     uint64_t again_ns, pause_ns;
@@ -51,7 +51,7 @@ struct host_storage *host_storage_create(struct torc_disk *disk)
     const size_t padding = ARENA_ALIGN - (uintptr_t)storage->memory % ARENA_ALIGN;
     arena_init(&arena, (uint8_t *)storage->memory + padding, bytes);
     storage->store = raft_store_create(&arena, &config);
-    disk_twin_begin(&storage->twin, TORC_DISK_STREAM_RAFT, TORC_DISK_STREAM_COPY);
+    disk_mirror_begin(&storage->mirror, TORC_DISK_STREAM_RAFT, TORC_DISK_STREAM_COPY);
     return storage;
 }
 
@@ -153,7 +153,7 @@ static int storage_recover(
 /* Begins a new segment in both copies, and a snapshot. Then no old segment is needed. */
 static void storage_begin_anew(struct host_storage *storage)
 {
-    raft_store_vouch(storage->store);
+    raft_store_confirm(storage->store);
     raft_snapshot_renew(storage->raft);
 }
 
@@ -185,10 +185,10 @@ static void storage_ask(struct host_storage *storage)
 {
     struct torc_disk_request one;
     for (;;) {
-        while (storage->requests + DISK_TWINS <= STORAGE_REQUESTS &&
+        while (storage->requests + DISK_COPIES <= STORAGE_REQUESTS &&
                raft_store_requests(storage->store, &one, 1) > 0)
             storage->requests +=
-                disk_twin_ask(&storage->twin, &one, storage->request + storage->requests);
+                disk_mirror_ask(&storage->mirror, &one, storage->request + storage->requests);
         if (storage->requests == 0)
             return;
         const uint32_t taken =
@@ -205,11 +205,11 @@ static void storage_fetch(struct host_storage *storage)
 {
     struct torc_disk_completion done[STORAGE_COMPLETIONS], answer;
     uint32_t count;
-    for (uint32_t which = 0; which < DISK_TWINS; which++) {
+    for (uint32_t which = 0; which < DISK_COPIES; which++) {
         while ((count = storage->disk->ops->complete(
-                    storage->disk, storage->twin.stream[which], done, STORAGE_COMPLETIONS)) > 0) {
+                    storage->disk, storage->mirror.stream[which], done, STORAGE_COMPLETIONS)) > 0) {
             for (uint32_t i = 0; i < count; i++) {
-                if (disk_twin_complete(&storage->twin, &done[i], &answer))
+                if (disk_mirror_complete(&storage->mirror, &done[i], &answer))
                     (void)raft_store_complete(storage->store, &answer);
             }
         }
@@ -219,7 +219,7 @@ static void storage_fetch(struct host_storage *storage)
 /* Tries a failed copy again. The pause doubles until the copy has worked for as long. */
 static void storage_look_after_copies(struct host_storage *storage, uint64_t now_ns)
 {
-    if (!disk_twin_alone(&storage->twin)) {
+    if (!disk_mirror_alone(&storage->mirror)) {
         storage->again_ns = 0;
         if (storage->well_ns == 0)
             storage->well_ns = now_ns;
@@ -230,8 +230,8 @@ static void storage_look_after_copies(struct host_storage *storage, uint64_t now
     storage->well_ns = 0;
     if (storage->again_ns == 0) {
         storage->pause_ns = storage->pause_ns == 0 ? STORAGE_PAUSE_NS : 2 * storage->pause_ns;
-        if (storage->pause_ns > STORAGE_PAUSE_MOST_NS)
-            storage->pause_ns = STORAGE_PAUSE_MOST_NS;
+        if (storage->pause_ns > STORAGE_PAUSE_MAX_NS)
+            storage->pause_ns = STORAGE_PAUSE_MAX_NS;
         storage->again_ns = now_ns + storage->pause_ns;
     } else if (now_ns >= storage->again_ns) {
         storage->again_ns = 0;
@@ -242,7 +242,7 @@ static void storage_look_after_copies(struct host_storage *storage, uint64_t now
 static void storage_tell(struct host_storage *storage)
 {
     const enum disk_writer_state state = raft_store_state(storage->store);
-    const bool alone = disk_twin_alone(&storage->twin);
+    const bool alone = disk_mirror_alone(&storage->mirror);
     if (state == storage->told && alone == storage->told_alone)
         return;
     storage->told = state;
@@ -259,7 +259,7 @@ static void storage_tell(struct host_storage *storage)
         (void)snprintf(storage->why, sizeof storage->why,
             "Raft's log is written once, not twice: %s cannot be written; the node tries again, "
             "but check the disk",
-            storage->twin.open == 1 ? "its copy" : "the first of its copies");
+            storage->mirror.open == 1 ? "its copy" : "the first of its copies");
 }
 
 static void storage_move(struct host_storage *storage)
@@ -312,5 +312,5 @@ void host_storage_renew(struct host_storage *storage)
 void host_storage_stats(const struct host_storage *storage, uint64_t *damaged, uint64_t *failures)
 {
     *damaged = storage->damaged;
-    *failures = storage->twin.failures;
+    *failures = storage->mirror.failures;
 }

@@ -6,7 +6,7 @@
 
 #include <torc/error.h>
 
-static const uint32_t streams[DISK_TWINS] = {TORC_DISK_STREAM_RAFT, TORC_DISK_STREAM_COPY};
+static const uint32_t streams[DISK_COPIES] = {TORC_DISK_STREAM_RAFT, TORC_DISK_STREAM_COPY};
 
 /* ---- which segments there are ---- */
 
@@ -24,11 +24,11 @@ static int read_list(
 }
 
 static void read_merge_lists(struct storage_read *read,
-    struct torc_disk_segment *const segment[DISK_TWINS], const uint32_t count[DISK_TWINS])
+    struct torc_disk_segment *const segment[DISK_COPIES], const uint32_t count[DISK_COPIES])
 {
-    uint32_t at[DISK_TWINS] = {0, 0};
+    uint32_t at[DISK_COPIES] = {0, 0};
     while (at[0] < count[0] || at[1] < count[1]) {
-        const uint64_t next[DISK_TWINS] = {
+        const uint64_t next[DISK_COPIES] = {
             at[0] < count[0] ? segment[0][at[0]].segment : UINT64_MAX,
             at[1] < count[1] ? segment[1][at[1]].segment : UINT64_MAX};
         struct storage_segment *one = &read->segment[read->count++];
@@ -45,10 +45,10 @@ static void read_merge_lists(struct storage_read *read,
 
 static int read_lists(struct storage_read *read)
 {
-    struct torc_disk_segment *segment[DISK_TWINS] = {NULL, NULL};
-    uint32_t count[DISK_TWINS] = {0, 0};
+    struct torc_disk_segment *segment[DISK_COPIES] = {NULL, NULL};
+    uint32_t count[DISK_COPIES] = {0, 0};
     int error = 0;
-    for (uint32_t i = 0; i < DISK_TWINS && error == 0; i++)
+    for (uint32_t i = 0; i < DISK_COPIES && error == 0; i++)
         error = read_list(read->disk, streams[i], &segment[i], &count[i]);
     if (error == 0) {
         read->segment = calloc(count[0] + count[1] + 1, sizeof *read->segment);
@@ -65,7 +65,7 @@ static int read_lists(struct storage_read *read)
 
 /* A segment that cannot be read at all counts as damaged, like its unreadable blocks. */
 static void read_half(struct storage_read *read, const struct storage_segment *segment,
-    uint32_t which, struct disk_twin_half *half, uint64_t room)
+    uint32_t which, struct disk_mirror_copy *half, uint64_t room)
 {
     struct torc_disk *disk = read->disk;
     int64_t bytes = disk->ops->read(disk, streams[which], &segment->listed, half->data, room);
@@ -78,9 +78,9 @@ static void read_half(struct storage_read *read, const struct storage_segment *s
 }
 
 static void read_count(struct storage_read *read, const struct storage_segment *segment,
-    const struct disk_twin_half half[DISK_TWINS])
+    const struct disk_mirror_copy half[DISK_COPIES])
 {
-    for (uint32_t i = 0; i < DISK_TWINS; i++) {
+    for (uint32_t i = 0; i < DISK_COPIES; i++) {
         if (half[i].damaged > 0 && read->damaged == 0)
             read->first_segment = segment->listed.segment;
         read->lacked += half[i].lacked;
@@ -90,7 +90,7 @@ static void read_count(struct storage_read *read, const struct storage_segment *
 }
 
 /* Keeps a segment's data without the zeros at its end. */
-static int read_keep(struct storage_segment *segment, const struct disk_twin_half *half)
+static int read_keep(struct storage_segment *segment, const struct disk_mirror_copy *half)
 {
     uint64_t bytes = half->bytes;
     while (bytes >= TORC_DISK_BLOCK && bytes % TORC_DISK_BLOCK == 0 &&
@@ -105,23 +105,23 @@ static int read_keep(struct storage_segment *segment, const struct disk_twin_hal
 }
 
 static int read_segment(
-    struct storage_read *read, uint32_t position, uint8_t *const data[DISK_TWINS])
+    struct storage_read *read, uint32_t position, uint8_t *const data[DISK_COPIES])
 {
     struct storage_segment *segment = &read->segment[position];
-    struct disk_twin_segment twins = {.place = {.identity = read->disk->identity,
-                                          .stream = TORC_DISK_STREAM_RAFT,
-                                          .segment = segment->listed.segment,
-                                          .first_batch = segment->listed.first_batch},
+    struct disk_mirror_segment mirrored = {.place = {.identity = read->disk->identity,
+                                               .stream = TORC_DISK_STREAM_RAFT,
+                                               .segment = segment->listed.segment,
+                                               .first_batch = segment->listed.first_batch},
         .next_first = position + 1 < read->count ? segment[1].listed.first_batch : 0,
         .room = disk_blocks(segment->listed.bytes)};
-    for (uint32_t i = 0; i < DISK_TWINS; i++) {
+    for (uint32_t i = 0; i < DISK_COPIES; i++) {
         if (!segment->in[i])
             continue;
-        twins.half[i].data = data[i];
-        read_half(read, segment, i, &twins.half[i], twins.room);
+        mirrored.half[i].data = data[i];
+        read_half(read, segment, i, &mirrored.half[i], mirrored.room);
     }
-    const struct disk_twin_half *half = disk_twin_merge(&twins);
-    read_count(read, segment, twins.half);
+    const struct disk_mirror_copy *half = disk_mirror_merge(&mirrored);
+    read_count(read, segment, mirrored.half);
     return read_keep(segment, half);
 }
 
@@ -134,7 +134,7 @@ int storage_read(struct storage_read *read, struct torc_disk *disk)
         const uint64_t bytes = disk_blocks(read->segment[i].listed.bytes);
         room = bytes > room ? bytes : room;
     }
-    uint8_t *data[DISK_TWINS] = {
+    uint8_t *data[DISK_COPIES] = {
         aligned_alloc(TORC_DISK_BLOCK, room), aligned_alloc(TORC_DISK_BLOCK, room)};
     if (error == 0 && (data[0] == NULL || data[1] == NULL))
         error = -TORC_ENOMEM;

@@ -11,8 +11,8 @@
 
 struct storage_segment {
     struct torc_disk_segment listed;
-    bool in[DISK_TWINS]; /* which copies have it */
-    uint8_t *data;       /* without the zeros at its end */
+    bool in[DISK_COPIES]; /* which copies have it */
+    uint8_t *data;        /* without the zeros at its end */
     uint64_t bytes;
 };
 

@@ -13,9 +13,9 @@
 #define WAIT_IRQ_NS  1000000ull /* one with interrupts: an interrupt may be missed, once */
 #define WAIT_MISSED  8u         /* as often as this, before any came: there are none (82574) */
 
-static struct timespec wait_time(uint64_t ns, uint64_t most_ns)
+static struct timespec wait_time(uint64_t ns, uint64_t max_ns)
 {
-    ns = ns < most_ns ? ns : most_ns;
+    ns = ns < max_ns ? ns : max_ns;
     return (struct timespec){.tv_nsec = (long)ns};
 }
 

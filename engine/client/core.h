@@ -2,7 +2,7 @@
  *
  * What the files of the client core share: its tables, all preallocated, and who calls whom.
  *
- *   receive.c -> reply.c, get_parts.c, put_parts.c, fetch.c, mtu.c   what came in
+ *   receive.c -> reply.c, get_fragments.c, put_fragments.c, fetch.c, mtu.c   what came in
  *   ring.c                                     a ring taken, all calls placed anew
  *   retry.c                                    timers: deadlines, retransmission
  *   route.c -> session.c -> send.c             where a request goes, and into which packet
@@ -131,7 +131,7 @@ struct client_destination {
     struct client_list pending;
     struct wire_builder builder;
     struct torc_tx *tx;         /* the packet being filled, or NULL */
-    uint32_t parts;             /* of large values in flight */
+    uint32_t fragments;         /* of large values in flight */
     uint8_t slot;               /* of the packet being filled */
     bool ready;                 /* on core->ready_destination */
     bool opened;                /* on core->open_destination */
@@ -140,32 +140,39 @@ struct client_destination {
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct client_destination) == 512, "found without a multiplication");
 
-#define CLIENT_PARTS_MAX 976u
-static_assert(CLIENT_PARTS_MAX * WIRE_PART_BYTES_MIN >= WIRE_REQUEST_BYTES_MAX, "parts of a put");
-static_assert(CLIENT_PARTS_MAX * WIRE_PART_BYTES_MIN >= TORC_VALUE_BYTES_MAX, "parts of a get");
+#define CLIENT_FRAGMENTS_MAX 976u
+static_assert(
+    CLIENT_FRAGMENTS_MAX * WIRE_FRAGMENT_BYTES_MIN >= WIRE_REQUEST_BYTES_MAX, "parts of a put");
+static_assert(
+    CLIENT_FRAGMENTS_MAX * WIRE_FRAGMENT_BYTES_MIN >= TORC_VALUE_BYTES_MAX, "parts of a get");
 
-enum client_part { CLIENT_PART_WANTED = 0, CLIENT_PART_IN_FLIGHT, CLIENT_PART_HERE };
+enum client_fragment {
+    CLIENT_FRAGMENT_WANTED = 0,
+    CLIENT_FRAGMENT_IN_FLIGHT,
+    CLIENT_FRAGMENT_HERE
+};
 
-/* A value under way in parts: a put's, or a get's together with its buffer. */
+/* A value under way in fragments: a put's, or a get's together with its buffer. */
 struct client_large {
-    uint32_t request;    /* CLIENT_NONE: free */
-    uint32_t total;      /* bytes: of the put's request, of the get's value */
-    uint32_t part_bytes; /* of each part but the last */
-    uint32_t parts;
-    uint32_t base;              /* all parts before it are HERE */
-    uint32_t here;              /* parts that are HERE */
-    bool fewer;                 /* put: the head last said that it has fewer than `base` */
-    uint32_t in_flight;         /* parts */
-    bool pump;                  /* there may be something to send */
-    bool probing;               /* put: only the first part, until the head said what it has */
-    bool active;                /* the parts go out; a get before its first answer: not yet */
-    struct wire_request header; /* put: signed once, so that parts of all retries fit together */
-    uint64_t version;           /* get: all parts have this one */
+    uint32_t request;        /* CLIENT_NONE: free */
+    uint32_t total;          /* bytes: of the put's request, of the get's value */
+    uint32_t fragment_bytes; /* of each fragment but the last */
+    uint32_t fragments;
+    uint32_t base;      /* all fragments before it are HERE */
+    uint32_t here;      /* fragments that are HERE */
+    bool fewer;         /* put: the head last said that it has fewer than `base` */
+    uint32_t in_flight; /* fragments */
+    bool pump;          /* there may be something to send */
+    bool probing;       /* put: only the first fragment, until the head said what it has */
+    bool active;        /* the fragments go out; a get before its first answer: not yet */
+    struct wire_request
+        header;       /* put: signed once, so that fragments of all retries fit together */
+    uint64_t version; /* get: all fragments have this one */
     uint32_t restarts;
-    bool stale; /* get: a part of it may be older than it should */
-    uint32_t sent_us[CLIENT_PARTS_MAX];
-    uint16_t filled[CLIENT_PARTS_MAX]; /* get: bytes here of a part */
-    uint8_t state[CLIENT_PARTS_MAX];
+    bool stale; /* get: a fragment of it may be older than it should */
+    uint32_t sent_us[CLIENT_FRAGMENTS_MAX];
+    uint16_t filled[CLIENT_FRAGMENTS_MAX]; /* get: bytes here of a fragment */
+    uint8_t state[CLIENT_FRAGMENTS_MAX];
     uint8_t *value; /* get: TORC_VALUE_BYTES_MAX */
 };
 
@@ -482,36 +489,39 @@ enum client_advice client_advice_on(uint16_t status);
 void client_receive(struct client_core *core, const struct torc_rx *rx);
 void client_reply(struct client_core *core, uint32_t partition, const struct wire_reply *reply);
 
-/* ---- large.c, put_parts.c, get_parts.c ---- */
+/* ---- large.c, put_fragments.c, get_fragments.c ---- */
 
-/* Sends, or goes on sending, a value in parts. */
+/* Sends, or goes on sending, a value in fragments. */
 void client_large_send(struct client_core *core, struct client_request *request);
 /* A slot for the request, or false: all are in use. */
 bool client_large_take(struct client_core *core, struct client_request *request);
 void client_large_release(struct client_core *core, struct client_request *request);
-/* All parts are wanted; halt: none is, and none is in flight. */
-void client_large_begin(struct client_core *core, struct client_large *large, uint32_t parts);
+/* All fragments are wanted; halt: none is, and none is in flight. */
+void client_large_begin(struct client_core *core, struct client_large *large, uint32_t fragments);
 void client_large_halt(struct client_core *core, struct client_large *large);
-void client_large_part_here(struct client_core *core, struct client_large *large, uint32_t part);
-void client_large_part_sent(struct client_core *core, struct client_large *large, uint32_t part);
+void client_large_fragment_here(
+    struct client_core *core, struct client_large *large, uint32_t fragment);
+void client_large_fragment_sent(
+    struct client_core *core, struct client_large *large, uint32_t fragment);
 /* Parts before `end`, in flight and sent at least age_ns ago, are wanted again. */
 void client_large_want_again(
     struct client_core *core, struct client_large *large, uint32_t end, uint64_t age_ns);
-/* The next part to send from `from` on, within the windows; CLIENT_NONE: nothing now. */
+/* The next fragment to send from `from` on, within the windows; CLIENT_NONE: nothing now. */
 uint32_t client_large_next(struct client_core *core, struct client_large *large, uint32_t from);
 /* Something was heard of it: the timeout starts anew. */
 void client_large_progress(struct client_core *core, struct client_large *large);
 void client_large_timeout(struct client_core *core, struct client_request *request);
 void client_pump(struct client_core *core);
-void client_put_parts_start(struct client_core *core, struct client_large *large);
-void client_put_parts_pump(struct client_core *core, struct client_large *large);
-void client_put_parts_probe(struct client_core *core, struct client_large *large);
-/* The parts under way are longer than packets may be now: all go out again, shorter. */
-void client_put_parts_shorten(struct client_core *core, struct client_large *large);
-void client_part_ack(struct client_core *core, uint32_t partition, const struct wire_part_ack *ack);
-void client_get_parts_pump(struct client_core *core, struct client_large *large);
+void client_put_fragments_start(struct client_core *core, struct client_large *large);
+void client_put_fragments_pump(struct client_core *core, struct client_large *large);
+void client_put_fragments_probe(struct client_core *core, struct client_large *large);
+/* The fragments under way are longer than packets may be now: all go out again, shorter. */
+void client_put_fragments_shorten(struct client_core *core, struct client_large *large);
+void client_fragment_ack(
+    struct client_core *core, uint32_t partition, const struct wire_fragment_ack *ack);
+void client_get_fragments_pump(struct client_core *core, struct client_large *large);
 /* The answer to a get that has, or needs, more than one packet's worth. */
-void client_get_part(
+void client_get_fragment(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply);
 void client_get_restart(struct client_core *core, struct client_request *request);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What puts and gets of values that fit no packet have in common: a slot, and parts that are
+ * What puts and gets of values that fit no packet have in common: a slot, and fragments that are
  * wanted, in flight, or here, within a window.
  *
- *   base                base + window           parts
+ *   base                base + window           fragments
  *    |  here, in flight,  |  not yet              |
  */
 #include <string.h>
@@ -19,7 +19,7 @@ bool client_large_take(struct client_core *core, struct client_request *request)
         if (large->request != CLIENT_NONE)
             continue;
         large->request = client_index(core, request);
-        large->in_flight = large->base = large->parts = large->restarts = 0;
+        large->in_flight = large->base = large->fragments = large->restarts = 0;
         large->pump = large->active = large->probing = false;
         request->large = (uint16_t)i;
         core->large_active++;
@@ -34,14 +34,14 @@ static struct client_destination *destination_of(
     return client_destination_of(core, &core->requests[large->request]);
 }
 
-static void lands(struct client_core *core, struct client_large *large, uint32_t parts)
+static void lands(struct client_core *core, struct client_large *large, uint32_t fragments)
 {
-    if (parts == 0)
+    if (fragments == 0)
         return; /* a request that was never sent has no destination */
     struct client_destination *destination = destination_of(core, large);
-    TORC_ASSERT(large->in_flight >= parts && destination->parts >= parts);
-    large->in_flight -= parts;
-    destination->parts -= parts;
+    TORC_ASSERT(large->in_flight >= fragments && destination->fragments >= fragments);
+    large->in_flight -= fragments;
+    destination->fragments -= fragments;
     client_destination_ready(core, destination);
 }
 
@@ -57,17 +57,17 @@ void client_large_release(struct client_core *core, struct client_request *reque
     core->waking = true;
 }
 
-void client_large_begin(struct client_core *core, struct client_large *large, uint32_t parts)
+void client_large_begin(struct client_core *core, struct client_large *large, uint32_t fragments)
 {
     lands(core, large, large->in_flight);
-    TORC_ASSERT(parts > 0 && parts <= CLIENT_PARTS_MAX);
-    large->parts = parts;
+    TORC_ASSERT(fragments > 0 && fragments <= CLIENT_FRAGMENTS_MAX);
+    large->fragments = fragments;
     large->base = large->here = 0;
     large->fewer = false;
     large->active = large->pump = true;
-    memset(large->state, CLIENT_PART_WANTED, parts);
-    memset(large->sent_us, 0, parts * sizeof large->sent_us[0]);
-    memset(large->filled, 0, parts * sizeof large->filled[0]);
+    memset(large->state, CLIENT_FRAGMENT_WANTED, fragments);
+    memset(large->sent_us, 0, fragments * sizeof large->sent_us[0]);
+    memset(large->filled, 0, fragments * sizeof large->filled[0]);
 }
 
 void client_large_halt(struct client_core *core, struct client_large *large)
@@ -76,15 +76,16 @@ void client_large_halt(struct client_core *core, struct client_large *large)
     large->active = false;
 }
 
-void client_large_part_here(struct client_core *core, struct client_large *large, uint32_t part)
+void client_large_fragment_here(
+    struct client_core *core, struct client_large *large, uint32_t fragment)
 {
-    if (large->state[part] == CLIENT_PART_HERE)
+    if (large->state[fragment] == CLIENT_FRAGMENT_HERE)
         return;
-    if (large->state[part] == CLIENT_PART_IN_FLIGHT)
+    if (large->state[fragment] == CLIENT_FRAGMENT_IN_FLIGHT)
         lands(core, large, 1);
-    large->state[part] = CLIENT_PART_HERE;
+    large->state[fragment] = CLIENT_FRAGMENT_HERE;
     large->here++;
-    while (large->base < large->parts && large->state[large->base] == CLIENT_PART_HERE)
+    while (large->base < large->fragments && large->state[large->base] == CLIENT_FRAGMENT_HERE)
         large->base++;
     large->pump = true;
 }
@@ -97,7 +98,7 @@ static uint32_t micro(uint64_t ns)
 static uint32_t window_end(const struct client_core *core, const struct client_large *large)
 {
     const uint32_t end = large->base + core->config.part_window;
-    return end < large->parts ? end : large->parts;
+    return end < large->fragments ? end : large->fragments;
 }
 
 void client_large_want_again(
@@ -106,9 +107,9 @@ void client_large_want_again(
     const uint32_t now = micro(core->now_ns);
     const uint32_t limit = window_end(core, large);
     for (uint32_t i = large->base; i < limit && i < end; i++) {
-        if (large->state[i] != CLIENT_PART_IN_FLIGHT || now - large->sent_us[i] < micro(age_ns))
+        if (large->state[i] != CLIENT_FRAGMENT_IN_FLIGHT || now - large->sent_us[i] < micro(age_ns))
             continue;
-        large->state[i] = CLIENT_PART_WANTED;
+        large->state[i] = CLIENT_FRAGMENT_WANTED;
         lands(core, large, 1);
         large->pump = true;
     }
@@ -118,25 +119,26 @@ uint32_t client_large_next(struct client_core *core, struct client_large *large,
 {
     const struct client_destination *destination = destination_of(core, large);
     const uint32_t in_flight =
-        (uint32_t)__builtin_popcountll(destination->busy) + destination->parts;
+        (uint32_t)__builtin_popcountll(destination->busy) + destination->fragments;
     if (in_flight >= core->config.packet_window)
         return CLIENT_NONE;
     const uint32_t end = large->probing ? 1 : window_end(core, large);
     for (uint32_t i = from > large->base ? from : large->base; i < end; i++)
-        if (large->state[i] == CLIENT_PART_WANTED)
+        if (large->state[i] == CLIENT_FRAGMENT_WANTED)
             return i;
     large->pump = false;
     return CLIENT_NONE;
 }
 
-void client_large_part_sent(struct client_core *core, struct client_large *large, uint32_t part)
+void client_large_fragment_sent(
+    struct client_core *core, struct client_large *large, uint32_t fragment)
 {
-    large->state[part] = CLIENT_PART_IN_FLIGHT;
+    large->state[fragment] = CLIENT_FRAGMENT_IN_FLIGHT;
     core->counters.tx_parts++;
-    core->counters.retried_parts += large->sent_us[part] != 0;
-    large->sent_us[part] = micro(core->now_ns) | 1;
+    core->counters.retried_parts += large->sent_us[fragment] != 0;
+    large->sent_us[fragment] = micro(core->now_ns) | 1;
     large->in_flight++;
-    destination_of(core, large)->parts++;
+    destination_of(core, large)->fragments++;
 }
 
 __attribute__((noinline)) void client_large_send(
@@ -144,7 +146,7 @@ __attribute__((noinline)) void client_large_send(
 {
     struct client_large *large = &core->large[request->large];
     if (!client_is_read(request) && !large->active)
-        client_put_parts_start(core, large);
+        client_put_fragments_start(core, large);
     large->pump = true;
     request->state = CLIENT_SENT;
     request->sent = true;
@@ -164,10 +166,10 @@ void client_large_progress(struct client_core *core, struct client_large *large)
 void client_large_timeout(struct client_core *core, struct client_request *request)
 {
     struct client_large *large = &core->large[request->large];
-    if (!client_is_read(request) && (large->base == large->parts || large->fewer))
-        client_put_parts_probe(core, large);
+    if (!client_is_read(request) && (large->base == large->fragments || large->fewer))
+        client_put_fragments_probe(core, large);
     else
-        client_large_want_again(core, large, large->parts, 0);
+        client_large_want_again(core, large, large->fragments, 0);
     large->pump = true;
     request->due_ns = core->now_ns + client_rto(core, request);
     client_arm(core, request);
@@ -183,8 +185,8 @@ void client_pump(struct client_core *core)
         if (request->state != CLIENT_SENT)
             continue; /* delayed */
         if (client_is_read(request))
-            client_get_parts_pump(core, large);
+            client_get_fragments_pump(core, large);
         else
-            client_put_parts_pump(core, large);
+            client_put_fragments_pump(core, large);
     }
 }

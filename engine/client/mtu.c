@@ -32,7 +32,7 @@ static const uint16_t mtu_of[] = {
 
 /* ---- another length ---- */
 
-/* A write that was to go in one packet goes in parts, if it is too long for one now. */
+/* A write that was to go in one packet goes in fragments, if it is too long for one now. */
 static void shorten(struct client_core *core, struct client_request *request)
 {
     if (request->state == CLIENT_FREE || client_is_read(request) || request->wants_large ||
@@ -51,7 +51,7 @@ static void shorten_all(struct client_core *core)
         struct client_large *large = &core->large[i];
         if (large->request != CLIENT_NONE && large->active &&
             !client_is_read(&core->requests[large->request]))
-            client_put_parts_shorten(core, large);
+            client_put_fragments_shorten(core, large);
     }
 }
 

@@ -51,7 +51,7 @@ static void replies(struct client_core *core, const struct wire_view *view)
         else if (frame->type == WIRE_FRAME_REPLY)
             client_reply(core, partition, (const struct wire_reply *)frame);
         else
-            client_part_ack(core, partition, (const struct wire_part_ack *)frame);
+            client_fragment_ack(core, partition, (const struct wire_fragment_ack *)frame);
         if (TORC_UNLIKELY(frame->epoch > core->ring->epoch))
             client_ring_seen(core, frame->epoch);
     }

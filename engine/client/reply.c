@@ -54,7 +54,7 @@ static void later(
     request->hint = (uint8_t)reply->status;
     if (request->large != CLIENT_NO_LARGE && core->large[request->large].active) {
         struct client_large *large = &core->large[request->large];
-        client_large_want_again(core, large, large->parts, 0);
+        client_large_want_again(core, large, large->fragments, 0);
     }
     client_delay(core, request, (uint64_t)reply->delay_us * 1000);
 }
@@ -75,7 +75,7 @@ static void read_refused(
         request->hint = (uint8_t)reply->status;
         if (request->large != CLIENT_NO_LARGE && core->large[request->large].active)
             client_large_want_again(
-                core, &core->large[request->large], core->large[request->large].parts, 0);
+                core, &core->large[request->large], core->large[request->large].fragments, 0);
         request->place = 0;
         client_unlist(core, request);
         request->state = CLIENT_DELAYED; /* on no list */
@@ -92,7 +92,7 @@ static void value(
 {
     const bool in_parts = request->large != CLIENT_NO_LARGE && core->large[request->large].active;
     if (TORC_UNLIKELY(in_parts || reply->bytes != reply->total)) {
-        client_get_part(core, request, reply);
+        client_get_fragment(core, request, reply);
         return;
     }
     struct client_result result = {.outcome = TORC_DONE,

@@ -6,7 +6,7 @@
  * The timeout of a destination follows RFC 6298, with `rto_min_ns` as its minimum. By Karn's rule,
  * a request that was sent twice measures no round trip. So after a timeout, all requests to the
  * destination have a doubled timeout until one that was sent only once is answered. The timeout
- * also doubles with each try of a request, up to a limit. From the second try on, a random part
+ * also doubles with each try of a request, up to a limit. From the second try on, a random fragment
  * keeps clients from sending at the same time.
  *
  * After one slow answer, the RFC's timeout grows with each quick answer for a while, since the
@@ -104,8 +104,8 @@ static void measure(struct client_core *core, struct client_path *path, uint64_t
         path->rttvar_ns += off / 4 - path->rttvar_ns / 4;
         path->srtt_ns += rtt_ns / 8 - srtt / 8;
     }
-    const uint64_t most_ns = 2 * path->srtt_ns;
-    uint64_t rto = path->srtt_ns + (4 * path->rttvar_ns < most_ns ? 4 * path->rttvar_ns : most_ns);
+    const uint64_t max_ns = 2 * path->srtt_ns;
+    uint64_t rto = path->srtt_ns + (4 * path->rttvar_ns < max_ns ? 4 * path->rttvar_ns : max_ns);
     if (rto < core->config.rto_min_ns)
         rto = core->config.rto_min_ns;
     if (rto > core->config.rto_max_ns)
@@ -143,9 +143,9 @@ void client_delay(struct client_core *core, struct client_request *request, uint
         client_packet_release(core, request);
     client_unlist(core, request);
     request->state = CLIENT_DELAYED;
-    const uint64_t least_ns = least_delay(core, request);
-    if (delay_ns < least_ns)
-        delay_ns = least_ns;
+    const uint64_t min_ns = least_delay(core, request);
+    if (delay_ns < min_ns)
+        delay_ns = min_ns;
     if (request->tries < UINT8_MAX)
         request->tries++; /* a repetition measures no round trip */
     request->due_ns = core->now_ns + delay_ns + client_random(core) % (delay_ns / 4 + 1);

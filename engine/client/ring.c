@@ -110,7 +110,7 @@ static void uproot(struct client_core *core, struct client_request *request, boo
     client_packet_release(core, request);
     if (request->large != CLIENT_NO_LARGE && core->large[request->large].active) {
         struct client_large *large = &core->large[request->large];
-        client_large_begin(core, large, large->parts);
+        client_large_begin(core, large, large->fragments);
         large->probing = !client_is_read(request);
     }
     if (session_ends && !client_is_read(request))

@@ -40,7 +40,7 @@ void client_destination_ready(struct client_core *core, struct client_destinatio
 static bool open_packet(struct client_core *core, struct client_destination *destination)
 {
     const uint32_t in_flight =
-        (uint32_t)__builtin_popcountll(destination->busy) + destination->parts;
+        (uint32_t)__builtin_popcountll(destination->busy) + destination->fragments;
     if (in_flight >= core->config.packet_window) {
         core->counters.window_closed++;
         return false;

@@ -25,8 +25,8 @@ static size_t command_bytes(uint8_t type, unsigned count)
         return sizeof(struct command_steps) + count * sizeof(struct command_step);
     case COMMAND_RESET:
         return sizeof(struct command_reset);
-    case COMMAND_SEVER:
-        return sizeof(struct command_sever);
+    case COMMAND_ISOLATE:
+        return sizeof(struct command_isolate);
     case COMMAND_REASON:
         return sizeof(struct command_reason);
     case COMMAND_TUNE:
@@ -60,15 +60,15 @@ uint16_t command_start(void *out, enum command_type type, unsigned count)
 static bool count_sound(const struct command_head *head)
 {
     if (head->type == COMMAND_DOWN)
-        return head->count >= 1 && head->count <= COMMAND_DOWN_MOST;
+        return head->count >= 1 && head->count <= COMMAND_DOWN_MAX;
     if (head->type == COMMAND_FORM)
         return head->count <= 1;
     if (head->type == COMMAND_CLAIM)
         return head->count <= COMMAND_CLAIM_SPREADS;
     if (head->type == COMMAND_MOVE)
-        return head->count >= 1 && head->count <= COMMAND_MOVE_MOST;
+        return head->count >= 1 && head->count <= COMMAND_MOVE_MAX;
     if (head->type == COMMAND_STEPS)
-        return head->count >= 1 && head->count <= COMMAND_STEPS_MOST;
+        return head->count >= 1 && head->count <= COMMAND_STEPS_MAX;
     return head->count == 0;
 }
 
@@ -153,8 +153,8 @@ bool command_sound(const void *bytes, size_t count)
     if (head->type == COMMAND_TRANSFERS)
         return ((const struct command_transfers *)bytes)->limits.fields <
                2 * (uint64_t)WIRE_TRANSFERS_RESUME;
-    if (head->type == COMMAND_SEVER)
-        return ((const struct command_sever *)bytes)->on <= 1;
+    if (head->type == COMMAND_ISOLATE)
+        return ((const struct command_isolate *)bytes)->on <= 1;
     if (head->type == COMMAND_REASON)
         return ((const struct command_reason *)bytes)->why < COMMAND_WHYS;
     return reserved_sound(head);

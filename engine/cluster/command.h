@@ -33,7 +33,7 @@ enum command_type {
     COMMAND_CLAIM = 7,    /* the first chains, over the members that are up; `count`: below */
     COMMAND_STEPS = 8,    /* steps of single chains */
     COMMAND_RESET = 9,    /* chains that wait may start empty */
-    COMMAND_SEVER = 10,   /* a member out of reach of data, or within it again */
+    COMMAND_ISOLATE = 10, /* a member out of reach of data, or within it again */
     COMMAND_REASON = 11,  /* why a member is about to be isolated: changes no chain */
     COMMAND_MOVE = 12,    /* members have other addresses */
     COMMAND_TUNE = 13,    /* what the leader's configuration says of the cluster, and may change */
@@ -69,11 +69,11 @@ struct COMMAND_PACKED command_form {
     uint64_t config_hash;
     uint32_t partitions;
     uint16_t replicas;
-    uint16_t members_most; /* slots for members */
-    uint8_t hash;          /* enum torc_hash */
-    uint8_t claim;         /* enum torc_claim */
-    uint8_t on_loss;       /* enum command_on_loss */
-    uint8_t min_members;   /* of a chain that takes writes */
+    uint16_t members_max; /* slots for members */
+    uint8_t hash;         /* enum torc_hash */
+    uint8_t claim;        /* enum torc_claim */
+    uint8_t on_loss;      /* enum command_on_loss */
+    uint8_t min_members;  /* of a chain that takes writes */
     uint32_t kv_blocks;
     uint32_t session_idle_ms;
     uint8_t class_number; /* 0: there is one class */
@@ -118,13 +118,13 @@ struct COMMAND_PACKED command_lease {
     uint32_t reserved;
     uint64_t incarnation;
 };
-#define COMMAND_DOWN_MOST 60u
+#define COMMAND_DOWN_MAX 60u
 struct COMMAND_PACKED command_down {
     struct command_head head;
     struct command_lease member[];
 };
 static_assert(
-    sizeof(struct command_down) + COMMAND_DOWN_MOST * sizeof(struct command_lease) <= COMMAND_BYTES,
+    sizeof(struct command_down) + COMMAND_DOWN_MAX * sizeof(struct command_lease) <= COMMAND_BYTES,
     "down");
 
 /*
@@ -158,13 +158,13 @@ struct COMMAND_PACKED command_member {
 static_assert(sizeof(struct command_member) == 16, "member");
 
 /* Its lease has surely ended, and will not be renewed before this is applied. */
-struct COMMAND_PACKED command_sever {
+struct COMMAND_PACKED command_isolate {
     struct command_head head;
     uint32_t id;
     uint32_t on; /* 0: it is within reach again */
     uint64_t incarnation;
 };
-static_assert(sizeof(struct command_sever) == 24, "sever");
+static_assert(sizeof(struct command_isolate) == 24, "sever");
 
 /*
  * Why a member is isolated: told to people, and what a leader goes by when it decides who returns
@@ -191,13 +191,13 @@ struct COMMAND_PACKED command_place {
     uint16_t port;
     uint16_t reserved;
 };
-#define COMMAND_MOVE_MOST 80u
+#define COMMAND_MOVE_MAX 80u
 struct COMMAND_PACKED command_move {
     struct command_head head;
     struct command_place place[];
 };
 static_assert(
-    sizeof(struct command_move) + COMMAND_MOVE_MOST * sizeof(struct command_place) <= COMMAND_BYTES,
+    sizeof(struct command_move) + COMMAND_MOVE_MAX * sizeof(struct command_place) <= COMMAND_BYTES,
     "move");
 
 struct COMMAND_PACKED command_tune {
@@ -280,14 +280,14 @@ struct COMMAND_PACKED command_step {
     uint16_t slot;      /* of the member */
     uint32_t behind;    /* the chain epoch that it is a step from, as steps.epoch - chain epoch */
 };
-#define COMMAND_STEPS_MOST 100u
+#define COMMAND_STEPS_MAX 100u
 struct COMMAND_PACKED command_steps {
     struct command_head head;
     uint64_t epoch;
     struct command_step step[];
 };
-static_assert(sizeof(struct command_steps) + COMMAND_STEPS_MOST * sizeof(struct command_step) <=
-                  COMMAND_BYTES,
+static_assert(
+    sizeof(struct command_steps) + COMMAND_STEPS_MAX * sizeof(struct command_step) <= COMMAND_BYTES,
     "steps");
 
 struct COMMAND_PACKED command_reset {

@@ -37,7 +37,7 @@ const char *state_form_fault(const struct state *state, const struct command_for
 {
     struct ring_shape shape = {.cluster = form->cluster,
         .epoch = 1,
-        .members = form->members_most,
+        .members = form->members_max,
         .classes = 1,
         .claim = form->claim,
         .class = {{.session_window = form->session_window,
@@ -53,7 +53,7 @@ const char *state_form_fault(const struct state *state, const struct command_for
     if (form->min_members < 1 || form->min_members > form->replicas)
         return "min_members must be from 1 to the number of replicas";
     if (form->partitions > state->partitions_room || form->replicas > state->replicas_room ||
-        form->members_most > state->members_room)
+        form->members_max > state->members_room)
         return "the cluster has more partitions, replicas or members than this node was configured "
                "for";
     return ring_shape_fault(&shape);
@@ -65,7 +65,7 @@ void state_shape_set(struct state *state, const struct command_form *form)
         .config_hash = form->config_hash,
         .partitions = form->partitions,
         .replicas = form->replicas,
-        .members_most = form->members_most,
+        .members_max = form->members_max,
         .hash = form->hash,
         .claim = form->claim,
         .on_loss = form->on_loss,
@@ -198,8 +198,8 @@ static void apply_formed(struct state *state, const void *command, struct state_
     case COMMAND_MOVE:
         state_apply_move(state, command, result);
         break;
-    case COMMAND_SEVER:
-        state_apply_sever(state, command, result);
+    case COMMAND_ISOLATE:
+        state_apply_isolate(state, command, result);
         break;
     case COMMAND_REASON:
         state_apply_reason(state, command, result);

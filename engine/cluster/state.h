@@ -35,7 +35,7 @@ enum state_member_state { STATE_FREE = 0, STATE_DOWN = 1, STATE_UP = 2 };
 
 #define STATE_DRAINING 1u /* to hold no replica */
 #define STATE_LEAVING  2u /* to be removed once it holds none */
-#define STATE_SEVERED  4u /* out of reach of data, so out of every chain that another serves */
+#define STATE_ISOLATED 4u /* out of reach of data, so out of every chain that another serves */
 
 struct state_member {
     uint32_t id;
@@ -47,7 +47,7 @@ struct state_member {
     uint8_t state;  /* enum state_member_state */
     uint8_t flags;
     uint8_t past_next;    /* where the next past incarnation is kept */
-    uint8_t why;          /* enum command_why: while it is STATE_SEVERED */
+    uint8_t why;          /* enum command_why: while it is STATE_ISOLATED */
     uint8_t stage;        /* enum command_stage: what the next commit does with it */
     uint64_t incarnation; /* 0: never heard */
     uint64_t disk;
@@ -77,7 +77,7 @@ struct state_shape {
     uint64_t config_hash;
     uint32_t partitions;
     uint16_t replicas;
-    uint16_t members_most;
+    uint16_t members_max;
     uint8_t hash, claim, on_loss, min_members;
     struct ring_class class; /* class 0, whole */
 };
@@ -236,7 +236,7 @@ uint64_t state_digest(const struct state *state);
 
 /* The state as bytes, and back. */
 size_t state_image_bytes(const struct state *state);
-size_t state_image_bytes_most(const struct state *state); /* of any that there is room for */
+size_t state_image_bytes_max(const struct state *state); /* of any that there is room for */
 void state_image_write(const struct state *state, uint8_t *out);
 /* The command that formed the cluster of an image. False: the bytes are no image. */
 bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *form);

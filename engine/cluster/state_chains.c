@@ -187,13 +187,13 @@ static bool sever_spares(const struct state *state, uint32_t partition, uint16_t
     for (int i = 0; i < state->chain[partition].length; i++) {
         const struct state_member *member = &state->member[place[i].member];
         if (place[i].member != slot && member->state == STATE_UP &&
-            (member->flags & STATE_SEVERED) == 0 && !place_restarted(state, partition, i))
+            (member->flags & STATE_ISOLATED) == 0 && !place_restarted(state, partition, i))
             return true;
     }
     return MUTANT(severed_last);
 }
 
-void state_sever(struct state *state, uint16_t slot, struct state_result *result)
+void state_isolate(struct state *state, uint16_t slot, struct state_result *result)
 {
     for (uint32_t p = 0; p < state->places; p++) {
         const int place = state_place(state, p, slot);

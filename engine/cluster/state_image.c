@@ -81,7 +81,7 @@ static size_t chain_bytes(const struct ring_class *class)
 {
     return sizeof(struct image_chain) + sizeof(struct image_replica) * (size_t)chain_room(class);
 }
-#define CHAIN_BYTES_MOST                                                                           \
+#define CHAIN_BYTES_MAX                                                                            \
     (sizeof(struct image_chain) + sizeof(struct image_replica) * (TORC_REPLICAS_MAX + 2))
 
 /* All but the chains. */
@@ -99,7 +99,7 @@ size_t state_image_bytes(const struct state *state)
     return bytes + (state->accounts.changes != 0 ? state_accounts_bytes(state->accounts.slots) : 0);
 }
 
-size_t state_image_bytes_most(const struct state *state)
+size_t state_image_bytes_max(const struct state *state)
 {
     const struct ring_class longest = {.replicas = (uint8_t)state->replicas_room};
     return rows_bytes(state->members_room, RING_CLASSES_MAX, RING_BUCKETS_MAX) +
@@ -115,7 +115,7 @@ static struct command_form form_of(const struct state_shape *shape)
         .config_hash = shape->config_hash,
         .partitions = shape->partitions,
         .replicas = shape->replicas,
-        .members_most = shape->members_most,
+        .members_max = shape->members_max,
         .hash = shape->hash,
         .claim = shape->claim,
         .on_loss = shape->on_loss,
@@ -212,7 +212,7 @@ uint64_t state_digest(const struct state *state)
 {
     struct image_head head = head_of(state);
     uint64_t digest = XXH3_64bits(&head, sizeof head);
-    uint8_t chain[CHAIN_BYTES_MOST];
+    uint8_t chain[CHAIN_BYTES_MAX];
     for (uint16_t i = 0; i < state->slots; i++) {
         struct image_member member = member_of(&state->member[i]);
         digest = XXH3_64bits_withSeed(&member, sizeof member, digest);
@@ -364,7 +364,7 @@ static bool image_open(
     if ((head->version == IMAGE_ACCOUNTS && image->accounts_bytes == 0) ||
         head->magic != IMAGE_MAGIC || !counts_sound(head) || head->formed != 1 ||
         head->claimed > 1 || state_form_fault(state, &head->form) != NULL ||
-        head->slots > head->form.members_most ||
+        head->slots > head->form.members_max ||
         count < rows_bytes(head->slots, head->classes, head->buckets))
         return false;
     image->members = bytes + sizeof *head;

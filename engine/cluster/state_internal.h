@@ -30,7 +30,7 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
 void state_strip(struct state *state, uint16_t slot, bool disk, struct state_result *result);
 
 /* It leaves every chain in which another full member stays that is up and not severed. */
-void state_sever(struct state *state, uint16_t slot, struct state_result *result);
+void state_isolate(struct state *state, uint16_t slot, struct state_result *result);
 
 /* Lets chains be rid of members that are down, where one that is up stays. */
 void state_settle(struct state *state, struct state_result *result);
@@ -46,8 +46,8 @@ void state_apply_move(
     struct state *state, const struct command_move *move, struct state_result *result);
 void state_apply_bucket(
     struct state *state, const struct command_bucket *command, struct state_result *result);
-void state_apply_sever(
-    struct state *state, const struct command_sever *sever, struct state_result *result);
+void state_apply_isolate(
+    struct state *state, const struct command_isolate *sever, struct state_result *result);
 void state_apply_reason(
     struct state *state, const struct command_reason *reason, struct state_result *result);
 void state_apply_remove(

@@ -85,7 +85,7 @@ static const char *add_fault(const struct command_add *add)
 /* The lowest free slot. */
 static uint16_t free_slot(const struct state *state)
 {
-    for (uint16_t i = 0; i < state->shape.members_most; i++)
+    for (uint16_t i = 0; i < state->shape.members_max; i++)
         if (state->member[i].state == STATE_FREE)
             return i;
     return STATE_NO_SLOT;
@@ -227,7 +227,7 @@ static void up_anew(
     member->disk = up->disk;
     member->workers = up->workers;
     member->lease = up->lease;
-    member->flags &= (uint8_t)~STATE_SEVERED;
+    member->flags &= (uint8_t)~STATE_ISOLATED;
     member->why = COMMAND_WHY_DATA;
 }
 
@@ -288,8 +288,8 @@ void state_apply_down(
  * Its control is heard, and packets of data do not pass. Named by its incarnation: the next life is
  * judged anew.
  */
-void state_apply_sever(
-    struct state *state, const struct command_sever *sever, struct state_result *result)
+void state_apply_isolate(
+    struct state *state, const struct command_isolate *sever, struct state_result *result)
 {
     const uint16_t slot = state_slot(state, sever->id);
     if (slot == STATE_NO_SLOT) {
@@ -302,14 +302,14 @@ void state_apply_sever(
             result, TORC_STATUS_MISMATCH, member, " has restarted since: this request is outdated");
         return;
     }
-    const uint8_t flags =
-        (uint8_t)(sever->on != 0 ? member->flags | STATE_SEVERED : member->flags & ~STATE_SEVERED);
+    const uint8_t flags = (uint8_t)(sever->on != 0 ? member->flags | STATE_ISOLATED
+                                                   : member->flags & ~STATE_ISOLATED);
     result->ring = flags != member->flags;
     member->flags = flags;
     if (sever->on == 0)
         member->why = COMMAND_WHY_DATA;
     if (result->ring && sever->on != 0)
-        state_sever(state, slot, result);
+        state_isolate(state, slot, result);
 }
 
 void state_apply_reason(
@@ -341,7 +341,7 @@ void state_apply_drain(
     }
     struct state_member *member = &state->member[slot];
     uint8_t flags = drain->on != COMMAND_DRAIN_OFF ? member->flags | STATE_DRAINING
-                                                   : member->flags & STATE_SEVERED;
+                                                   : member->flags & STATE_ISOLATED;
     if (drain->on == COMMAND_DRAIN_LEAVE) {
         flags |= STATE_LEAVING;
         state_refuse_member(

@@ -12,7 +12,7 @@ struct state_member state_member_committed(const struct state_member *member)
     switch ((enum command_stage)member->stage) {
     case COMMAND_STAGE_ADD:
     case COMMAND_STAGE_RETURN:
-        after.flags &= STATE_SEVERED;
+        after.flags &= STATE_ISOLATED;
         break;
     case COMMAND_STAGE_DRAIN:
         after.flags |= STATE_DRAINING;

@@ -29,7 +29,7 @@
 #define LINK_FRAMES        1024u /* frames in flight or to be sent again at most; a power of 2 */
 #define LINK_PACKET_FRAMES 64u   /* frames of one packet at most */
 #define LINK_CLASSES       (TORC_REPLICAS_MAX + 2u)
-#define LINK_SAYING        0x80000000u /* in pending_classes, beside the classes */
+#define LINK_STORED_DUE    0x80000000u /* in pending_classes, beside the classes */
 #define LINK_REORDER       3u
 #define LINK_RTO_FIRST_NS  10000000u
 #define LINK_RTO_MIN_NS    1000000u
@@ -38,18 +38,18 @@
 #define LINK_ACK_DELAY_NS  200000u /* or so long after the first of them */
 
 enum link_frame_kind {
-    LINK_FRAME_ENTRY = 1,     /* entry `sequence` of `vnode`, whole */
-    LINK_FRAME_PART = 2,      /* part `part` of it */
-    LINK_FRAME_COMMITTED = 3, /* what `vnode` says upwards, whatever it is by then */
-    LINK_FRAME_TOLD = 4,      /* the commit number that a tail tells its joiner */
-    LINK_FRAME_STORED = 5,    /* the number up to which all is on disk, whatever it is by then */
+    LINK_FRAME_ENTRY = 1,      /* entry `sequence` of `vnode`, whole */
+    LINK_FRAME_FRAGMENT = 2,   /* one fragment of it */
+    LINK_FRAME_COMMITTED = 3,  /* what `vnode` says upwards, whatever it is by then */
+    LINK_FRAME_ADVERTISED = 4, /* the commit number that a tail tells its joiner */
+    LINK_FRAME_STORED = 5,     /* the number up to which all is on disk, whatever it is by then */
 };
 
 struct link_frame {
     uint64_t sequence;
     uint16_t vnode;
     uint16_t generation; /* of the vnode's chain: a frame of another one is of no use any more */
-    uint16_t part;
+    uint16_t fragment;
     uint8_t kind;
     uint8_t class; /* below LINK_CLASSES: what is of a lower one goes first */
 };
@@ -105,7 +105,8 @@ struct link {
     uint32_t pending_first[LINK_CLASSES];
     uint32_t *pending_end[LINK_CLASSES]; /* where the next one is written: behind the last */
     uint32_t pending_classes;            /* bit c: the list of class c is not empty */
-    uint32_t saying_first; /* vnodes with a word on their disks; LINK_SAYING: there are some */
+    uint32_t
+        stored_due_first; /* vnodes with a word on their disks; LINK_STORED_DUE: there are some */
 };
 
 /* `links` links, cut from the arena; NULL when it only counts. Each must then be link_init'ed. */

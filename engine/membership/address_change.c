@@ -80,9 +80,9 @@ bool address_propose(struct membership *m)
 {
     uint8_t command[COMMAND_BYTES];
     struct command_move *move = (struct command_move *)command;
-    struct command_place place[COMMAND_MOVE_MOST];
+    struct command_place place[COMMAND_MOVE_MAX];
     unsigned count = 0;
-    for (uint16_t i = 0; i < m->state.slots && count < COMMAND_MOVE_MOST; i++) {
+    for (uint16_t i = 0; i < m->state.slots && count < COMMAND_MOVE_MAX; i++) {
         const struct state_member *member = &m->state.member[i];
         const struct torc_addr address = address_of(m, member);
         if (member->state != STATE_FREE && !is_same(address, member->address))

@@ -28,14 +28,14 @@ bool capacity_is_configured(const struct membership *m)
 
 struct member_memory capacity_own(const struct membership *m)
 {
-    const struct meeting *meeting = m->control->meeting;
+    const struct shared *shared = m->control->shared;
     struct member_memory room = {.slots = m->config.slots, .kv_blocks = m->config.kv_blocks};
-    for (uint32_t w = 0; w < meeting->workers; w++) {
-        for (uint32_t i = 0; i < meeting->worker[w].report_count; i++) {
-            const struct meeting_report *report = &meeting->worker[w].report[i];
+    for (uint32_t w = 0; w < shared->workers; w++) {
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++) {
+            const struct shared_report *report = &shared->worker[w].report[i];
             const uint64_t blocks =
                 __atomic_load_n(&report->bytes, __ATOMIC_RELAXED) / ROOM_BLOCK_BYTES;
-            if (__atomic_load_n(&report->place, __ATOMIC_RELAXED) == MEETING_NO_PLACE)
+            if (__atomic_load_n(&report->place, __ATOMIC_RELAXED) == SHARED_NO_PLACE)
                 continue;
             room.kv_used += blocks;
             if (__atomic_load_n(&report->place, __ATOMIC_RELAXED) < m->state.shape.partitions &&
@@ -121,7 +121,7 @@ static bool take_off(struct membership *m, struct room_member *member,
 
 static uint32_t *shares_of(const struct membership *m, uint16_t class)
 {
-    return m->capacity.share + (class - 1u) * (size_t)m->config.members_most;
+    return m->capacity.share + (class - 1u) * (size_t)m->config.members_max;
 }
 
 /* Is there a partition that nobody serves, and that may begin empty as soon as there is room? */

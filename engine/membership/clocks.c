@@ -16,7 +16,7 @@
 
 void clocks_create(struct membership *m, struct arena *arena)
 {
-    m->clocks.member = ARENA_ARRAY(arena, struct member_clock, m->config.members_most);
+    m->clocks.member = ARENA_ARRAY(arena, struct member_clock, m->config.members_max);
 }
 
 uint64_t clocks_own_ms(const struct membership *m)
@@ -40,7 +40,7 @@ void clocks_publish(struct membership *m)
         else if (ahead_ns < -(int64_t)CLOCK_APART_NS)
             wall_ns = all_ns - CLOCK_APART_NS;
     }
-    __atomic_store_n(&m->control->meeting->wall_ns, wall_ns, __ATOMIC_RELAXED);
+    __atomic_store_n(&m->control->shared->wall_ns, wall_ns, __ATOMIC_RELAXED);
 }
 
 void clocks_granted(struct membership *m, uint64_t all_ms)

@@ -14,7 +14,7 @@ static struct ring_spec control_largest(const struct control_config *config)
     struct ring_spec spec = config->spec;
     struct membership_config m = *config->membership;
     membership_config_defaults(&m);
-    spec.members = m.members_most;
+    spec.members = m.members_max;
     spec.buckets = RING_BUCKETS_MAX;
     spec.accounts.slots = ACCOUNTS_MAX;
     spec.partitions = control_places(config);
@@ -28,7 +28,7 @@ static size_t control_image_room(const struct ring_spec *largest)
 }
 
 struct control *control_create(
-    struct arena *arena, const struct control_config *config, struct meeting *meeting)
+    struct arena *arena, const struct control_config *config, struct shared *shared)
 {
     const struct ring *plan = config->plan;
     struct control counted = {.config = *config};
@@ -51,7 +51,7 @@ struct control *control_create(
         return NULL;
     }
     *control = (struct control){.config = *config,
-        .meeting = meeting,
+        .shared = shared,
         .self = self,
         .members = plan->members,
         .cluster = plan->cluster,
@@ -77,7 +77,7 @@ struct wire_packet control_header(const struct control *control, enum wire_packe
 
 bool control_send(struct control *control, const void *packet, uint32_t bytes, struct torc_addr to)
 {
-    if (mailbox_put(&control->meeting->from_control, packet, bytes, to))
+    if (mailbox_put(&control->shared->from_control, packet, bytes, to))
         return true;
     control->counters.mailbox_full++;
     return false;
@@ -118,8 +118,8 @@ static void control_take(struct control *control, const struct mailbox_packet *p
 static bool control_receive(struct control *control)
 {
     bool more = false;
-    for (uint32_t w = 0; w < control->meeting->workers; w++) {
-        struct mailbox *mailbox = &control->meeting->worker[w].to_control;
+    for (uint32_t w = 0; w < control->shared->workers; w++) {
+        struct mailbox *mailbox = &control->shared->worker[w].to_control;
         const struct mailbox_packet *packet;
         uint32_t taken = 0;
         while (taken < CONTROL_PACKETS_A_STEP && (packet = mailbox_peek(mailbox)) != NULL) {
@@ -134,13 +134,13 @@ static bool control_receive(struct control *control)
 
 uint64_t control_step(struct control *control, uint64_t now_ns)
 {
-    control->now_ns = steady_from(&control->clock, now_ns);
+    control->now_ns = monotonic_from(&control->clock, now_ns);
     membership_clock(control->membership, now_ns);
     bool more = control_receive(control);
     const uint64_t wake = membership_step(control->membership);
     control_publish(control);
     control_retire(control);
-    return more || control_swapping(control) ? now_ns : steady_to(&control->clock, wake);
+    return more || control_swapping(control) ? now_ns : monotonic_to(&control->clock, wake);
 }
 
 /* ---- state, for any thread ---- */

@@ -14,10 +14,10 @@
 #include <torc/driver.h>
 
 #include "engine/base/arena.h"
-#include "engine/base/steady.h"
+#include "engine/base/monotonic.h"
 #include "engine/membership/health.h"
 #include "engine/membership/membership.h"
-#include "engine/ring/meeting.h"
+#include "engine/ring/shared.h"
 #include "engine/seal/seal.h"
 
 #define CONTROL_RINGS          3u /* the current one, and those that workers may still read */
@@ -124,7 +124,7 @@ struct control_counters {
 struct control {
     struct control_config config;
     struct membership *membership;
-    struct meeting *meeting;
+    struct shared *shared;
     uint16_t self;
     uint16_t members;
     uint64_t cluster;
@@ -150,7 +150,7 @@ struct control {
     struct control_protect protect;
     struct account_refusals refusals;
     struct control_counters counters;
-    struct steady clock;
+    struct monotonic clock;
     uint64_t now_ns;
     uint64_t wall_ns;     /* by this node's own clock: as in struct meeting */
     struct trouble facts; /* what stands in the way */
@@ -160,7 +160,7 @@ struct control {
 
 /* Cut from the arena; NULL when it only counts. */
 struct control *control_create(
-    struct arena *arena, const struct control_config *config, struct meeting *meeting);
+    struct arena *arena, const struct control_config *config, struct shared *shared);
 
 /* One loop. Returns when it wants the next at the latest. */
 uint64_t control_step(struct control *control, uint64_t now_ns);

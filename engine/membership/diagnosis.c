@@ -53,9 +53,9 @@ static const char *trouble_text(enum peer_fault trouble)
 enum disk_health diagnosis_disk(const struct membership *m)
 {
     uint64_t worst = DISK_FINE;
-    for (uint32_t w = 0; w < m->control->meeting->workers; w++) {
+    for (uint32_t w = 0; w < m->control->shared->workers; w++) {
         const uint64_t state =
-            __atomic_load_n(&m->control->meeting->worker[w].disk, __ATOMIC_RELAXED);
+            __atomic_load_n(&m->control->shared->worker[w].disk, __ATOMIC_RELAXED);
         worst = state > worst ? state : worst;
     }
     return (enum disk_health)worst;
@@ -254,12 +254,12 @@ static void name_without_accounts(struct membership *m)
     }
 }
 
-static void name_severed(struct membership *m)
+static void name_isolated(struct membership *m)
 {
     static const enum peer_fault why[COMMAND_WHYS] = {PEER_ISOLATED, PEER_SLOW_DISK, PEER_RESTARTS};
     for (uint16_t i = 0; i < m->state.slots && m->outside.removed_epoch == 0; i++) {
         const struct state_member *member = &m->state.member[i];
-        if (member->state == STATE_UP && (member->flags & STATE_SEVERED) != 0)
+        if (member->state == STATE_UP && (member->flags & STATE_ISOLATED) != 0)
             name_member(m, member->id, member->name,
                 member->why < COMMAND_WHYS ? why[member->why] : PEER_ISOLATED);
         else if (m->leader.leading && m->isolation.disk[i].needed)
@@ -319,7 +319,7 @@ void diagnosis_update(struct membership *m)
     trouble |= refusal != NULL;
     name_unsigned(m);
     name_without_accounts(m);
-    name_severed(m);
+    name_isolated(m);
     name_strangers(m);
     digests_name(m);
     if (m->control->link != TORC_LINK_UP)

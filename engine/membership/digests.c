@@ -32,7 +32,7 @@ static_assert(RING_PLACES_MAX <= 1u << 16 && TORC_WORKERS_MAX <= 64, "in ids, an
 void digests_create(struct membership *m, struct arena *arena, uint32_t places)
 {
     m->digests.chain = ARENA_ARRAY(arena, struct digest_chain, places);
-    m->digests.summing = ARENA_ARRAY(arena, uint64_t, m->config.members_most);
+    m->digests.summing = ARENA_ARRAY(arena, uint64_t, m->config.members_max);
     m->digests.running = ARENA_ARRAY(arena, struct digest_comparison, DIGESTS_RUNNING);
 }
 
@@ -40,7 +40,7 @@ void digests_begin(struct membership *m)
 {
     struct digests *digests = &m->digests;
     memset(digests->chain, 0, sizeof *digests->chain * m->state.places);
-    memset(digests->summing, 0, sizeof *digests->summing * m->config.members_most);
+    memset(digests->summing, 0, sizeof *digests->summing * m->config.members_max);
     memset(digests->answered, 0, sizeof digests->answered);
     digests->count = digests->asked = digests->findings = digests->tick_places = 0;
     digests->look_ns = UINT64_MAX;

@@ -82,7 +82,7 @@ struct digest_finding {
 
 struct digests {
     struct digest_chain *chain; /* [places] */
-    uint64_t *summing;          /* [members_most] by slot: bit of each worker in a comparison */
+    uint64_t *summing;          /* [members_max] by slot: bit of each worker in a comparison */
     struct digest_comparison *running; /* [DIGESTS_RUNNING] the first `count` */
     uint32_t count;
     uint32_t next;                           /* place at which the search for due chains goes on */

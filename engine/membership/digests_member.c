@@ -7,7 +7,7 @@
 #include "engine/membership/internal.h"
 
 /* False if the worker has nothing of that comparison, or is just writing. */
-static bool read_answer(const struct meeting_digest *shared, struct wire_digest *answer)
+static bool read_answer(const struct shared_digest *shared, struct wire_digest *answer)
 {
     const uint64_t serial = __atomic_load_n(&shared->serial, __ATOMIC_ACQUIRE);
     const uint64_t comparison = __atomic_load_n(&shared->comparison, __ATOMIC_ACQUIRE);
@@ -22,21 +22,21 @@ static bool read_answer(const struct meeting_digest *shared, struct wire_digest 
 void digests_receive(
     struct membership *m, const struct peer *from, const struct wire_digest *digest)
 {
-    struct meeting *meeting = m->control->meeting;
+    struct shared *shared = m->control->shared;
     if (digest->what >= WIRE_DIGEST_WORKING) {
         digests_note(m, from->id, digest);
         return;
     }
-    if (digest->worker >= meeting->workers)
+    if (digest->worker >= shared->workers)
         return;
-    struct meeting_digest *shared = &meeting->worker[digest->worker].digest;
+    struct shared_digest *theirs = &shared->worker[digest->worker].digest;
     struct wire_digest answer = {.comparison = digest->comparison, .worker = digest->worker};
     if (digest->what == WIRE_DIGEST_MARK)
-        __atomic_store_n(&shared->mark, digest->comparison, __ATOMIC_RELAXED);
-    if (!read_answer(shared, &answer))
+        __atomic_store_n(&theirs->mark, digest->comparison, __ATOMIC_RELAXED);
+    if (!read_answer(theirs, &answer))
         return;
     if (digest->what == WIRE_DIGEST_DIFFERS) {
-        __atomic_store_n(&shared->differs, digest->comparison, __ATOMIC_RELAXED);
+        __atomic_store_n(&theirs->differs, digest->comparison, __ATOMIC_RELAXED);
         m->digests.own_place = WIRE_DIGEST_PLACE(digest->comparison);
         m->digests.own_ns = membership_now(m);
     } else if (from != NULL) {

@@ -15,9 +15,9 @@ uint32_t disks_own_ms(const struct membership *m)
     const uint64_t waits_ns =
         m->consensus.persist_ns != 0 ? membership_now(m) - m->consensus.persist_ns : 0;
     uint64_t longest = waits_ns / 1000000;
-    for (uint32_t w = 0; w < m->control->meeting->workers; w++) {
+    for (uint32_t w = 0; w < m->control->shared->workers; w++) {
         const uint64_t sync_ms =
-            __atomic_load_n(&m->control->meeting->worker[w].disk_sync_ms, __ATOMIC_RELAXED);
+            __atomic_load_n(&m->control->shared->worker[w].disk_sync_ms, __ATOMIC_RELAXED);
         longest = sync_ms > longest ? sync_ms : longest;
     }
     return longest < UINT32_MAX ? (uint32_t)longest : UINT32_MAX;
@@ -32,7 +32,7 @@ bool disks_update(struct membership *m)
         struct disks_member *disk = &severing->disk[i];
         const bool same = said->incarnation == member->incarnation;
         disk->up = member->state == STATE_UP && same;
-        disk->isolated = (member->flags & STATE_SEVERED) != 0;
+        disk->isolated = (member->flags & STATE_ISOLATED) != 0;
         disk->needed = false;
         disk->sync_ms = same ? said->disk_ms : 0;
     }
@@ -58,7 +58,7 @@ static unsigned heirs_of(const struct membership *m, uint32_t partition, uint16_
     for (unsigned i = 0; i < chain->length; i++) {
         const struct state_member *member = &m->state.member[place[i].member];
         heirs += place[i].member != slot && member->state == STATE_UP &&
-                 (member->flags & STATE_SEVERED) == 0 && (chain->restarted >> i & 1) == 0 &&
+                 (member->flags & STATE_ISOLATED) == 0 && (chain->restarted >> i & 1) == 0 &&
                  !disks_delays_chains(m, place[i].member);
     }
     return heirs;
@@ -100,8 +100,8 @@ static bool is_one_too_many(const struct membership *m)
     unsigned up = 0, gone = 1;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         up += m->state.member[i].state == STATE_UP;
-        gone +=
-            m->state.member[i].state == STATE_UP && (m->state.member[i].flags & STATE_SEVERED) != 0;
+        gone += m->state.member[i].state == STATE_UP &&
+                (m->state.member[i].flags & STATE_ISOLATED) != 0;
     }
     return 2 * gone > up;
 }

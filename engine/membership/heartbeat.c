@@ -6,34 +6,34 @@
 
 #include "engine/membership/internal.h"
 
-#define KEPT_BEATS 8u /* between two times that what was kept is said */
+#define KEPT_HEARTBEATS 8u /* between two times that what was kept is said */
 
 /* ---- leases ---- */
 
 void heartbeat_granted(struct membership *m, const struct wire_grant *grant)
 {
-    struct meeting *meeting = m->control->meeting;
+    struct shared *shared = m->control->shared;
     m->counters.grants_received++;
     clocks_granted(m, grant->clock);
     if (grant->length_ns == 0)
         return;
     const uint64_t length_ns = lease_length_take(m, grant->length_ns);
     if (lease_keep_granted(&m->heartbeat.lease, grant->serial, grant->epoch, length_ns))
-        meeting_lease_write(&meeting->lease, m->heartbeat.lease.epoch, m->heartbeat.lease.until_ns);
+        shared_lease_write(&shared->lease, m->heartbeat.lease.epoch, m->heartbeat.lease.until_ns);
 }
 
-static void beat_send(struct membership *m, const struct peer *leader)
+static void heartbeat_send(struct membership *m, const struct peer *leader)
 {
     const struct silence *silence = isolated_own_silence(m);
     const uint32_t disk_ms = disks_own_ms(m);
     uint32_t count = silence->count;
-    if (disk_ms >= DISKS_TOLD_MS && count < WIRE_SILENT_MOST)
+    if (disk_ms >= DISKS_TOLD_MS && count < WIRE_SILENT_MAX)
         count++; /* else it takes the place of who was silent for the shortest time */
     const uint32_t bytes =
-        (uint32_t)(sizeof(struct wire_beat) + count * sizeof(struct wire_silent));
+        (uint32_t)(sizeof(struct wire_heartbeat) + count * sizeof(struct wire_silent));
     struct WIRE_PACKED {
-        struct wire_beat head;
-        struct wire_silent silent[WIRE_SILENT_MOST];
+        struct wire_heartbeat head;
+        struct wire_silent silent[WIRE_SILENT_MAX];
     } beat = {.head = {.frame.length = (uint16_t)bytes,
                   .serial = lease_keep_ask(&m->heartbeat.lease),
                   .adopted = m->ring.adopted,
@@ -47,7 +47,7 @@ static void beat_send(struct membership *m, const struct peer *leader)
         leader_heartbeat(m, own_id(m), m->control->config.incarnation, &beat.head);
         return;
     }
-    m->counters.beats_sent += packet_send(m, leader, WIRE_FRAME_BEAT, &beat, bytes);
+    m->counters.beats_sent += packet_send(m, leader, WIRE_FRAME_HEARTBEAT, &beat, bytes);
 }
 
 /* ---- reports ---- */
@@ -89,7 +89,7 @@ static void reporting_add(struct reporting *reporting, const struct wire_fact *f
 }
 
 /* Only what the state still waits for. */
-static void report_vnode(struct reporting *reporting, const struct meeting_report *report)
+static void report_vnode(struct reporting *reporting, const struct shared_report *report)
 {
     const struct state *state = &reporting->m->state;
     uint64_t partition = __atomic_load_n(&report->place, __ATOMIC_ACQUIRE);
@@ -131,7 +131,7 @@ static bool kept_is_due(struct membership *m, const struct peer *leader)
     const bool counts = self != STATE_NO_SLOT &&
                         m->state.member[self].incarnation == m->control->config.incarnation;
     const uint64_t to = (uint64_t)counts << 32 | (leader != NULL ? leader->id : own_id(m));
-    if (m->control->meeting->kept == NULL)
+    if (m->control->shared->kept == NULL)
         return false;
     if (m->heartbeat.kept_to != to) {
         m->heartbeat.kept_to = to;
@@ -147,7 +147,7 @@ static void report_kept(struct reporting *reporting)
     struct wire_fact fact;
     if (!kept_is_due(m, reporting->leader))
         return;
-    m->heartbeat.kept_at_ns = membership_now(m) + KEPT_BEATS * m->config.heartbeat_ns;
+    m->heartbeat.kept_at_ns = membership_now(m) + KEPT_HEARTBEATS * m->config.heartbeat_ns;
     for (uint32_t p = 0; recovered_next(m, &p, &fact); p++)
         reporting_add(reporting, &fact);
 }
@@ -157,8 +157,8 @@ static void report(struct membership *m, const struct peer *leader)
     struct reporting reporting = {.m = m, .leader = leader};
     if (leave_is_wanted(m))
         reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_STOPPING});
-    for (uint32_t w = 0; w < m->control->meeting->workers; w++) {
-        const struct meeting_worker *worker = &m->control->meeting->worker[w];
+    for (uint32_t w = 0; w < m->control->shared->workers; w++) {
+        const struct shared_worker *worker = &m->control->shared->worker[w];
         for (uint32_t i = 0; i < worker->report_count; i++)
             report_vnode(&reporting, &worker->report[i]);
     }
@@ -171,15 +171,15 @@ static void report(struct membership *m, const struct peer *leader)
 static bool reports_moved(struct membership *m)
 {
     uint64_t sum = m->state.epoch;
-    for (uint32_t w = 0; w < m->control->meeting->workers; w++)
-        sum += __atomic_load_n(&m->control->meeting->worker[w].reports, __ATOMIC_ACQUIRE);
+    for (uint32_t w = 0; w < m->control->shared->workers; w++)
+        sum += __atomic_load_n(&m->control->shared->worker[w].reports, __ATOMIC_ACQUIRE);
     bool moved = sum != m->heartbeat.reports_seen;
     m->heartbeat.reports_seen = sum;
     return moved;
 }
 
 /* Who leads, or said so to one who is not in the cluster yet. */
-static const struct peer *beat_to(struct membership *m)
+static const struct peer *heartbeat_to(struct membership *m)
 {
     const struct peer *leader = consensus_leader(m);
     if (m->outside.removed_epoch != 0)
@@ -207,7 +207,7 @@ void heartbeat_follow_raft(struct membership *m)
 
 uint64_t heartbeat_step(struct membership *m)
 {
-    const struct peer *leader = beat_to(m);
+    const struct peer *leader = heartbeat_to(m);
     bool due = membership_now(m) >= m->heartbeat.due_ns;
     bool moved = reports_moved(m);
     m->heartbeat.reports_open |= moved;
@@ -218,7 +218,7 @@ uint64_t heartbeat_step(struct membership *m)
     if (leader == NULL && !m->leader.leading)
         return m->heartbeat.due_ns;
     if (due)
-        beat_send(m, leader);
+        heartbeat_send(m, leader);
     bool kept = kept_is_due(m, m->leader.leading ? NULL : leader);
     if ((moved || (due && (m->heartbeat.reports_open || kept || leave_is_wanted(m)))) &&
         m->state.formed)

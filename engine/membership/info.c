@@ -104,10 +104,10 @@ static struct info_source info_plan(struct membership *m, uint32_t offset)
 
 uint64_t control_renewed(const struct control *control)
 {
-    const struct meeting *meeting = control->meeting;
-    uint64_t least = meeting->renew;
-    for (uint32_t w = 0; w < meeting->workers; w++) {
-        const uint64_t renewed = __atomic_load_n(&meeting->worker[w].renewed, __ATOMIC_RELAXED);
+    const struct shared *shared = control->shared;
+    uint64_t least = shared->renew;
+    for (uint32_t w = 0; w < shared->workers; w++) {
+        const uint64_t renewed = __atomic_load_n(&shared->worker[w].renewed, __ATOMIC_RELAXED);
         least = renewed < least ? renewed : least;
     }
     return least;
@@ -116,16 +116,16 @@ uint64_t control_renewed(const struct control *control)
 /* Whoever asks while one is under way, be it as the answer was lost, gets the number of that. */
 static struct info_source info_snapshot(struct control *control, uint32_t offset)
 {
-    struct meeting *meeting = control->meeting;
+    struct shared *shared = control->shared;
     struct text text;
-    if (meeting->kept == NULL)
+    if (shared->kept == NULL)
         return (struct info_source){0};
-    if (offset == 0 && control_renewed(control) == meeting->renew)
-        __atomic_store_n(&meeting->renew, meeting->renew + 1, __ATOMIC_RELAXED);
+    if (offset == 0 && control_renewed(control) == shared->renew)
+        __atomic_store_n(&shared->renew, shared->renew + 1, __ATOMIC_RELAXED);
     text_init(&text, control->renewal, sizeof control->renewal);
-    text_add_number(&text, meeting->renew);
+    text_add_number(&text, shared->renew);
     return (struct info_source){
-        (const uint8_t *)control->renewal, (uint32_t)text.bytes, meeting->renew};
+        (const uint8_t *)control->renewal, (uint32_t)text.bytes, shared->renew};
 }
 
 static struct info_source info_accounts(const struct control *control, uint32_t account)

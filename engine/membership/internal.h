@@ -130,7 +130,7 @@ void leader_end(struct membership *m);
 uint64_t leader_step(struct membership *m);
 /* Handles the heartbeat of a member: grants it a lease if it may have one. */
 void leader_heartbeat(
-    struct membership *m, uint32_t id, uint64_t incarnation, const struct wire_beat *beat);
+    struct membership *m, uint32_t id, uint64_t incarnation, const struct wire_heartbeat *beat);
 
 /* ---- leader_chains.c ---- */
 
@@ -278,7 +278,7 @@ bool leave_is_under_way(const struct membership *m);
 const struct silence *isolated_own_silence(struct membership *m);
 /* The leader notes what a member's heartbeat says about silent members and its disk. */
 void isolated_note(
-    struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_beat *beat);
+    struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_heartbeat *beat);
 /* Allocates the leader's records. */
 void isolated_create(struct membership *m, struct arena *arena);
 /* Call when this node becomes leader. */

@@ -18,16 +18,16 @@
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
-#define SEVERED_DOUBLES 5u  /* a member need not be well for longer than 2^5 times data_away_ns */
-#define SEVERED_FORGETS 64u /* times data_away_ns after which it is as if it never was */
+#define ISOLATED_DOUBLES 5u  /* a member need not be well for longer than 2^5 times data_away_ns */
+#define ISOLATED_FORGETS 64u /* times data_away_ns after which it is as if it never was */
 
 /* ---- every member ---- */
 
 static uint32_t silent_of(const struct membership *m, uint16_t slot)
 {
     uint32_t longest = 0;
-    for (uint32_t w = 0; w < m->control->meeting->workers; w++) {
-        const struct meeting_worker *worker = &m->control->meeting->worker[w];
+    for (uint32_t w = 0; w < m->control->shared->workers; w++) {
+        const struct shared_worker *worker = &m->control->shared->worker[w];
         if (slot >= worker->silent_count)
             continue;
         const uint32_t silent = __atomic_load_n(&worker->silent[slot], __ATOMIC_RELAXED);
@@ -39,13 +39,13 @@ static uint32_t silent_of(const struct membership *m, uint16_t slot)
 /* Keeps the longest silent, those first. */
 static void note(struct silence *silence, uint32_t id, uint32_t for_ms)
 {
-    unsigned i = silence->count < WIRE_SILENT_MOST ? silence->count++ : WIRE_SILENT_MOST;
+    unsigned i = silence->count < WIRE_SILENT_MAX ? silence->count++ : WIRE_SILENT_MAX;
     while (i > 0 && silence->silent[i - 1].for_ms < for_ms) {
-        if (i < WIRE_SILENT_MOST)
+        if (i < WIRE_SILENT_MAX)
             silence->silent[i] = silence->silent[i - 1];
         i--;
     }
-    if (i < WIRE_SILENT_MOST)
+    if (i < WIRE_SILENT_MAX)
         silence->silent[i] = (struct wire_silent){.id = id, .for_ms = for_ms};
 }
 
@@ -61,10 +61,10 @@ const struct silence *isolated_own_silence(struct membership *m)
         /* a link to a former member may have the slot that this one got when it was added again */
         const uint32_t silent = i != self || MUTANT(silent_to_itself) ? silent_of(m, i) : 0;
         silence->asked += silent != 0;
-        if (silent <= MEETING_ANSWERS || m->state.member[i].state != STATE_UP)
+        if (silent <= SHARED_ANSWERS || m->state.member[i].state != STATE_UP)
             continue;
         silence->mute++;
-        note(silence, m->state.member[i].id, silent - MEETING_ANSWERS);
+        note(silence, m->state.member[i].id, silent - SHARED_ANSWERS);
     }
     return silence;
 }
@@ -72,7 +72,7 @@ const struct silence *isolated_own_silence(struct membership *m)
 /* ---- the leader: what the others said ---- */
 
 void isolated_note(
-    struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_beat *beat)
+    struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_heartbeat *beat)
 {
     struct silence *said = &m->isolation.said[slot];
     const uint32_t bytes = beat->frame.length - (uint32_t)sizeof *beat;
@@ -94,7 +94,7 @@ static void look_at_member(struct membership *m, uint16_t slot)
     struct severing_member *out = &m->isolation.member[slot];
     const uint64_t away_ms = m->config.data_away_ns / 1000000;
     *out = (struct severing_member){
-        .up = member->state == STATE_UP, .severed = (member->flags & STATE_SEVERED) != 0};
+        .up = member->state == STATE_UP, .severed = (member->flags & STATE_ISOLATED) != 0};
     if (!out->up || said->incarnation != member->incarnation)
         return;
     out->answered = (uint16_t)(said->asked - said->mute);
@@ -144,7 +144,7 @@ uint64_t isolated_well_for_ns(const struct membership *m, uint16_t slot)
     if (MUTANT(severed_swings))
         return 0;
     return (restarts ? m->config.restart_wait_ns : m->config.data_away_ns)
-           << (doubles < SEVERED_DOUBLES ? doubles : SEVERED_DOUBLES);
+           << (doubles < ISOLATED_DOUBLES ? doubles : ISOLATED_DOUBLES);
 }
 
 /* Do chains need an isolated member as it is? Not one whom packets of data do not reach. */
@@ -217,7 +217,7 @@ static void remember(struct membership *m, uint16_t slot, bool on)
     m->counters.members_severed++;
     if (m->state.member[slot].why == COMMAND_WHY_RESTARTS)
         return;
-    if (now_ns - record->back_ns > SEVERED_FORGETS * m->config.data_away_ns)
+    if (now_ns - record->back_ns > ISOLATED_FORGETS * m->config.data_away_ns)
         record->times = 0;
     record->times++;
     m->isolation.last_ns = now_ns;
@@ -226,8 +226,8 @@ static void remember(struct membership *m, uint16_t slot, bool on)
 static bool propose(struct membership *m, uint16_t slot, bool on)
 {
     uint8_t command[COMMAND_BYTES];
-    const uint16_t bytes = command_start(command, COMMAND_SEVER, 0);
-    struct command_sever *sever = (struct command_sever *)command;
+    const uint16_t bytes = command_start(command, COMMAND_ISOLATE, 0);
+    struct command_isolate *sever = (struct command_isolate *)command;
     sever->id = m->state.member[slot].id;
     sever->incarnation = m->state.member[slot].incarnation;
     sever->on = on;
@@ -280,7 +280,7 @@ bool isolated_propose(struct membership *m)
 void isolated_begin(struct membership *m)
 {
     struct isolation *severing = &m->isolation;
-    const uint16_t most = m->config.members_most;
+    const uint16_t most = m->config.members_max;
     memset(severing->said, 0, sizeof *severing->said * most);
     memset(severing->record, 0, sizeof *severing->record * most);
     memset(severing->disk, 0, sizeof *severing->disk * most);
@@ -292,7 +292,7 @@ void isolated_begin(struct membership *m)
 
 void isolated_create(struct membership *m, struct arena *arena)
 {
-    const uint16_t most = m->config.members_most;
+    const uint16_t most = m->config.members_max;
     m->isolation.said = ARENA_ARRAY(arena, struct silence, most);
     m->isolation.member = ARENA_ARRAY(arena, struct severing_member, most);
     m->isolation.record = ARENA_ARRAY(arena, struct isolation_record, most);
@@ -313,7 +313,7 @@ void isolated_tell_why(const struct membership *m, struct text *text, uint16_t s
 {
     static const char *const names[COMMAND_WHYS] = {"data", "disk", "restarts"};
     const struct state_member *member = &m->state.member[slot];
-    const bool severed = member->state == STATE_UP && (member->flags & STATE_SEVERED) != 0;
+    const bool severed = member->state == STATE_UP && (member->flags & STATE_ISOLATED) != 0;
     if (severed) {
         text_add(text, " isolated=");
         text_add(text, names[member->why < COMMAND_WHYS ? member->why : COMMAND_WHY_DATA]);

@@ -8,7 +8,8 @@
 
 #include "engine/membership/internal.h"
 
-#define HAND_OVER_BEATS 40u /* until it is tried again: Raft gives it up after half of that */
+#define HAND_OVER_HEARTBEATS 40u /* until it is tried again: Raft gives it up after half of that   \
+                                  */
 
 void leader_begin(struct membership *m)
 {
@@ -16,9 +17,9 @@ void leader_begin(struct membership *m)
     m->leader.leases_awaited = false;
     m->leader.pace_changes = 0;
     m->leader.since_ns = membership_now(m);
-    memset(m->leader.down_since_ns, 0, sizeof *m->leader.down_since_ns * m->config.members_most);
+    memset(m->leader.down_since_ns, 0, sizeof *m->leader.down_since_ns * m->config.members_max);
     m->leader.emptied_looked = false;
-    memset(m->leader.emptied_ns, 0, sizeof *m->leader.emptied_ns * m->config.members_most);
+    memset(m->leader.emptied_ns, 0, sizeof *m->leader.emptied_ns * m->config.members_max);
     m->consensus.inflight = 0;
     m->leader.facts = 0;
     memset(m->leader.cleared, 0, sizeof *m->leader.cleared * m->state.partitions_room);
@@ -29,7 +30,7 @@ void leader_begin(struct membership *m)
     m->pace = (struct pace){.seen_ns = membership_now(m)};
     m->capacity.lacks_ns = m->capacity.asked_ns = m->capacity.news = 0;
     m->leader.handed_ns = 0;
-    memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_most);
+    memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_max);
     isolated_begin(m);
     digests_begin(m);
 }
@@ -45,7 +46,7 @@ void leader_end(struct membership *m)
 /* ---- heartbeats and leases ---- */
 
 void leader_heartbeat(
-    struct membership *m, uint32_t id, uint64_t incarnation, const struct wire_beat *beat)
+    struct membership *m, uint32_t id, uint64_t incarnation, const struct wire_heartbeat *beat)
 {
     uint16_t slot = state_slot(&m->state, id);
     struct peer *peer = peer_find(m, id);
@@ -113,7 +114,7 @@ static bool propose_form(struct membership *m)
     form->config_hash = m->control->config.config_hash;
     form->partitions = spec->partitions;
     form->replicas = spec->replicas;
-    form->members_most = m->config.members_most;
+    form->members_max = m->config.members_max;
     form->hash = spec->hash;
     form->claim = spec->claim;
     form->on_loss =
@@ -268,9 +269,9 @@ static bool lead_down(struct membership *m)
 {
     uint8_t command[COMMAND_BYTES];
     struct command_down *down = (struct command_down *)command;
-    uint16_t slots[COMMAND_DOWN_MOST];
+    uint16_t slots[COMMAND_DOWN_MAX];
     unsigned count = 0;
-    for (uint16_t i = 0; i < m->state.slots && count < COMMAND_DOWN_MOST; i++) {
+    for (uint16_t i = 0; i < m->state.slots && count < COMMAND_DOWN_MAX; i++) {
         const struct state_member *member = &m->state.member[i];
         if (member->state != STATE_UP || !is_silent(m, member))
             continue;
@@ -358,8 +359,8 @@ static void lead_hand_over(struct membership *m)
     if (self == STATE_NO_SLOT)
         return;
     if ((!lead_is_over(m, self) && !disks_own_is_slow(m)) ||
-        (m->leader.handed_ns != 0 &&
-            membership_now(m) - m->leader.handed_ns < HAND_OVER_BEATS * m->config.heartbeat_ns))
+        (m->leader.handed_ns != 0 && membership_now(m) - m->leader.handed_ns <
+                                         HAND_OVER_HEARTBEATS * m->config.heartbeat_ns))
         return;
     struct raft_event event = {.kind = RAFT_EVENT_TRANSFER, .member = voters_successor(m)};
     if (event.member != 0 && consensus_event(m, &event) == 0)

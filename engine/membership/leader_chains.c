@@ -18,7 +18,7 @@
 #include "engine/membership/transfers.h"
 
 /* By then a new leader has heard who is about to stop, and plans without it. */
-#define PLAN_BEATS 2u
+#define PLAN_HEARTBEATS 2u
 
 /* ---- facts ---- */
 
@@ -77,7 +77,7 @@ void steps_add(struct steps *steps, uint8_t type, uint32_t partition, uint16_t s
         .partition = (uint16_t)partition,
         .slot = slot,
         .behind = (uint32_t)(state->epoch - state->chain[partition].epoch)};
-    if (steps->count == COMMAND_STEPS_MOST)
+    if (steps->count == COMMAND_STEPS_MAX)
         return;
     memcpy(steps->command + sizeof(struct command_steps) + sizeof step * steps->count++, &step,
         sizeof step);
@@ -273,7 +273,7 @@ static void add_restarts(struct steps *steps)
 {
     struct membership *m = steps->m;
     const struct state *state = &m->state;
-    for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MOST; p++) {
+    for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
         const struct plan_chain *target = &m->plan.target[p];
         if (state->chain[p].length == 0 && (state->chain[p].flags & STATE_CHAIN_RESET) != 0 &&
             target->length > 0)
@@ -337,7 +337,7 @@ static uint32_t joiners_of(const struct state *state, const struct ring_class *c
 static void add_planned(struct steps *steps, const struct ring_class *class)
 {
     struct membership *m = steps->m;
-    struct plan_step step[COMMAND_STEPS_MOST];
+    struct plan_step step[COMMAND_STEPS_MAX];
     struct plan_progress progress;
     const struct plan_input in = plan_input_of(m, class);
     const uint32_t elsewhere = steps->counts->running - joiners_of(&m->state, class);
@@ -355,7 +355,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
         .reorders = 1,
         .min_members = (uint8_t)(keeps ? class->replicas : class->min_members)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
-        step, COMMAND_STEPS_MOST - steps->count, &progress);
+        step, COMMAND_STEPS_MAX - steps->count, &progress);
     for (uint32_t i = 0; i < count; i++)
         add_step(steps, &step[i], class->first + step[i].partition);
     m->plan.progress.joining += progress.joining;
@@ -563,7 +563,7 @@ bool leader_plan_chains(struct membership *m)
         return true;
     if (leave_is_under_way(m))
         return false; /* what the plan wants of the same chains would hold it up */
-    if (membership_now(m) - m->leader.since_ns < PLAN_BEATS * m->config.heartbeat_ns)
+    if (membership_now(m) - m->leader.since_ns < PLAN_HEARTBEATS * m->config.heartbeat_ns)
         return false;
     return m->plan.planned_changes != m->state.changes && steps_of_plan(m);
 }

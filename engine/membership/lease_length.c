@@ -98,9 +98,9 @@ uint64_t lease_length_heartbeat_ns(const struct membership *m)
 static void follow_pace(struct membership *m, uint64_t granted_ns)
 {
     m->heartbeat.granted_ns = granted_ns;
-    const uint64_t beat_at_ns = membership_now(m) + lease_length_heartbeat_ns(m);
-    if (beat_at_ns < m->heartbeat.due_ns)
-        m->heartbeat.due_ns = beat_at_ns;
+    const uint64_t heartbeat_at_ns = membership_now(m) + lease_length_heartbeat_ns(m);
+    if (heartbeat_at_ns < m->heartbeat.due_ns)
+        m->heartbeat.due_ns = heartbeat_at_ns;
 }
 
 uint64_t lease_length_take(struct membership *m, uint64_t length_ns)

@@ -18,14 +18,14 @@
 
 /* Heartbeats without progress, after which the member stops all the same; and where only chains are
  * left that somebody has to join first. */
-#define LEAVE_BEATS 40u
-#define JOIN_BEATS  10u
+#define LEAVE_HEARTBEATS 40u
+#define JOIN_HEARTBEATS  10u
 
 /* ---- the member ---- */
 
 bool leave_is_wanted(const struct membership *m)
 {
-    return __atomic_load_n(&m->control->meeting->stopping, __ATOMIC_ACQUIRE) != 0;
+    return __atomic_load_n(&m->control->shared->stopping, __ATOMIC_ACQUIRE) != 0;
 }
 
 /* What there is left to do before this member may stop: replicas to give up, leadership. */
@@ -46,31 +46,31 @@ static bool leave_needs(const struct membership *m)
 }
 
 /* How the member is to stop if nothing gets better any more. */
-static enum meeting_left leave_given_up(struct membership *m)
+static enum shared_left leave_given_up(struct membership *m)
 {
     if (!m->leader.leading && consensus_leader(m) == NULL)
-        return MEETING_NO_LEADER;
-    return state_leavable_of(&m->state, own_slot(m), STATE_LEAVES_NOW) > 0 ? MEETING_NOT_LET_GO
-                                                                           : MEETING_NEEDED;
+        return SHARED_NO_LEADER;
+    return state_leavable_of(&m->state, own_slot(m), STATE_LEAVES_NOW) > 0 ? SHARED_NOT_LET_GO
+                                                                           : SHARED_NEEDED;
 }
 
 void leave_step(struct membership *m)
 {
-    struct meeting *meeting = m->control->meeting;
-    if (!leave_is_wanted(m) || m->leave.left != MEETING_STAYS)
+    struct shared *shared = m->control->shared;
+    if (!leave_is_wanted(m) || m->leave.left != SHARED_STAYS)
         return;
     const uint32_t rest = leave_rest(m);
     if (m->leave.since_ns == 0 || rest < m->leave.rest)
         m->leave.since_ns = membership_now(m);
     m->leave.rest = rest;
-    const enum meeting_left otherwise = leave_given_up(m);
+    const enum shared_left otherwise = leave_given_up(m);
     const uint64_t beats =
-        otherwise == MEETING_NEEDED && !m->leader.leading ? JOIN_BEATS : LEAVE_BEATS;
+        otherwise == SHARED_NEEDED && !m->leader.leading ? JOIN_HEARTBEATS : LEAVE_HEARTBEATS;
     if (rest == 0)
-        m->leave.left = leave_needs(m) ? MEETING_NEEDED : MEETING_LEFT;
+        m->leave.left = leave_needs(m) ? SHARED_NEEDED : SHARED_LEFT;
     else if (membership_now(m) - m->leave.since_ns > beats * m->config.heartbeat_ns)
         m->leave.left = otherwise;
-    __atomic_store_n(&meeting->left, m->leave.left, __ATOMIC_RELEASE);
+    __atomic_store_n(&shared->left, m->leave.left, __ATOMIC_RELEASE);
 }
 
 /* ---- the leader ---- */
@@ -97,7 +97,7 @@ bool leave_is_noted(const struct membership *m, uint16_t slot)
 static void leave_steps_of(struct steps *steps, uint16_t slot)
 {
     const struct state *state = &steps->m->state;
-    for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MOST; p++) {
+    for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
         if (state_is_joiner(state, p, slot))
             steps_add(steps, COMMAND_DROP, p, slot, 0);
         else if (state->chain[p].leaver == 0 && state_may_leave(state, p, slot))

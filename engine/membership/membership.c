@@ -22,7 +22,7 @@ static uint64_t or_default(uint64_t value, uint64_t otherwise)
 
 void membership_config_defaults(struct membership_config *config)
 {
-    config->members_most = (uint16_t)or_default(config->members_most, TORC_NODES_MAX);
+    config->members_max = (uint16_t)or_default(config->members_max, TORC_NODES_MAX);
     config->heartbeat_ns = or_default(config->heartbeat_ns, DEFAULT_HEARTBEAT_NS);
     config->lease_ns = or_default(config->lease_ns, DEFAULT_LEASE_NS);
     if (config->lease_ns > LEASE_NS_MAX)
@@ -47,9 +47,9 @@ static struct raft_config raft_config_of(const struct membership *m, const struc
         .learner_heartbeat_ns = 4 * config->heartbeat_ns,
         .election_min_ns = 10 * config->heartbeat_ns,
         .election_max_ns = 20 * config->heartbeat_ns,
-        .learners_max = config->members_most,
+        .learners_max = config->members_max,
         .log_entries = 1024,
-        .snapshot_bytes = (uint32_t)state_image_bytes_most(&m->state)};
+        .snapshot_bytes = (uint32_t)state_image_bytes_max(&m->state)};
 }
 
 /* Raft's memory, cut once and made use of when it begins. */
@@ -64,7 +64,7 @@ static void take_raft(struct membership *m, struct arena *arena, const struct co
 
 static void take_plan(struct membership *m, struct arena *arena, uint32_t partitions)
 {
-    uint16_t members = m->config.members_most;
+    uint16_t members = m->config.members_max;
     m->plan.member = ARENA_ARRAY(arena, struct plan_member, members);
     m->plan.chain = ARENA_ARRAY(arena, struct plan_chain, partitions);
     m->plan.target = ARENA_ARRAY(arena, struct plan_chain, partitions);
@@ -86,18 +86,18 @@ static void take(struct membership *m, struct arena *arena, const struct control
         .stride_ns = config->heartbeat_ns};
     const uint32_t places = control_places(&control->config);
     const uint16_t replicas = control_replicas(&control->config);
-    state_create(&m->state, arena, places, replicas, config->members_most);
-    lease_book_create(&m->leader.leases, arena, &lease, config->members_most);
-    m->peers.capacity = (uint16_t)(config->members_most + spec->members);
-    m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, config->members_most);
-    m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, config->members_most);
-    m->leader.leaving = ARENA_ARRAY(arena, uint64_t, config->members_most);
+    state_create(&m->state, arena, places, replicas, config->members_max);
+    lease_book_create(&m->leader.leases, arena, &lease, config->members_max);
+    m->peers.capacity = (uint16_t)(config->members_max + spec->members);
+    m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, config->members_max);
+    m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, config->members_max);
+    m->leader.leaving = ARENA_ARRAY(arena, uint64_t, config->members_max);
     m->peers.list = ARENA_ARRAY(arena, struct peer, m->peers.capacity);
     m->peers.found = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
     m->peers.found_raft = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
-    m->text.room = STATUS_COMMON_BYTES + STATUS_MEMBER_BYTES * config->members_most;
+    m->text.room = STATUS_COMMON_BYTES + STATUS_MEMBER_BYTES * config->members_max;
     m->text.status = arena_take(arena, m->text.room);
-    m->consensus.image = arena_take(arena, state_image_bytes_most(&m->state));
+    m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
     isolated_create(m, arena);
     clocks_create(m, arena);
     take_raft(m, arena, control);
@@ -136,7 +136,7 @@ void membership_clock(struct membership *m, uint64_t raw_ns)
 {
     lease_book_clock(&m->leader.leases, raw_ns);
     if (lease_keep_clock(&m->heartbeat.lease, raw_ns))
-        meeting_lease_write(&m->control->meeting->lease, m->heartbeat.lease.epoch, 0);
+        shared_lease_write(&m->control->shared->lease, m->heartbeat.lease.epoch, 0);
     clocks_publish(m);
 }
 

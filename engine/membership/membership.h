@@ -80,10 +80,10 @@ struct membership_store {
 
 /* 0 means the default where one is named. */
 struct membership_config {
-    uint64_t disk;         /* id of this node's data directory, drawn when it was made; not 0 */
-    uint16_t members_most; /* 0: TORC_NODES_MAX; alike on every node */
-    uint16_t voters;       /* 0: the largest odd number up to 5 and the members */
-    uint32_t capacity;     /* vnodes that each configured member may hold; 0: any number */
+    uint64_t disk;        /* id of this node's data directory, drawn when it was made; not 0 */
+    uint16_t members_max; /* 0: TORC_NODES_MAX; alike on every node */
+    uint16_t voters;      /* 0: the largest odd number up to 5 and the members */
+    uint32_t capacity;    /* vnodes that each configured member may hold; 0: any number */
     /* Of this node; 0: it does not say, and the quota of vnodes stays as the cluster was formed. */
     uint32_t slots;         /* vnodes that each worker has memory for */
     uint32_t kv_blocks;     /* blocks that each worker has for keys and values */
@@ -235,7 +235,7 @@ struct silence {
     uint32_t asked, mute; /* members that it asks, and those who do not answer */
     uint32_t disk_ms;     /* that a sync of its disk takes */
     uint32_t count;
-    struct wire_silent silent[WIRE_SILENT_MOST]; /* the longest silent, those first */
+    struct wire_silent silent[WIRE_SILENT_MAX]; /* the longest silent, those first */
 };
 
 /* What a leader remembers of one that was severed. */
@@ -261,7 +261,7 @@ struct member_life {
 };
 
 struct isolation {
-    struct silence *said;           /* [members_most] by slot, like the others */
+    struct silence *said;           /* [members_max] by slot, like the others */
     struct severing_member *member; /* as of the last look */
     struct isolation_record *record;
     struct disks_member *disk;
@@ -283,9 +283,9 @@ struct worker_load {
 
 /* What a leader makes of the memory of all members: capacity.c. Quotas in blocks. */
 struct capacity {
-    struct room_member *member; /* [members_most] by slot: what it has for class 0; without workers:
+    struct room_member *member; /* [members_max] by slot: what it has for class 0; without workers:
                                    it gets no replicas */
-    uint32_t *share;   /* [RING_CLASSES_MAX - 1][members_most] vnodes of class 1 and so on that each
+    uint32_t *share;   /* [RING_CLASSES_MAX - 1][members_max] vnodes of class 1 and so on that each
                           member may hold */
     uint64_t news;     /* changes of the state and proofs that were looked at */
     bool known;        /* of every member that is up */
@@ -307,7 +307,7 @@ struct member_clock {
     int64_t ahead_ms;
 };
 struct clocks {
-    struct member_clock *member; /* [members_most] by slot */
+    struct member_clock *member; /* [members_max] by slot */
     int64_t median_ms;
     uint64_t look_ns; /* when that is to be found anew */
     uint64_t all_ns;  /* as the last GRANT said it: like `wall_ns` of struct meeting; 0: not said */
@@ -423,10 +423,10 @@ struct outside {
 struct leave {
     uint64_t since_ns; /* when it last got nearer to having left; 0: never */
     uint32_t rest;     /* and what was left to do then */
-    uint32_t left;     /* enum meeting_left */
+    uint32_t left;     /* enum shared_left */
 };
 
-/* What only a leader knows. By slot: [members_most]. */
+/* What only a leader knows. By slot: [members_max]. */
 struct leader {
     bool leading;
     bool leases_awaited; /* the book knows what other leaders may have granted */
@@ -466,7 +466,7 @@ struct chain_plan {
     struct plan_member *member; /* by slot */
     struct plan_chain *chain;   /* [partitions] */
     struct plan_chain *target;  /* [partitions] */
-    struct worker_load *load;   /* [members_most * TORC_WORKERS_MAX] */
+    struct worker_load *load;   /* [members_max * TORC_WORKERS_MAX] */
     void *scratch;
     struct plan_progress progress;
 };

@@ -90,8 +90,8 @@ static void receive_frame(
     case WIRE_FRAME_RAFT:
         receive_raft(m, peer, (const struct wire_raft *)frame);
         break;
-    case WIRE_FRAME_BEAT:
-        leader_heartbeat(m, peer->id, peer->incarnation, (const struct wire_beat *)frame);
+    case WIRE_FRAME_HEARTBEAT:
+        leader_heartbeat(m, peer->id, peer->incarnation, (const struct wire_heartbeat *)frame);
         break;
     case WIRE_FRAME_GRANT:
         heartbeat_granted(m, (const struct wire_grant *)frame);

@@ -24,8 +24,8 @@ static void control_ring_released(struct ring *ring, void *context)
 
 static bool control_all_adopted(const struct control *control)
 {
-    for (uint32_t w = 0; w < control->meeting->workers; w++)
-        if (__atomic_load_n(&control->meeting->worker[w].adopted, __ATOMIC_ACQUIRE) <
+    for (uint32_t w = 0; w < control->shared->workers; w++)
+        if (__atomic_load_n(&control->shared->worker[w].adopted, __ATOMIC_ACQUIRE) <
             control->revision)
             return false;
     return true;
@@ -67,7 +67,7 @@ void control_publish(struct control *control)
     struct ring *ring = build_ring(control->membership, place->memory);
     place->busy = 1;
     ring->revision = ++control->revision;
-    control->old = ring_publish(&control->meeting->ring, ring);
+    control->old = ring_publish(&control->shared->ring, ring);
     control->current = ring;
     control->counters.rings_published++;
 }

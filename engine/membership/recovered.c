@@ -20,7 +20,7 @@ static bool is_awaited(const struct state *state, uint32_t partition, uint16_t s
     return place >= 0 && (state->chain[partition].restarted >> place & 1) != 0;
 }
 
-static struct wire_fact kept_fact(const struct meeting_kept *kept, uint32_t name)
+static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
 {
     struct wire_fact fact = {
         .partition = name, .what = WIRE_FACT_KEPT, .doubt = (uint8_t)kept->doubt};
@@ -36,21 +36,21 @@ static struct wire_fact kept_fact(const struct meeting_kept *kept, uint32_t name
 /* What our disk kept of the partition at that place. */
 static struct wire_fact kept_here(const struct membership *m, uint32_t place)
 {
-    const struct meeting *meeting = m->control->meeting;
+    const struct shared *shared = m->control->shared;
     const uint32_t first = m->state.shape.partitions, name = state_name_of(&m->state, place);
-    uint32_t low = 0, high = meeting->kept_others;
+    uint32_t low = 0, high = shared->kept_others;
     if (place < first)
-        return kept_fact(&meeting->kept[place], name);
+        return kept_fact(&shared->kept[place], name);
     while (low < high) {
         const uint32_t middle = low + (high - low) / 2;
-        if (meeting->kept_name[middle] < name)
+        if (shared->kept_name[middle] < name)
             low = middle + 1;
         else
             high = middle;
     }
-    if (low < meeting->kept_others && meeting->kept_name[low] == name)
-        return kept_fact(&meeting->kept[first + low], name);
-    return kept_fact(&(struct meeting_kept){.doubt = meeting->kept_else}, name);
+    if (low < shared->kept_others && shared->kept_name[low] == name)
+        return kept_fact(&shared->kept[first + low], name);
+    return kept_fact(&(struct shared_kept){.doubt = shared->kept_else}, name);
 }
 
 bool recovered_next(const struct membership *m, uint32_t *partition, struct wire_fact *fact)
@@ -130,7 +130,7 @@ uint8_t recovered_worker(
 }
 
 /* A member says what its disk kept right behind its first heartbeat as a member. */
-#define SAID_BEATS 2u
+#define SAID_HEARTBEATS 2u
 
 void recovered_heard(struct membership *m, uint16_t slot, struct peer *peer, uint64_t incarnation)
 {
@@ -139,9 +139,9 @@ void recovered_heard(struct membership *m, uint16_t slot, struct peer *peer, uin
         return;
     if (kept->incarnation != incarnation)
         *kept = (struct peer_kept){.incarnation = incarnation, .epoch = m->state.epoch};
-    if (kept->beats == SAID_BEATS || peer->epoch < kept->epoch)
+    if (kept->beats == SAID_HEARTBEATS || peer->epoch < kept->epoch)
         return;
-    if (++kept->beats == SAID_BEATS)
+    if (++kept->beats == SAID_HEARTBEATS)
         m->plan.planned_changes = 0; /* it may join its chains now */
 }
 
@@ -153,7 +153,7 @@ bool recovered_is_said(struct membership *m, uint32_t partition, uint16_t slot)
         !logs_count(m) || member->id == own_id(m) || MUTANT(joins_before_said))
         return true;
     return peer != NULL && peer->kept.incarnation == member->incarnation &&
-           peer->kept.beats == SAID_BEATS;
+           peer->kept.beats == SAID_HEARTBEATS;
 }
 
 /* What there is to choose from. */
@@ -215,7 +215,7 @@ static const struct recovered_chain *resumes(const struct membership *m, uint32_
 void recovered_steps(struct steps *steps)
 {
     const struct membership *m = steps->m;
-    for (uint32_t p = 0; logs_count(m) && p < m->state.places && steps->count < COMMAND_STEPS_MOST;
+    for (uint32_t p = 0; logs_count(m) && p < m->state.places && steps->count < COMMAND_STEPS_MAX;
          p++) {
         const struct recovered_chain *kept = state_halted(&m->state, p) ? resumes(m, p) : NULL;
         if (kept != NULL)

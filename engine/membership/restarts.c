@@ -77,7 +77,7 @@ static bool has_to_wait(const struct membership *m, uint16_t slot)
 {
     const struct state_member *member = &m->state.member[slot];
     return m->isolation.life[slot].waits && member->state == STATE_UP &&
-           (member->flags & STATE_SEVERED) == 0 && !MUTANT(restarts_forgiven);
+           (member->flags & STATE_ISOLATED) == 0 && !MUTANT(restarts_forgiven);
 }
 
 bool restarts_is_needed(const struct membership *m, uint16_t slot, bool go_on)

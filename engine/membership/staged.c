@@ -19,11 +19,11 @@
 
 void staged_create(struct membership *m, struct arena *arena, uint32_t partitions)
 {
-    m->staged.member = ARENA_ARRAY(arena, struct state_member, m->config.members_most);
+    m->staged.member = ARENA_ARRAY(arena, struct state_member, m->config.members_max);
     m->staged.target = ARENA_ARRAY(arena, struct plan_chain, partitions);
     const uint32_t replicas = partitions * TORC_REPLICAS_MAX;
     const uint32_t transfers = replicas < STAGED_TRANSFERS_MAX ? replicas : STAGED_TRANSFERS_MAX;
-    m->staged.room = STAGED_COMMON_BYTES + STAGED_MEMBER_BYTES * m->config.members_most +
+    m->staged.room = STAGED_COMMON_BYTES + STAGED_MEMBER_BYTES * m->config.members_max +
                      STAGED_TRANSFER_BYTES * transfers;
     m->staged.text = arena_take(arena, m->staged.room);
 }

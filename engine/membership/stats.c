@@ -18,7 +18,7 @@ static void stats_line(struct text *text, const char *prefix, const char *name, 
     text_add(text, "\n");
 }
 
-static void stats_worker(struct text *text, const struct meeting_worker *worker, uint32_t number)
+static void stats_worker(struct text *text, const struct shared_worker *worker, uint32_t number)
 {
     char prefix[32];
     struct text name;
@@ -36,10 +36,10 @@ static void stats_worker(struct text *text, const struct meeting_worker *worker,
 }
 
 /* One histogram of each worker: that of the first, and how far it is to the next one's. */
-static void stats_duration(struct text *text, const char *name, const struct meeting *meeting,
-    const struct histogram *first)
+static void stats_duration(
+    struct text *text, const char *name, const struct shared *shared, const struct histogram *first)
 {
-    const size_t stride = sizeof(struct meeting_worker);
+    const size_t stride = sizeof(struct shared_worker);
     const uint8_t *at = (const uint8_t *)first;
     text_add(text, "duration.");
     text_add(text, name);
@@ -47,7 +47,7 @@ static void stats_duration(struct text *text, const char *name, const struct mee
     bool none = true;
     for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i += CONTROL_STATS_STEP) {
         uint64_t count = 0;
-        for (uint32_t w = 0; w < meeting->workers; w++)
+        for (uint32_t w = 0; w < shared->workers; w++)
             for (uint32_t j = i; j < i + CONTROL_STATS_STEP; j++)
                 count += COUNT_READ(((const struct histogram *)(at + stride * w))->bucket[j]);
         if (count == 0)
@@ -127,9 +127,9 @@ void control_stats_write(struct control *control)
     }
     text_add(&text, "\n");
     stats_line(&text, "node.", "epoch", control->current == NULL ? 0 : control->current->epoch);
-    stats_line(&text, "node.", "workers", control->meeting->workers);
-    if (control->meeting->kept != NULL) {
-        stats_line(&text, "node.", "snapshots_asked", control->meeting->renew);
+    stats_line(&text, "node.", "workers", control->shared->workers);
+    if (control->shared->kept != NULL) {
+        stats_line(&text, "node.", "snapshots_asked", control->shared->renew);
         stats_line(&text, "node.", "snapshots_done", control_renewed(control));
     }
     control_store_write(control, &text);
@@ -157,10 +157,10 @@ void control_stats_write(struct control *control)
     }
 #undef STATS_PROTECT
 #define STATS_DURATION(name, what)                                                                 \
-    stats_duration(&text, #name, control->meeting, &control->meeting->worker[0].durations.name);
+    stats_duration(&text, #name, control->shared, &control->shared->worker[0].durations.name);
     DURATIONS(STATS_DURATION)
 #undef STATS_DURATION
-    for (uint32_t w = 0; w < control->meeting->workers; w++)
-        stats_worker(&text, &control->meeting->worker[w], w);
+    for (uint32_t w = 0; w < control->shared->workers; w++)
+        stats_worker(&text, &control->shared->worker[w], w);
     control->stats_bytes = (uint32_t)text.bytes;
 }

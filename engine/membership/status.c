@@ -66,7 +66,7 @@ static const char *state_name(struct membership *m, const struct state_member *m
         return "staged";
     if ((member->flags & STATE_DRAINING) != 0)
         return "draining";
-    return (member->flags & STATE_SEVERED) != 0 ? "severed" : "up";
+    return (member->flags & STATE_ISOLATED) != 0 ? "severed" : "up";
 }
 
 static const char *role_name(struct membership *m, const struct state_member *member)
@@ -127,10 +127,10 @@ static void status_member(
 
 #define STATUS_CHAINS 24u /* lines about chains */
 
-static bool any_severed(const struct state *state)
+static bool any_isolated(const struct state *state)
 {
     for (uint16_t i = 0; i < state->slots; i++)
-        if (state->member[i].state == STATE_UP && (state->member[i].flags & STATE_SEVERED) != 0)
+        if (state->member[i].state == STATE_UP && (state->member[i].flags & STATE_ISOLATED) != 0)
             return true;
     return false;
 }
@@ -269,7 +269,7 @@ static void status_chains(struct membership *m, struct text *text)
     }
     const struct circumstances now = {
         .rests = joining + leaving == 0 && leader_plan_is_done(m) && !state_transfers_paused(state),
-        .severed = any_severed(state),
+        .severed = any_isolated(state),
         .no_memory = m->leader.leading && m->capacity.lacks_ns != 0};
     line(text, "chains.full", full);
     line(text, "chains.short", few);

@@ -9,7 +9,7 @@
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
-#define MATES_FORGET_BEATS 4u /* not asked for so long: it was about others */
+#define MATES_FORGET_HEARTBEATS 4u /* not asked for so long: it was about others */
 
 bool survivor_answered_since(
     struct membership *m, const struct state_member *member, uint64_t at_ns)
@@ -47,7 +47,7 @@ bool survivors_answered(
     struct survivors_check *mates = &m->leader.survivors[why];
     bool goes[TORC_NODES_MAX] = {false}, all_answered = true;
     const uint64_t now_ns = membership_now(m);
-    if (now_ns - mates->looked_ns > MATES_FORGET_BEATS * m->config.heartbeat_ns)
+    if (now_ns - mates->looked_ns > MATES_FORGET_HEARTBEATS * m->config.heartbeat_ns)
         mates->since_ns = now_ns;
     mates->looked_ns = now_ns;
     for (unsigned i = 0; i < count; i++)

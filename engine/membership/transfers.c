@@ -28,8 +28,8 @@ void transfers_publish(struct membership *m)
     const uint64_t bandwidth = state_transfers_paused(&m->state) ? TRANSFER_BANDWIDTH_NONE
                                : set != 0                        ? set - 1
                                                                  : TRANSFER_BANDWIDTH_ANY;
-    if (m->control->meeting->bandwidth != bandwidth)
-        __atomic_store_n(&m->control->meeting->bandwidth, bandwidth, __ATOMIC_RELAXED);
+    if (m->control->shared->bandwidth != bandwidth)
+        __atomic_store_n(&m->control->shared->bandwidth, bandwidth, __ATOMIC_RELAXED);
 }
 
 void transfers_count(const struct state *state, struct transfer_counts *counts)
@@ -54,13 +54,13 @@ void transfers_count(const struct state *state, struct transfer_counts *counts)
 
 /* ---- transfers that run ---- */
 
-static const struct meeting_transfer *report_of(
+static const struct shared_transfer *report_of(
     const struct membership *m, uint32_t place, uint16_t worker)
 {
-    const struct meeting *meeting = m->control->meeting;
-    if (worker >= meeting->workers || meeting->worker[worker].transfer == NULL)
+    const struct shared *shared = m->control->shared;
+    if (worker >= shared->workers || shared->worker[worker].transfer == NULL)
         return NULL;
-    const struct meeting_worker *side = &meeting->worker[worker];
+    const struct shared_worker *side = &shared->worker[worker];
     for (uint32_t i = 0; i < side->report_count; i++)
         if (__atomic_load_n(&side->report[i].place, __ATOMIC_ACQUIRE) == place &&
             __atomic_load_n(&side->transfer[i].chain_epoch, __ATOMIC_ACQUIRE) ==
@@ -78,7 +78,7 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
     const bool is_target = m->state.member[source[1].member].id == own_id(m);
     if (!is_target && m->state.member[source->member].id != own_id(m))
         return false;
-    const struct meeting_transfer *report = report_of(m, place, source[is_target].worker);
+    const struct shared_transfer *report = report_of(m, place, source[is_target].worker);
     *side = (struct transfer_side){.is_target = is_target};
     if (m->state.member[source[is_target].member].incarnation != m->control->config.incarnation ||
         m->consensus.phase == PHASE_FAILED) {

@@ -45,7 +45,7 @@ bool transfers_rest(const struct membership *m, const struct transfer_counts *co
  */
 uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t target);
 
-/* What one of its two nodes knows of a transfer that runs; as in struct meeting_transfer. */
+/* What one of its two nodes knows of a transfer that runs; as in struct shared_transfer. */
 struct transfer_side {
     bool is_target;
     enum transfer_why why;

@@ -15,7 +15,7 @@
 void transfers_text_create(struct membership *m, struct arena *arena, uint32_t partitions)
 {
     const uint32_t running = partitions < WIRE_TRANSFERS_MAX ? partitions : WIRE_TRANSFERS_MAX;
-    m->transfers.room = TEXT_COMMON_BYTES + TEXT_MEMBER_BYTES * m->config.members_most +
+    m->transfers.room = TEXT_COMMON_BYTES + TEXT_MEMBER_BYTES * m->config.members_max +
                         TEXT_TRANSFER_BYTES * running;
     m->transfers.status = arena_take(arena, m->transfers.room);
 }

@@ -6,11 +6,11 @@
 /* So long after the last refusal the store counts as full. */
 #define REFUSED_LATELY_NS 60000000000u
 
-static uint64_t refused(const struct meeting *meeting)
+static uint64_t refused(const struct shared *shared)
 {
     uint64_t sum = 0;
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        sum += COUNT_READ(meeting->worker[w].counters.refused_full);
+    for (uint32_t w = 0; w < shared->workers; w++)
+        sum += COUNT_READ(shared->worker[w].counters.refused_full);
     return sum;
 }
 
@@ -35,12 +35,12 @@ static bool evicts(const struct control *control, uint64_t partition)
 }
 
 static void add(
-    const struct control *control, struct control_store *store, const struct meeting_report *report)
+    const struct control *control, struct control_store *store, const struct shared_report *report)
 {
     const uint64_t partition = read_number(&report->place);
     const uint64_t keys = read_number(&report->keys), bytes = read_number(&report->bytes);
     const uint64_t quota = read_number(&report->quota);
-    if (partition == MEETING_NO_PLACE || quota == 0)
+    if (partition == SHARED_NO_PLACE || quota == 0)
         return;
     const uint64_t head = is_head(control, partition);
     const uint64_t percent = bytes * 100 / quota;
@@ -58,24 +58,24 @@ static void add(
 
 void control_store_sum(const struct control *control, struct control_store *store)
 {
-    const struct meeting *meeting = control->meeting;
-    *store = (struct control_store){.refused = refused(meeting)};
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        for (uint32_t i = 0; i < meeting->worker[w].report_count; i++)
-            add(control, store, &meeting->worker[w].report[i]);
+    const struct shared *shared = control->shared;
+    *store = (struct control_store){.refused = refused(shared)};
+    for (uint32_t w = 0; w < shared->workers; w++)
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
+            add(control, store, &shared->worker[w].report[i]);
 }
 
 static void sum_classes(const struct control *control, struct control_class *class)
 {
-    const struct meeting *meeting = control->meeting;
-    for (uint32_t w = 0; w < meeting->workers; w++) {
-        const struct meeting_worker *worker = &meeting->worker[w];
+    const struct shared *shared = control->shared;
+    for (uint32_t w = 0; w < shared->workers; w++) {
+        const struct shared_worker *worker = &shared->worker[w];
         for (uint32_t c = 0; c < control->current->classes; c++)
             class[c].evicted += COUNT_READ(worker->evicted[c]);
         for (uint32_t i = 0; i < worker->report_count; i++) {
-            const struct meeting_report *report = &worker->report[i];
+            const struct shared_report *report = &worker->report[i];
             const uint64_t place = read_number(&report->place);
-            if (place == MEETING_NO_PLACE || !is_head(control, place))
+            if (place == SHARED_NO_PLACE || !is_head(control, place))
                 continue;
             struct control_class *sum =
                 &class[ring_class_of(control->current, (uint32_t)place)->number];
@@ -119,7 +119,7 @@ void control_store_write(const struct control *control, struct text *text)
 
 void control_store_judge(struct control *control)
 {
-    const uint64_t now = refused(control->meeting);
+    const uint64_t now = refused(control->shared);
     if (now != control->store_refused)
         control->store_refused_ns = control->now_ns;
     control->store_refused = now;

@@ -71,7 +71,7 @@ static bool is_usable(const struct state_member *member)
 /* True if the member cannot vote, since a voter has to sync what it acknowledges. */
 static bool is_isolated_for_its_disk(const struct state_member *member)
 {
-    return (member->flags & STATE_SEVERED) != 0 && member->why == COMMAND_WHY_DISK;
+    return (member->flags & STATE_ISOLATED) != 0 && member->why == COMMAND_WHY_DISK;
 }
 
 /* True if the member answered this leader within `suspect_ns`. */

@@ -18,11 +18,11 @@ static void count(
 /* Returns the request that a frame begins, or NULL if it is a later fragment of a write. */
 static const struct wire_request *request_of(const struct wire_frame *frame)
 {
-    const struct wire_write_part *part = (const struct wire_write_part *)frame;
-    static_assert(
-        sizeof(struct wire_request) + WIRE_EXPIRY_BYTES + TORC_KEY_BYTES_MAX <= WIRE_PART_BYTES_MIN,
+    const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
+    static_assert(sizeof(struct wire_request) + WIRE_EXPIRY_BYTES + TORC_KEY_BYTES_MAX <=
+                      WIRE_FRAGMENT_BYTES_MIN,
         "the first fragment has the whole key");
-    if (frame->type != WIRE_FRAME_WRITE_PART)
+    if (frame->type != WIRE_FRAME_WRITE_FRAGMENT)
         return (const struct wire_request *)(frame + 1);
     return part->offset == 0 ? (const struct wire_request *)(part + 1) : NULL;
 }
@@ -31,8 +31,8 @@ static const struct wire_request *request_of(const struct wire_frame *frame)
 
 static uint64_t account_named_by(const struct wire_frame *frame)
 {
-    if (frame->type == WIRE_FRAME_WRITE_PART)
-        return wire_session_account(&((const struct wire_write_part *)frame)->session);
+    if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
+        return wire_session_account(&((const struct wire_write_fragment *)frame)->session);
     const struct wire_request *request = request_of(frame);
     return request->operation == WIRE_OP_SESSION_OPEN ? request->session.number
                                                       : wire_session_account(&request->session);
@@ -82,7 +82,8 @@ static bool has_rights(const struct account *account, const struct wire_frame *f
 static bool has_key(const struct account *account, const struct wire_frame *frame)
 {
     const struct wire_request *request = request_of(frame);
-    if (request == NULL || (frame->type == WIRE_FRAME_WRITE_PART && MUTANT(large_key_unchecked)))
+    if (request == NULL ||
+        (frame->type == WIRE_FRAME_WRITE_FRAGMENT && MUTANT(large_key_unchecked)))
         return true;
     if (request->operation < WIRE_OP_PUT || request->operation > WIRE_OP_SCAN) /* has no key */
         return true;
@@ -142,7 +143,7 @@ static uint64_t cost_ns(const struct account *account, const struct wire_frame *
 static uint64_t rate_wait_ns(
     struct worker *worker, const struct account *account, const struct wire_frame *frame)
 {
-    uint64_t *shared = &worker->meeting->account_used_ns[account->id % ACCOUNTS_MAX];
+    uint64_t *shared = &worker->shared->account_used_ns[account->id % ACCOUNTS_MAX];
     const uint64_t from_ns = worker->vnodes.chains.now_ns, cost = cost_ns(account, frame);
     uint64_t used_ns = __atomic_load_n(shared, __ATOMIC_RELAXED), next_ns;
     do {
@@ -200,7 +201,7 @@ bool accounts_may_ask_control(
         own += (header->type == WIRE_INFO || header->type == WIRE_ADMIN) &&
                header->sender == view->header.sender;
     }
-    if ((used < MEETING_MAILBOX_SLOTS / 2 && own < MEETING_MAILBOX_SLOTS / 4) ||
+    if ((used < SHARED_MAILBOX_SLOTS / 2 && own < SHARED_MAILBOX_SLOTS / 4) ||
         MUTANT(accounts_fill_mailbox))
         return true;
     count(worker, ACCOUNT_REFUSED_busy, view->header.sender, from);

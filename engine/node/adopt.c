@@ -29,7 +29,7 @@ uint8_t worker_position(const struct ring *ring, uint32_t place, uint16_t self, 
 
 static size_t adopt_peer(const struct worker *worker, uint16_t member, uint16_t peer_worker)
 {
-    return (size_t)member * worker->workers_most + peer_worker;
+    return (size_t)member * worker->workers_max + peer_worker;
 }
 
 /* Is a chain's neighbour, or its tail, at the other end? */
@@ -38,7 +38,7 @@ static bool link_in_use(const struct worker *worker, uint32_t number)
     for (uint32_t i = 0; i < worker->coming_count && !MUTANT(link_given_away); i++)
         if (worker->coming[i] == number)
             return true;
-    for (uint32_t i = 0; i < worker->vnodes_most; i++) {
+    for (uint32_t i = 0; i < worker->vnodes_max; i++) {
         const struct chain *chain = &worker->vnodes.chains.chain[i];
         if (worker->vnodes.vnode[i].use == VNODE_IN_CHAIN &&
             (chain->link[CHAIN_UP] == number || chain->link[CHAIN_DOWN] == number ||
@@ -64,11 +64,11 @@ static void link_forget(struct worker *worker, uint32_t number)
     struct chain_set *chains = &worker->vnodes.chains;
     const struct link *link = &chains->link[number];
     const size_t peer = adopt_peer(worker, link->member, link->peer_worker);
-    struct vnode_letter letter;
+    struct vnode_datagram datagram;
     chain_end_packet(chains, &chains->link[number]);
     if (link->ack_since_ns != 0 && !link->dead && !MUTANT(link_forgotten_unanswered) &&
-        vnode_letter_open(&worker->vnodes, number, &letter))
-        vnode_letter_send(&worker->vnodes, &letter);
+        vnode_datagram_open(&worker->vnodes, number, &datagram))
+        vnode_datagram_send(&worker->vnodes, &datagram);
     worker->number_by_peer[peer] = link->next_number; /* never used twice (rule 3) */
     worker->link_by_peer[peer] = WORKER_NO_LINK;
     chain_unpend_link(chains, number);
@@ -79,7 +79,7 @@ static void link_forget(struct worker *worker, uint32_t number)
 static uint32_t link_place(struct worker *worker)
 {
     struct chain_set *chains = &worker->vnodes.chains;
-    if (chains->links < worker->links_most)
+    if (chains->links < worker->links_max)
         return chains->links++;
     for (uint32_t i = 0; i < chains->links; i++) {
         if (link_in_use(worker, i))
@@ -110,7 +110,7 @@ static uint32_t link_begin(
 static uint32_t link_to(struct worker *worker, const struct ring *ring, struct ring_replica replica)
 {
     size_t peer = adopt_peer(worker, replica.member, replica.worker);
-    TORC_ASSERT(replica.member < worker->members && replica.worker < worker->workers_most);
+    TORC_ASSERT(replica.member < worker->members && replica.worker < worker->workers_max);
     uint32_t number = worker->link_by_peer[peer];
     if (number == WORKER_NO_LINK)
         number = link_begin(worker, ring, replica.member, replica.worker);
@@ -132,7 +132,7 @@ uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worke
 static uint64_t numbers_used(const struct worker *worker)
 {
     uint64_t most = 0;
-    for (size_t i = 0; i < (size_t)worker->members * worker->workers_most; i++)
+    for (size_t i = 0; i < (size_t)worker->members * worker->workers_max; i++)
         most = worker->number_by_peer[i] > most ? worker->number_by_peer[i] : most;
     for (uint32_t i = 0; i < worker->vnodes.chains.links; i++) {
         const struct link *link = &worker->vnodes.chains.link[i];
@@ -148,7 +148,7 @@ static uint64_t numbers_used(const struct worker *worker)
 static void links_renew(struct worker *worker, uint16_t member, uint64_t used)
 {
     struct chain_set *chains = &worker->vnodes.chains;
-    for (uint16_t i = 0; i < worker->workers_most; i++) {
+    for (uint16_t i = 0; i < worker->workers_max; i++) {
         size_t peer = adopt_peer(worker, member, i);
         uint32_t number = worker->link_by_peer[peer];
         worker->number_by_peer[peer] = used;
@@ -257,13 +257,13 @@ static bool adopt_keeps(const struct worker *worker, const struct ring *ring, ui
         return false;
     if (adopt_is_in_chain(ring, place, self) && !MUTANT(kept_beside_joiner))
         return false; /* another worker joins with it, and may need the memory of this one's */
-    if (__atomic_load_n(&worker->meeting->stopping, __ATOMIC_RELAXED) != 0 && !MUTANT(stop_forgets))
+    if (__atomic_load_n(&worker->shared->stopping, __ATOMIC_RELAXED) != 0 && !MUTANT(stop_forgets))
         return true;
     if (ring->chain_length[place] == 0 || (kept && self == RING_NO_MEMBER))
         return true; /* that ring is of before this node came back */
     if (short_chains == SHORT_CHAINS_DROPPED && !MUTANT(kept_while_chain_is_short))
         return false;
-    return kept && ring->chain_begun[place] == worker->vnodes.chains.live[vnode].begun &&
+    return kept && ring->chain_begun[place] == worker->vnodes.chains.cold[vnode].begun &&
            ring->chain_length[place] < ring_class_of(ring, place)->replicas;
 }
 
@@ -292,7 +292,7 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     uint8_t position =
         self == RING_NO_MEMBER ? places : worker_position(ring, place, self, worker->number);
     bool here = position < places;
-    bool same = vnode != VNODE_NONE && set->chains.live[vnode].begun == ring->chain_begun[place];
+    bool same = vnode != VNODE_NONE && set->chains.cold[vnode].begun == ring->chain_begun[place];
     worker->seen_epoch[place] = ring->chain_epoch[place];
     if (vnode != VNODE_NONE && !here &&
         adopt_keeps(worker, ring, vnode, place, self, short_chains)) {
@@ -305,7 +305,7 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     if (vnode != VNODE_NONE && set->vnode[vnode].use == VNODE_KEPT) {
         TORC_ASSERT(set->disk != NULL);
         const uint32_t kept = set->disk->vnode[vnode].kept;
-        __atomic_store_n(&worker->meeting->kept[kept].here, 0, __ATOMIC_RELEASE);
+        __atomic_store_n(&worker->shared->kept[kept].here, 0, __ATOMIC_RELEASE);
         vnode_restore_adopt(set, vnode);
     }
     if (vnode != VNODE_NONE && (!here || !same)) {
@@ -340,7 +340,7 @@ static void adopt_drop_kept(struct worker *worker, const struct ring *ring, uint
 {
     const struct vnode_set *set = &worker->vnodes;
     worker->keeps_unneeded = false;
-    for (uint32_t i = 0; i < worker->vnodes_most; i++)
+    for (uint32_t i = 0; i < worker->vnodes_max; i++)
         if (set->vnode[i].use == VNODE_KEPT && set->vnode[i].place != RING_NO_PLACE)
             adopt_chain(worker, ring, set->vnode[i].place, self, short_chains);
 }
@@ -431,11 +431,11 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
  * joiner, whose chain gets another epoch once it is whole.
  */
 static inline bool is_reported(
-    const struct vnode_set *set, uint32_t vnode, const struct meeting_report *report)
+    const struct vnode_set *set, uint32_t vnode, const struct shared_report *report)
 {
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
-    const uint64_t caught_up = set->chains.live[vnode].reported ? chain->epoch : 0;
+    const uint64_t caught_up = set->chains.cold[vnode].reported ? chain->epoch : 0;
     return report->applied == chain->applied && report->committed == chain->committed &&
            report->last == log_last(set->chains.log, vnode) &&
            report->chain_epoch == chain->epoch && state->use == VNODE_IN_CHAIN &&
@@ -449,7 +449,7 @@ static inline bool is_reported(
 static void count_evicted(struct worker *worker, uint32_t vnode, uint64_t evicted)
 {
     const struct chain *chain = &worker->vnodes.chains.chain[vnode];
-    const struct meeting_report *last = &worker->report[vnode];
+    const struct shared_report *last = &worker->report[vnode];
     if (TORC_LIKELY(evicted <= last->evicted) || !chain_is_head(chain) ||
         last->place != worker->vnodes.vnode[vnode].place)
         return;
@@ -460,7 +460,7 @@ static void count_evicted(struct worker *worker, uint32_t vnode, uint64_t evicte
 static void adopt_report(void *context, uint32_t vnode)
 {
     struct worker *worker = context;
-    struct meeting_report *report = &worker->report[vnode];
+    struct shared_report *report = &worker->report[vnode];
     if (TORC_UNLIKELY(
             (worker->vnodes.chains.chain[vnode].special & (CHAIN_JOINER | CHAIN_JOINED)) != 0))
         worker_report_transfer(worker, vnode);
@@ -470,9 +470,9 @@ static void adopt_report(void *context, uint32_t vnode)
     const struct vnode *state = &worker->vnodes.vnode[vnode];
     struct torc_service *service = worker->vnodes.service;
     bool here = state->use == VNODE_IN_CHAIN;
-    struct meeting_report now = {.place = here ? state->place : MEETING_NO_PLACE,
+    struct shared_report now = {.place = here ? state->place : SHARED_NO_PLACE,
         .chain_epoch = here ? chain->epoch : 0,
-        .caught_up = worker->vnodes.chains.live[vnode].reported ? chain->epoch : 0,
+        .caught_up = worker->vnodes.chains.cold[vnode].reported ? chain->epoch : 0,
         .gave_up = state->gave_up,
         .cleared = here && state->cleared != 0 ? vnode_cleared(&worker->vnodes, vnode) : 0,
         .differs = here && vnode_asks_to_leave(&worker->vnodes, vnode) ? chain->epoch : 0,
@@ -508,15 +508,15 @@ static void adopt_report(void *context, uint32_t vnode)
 void worker_adopt_begin(struct worker *worker)
 {
     struct vnode_set *set = &worker->vnodes;
-    size_t peers = (size_t)worker->members * worker->workers_most;
+    size_t peers = (size_t)worker->members * worker->workers_max;
     memset(worker->link_by_peer, 0xff, sizeof *worker->link_by_peer * peers);
     memset(set->by_place, 0xff, sizeof *set->by_place * set->places);
-    vnode_slots_init(set, worker->vnodes_most);
-    for (uint32_t i = 0; i < worker->vnodes_most; i++)
-        worker->report[i].place = MEETING_NO_PLACE;
+    vnode_slots_init(set, worker->vnodes_max);
+    for (uint32_t i = 0; i < worker->vnodes_max; i++)
+        worker->report[i].place = SHARED_NO_PLACE;
     worker->side->report = worker->report;
     worker->side->transfer = worker->transfer;
-    worker->side->report_count = worker->vnodes_most;
+    worker->side->report_count = worker->vnodes_max;
     set->report = adopt_report;
     set->report_context = worker;
 }

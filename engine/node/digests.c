@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Comparisons of replicas, between control and a worker: struct meeting_digest.
+ * Comparisons of replicas, between control and a worker: struct shared_digest.
  */
 #include "engine/node/worker.h"
 
 void worker_digests(struct worker *worker)
 {
-    struct meeting_digest *shared = &worker->side->digest;
+    struct shared_digest *shared = &worker->side->digest;
     const struct vnode_digest *digest = &worker->vnodes.digest;
     const uint64_t mark = __atomic_load_n(&shared->mark, __ATOMIC_RELAXED);
     const uint64_t differs = __atomic_load_n(&shared->differs, __ATOMIC_RELAXED);

@@ -32,7 +32,7 @@ void node_disk_complete(struct node *node, unsigned worker,
 
 void node_disk_state(const struct node *node, unsigned worker, struct node_disk_state *state)
 {
-    const struct meeting_worker *side = &node->meeting.worker[worker];
+    const struct shared_worker *side = &node->shared.worker[worker];
     const uint64_t failed = __atomic_load_n(&side->disk_failed, __ATOMIC_RELAXED);
     *state = (struct node_disk_state){.how = __atomic_load_n(&side->disk, __ATOMIC_RELAXED),
         .failed = (uint32_t)(failed >> 32),
@@ -42,7 +42,7 @@ void node_disk_state(const struct node *node, unsigned worker, struct node_disk_
 
 void node_disk_room(struct node *node, unsigned worker, uint64_t bytes)
 {
-    __atomic_store_n(&node->meeting.worker[worker].disk_room, bytes + 1, __ATOMIC_RELAXED);
+    __atomic_store_n(&node->shared.worker[worker].disk_room, bytes + 1, __ATOMIC_RELAXED);
 }
 
 void node_disk_renew(struct node *node, unsigned worker, uint64_t segment)

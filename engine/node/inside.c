@@ -42,10 +42,10 @@ uint64_t inside_log_capacity(const struct node *node, unsigned worker)
 
 const struct counters *inside_counters(const struct node *node, unsigned worker)
 {
-    return &node->meeting.worker[worker].counters;
+    return &node->shared.worker[worker].counters;
 }
 
 const struct durations *inside_durations(const struct node *node, unsigned worker)
 {
-    return &node->meeting.worker[worker].durations;
+    return &node->shared.worker[worker].durations;
 }

@@ -11,7 +11,7 @@
 struct restore;
 
 struct node {
-    struct meeting meeting;
+    struct shared shared;
     struct control *control;
     struct worker *worker[TORC_WORKERS_MAX];
     struct torc_disk_identity disk;

@@ -26,9 +26,9 @@ static void node_membership_defaults(struct node_config *config)
 {
     const uint16_t most =
         config->ring.members > NODE_MEMBERS_DEFAULT ? TORC_NODES_MAX : NODE_MEMBERS_DEFAULT;
-    if (config->members_most == 0)
-        config->members_most = most;
-    config->membership.members_most = config->members_most;
+    if (config->members_max == 0)
+        config->members_max = most;
+    config->membership.members_max = config->members_max;
     membership_config_defaults(&config->membership);
 }
 
@@ -126,7 +126,7 @@ static const char *node_config_wrong(const struct node_config *config)
         return "memory.log is too small for the largest values";
     if (config->membership.disk == 0)
         return "the node's data_dir has no id; please report this";
-    if (config->membership.members_most != config->members_most)
+    if (config->membership.members_max != config->members_max)
         return "the ring and the membership allow different numbers of members; please report this";
     return node_disk_wrong(config);
 }
@@ -166,27 +166,27 @@ static struct node *node_take(struct arena *arena, const struct node_config *con
 {
     uint16_t workers = node_workers(config);
     struct node *node = ARENA_ARRAY(arena, struct node, 1);
-    struct meeting_worker *side = ARENA_ARRAY(arena, struct meeting_worker, workers);
-    mailbox_init(node != NULL ? &node->meeting.from_control : NULL, arena, NODE_MAILBOX_SLOTS);
+    struct shared_worker *side = ARENA_ARRAY(arena, struct shared_worker, workers);
+    mailbox_init(node != NULL ? &node->shared.from_control : NULL, arena, NODE_MAILBOX_SLOTS);
     for (uint16_t i = 0; i < workers; i++)
         mailbox_init(side != NULL ? &side[i].to_control : NULL, arena,
-            i == 0 ? NODE_MAILBOX_SLOTS : MEETING_MAILBOX_SLOTS);
+            i == 0 ? NODE_MAILBOX_SLOTS : SHARED_MAILBOX_SLOTS);
     struct control_config control_config = node_control_config(config);
     struct control *control =
-        control_create(arena, &control_config, node != NULL ? &node->meeting : NULL);
+        control_create(arena, &control_config, node != NULL ? &node->shared : NULL);
     struct restore *restore = NULL;
     if (node_keeps_logs(config))
         restore = restore_create(arena, config->plan->partitions, node_places(config));
-    struct meeting_kept *kept = NULL;
+    struct shared_kept *kept = NULL;
     if (node_keeps_logs(config))
-        kept = ARENA_ARRAY(arena, struct meeting_kept, node_places(config));
+        kept = ARENA_ARRAY(arena, struct shared_kept, node_places(config));
     if (node == NULL)
         return NULL;
     node->restore = restore;
-    node->meeting.kept = kept;
+    node->shared.kept = kept;
     node->disk = config->disk.identity;
-    node->meeting.workers = workers;
-    node->meeting.worker = side;
+    node->shared.workers = workers;
+    node->shared.worker = side;
     node->control = control;
     return node;
 }
@@ -242,7 +242,7 @@ struct node *node_create(
     arena_init(&arena, memory, bytes);
     struct node *node = node_take(&arena, config);
     for (uint16_t i = 0; i < node_workers(config); i++)
-        node->worker[i] = worker_create(&arena, config, &node->meeting, i);
+        node->worker[i] = worker_create(&arena, config, &node->shared, i);
     return node;
 }
 
@@ -280,7 +280,7 @@ const char *node_kept_fault(struct node *node)
 {
     uint32_t kv_blocks;
     const char *fault = membership_config_fault(node->control->membership, &kv_blocks);
-    for (uint32_t i = 0; i < node->meeting.workers; i++)
+    for (uint32_t i = 0; i < node->shared.workers; i++)
         vnode_limits_formed(&node->worker[i]->vnodes, kv_blocks);
     return fault;
 }
@@ -302,46 +302,46 @@ const char *node_news(struct node *node)
 
 void node_drain(struct node *node)
 {
-    __atomic_store_n(&node->meeting.draining, 1, __ATOMIC_RELAXED);
+    __atomic_store_n(&node->shared.draining, 1, __ATOMIC_RELAXED);
 }
 
 void node_leave(struct node *node)
 {
-    __atomic_store_n(&node->meeting.stopping, 1, __ATOMIC_RELEASE);
+    __atomic_store_n(&node->shared.stopping, 1, __ATOMIC_RELEASE);
 }
 
-enum meeting_left node_left(const struct node *node)
+enum shared_left node_left(const struct node *node)
 {
-    return (enum meeting_left)__atomic_load_n(&node->meeting.left, __ATOMIC_ACQUIRE);
+    return (enum shared_left)__atomic_load_n(&node->shared.left, __ATOMIC_ACQUIRE);
 }
 
 bool node_control_awaits_workers(struct node *node)
 {
-    for (uint32_t w = 0; w < node->meeting.workers; w++)
-        if (mailbox_peek(&node->meeting.worker[w].to_control) != NULL)
+    for (uint32_t w = 0; w < node->shared.workers; w++)
+        if (mailbox_peek(&node->shared.worker[w].to_control) != NULL)
             return false;
     return node->control->old != NULL;
 }
 
 bool node_worker_called(const struct node *node, unsigned worker)
 {
-    const struct meeting *meeting = &node->meeting;
-    const struct mailbox *mail = &meeting->from_control;
+    const struct shared *shared = &node->shared;
+    const struct mailbox *mail = &shared->from_control;
     return (worker == 0 && __atomic_load_n(&mail->taken, __ATOMIC_RELAXED) != mail->put) ||
-           __atomic_load_n(&meeting->worker[worker].adopted, __ATOMIC_RELAXED) <
+           __atomic_load_n(&shared->worker[worker].adopted, __ATOMIC_RELAXED) <
                node->control->revision;
 }
 
 uint64_t node_control_mail(const struct node *node, unsigned worker)
 {
-    const struct meeting_worker *side = &node->meeting.worker[worker];
+    const struct shared_worker *side = &node->shared.worker[worker];
     return side->to_control.put + side->reports;
 }
 
 bool node_drained(const struct node *node)
 {
-    for (uint32_t i = 0; i < node->meeting.workers; i++)
-        if (__atomic_load_n(&node->meeting.worker[i].quiet, __ATOMIC_RELAXED) == 0)
+    for (uint32_t i = 0; i < node->shared.workers; i++)
+        if (__atomic_load_n(&node->shared.worker[i].quiet, __ATOMIC_RELAXED) == 0)
             return false;
     return true;
 }

@@ -17,8 +17,8 @@
 #include <torc/service.h>
 
 #include "engine/membership/membership.h"
-#include "engine/ring/meeting.h"
 #include "engine/ring/ring.h"
+#include "engine/ring/shared.h"
 #include "engine/storage/segment.h"
 
 struct node;
@@ -52,15 +52,15 @@ struct node_config {
      * and are sized by these, not by the plan, of which only self's number of workers, Q, the hash
      * and the class must be right. 0: as many as the plan has, or its even share.
      */
-    uint16_t members_most;      /* places for members, of whatever ring */
-    uint16_t peer_workers_most; /* workers of one member */
-    uint32_t vnodes_most;       /* of one worker */
-    uint32_t places_most;       /* partitions of all classes that there ever are; alike on every
+    uint16_t members_max;      /* places for members, of whatever ring */
+    uint16_t peer_workers_max; /* workers of one member */
+    uint32_t vnodes_max;       /* of one worker */
+    uint32_t places_max;       /* partitions of all classes that there ever are; alike on every
                                    node */
-    uint32_t kv_vnodes;         /* so many vnodes' quotas of the class's kv_blocks each worker has
-                                   memory for; 0: vnodes_most */
-    uint16_t join_percent;      /* of a worker's time, that all its joins may fetch; 0: 50 */
-    struct membership_config membership; /* its members_most is the one above */
+    uint32_t kv_vnodes;        /* so many vnodes' quotas of the class's kv_blocks each worker has
+                                  memory for; 0: vnodes_max */
+    uint16_t join_percent;     /* of a worker's time, that all its joins may fetch; 0: 50 */
+    struct membership_config membership; /* its members_max is the one above */
     struct node_disk_config disk;
     bool logs; /* keep logs, though the first class is in memory: other classes may be on disk */
     /*
@@ -88,7 +88,7 @@ static inline bool node_keeps_logs(const struct node_config *config)
 static inline uint32_t node_places(const struct node_config *config)
 {
     const uint32_t planned = config->plan->partitions;
-    return config->places_most > planned ? config->places_most : planned;
+    return config->places_max > planned ? config->places_max : planned;
 }
 
 /* Fills in what has a default (0 fields): packet_bytes, receive_packets, log_bytes, ... */
@@ -278,7 +278,7 @@ void node_drain(struct node *node);
  */
 void node_leave(struct node *node);
 /* Any thread. How far that is. */
-enum meeting_left node_left(const struct node *node);
+enum shared_left node_left(const struct node *node);
 
 /* The host tells control what the driver counts: appended to the node's stats. Control's thread. */
 void node_net_stats(

@@ -36,14 +36,14 @@ struct seal_others node_others(const struct ring *ring, uint32_t self, const str
 
 void node_seal_accounts(const struct node *node, struct seal *seal)
 {
-    const struct ring *ring = ring_read(&node->meeting.ring);
+    const struct ring *ring = ring_read(&node->shared.ring);
     seal->accounts = ring != NULL ? &ring->accounts : NULL;
     seal->cluster = ring != NULL ? ring->cluster : 0;
 }
 
 void node_account_refusals(const struct node *node, struct account_refusals *sum)
 {
-    for (uint32_t i = 0; i < node->meeting.workers; i++)
-        account_refusals_add(sum, &node->meeting.worker[i].refusals);
+    for (uint32_t i = 0; i < node->shared.workers; i++)
+        account_refusals_add(sum, &node->shared.worker[i].refusals);
     account_refusals_add(sum, &node->control->refusals);
 }

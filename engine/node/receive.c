@@ -23,7 +23,7 @@ static uint32_t receive_link(struct worker *worker, const struct wire_packet *he
 {
     struct counters *counters = &worker->side->counters;
     uint16_t member = ring_member_by_id(worker->ring, header->sender);
-    if (member == RING_NO_MEMBER || header->sender_worker >= worker->workers_most) {
+    if (member == RING_NO_MEMBER || header->sender_worker >= worker->workers_max) {
         COUNT(counters->drop_unknown_sender);
         return WORKER_NO_LINK;
     }
@@ -114,9 +114,9 @@ static enum chain_result receive_rare_frame(
 {
     struct vnode_set *set = &worker->vnodes;
     switch (frame->type) {
-    case WIRE_FRAME_FORWARD_PART:
-        return chain_forward_part(
-            &set->chains, vnode, link, (const struct wire_forward_part *)frame);
+    case WIRE_FRAME_FORWARD_FRAGMENT:
+        return chain_forward_fragment(
+            &set->chains, vnode, link, (const struct wire_forward_fragment *)frame);
     case WIRE_FRAME_SYNC:
         return chain_sync(&set->chains, vnode, link, (const struct wire_sync *)frame);
     case WIRE_FRAME_SYNCED:
@@ -135,10 +135,12 @@ static enum chain_result receive_rare_frame(
         return vnode_snapshot_ask(set, vnode, link, (const struct wire_snapshot_ask *)frame);
     case WIRE_FRAME_SNAPSHOT_PIECE:
         return vnode_snapshot_piece(set, vnode, link, (const struct wire_snapshot_piece *)frame);
-    case WIRE_FRAME_READ_ASK:
-        return vnode_read_ask(set, vnode, link, (const struct wire_read_ask *)frame);
-    case WIRE_FRAME_READ_WORD:
-        return vnode_read_word(set, vnode, link, (const struct wire_read_word *)frame);
+    case WIRE_FRAME_READ_INDEX_REQUEST:
+        return vnode_read_index_request(
+            set, vnode, link, (const struct wire_read_index_request *)frame);
+    case WIRE_FRAME_READ_INDEX_REPLY:
+        return vnode_read_index_reply(
+            set, vnode, link, (const struct wire_read_index_reply *)frame);
     default:
         return vnode_read_down(set, vnode, link, (const struct wire_read_down *)frame);
     }
@@ -223,11 +225,11 @@ static void receive_add_epochs(
 static void receive_answer_epochs(
     struct worker *worker, uint32_t link, const struct wire_view *view)
 {
-    struct vnode_letter letter;
-    if (!vnode_letter_open(&worker->vnodes, link, &letter))
+    struct vnode_datagram datagram;
+    if (!vnode_datagram_open(&worker->vnodes, link, &datagram))
         return;
-    receive_add_epochs(worker, view, &letter.builder);
-    vnode_letter_send(&worker->vnodes, &letter);
+    receive_add_epochs(worker, view, &datagram.builder);
+    vnode_datagram_send(&worker->vnodes, &datagram);
 }
 
 /* A packet of a peer's worker. Only when all of its frames were taken is it noted as received. */
@@ -291,8 +293,8 @@ static inline __attribute__((always_inline)) void receive_request_frame(
         return;
     }
     vnode_apply_all(&worker->vnodes);
-    if (frame->type == WIRE_FRAME_WRITE_PART)
-        vnode_write_part(&worker->vnodes, (const struct wire_write_part *)frame, *client);
+    if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
+        vnode_write_fragment(&worker->vnodes, (const struct wire_write_fragment *)frame, *client);
     else
         vnode_read(&worker->vnodes, frame, *client);
 }

@@ -191,9 +191,9 @@ static bool assign(struct node *node, uint32_t index)
         index < restore->partitions ? index : restore->name[index - restore->partitions];
     const uint32_t own = vnode->stream - TORC_DISK_STREAM_WORKER;
     uint32_t best = own;
-    if (own >= node->meeting.workers) {
+    if (own >= node->shared.workers) {
         best = 0;
-        for (uint32_t i = 1; i < node->meeting.workers; i++)
+        for (uint32_t i = 1; i < node->shared.workers; i++)
             if (node->restore->kept[i] < node->restore->kept[best])
                 best = i;
     }
@@ -419,7 +419,7 @@ static bool end_damaged(const struct restore *restore, uint32_t except)
 static void end_nowhere(struct node *node, uint32_t kept)
 {
     if (end_damaged(node->restore, 0) && !MUTANT(lost_snapshot_unmissed))
-        node->meeting.kept[kept].doubt = JOURNAL_DAMAGED;
+        node->shared.kept[kept].doubt = JOURNAL_DAMAGED;
 }
 
 /* `kept`: where control finds it. */
@@ -445,7 +445,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     if (behind)
         journal->batch = stream->damaged; /* what was lost may be its own */
     vnode_restore_end(set, vnode->slot, &vnode->base, here, doubt);
-    node->meeting.kept[kept] = (struct meeting_kept){.last = log_last(set->chains.log, vnode->slot),
+    node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .here = 1,
         .worker = vnode->worker,
         .doubt = set->disk->vnode[vnode->slot].doubt & (JOURNAL_TORN | JOURNAL_DAMAGED)};
@@ -472,8 +472,8 @@ static void end_stream(struct restore *restore, uint32_t number)
 /* Is anything on disk only in the logs of workers that there are no more? */
 static bool former_needed(const struct node *node)
 {
-    for (uint32_t i = 0; i < node->meeting.workers; i++)
-        if (__atomic_load_n(&node->meeting.worker[i].elsewhere, __ATOMIC_RELAXED) != 0)
+    for (uint32_t i = 0; i < node->shared.workers; i++)
+        if (__atomic_load_n(&node->shared.worker[i].elsewhere, __ATOMIC_RELAXED) != 0)
             return !MUTANT(former_log_removed);
     return false;
 }
@@ -499,7 +499,7 @@ void node_restore_end(struct node *node)
     struct restore *restore = node->restore;
     if (restore == NULL)
         return;
-    for (uint32_t i = 0; i < node->meeting.workers; i++) {
+    for (uint32_t i = 0; i < node->shared.workers; i++) {
         struct vnode_disk *disk = node->worker[i]->vnodes.disk;
         const struct restore_stream *stream = &restore->stream[TORC_DISK_STREAM_WORKER + i];
         disk->journal->life = restore->life;
@@ -514,13 +514,13 @@ void node_restore_end(struct node *node)
         end_vnode(node, p, p);
     for (uint32_t i = 0; i < restore->others; i++)
         end_vnode(node, restore->partitions + restore->order[i], restore->partitions + i);
-    node->meeting.kept_name = restore->sorted;
-    node->meeting.kept_others = restore->others;
+    node->shared.kept_name = restore->sorted;
+    node->shared.kept_others = restore->others;
     if (end_damaged(restore, 0))
-        node->meeting.kept_else = JOURNAL_DAMAGED;
-    for (uint32_t i = 0; i < node->meeting.workers; i++)
-        node->meeting.worker[i].elsewhere = node->worker[i]->vnodes.disk->journal->elsewhere;
-    for (uint32_t i = TORC_DISK_STREAM_WORKER + node->meeting.workers; i < TORC_DISK_STREAMS_MAX;
+        node->shared.kept_else = JOURNAL_DAMAGED;
+    for (uint32_t i = 0; i < node->shared.workers; i++)
+        node->shared.worker[i].elsewhere = node->worker[i]->vnodes.disk->journal->elsewhere;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER + node->shared.workers; i < TORC_DISK_STREAMS_MAX;
          i++)
         end_stream(restore, i);
     node->worker[0]->side->counters.disk_damaged = restore->report.damaged;

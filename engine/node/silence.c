@@ -17,13 +17,13 @@
 
 static void silence_probe(struct worker *worker, uint32_t link)
 {
-    struct vnode_letter letter;
-    if (!vnode_letter_open(&worker->vnodes, link, &letter))
+    struct vnode_datagram datagram;
+    if (!vnode_datagram_open(&worker->vnodes, link, &datagram))
         return;
-    const uint32_t bytes = wire_room(&letter.builder) / 8 * 8;
-    struct wire_frame *probe = wire_add(&letter.builder, WIRE_FRAME_PROBE, bytes);
+    const uint32_t bytes = wire_room(&datagram.builder) / 8 * 8;
+    struct wire_frame *probe = wire_add(&datagram.builder, WIRE_FRAME_PROBE, bytes);
     memset(probe + 1, 0, bytes - sizeof *probe);
-    vnode_letter_send(&worker->vnodes, &letter);
+    vnode_datagram_send(&worker->vnodes, &datagram);
 }
 
 /* How long has this link been silent, as the meeting has it? */
@@ -37,11 +37,11 @@ static uint32_t silence_look(struct worker *worker, uint32_t number)
         *silence = (struct worker_silence){.incarnation = incarnation,
             .acked = link->largest_acked,
             .peer_worker = link->peer_worker};
-        return MEETING_ANSWERS;
+        return SHARED_ANSWERS;
     }
     const uint64_t silent_ns = silence->looks++ * worker->silence_every_ns;
     silence_probe(worker, number);
-    return MEETING_ANSWERS + (uint32_t)((silent_ns + 999999) / 1000000);
+    return SHARED_ANSWERS + (uint32_t)((silent_ns + 999999) / 1000000);
 }
 
 void worker_listen(struct worker *worker)

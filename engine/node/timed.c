@@ -6,7 +6,7 @@
  */
 #include "engine/node/worker.h"
 
-#define TIMED_MOST_NS  10000000000u /* whoever waits longer is counted as that, and not followed */
+#define TIMED_MAX_NS   10000000000u /* whoever waits longer is counted as that, and not followed */
 #define TIMED_PAUSE_NS 1000000u
 
 static void timed_begin(struct worker *worker, uint64_t now_ns)
@@ -43,6 +43,6 @@ void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns)
     if (timed->vnode == CHAIN_NO_ITEM)
         return;
     uint64_t took_ns = now_ns - timed->logged_ns;
-    if (chains->chain[timed->vnode].committed >= timed->sequence || took_ns >= TIMED_MOST_NS)
+    if (chains->chain[timed->vnode].committed >= timed->sequence || took_ns >= TIMED_MAX_NS)
         timed_end(worker, took_ns);
 }

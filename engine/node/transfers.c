@@ -9,7 +9,7 @@
 
 void worker_read_bandwidth(struct worker *worker)
 {
-    worker->vnodes.join_bandwidth = __atomic_load_n(&worker->meeting->bandwidth, __ATOMIC_RELAXED);
+    worker->vnodes.join_bandwidth = __atomic_load_n(&worker->shared->bandwidth, __ATOMIC_RELAXED);
 }
 
 void worker_report_transfer(struct worker *worker, uint32_t vnode)
@@ -17,7 +17,7 @@ void worker_report_transfer(struct worker *worker, uint32_t vnode)
     const struct vnode_set *set = &worker->vnodes;
     const struct vnode_transfer now = vnode_transfer(set, vnode);
     const uint64_t now_ns = set->chains.now_ns, epoch = set->chains.chain[vnode].epoch;
-    struct meeting_transfer *report = &worker->transfer[vnode];
+    struct shared_transfer *report = &worker->transfer[vnode];
     struct torc_usage usage = {0};
     if (report->chain_epoch != epoch || report->mark != now.mark) {
         report->mark = now.mark;

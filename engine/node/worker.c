@@ -31,15 +31,15 @@ static uint16_t worker_self(const struct node_config *config)
 static uint32_t worker_slots(const struct node_config *config)
 {
     const struct ring *plan = config->plan;
-    if (config->vnodes_most > 0)
-        return config->vnodes_most;
+    if (config->vnodes_max > 0)
+        return config->vnodes_max;
     uint64_t workers = (uint64_t)plan->members * plan->member[worker_self(config)].workers;
     uint64_t share = ((uint64_t)plan->partitions * plan->class[0].replicas + workers - 1) / workers;
     uint64_t slots = 2 * share + WORKER_SLOTS_MORE;
     return slots < plan->partitions ? (uint32_t)slots : plan->partitions;
 }
 
-static uint16_t worker_workers_most(const struct ring *ring)
+static uint16_t worker_workers_max(const struct ring *ring)
 {
     uint16_t most = 1;
     for (uint16_t i = 0; i < ring->members; i++)
@@ -51,13 +51,13 @@ static uint16_t worker_workers_most(const struct ring *ring)
 static uint16_t worker_members(const struct node_config *config)
 {
     uint16_t members = config->plan->members;
-    return config->members_most > members ? config->members_most : members;
+    return config->members_max > members ? config->members_max : members;
 }
 
 static uint16_t worker_peer_workers(const struct node_config *config)
 {
-    uint16_t workers = worker_workers_most(config->plan);
-    return config->peer_workers_most > workers ? config->peer_workers_most : workers;
+    uint16_t workers = worker_workers_max(config->plan);
+    return config->peer_workers_max > workers ? config->peer_workers_max : workers;
 }
 
 /*
@@ -173,20 +173,20 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     struct worker scratch;
     struct worker *w = worker != NULL ? worker : &scratch;
     memset(w, 0, sizeof *w);
-    w->workers_most = worker_peer_workers(config);
+    w->workers_max = worker_peer_workers(config);
     w->members = worker_members(config);
-    w->links_most = links;
-    w->vnodes_most = vnodes;
+    w->links_max = links;
+    w->vnodes_max = vnodes;
     w->vnodes.vnode = ARENA_ARRAY(arena, struct vnode, vnodes);
     w->vnodes.limits = ARENA_ARRAY(arena, uint64_t, vnodes);
     w->vnodes.raised = ARENA_ARRAY(arena, uint64_t, vnodes);
     w->vnodes.by_place = ARENA_ARRAY(arena, uint32_t, places);
     w->seen_epoch = ARENA_ARRAY(arena, uint64_t, places);
-    w->link_by_peer = ARENA_ARRAY(arena, uint32_t, (size_t)w->members * w->workers_most);
-    w->number_by_peer = ARENA_ARRAY(arena, uint64_t, (size_t)w->members * w->workers_most);
+    w->link_by_peer = ARENA_ARRAY(arena, uint32_t, (size_t)w->members * w->workers_max);
+    w->number_by_peer = ARENA_ARRAY(arena, uint64_t, (size_t)w->members * w->workers_max);
     w->incarnations = ARENA_ARRAY(arena, uint64_t, w->members);
-    w->report = ARENA_ARRAY(arena, struct meeting_report, vnodes);
-    w->transfer = ARENA_ARRAY(arena, struct meeting_transfer, vnodes);
+    w->report = ARENA_ARRAY(arena, struct shared_report, vnodes);
+    w->transfer = ARENA_ARRAY(arena, struct shared_transfer, vnodes);
     w->silence = ARENA_ARRAY(arena, struct worker_silence, links);
     w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
     w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, 1 + WORKER_WAITS);
@@ -200,7 +200,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     size->sessions = worker_cut(arena, &mark);
     struct torc_service *service = worker_service(arena, config, vnodes);
     size->service = worker_cut(arena, &mark);
-    assembly_pool_init(&w->vnodes.chains.parts, arena, WORKER_ASSEMBLIES);
+    assembly_pool_init(&w->vnodes.chains.fragments, arena, WORKER_ASSEMBLIES);
     assembly_pool_init(&w->vnodes.requests, arena, WORKER_ASSEMBLIES);
     size->assemblies = worker_cut(arena, &mark);
     w->vnodes.chains.link = link_create(arena, links);
@@ -235,19 +235,19 @@ struct worker_sizes worker_sizes(const struct node_config *config, uint16_t numb
 }
 
 struct worker *worker_create(
-    struct arena *arena, const struct node_config *config, struct meeting *meeting, uint16_t number)
+    struct arena *arena, const struct node_config *config, struct shared *shared, uint16_t number)
 {
     struct worker *worker = worker_take(arena, config, number, NULL);
     if (worker == NULL)
         return NULL;
     struct chain_set *chains = &worker->vnodes.chains;
-    worker->meeting = meeting;
-    worker->side = &meeting->worker[number];
+    worker->shared = shared;
+    worker->side = &shared->worker[number];
     worker->incarnation = config->incarnation;
     worker->cluster = config->plan->cluster;
     worker->self_id = config->self;
     worker->number = number;
-    worker->credit = worker_credit(config, worker->links_most);
+    worker->credit = worker_credit(config, worker->links_max);
     worker->side->silent = worker->silent + worker->members;
     worker->side->silent_count = worker->members;
     worker->silence_every_ns = config->membership.data_away_ns / ISOLATION_LOOKS;
@@ -271,7 +271,7 @@ static void worker_send_for_control(struct worker *worker, struct torc_burst *bu
 {
     const struct mailbox_packet *packet;
     while (burst->tx_used < burst->tx_count &&
-           (packet = mailbox_peek(&worker->meeting->from_control)) != NULL) {
+           (packet = mailbox_peek(&worker->shared->from_control)) != NULL) {
         struct torc_tx *tx = &burst->tx[burst->tx_used];
         if (packet->bytes <= tx->capacity) {
             memcpy(tx->data, packet->data, packet->bytes);
@@ -280,7 +280,7 @@ static void worker_send_for_control(struct worker *worker, struct torc_burst *bu
             burst->tx_used++;
             COUNT(worker->side->counters.tx_packets);
         }
-        mailbox_pop(&worker->meeting->from_control, 1);
+        mailbox_pop(&worker->shared->from_control, 1);
     }
 }
 
@@ -315,7 +315,7 @@ static bool worker_quiet(const struct worker *worker)
 /* What the host tells people of the log, and what it told the log. */
 static void worker_tell_disk(const struct worker *worker)
 {
-    struct meeting_worker *side = worker->side;
+    struct shared_worker *side = worker->side;
     struct journal *journal = worker->vnodes.disk->journal;
     const uint64_t failed = journal->writer->failed << 32 | (uint32_t)journal->writer->error;
     if (failed >> 32 != side->disk_failed >> 32)
@@ -329,7 +329,7 @@ static void worker_tell_disk(const struct worker *worker)
 /* Somebody asked for snapshots of all that this node holds: old segments are free then. */
 static void worker_renew(struct worker *worker)
 {
-    const uint64_t wanted = __atomic_load_n(&worker->meeting->renew, __ATOMIC_RELAXED);
+    const uint64_t wanted = __atomic_load_n(&worker->shared->renew, __ATOMIC_RELAXED);
     __atomic_store_n(
         &worker->side->elsewhere, worker->vnodes.disk->journal->elsewhere, __ATOMIC_RELAXED);
     if (worker->renewing != wanted) {
@@ -353,7 +353,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
         worker_tell_disk(worker);
         worker_renew(worker);
     }
-    worker->vnodes.draining = __atomic_load_n(&worker->meeting->draining, __ATOMIC_RELAXED) != 0;
+    worker->vnodes.draining = __atomic_load_n(&worker->shared->draining, __ATOMIC_RELAXED) != 0;
     if (worker->vnodes.draining)
         __atomic_store_n(&worker->side->quiet, worker_quiet(worker), __ATOMIC_RELAXED);
 }
@@ -365,8 +365,8 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
 static void worker_read_lease(struct worker *worker, uint64_t clock_ns)
 {
     struct chain_set *chains = &worker->vnodes.chains;
-    struct meeting_lease lease;
-    if (meeting_lease_read(&worker->meeting->lease, &lease))
+    struct shared_lease lease;
+    if (shared_lease_read(&worker->shared->lease, &lease))
         worker->lease = lease;
     if (clock_ns < worker->clock_ns)
         worker->lease_void = worker->lease.serial;
@@ -380,13 +380,13 @@ static void worker_read_lease(struct worker *worker, uint64_t clock_ns)
 /* The time since 1970, for entries that heads create in this step. */
 static void worker_read_time(struct worker *worker, uint64_t clock_ns)
 {
-    const uint64_t wall_ns = __atomic_load_n(&worker->meeting->wall_ns, __ATOMIC_RELAXED);
+    const uint64_t wall_ns = __atomic_load_n(&worker->shared->wall_ns, __ATOMIC_RELAXED);
     worker->vnodes.time_ms = wall_ns == 0 ? 0 : (clock_ns + wall_ns) / 1000000;
 }
 
 static void worker_read_ring(struct worker *worker)
 {
-    worker->ring = ring_read(&worker->meeting->ring);
+    worker->ring = ring_read(&worker->shared->ring);
     worker->vnodes.ring = worker->ring;
     if (TORC_LIKELY(worker->ring == NULL || worker->ring->revision == worker->revision))
         return;
@@ -429,7 +429,7 @@ static void worker_write(struct worker *worker, struct torc_burst *burst)
 
 void worker_step(struct worker *worker, struct torc_burst *burst)
 {
-    uint64_t now_ns = steady_from(&worker->clock, burst->now_ns);
+    uint64_t now_ns = monotonic_from(&worker->clock, burst->now_ns);
     worker->vnodes.chains.now_ns = now_ns;
     worker->vnodes.chains.burst = burst;
     session_clock(worker->vnodes.sessions, now_ns);
@@ -460,5 +460,5 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
     chain_flush(&worker->vnodes.chains);
     outbox_end(&worker->vnodes.outbox);
     worker_time(worker, now_ns, burst->slept_ns);
-    burst->wake_ns = steady_to(&worker->clock, burst->wake_ns);
+    burst->wake_ns = monotonic_to(&worker->clock, burst->wake_ns);
 }

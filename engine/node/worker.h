@@ -14,10 +14,10 @@
 #ifndef NODE_WORKER_H
 #define NODE_WORKER_H
 
-#include "engine/base/steady.h"
+#include "engine/base/monotonic.h"
 #include "engine/node/node.h"
 #include "engine/replication/vnode.h"
-#include "engine/ring/meeting.h"
+#include "engine/ring/shared.h"
 
 #define WORKER_SCAN_NS     10000000u /* how often a few vnodes are looked after */
 #define WORKER_SCAN_VNODES 64u
@@ -42,38 +42,38 @@ struct worker_silence {
 
 struct worker {
     struct vnode_set vnodes;
-    struct meeting *meeting;
-    struct meeting_worker *side;
+    struct shared *shared;
+    struct shared_worker *side;
     const struct ring *ring; /* as read in this step */
     uint64_t revision;       /* of the ring that was adopted last */
     uint64_t epoch;          /* and its epoch */
     uint64_t incarnation;    /* of this node */
     uint64_t cluster;
     uint32_t self_id;
-    uint16_t number;       /* of this worker */
-    uint16_t members;      /* places for them */
-    uint16_t workers_most; /* workers of the member that has most */
-    uint32_t vnodes_most;  /* slots */
-    uint32_t links_most;
+    uint16_t number;      /* of this worker */
+    uint16_t members;     /* places for them */
+    uint16_t workers_max; /* workers of the member that has most */
+    uint32_t vnodes_max;  /* slots */
+    uint32_t links_max;
     uint32_t credit;          /* of a link */
     bool keeps_unneeded;      /* may have recovered vnodes whose chains serve without it */
     uint64_t *seen_epoch;     /* [places] chain epoch of the ring that was adopted; 0: none */
-    uint32_t *link_by_peer;   /* [members * workers_most] link, or WORKER_NO_LINK */
-    uint64_t *number_by_peer; /* [members * workers_most] next packet number where there is none */
+    uint32_t *link_by_peer;   /* [members * workers_max] link, or WORKER_NO_LINK */
+    uint64_t *number_by_peer; /* [members * workers_max] next packet number where there is none */
     uint64_t *incarnations;   /* [members] as bound */
-    struct meeting_report *report;     /* [vnodes_most] */
-    struct meeting_transfer *transfer; /* [vnodes_most] */
-    struct meeting_lease lease;        /* as last read */
-    uint64_t lease_void;               /* serial of one that a clock which went back ended */
-    uint64_t clock_ns;                 /* the host's, as last read */
+    struct shared_report *report;     /* [vnodes_max] */
+    struct shared_transfer *transfer; /* [vnodes_max] */
+    struct shared_lease lease;        /* as last read */
+    uint64_t lease_void;              /* serial of one that a clock which went back ended */
+    uint64_t clock_ns;                /* the host's, as last read */
     struct chain_outlet outlet;
-    struct steady clock;
+    struct monotonic clock;
     struct worker_timed timed;
     uint64_t loop_ns;  /* when the last loop began */
     uint64_t renewing; /* the last request for snapshots (meeting.renew) that was begun */
     uint64_t next_scan_ns;
-    struct worker_silence *silence; /* [links_most] */
-    uint32_t *silent;               /* [members] being made for meeting_worker.silent */
+    struct worker_silence *silence; /* [links_max] */
+    uint32_t *silent;               /* [members] being made for shared_worker.silent */
     uint64_t silence_ns;            /* the next look */
     uint64_t silence_every_ns;
     /* Links of the chain that is being adopted: it does not name them yet. */
@@ -83,8 +83,8 @@ struct worker {
 };
 
 /* A worker and all it owns, cut from the arena (NULL when that only counts). */
-struct worker *worker_create(struct arena *arena, const struct node_config *config,
-    struct meeting *meeting, uint16_t number);
+struct worker *worker_create(
+    struct arena *arena, const struct node_config *config, struct shared *shared, uint16_t number);
 
 /* Bytes of one worker's parts, for node_memory_bytes. */
 struct worker_sizes {

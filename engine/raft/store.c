@@ -8,7 +8,7 @@
 #include "engine/raft/internal.h"
 #include "engine/raft/store_internal.h"
 
-#define STORE_PIECE_LEAST 4096u /* a batch with less space than this for a piece is closed */
+#define STORE_PIECE_MIN   4096u /* a batch with less space than this for a piece is closed */
 #define STORE_STATE_BYTES ((uint32_t)(sizeof(struct disk_record) + sizeof(struct raft_store_state)))
 /* Raft counts an entry's payload and a struct raft_entry. Here an entry takes up to 47 bytes more.
  */
@@ -169,7 +169,7 @@ static void store_put_piece(struct raft_store *store, struct store_job *job)
 static bool store_put_pieces(struct raft_store *store, struct store_job *job)
 {
     while (job->image_offset < job->image.bytes) {
-        if (!store_open(store, STORE_PIECE_LEAST))
+        if (!store_open(store, STORE_PIECE_MIN))
             return false;
         store_put_piece(store, job);
     }
@@ -248,7 +248,7 @@ static bool store_put(struct raft_store *store, struct store_job *job)
     return true;
 }
 
-void raft_store_vouch(struct raft_store *store)
+void raft_store_confirm(struct raft_store *store)
 {
     disk_writer_turn(store->writer);
     store->vouch = true;
@@ -259,7 +259,7 @@ void raft_store_doubt(struct raft_store *store)
     TORC_ASSERT(store->recovery.pass == STORE_READY);
     store->proven = disk_writer_batch(store->writer);
     store->first_synced = 0;
-    raft_store_vouch(store);
+    raft_store_confirm(store);
 }
 
 bool raft_store_proven(const struct raft_store *store)

@@ -94,7 +94,7 @@ void raft_store_persist(
 
 /* A batch with term and vote alone is written next, in a new segment, which vouches for all before
  * it. */
-void raft_store_vouch(struct raft_store *store);
+void raft_store_confirm(struct raft_store *store);
 
 /*
  * After recovery: perhaps not all copies of the log have what was read last. The same is written,

@@ -53,10 +53,10 @@ enum chain_special {
 
 /* Frames to be sent besides entries and usual commit indexes: bits of chain.due. */
 enum chain_due {
-    CHAIN_DUE_SYNC = 1,   /* down */
-    CHAIN_DUE_TOLD = 2,   /* down, to a joiner: the commit number */
-    CHAIN_DUE_SYNCED = 1, /* up */
-    CHAIN_DUE_NUMBER = 2, /* up: the commit number, or a joiner's acknowledgement */
+    CHAIN_DUE_SYNC = 1,      /* down */
+    CHAIN_DUE_ADVERTISE = 2, /* down, to a joiner: the commit number */
+    CHAIN_DUE_SYNCED = 1,    /* up */
+    CHAIN_DUE_NUMBER = 2,    /* up: the commit number, or a joiner's acknowledgement */
 };
 
 /* Why a head takes no writes: bits of chain.refuses. */
@@ -76,7 +76,7 @@ struct chain {
     uint64_t epoch;           /* chain epoch */
     uint64_t committed;       /* commit index, as far as it is known here */
     uint64_t sent;            /* all up to it was sent to the successor at least once */
-    uint64_t mark_epoch;      /* of the newest mark: that of the last entry */
+    uint64_t last_epoch;      /* of the newest mark: that of the last entry */
     uint32_t link[2];         /* to the successor (CHAIN_DOWN), to the predecessor (CHAIN_UP) */
     uint32_t pending_next[2]; /* next item in the link's list of those with something to send */
     uint16_t class;
@@ -109,10 +109,10 @@ static_assert(sizeof(struct chain) == 128, "two cache lines");
 static_assert(PARK_NONE == 0, "in chain.unusual");
 
 /* What a vnode needs only when its chain changes, or something went wrong. */
-struct chain_live {
+struct chain_cold {
     uint64_t begun; /* epoch at which the chain began empty */
     uint64_t base;  /* what this member held at the change (rule 5) */
-    struct chain_marks marks;
+    struct epoch_history marks;
     /* of a tail with a joiner; the joiner has `serial` and `agreed` too */
     uint64_t serial; /* of the agreement */
     uint64_t joined; /* the joiner has all up to it */
@@ -122,21 +122,22 @@ struct chain_live {
     bool reported;   /* as caught up */
     uint8_t held;    /* enum transfer_why: why this side did not go on when it tried last */
     /* of a joiner */
-    bool whole;    /* its state is all up to a number: it acknowledges, and applies */
-    uint64_t told; /* the tail's commit number */
+    bool whole;          /* its state is all up to a number: it acknowledges, and applies */
+    uint64_t advertised; /* the tail's commit number */
     /* where durability is disk: durable.c */
     uint64_t written; /* entries up to it were given to the disk: the log keeps the rest */
     uint64_t stored;  /* all up to it is on this member's disk; 0 until that is known */
-    uint64_t vouched; /* and on those of all before it, as its predecessor said in this epoch */
-    bool durable;     /* what is on this disk is whole: `stored` counts */
-    bool unwritten;   /* is in the set's list of those with entries for the disk */
-    bool saying;      /* is in its link's list of those with a word on that for the successor */
-    uint32_t unwritten_next, saying_next;
+    uint64_t
+        upstream_durable; /* and on those of all before it, as its predecessor said in this epoch */
+    bool durable;         /* what is on this disk is whole: `stored` counts */
+    bool unwritten;       /* is in the set's list of those with entries for the disk */
+    bool stored_due;      /* is in its link's list of those with a word on that for the successor */
+    uint32_t unwritten_next, stored_due_next;
     /* of all */
     bool timed; /* is in the set's list of those that repeat SYNC */
     uint32_t timed_next;
-    uint16_t parts_sent; /* of entry sent + 1, when it is large */
-    bool stalled;        /* is in the set's list of those whose next entry waits for log memory */
+    uint16_t fragments_sent; /* of entry sent + 1, when it is large */
+    bool stalled; /* is in the set's list of those whose next entry waits for log memory */
     uint32_t stalled_next;
     uint64_t scan_awaited; /* the entry whose commit was awaited when chain_scan last looked, */
     uint64_t scan_ns;      /* and since when it has been that one */
@@ -145,7 +146,7 @@ struct chain_live {
 /* All chains of a worker and what they share. */
 struct chain_set {
     struct chain *chain;     /* [vnodes] */
-    struct chain_live *live; /* [vnodes] */
+    struct chain_cold *cold; /* [vnodes] */
     uint32_t vnodes;
     struct log_stream *log;
     struct link *link; /* [links] */
@@ -153,7 +154,7 @@ struct chain_set {
     uint32_t active;  /* first link with something to do; CHAIN_NO_LINK */
     uint32_t stalled; /* first stalled vnode */
     struct park park;
-    struct assembly_pool parts; /* large entries coming down the chain */
+    struct assembly_pool fragments; /* large entries coming down the chain */
     struct counters *counters;
     uint32_t created; /* whose head made the newest entry; CHAIN_NO_ITEM: none in this step */
     uint64_t now_ns;  /* of this step */
@@ -236,7 +237,7 @@ static inline bool chain_is_open(const struct chain *chain)
 /* True if all entries that this member had at the last change are committed (rule 5). */
 static inline bool chain_is_settled(const struct chain_set *set, uint32_t vnode)
 {
-    return set->chain[vnode].committed >= set->live[vnode].base;
+    return set->chain[vnode].committed >= set->cold[vnode].base;
 }
 
 /* Commits what the tail may commit now. Call it also when the lease returns. */
@@ -268,7 +269,7 @@ void chain_join_drop(struct chain_set *set, uint32_t vnode, uint64_t serial, uin
  * Call it when the snapshot is complete. `before` is the epoch history of the entries that it
  * includes.
  */
-void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct chain_marks *before);
+void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct epoch_history *before);
 
 /* ---- durable.c: durability disk (rule 4) ---- */
 
@@ -284,7 +285,7 @@ void chain_is_not_stored(struct chain_set *set, uint32_t vnode);
  * add the entries in order. -TORC_ENOMEM: no memory is free.
  */
 void chain_restore_begin(
-    struct chain_set *set, uint32_t vnode, uint64_t number, const struct chain_marks *marks);
+    struct chain_set *set, uint32_t vnode, uint64_t number, const struct epoch_history *marks);
 int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire_entry *entry);
 void chain_restore_cut(struct chain_set *set, uint32_t vnode, uint64_t number);
 
@@ -298,8 +299,8 @@ enum chain_result {
 
 enum chain_result chain_forward(
     struct chain_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry);
-enum chain_result chain_forward_part(
-    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_forward_part *part);
+enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, uint32_t from,
+    const struct wire_forward_fragment *fragment);
 /* A COMMITTED speaks of several vnodes: one call for each. */
 void chain_committed(struct chain_set *set, struct chain *chain, uint32_t from, uint64_t sequence);
 enum chain_result chain_sync(
@@ -328,11 +329,11 @@ uint32_t chain_retry(struct chain_set *set, uint32_t vnode);
 void chain_scan(struct chain_set *set, uint32_t vnode);
 
 /*
- * Drops incomplete large entries that got no fragment for CHAIN_PART_IDLE_NS. Their sender is gone,
- * or repeats them after CHAIN_STUCK_NS. Call it now and then.
+ * Drops incomplete large entries that got no fragment for CHAIN_FRAGMENT_IDLE_NS. Their sender is
+ * gone, or repeats them after CHAIN_STUCK_NS. Call it now and then.
  */
-#define CHAIN_PART_IDLE_NS 5000000000u
-void chain_scan_parts(struct chain_set *set);
+#define CHAIN_FRAGMENT_IDLE_NS 5000000000u
+void chain_scan_fragments(struct chain_set *set);
 
 /* ---- send.c ---- */
 

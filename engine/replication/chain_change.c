@@ -12,14 +12,15 @@
 #include "engine/replication/chain.h"
 #include "engine/replication/chain_internal.h"
 
-__attribute__((noinline)) void chain_mark(struct chain_set *set, uint32_t vnode, uint64_t epoch)
+__attribute__((noinline)) void chain_note_epoch(
+    struct chain_set *set, uint32_t vnode, uint64_t epoch)
 {
-    if (epoch < set->chain[vnode].mark_epoch) {
+    if (epoch < set->chain[vnode].last_epoch) {
         COUNT(set->counters->drop_misplaced_entry); /* no correct head creates such an entry */
         return;
     }
-    set->chain[vnode].mark_epoch = epoch;
-    marks_note(&set->live[vnode].marks, epoch, log_last(set->log, vnode));
+    set->chain[vnode].last_epoch = epoch;
+    history_note(&set->cold[vnode].marks, epoch, log_last(set->log, vnode));
 }
 
 void chain_say(
@@ -34,18 +35,18 @@ uint64_t chain_passed(const struct chain_set *set, uint32_t vnode)
     const struct chain *chain = &set->chain[vnode];
     /* a full member behind this one has all that is committed */
     return TORC_LIKELY((chain->special & CHAIN_JOINED) == 0) ? chain->committed
-                                                             : set->live[vnode].joined;
+                                                             : set->cold[vnode].joined;
 }
 
 uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
-    const struct chain_live *live = &set->live[vnode];
+    const struct chain_cold *cold = &set->cold[vnode];
     uint64_t number = chain->committed;
     if (TORC_LIKELY((chain->special & (CHAIN_JOINED | CHAIN_DISK)) == 0))
         return number;
-    if ((chain->special & CHAIN_JOINED) != 0 && live->agreed && live->joined < number)
-        number = live->joined;
+    if ((chain->special & CHAIN_JOINED) != 0 && cold->agreed && cold->joined < number)
+        number = cold->joined;
     return (chain->special & CHAIN_DISK) != 0 ? chain_spares(set, vnode, number) : number;
 }
 
@@ -53,7 +54,7 @@ void chain_set_create(struct chain_set *set, struct arena *arena, uint64_t log_b
     uint32_t vnodes, uint32_t window)
 {
     set->chain = ARENA_ARRAY(arena, struct chain, vnodes);
-    set->live = ARENA_ARRAY(arena, struct chain_live, vnodes);
+    set->cold = ARENA_ARRAY(arena, struct chain_cold, vnodes);
     set->log = log_create(arena, log_bytes, vnodes, window,
         set->chain != NULL ? &set->chain->log : NULL, sizeof *set->chain);
 }
@@ -61,7 +62,7 @@ void chain_set_create(struct chain_set *set, struct arena *arena, uint64_t log_b
 void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t partition)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     *chain = (struct chain){.class = class,
         .partition = partition,
         .vnode = (uint16_t)vnode,
@@ -70,19 +71,19 @@ void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t 
         .pending_next = {CHAIN_NO_ITEM, CHAIN_NO_ITEM},
         .log = chain->log};
     chain_set_position(chain, 0, 1, 1);
-    live->marks.count = 0;
-    live->parts_sent = 0;
-    live->scan_awaited = CHAIN_NOTHING_AWAITED;
+    cold->marks.count = 0;
+    cold->fragments_sent = 0;
+    cold->scan_awaited = CHAIN_NOTHING_AWAITED;
 }
 
 /* ---- the change ---- */
 
-static void chain_drop_parts(struct chain_set *set, uint32_t vnode)
+static void chain_drop_fragments(struct chain_set *set, uint32_t vnode)
 {
-    for (uint32_t i = 0; i < set->parts.count && set->parts.used > 0; i++) {
-        struct assembly *assembly = &set->parts.assembly[i];
+    for (uint32_t i = 0; i < set->fragments.count && set->fragments.used > 0; i++) {
+        struct assembly *assembly = &set->fragments.assembly[i];
         if (assembly->used && assembly->name.vnode == vnode)
-            assembly_end(&set->parts, assembly);
+            assembly_end(&set->fragments, assembly);
     }
 }
 
@@ -91,7 +92,7 @@ void chain_drop_waiting(struct chain_set *set, uint32_t vnode)
     struct chain *chain = &set->chain[vnode];
     while (chain->parked != PARK_NONE)
         park_drop_first(&set->park, &chain->parked);
-    chain_drop_parts(set, vnode);
+    chain_drop_fragments(set, vnode);
 }
 
 /* Drops what this member sent to its neighbours, or received from them, in the old chain epoch. The
@@ -99,15 +100,15 @@ void chain_drop_waiting(struct chain_set *set, uint32_t vnode)
 static void chain_forget(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     chain_unpend(set, vnode);
     chain_drop_waiting(set, vnode);
     chain->generation++;
-    live->parts_sent = 0;
+    cold->fragments_sent = 0;
     chain->due[CHAIN_UP] = chain->due[CHAIN_DOWN] = 0;
-    live->serial = live->joined = live->told = live->vouched = 0;
-    live->agreed = live->heard = live->counted = live->reported = live->whole = false;
-    live->held = 0;
+    cold->serial = cold->joined = cold->advertised = cold->upstream_durable = 0;
+    cold->agreed = cold->heard = cold->counted = cold->reported = cold->whole = false;
+    cold->held = 0;
 }
 
 static uint8_t chain_special_of(const struct chain *chain, const struct chain_place *place)
@@ -127,10 +128,10 @@ static uint8_t chain_special_of(const struct chain *chain, const struct chain_pl
 
 static void chain_time(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->live[vnode];
-    if (!live->timed) {
-        live->timed = true;
-        live->timed_next = set->timed;
+    struct chain_cold *cold = &set->cold[vnode];
+    if (!cold->timed) {
+        cold->timed = true;
+        cold->timed_next = set->timed;
         set->timed = vnode;
     }
     set->sync_ns = CHAIN_SYNC_FIRST_NS;
@@ -141,7 +142,7 @@ static void chain_time(struct chain_set *set, uint32_t vnode)
 void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_place *place)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT(place->epoch > chain->epoch);
     chain_forget(set, vnode);
     chain->special = chain_special_of(chain, place);
@@ -151,8 +152,8 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     chain->link[CHAIN_UP] = place->link[CHAIN_UP];
     chain->link[CHAIN_DOWN] = place->link[CHAIN_DOWN];
     chain->sent = chain->committed;
-    live->begun = place->begun;
-    live->base = log_last(set->log, vnode);
+    cold->begun = place->begun;
+    cold->base = log_last(set->log, vnode);
     if ((chain->special & CHAIN_UNSYNCED) != 0) {
         chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
         chain_time(set, vnode);
@@ -179,15 +180,15 @@ void chain_timers(struct chain_set *set)
     set->sync_ns = 2 * set->sync_ns < CHAIN_SYNC_NS ? 2 * set->sync_ns : CHAIN_SYNC_NS;
     while (*place != CHAIN_NO_ITEM) {
         uint32_t vnode = *place;
-        struct chain_live *live = &set->live[vnode];
+        struct chain_cold *cold = &set->cold[vnode];
         if ((set->chain[vnode].special & CHAIN_UNSYNCED) == 0) {
-            *place = live->timed_next;
-            live->timed = false;
+            *place = cold->timed_next;
+            cold->timed = false;
             continue;
         }
         chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
         set->timed_ns = set->now_ns + set->sync_ns;
-        place = &live->timed_next;
+        place = &cold->timed_next;
     }
 }
 
@@ -207,8 +208,8 @@ enum chain_result chain_sync(
     chain_say(set, vnode, CHAIN_UP, CHAIN_DUE_SYNCED);
     if (sync->committed > chain->committed) {
         chain->committed = sync->committed;
-        if ((chain->special & CHAIN_JOINED) != 0 && set->live[vnode].agreed)
-            chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_TOLD);
+        if ((chain->special & CHAIN_JOINED) != 0 && set->cold[vnode].agreed)
+            chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
     }
     chain_commit(set, vnode);
     return CHAIN_TAKEN;
@@ -232,6 +233,6 @@ enum chain_result chain_synced(
     if (chain->sent < log_last(set->log, vnode))
         chain_pend(set, vnode, CHAIN_DOWN);
     if ((chain->special & CHAIN_DISK) != 0)
-        chain_saying(set, vnode);
+        chain_stored_due(set, vnode);
     return CHAIN_TAKEN;
 }

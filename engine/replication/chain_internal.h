@@ -13,7 +13,7 @@
 void chain_appended_special(struct chain_set *set, uint32_t vnode);
 
 /* Notes the first entry of another epoch than those before. */
-void chain_mark(struct chain_set *set, uint32_t vnode, uint64_t epoch);
+void chain_note_epoch(struct chain_set *set, uint32_t vnode, uint64_t epoch);
 
 /* True if the log has memory, and the vnode's window a place, for an entry of so many bytes. */
 static inline __attribute__((always_inline)) bool chain_has_room(
@@ -34,8 +34,8 @@ static inline void chain_commit_last(struct chain_set *set, struct chain *chain)
 static inline __attribute__((always_inline)) void chain_appended(
     struct chain_set *set, struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
 {
-    if (TORC_UNLIKELY(entry->epoch != chain->mark_epoch))
-        chain_mark(set, chain->vnode, entry->epoch);
+    if (TORC_UNLIKELY(entry->epoch != chain->last_epoch))
+        chain_note_epoch(set, chain->vnode, entry->epoch);
     if (TORC_UNLIKELY(chain->special != 0)) {
         chain_appended_special(set, chain->vnode);
         return;
@@ -68,7 +68,7 @@ static inline bool chain_has(const struct chain *chain, const struct wire_entry 
 /* True if entries may wait for earlier ones: parked, or in fragments. */
 static inline bool chain_waits(const struct chain_set *set, const struct chain *chain)
 {
-    return TORC_UNLIKELY((chain->parked | set->parts.used) != 0);
+    return TORC_UNLIKELY((chain->parked | set->fragments.used) != 0);
 }
 
 /* out_of_order.c: keeps an entry that came early; appends what follows the log without a gap. */
@@ -79,7 +79,7 @@ void chain_append_waiting(struct chain_set *set, uint32_t vnode);
 /* False for a joiner that has not agreed with the tail yet on what it has. */
 static inline bool chain_takes(const struct chain_set *set, const struct chain *chain)
 {
-    return TORC_LIKELY((chain->special & CHAIN_JOINER) == 0) || set->live[chain->vnode].agreed;
+    return TORC_LIKELY((chain->special & CHAIN_JOINER) == 0) || set->cold[chain->vnode].agreed;
 }
 
 /* Something is due in that direction. */
@@ -98,7 +98,7 @@ static inline bool chain_sends(const struct chain_set *set, uint32_t vnode)
     uint8_t special = set->chain[vnode].special;
     if (TORC_LIKELY((special & (CHAIN_UNSYNCED | CHAIN_JOINED)) == 0))
         return true;
-    return (special & CHAIN_UNSYNCED) == 0 && set->live[vnode].agreed;
+    return (special & CHAIN_UNSYNCED) == 0 && set->cold[vnode].agreed;
 }
 
 /* Did the frame come from the neighbour in that direction? Counts it if not. */
@@ -119,9 +119,9 @@ uint64_t chain_stored_here(const struct chain_set *set, uint32_t vnode);
 uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t number);
 
 /* The vnode has a word on that for its successor; not any more; nobody of that link has. */
-void chain_saying(struct chain_set *set, uint32_t vnode);
-void chain_unsay(struct chain_set *set, uint32_t vnode);
-void chain_unsay_link(struct chain_set *set, uint32_t link);
+void chain_stored_due(struct chain_set *set, uint32_t vnode);
+void chain_stored_cancel(struct chain_set *set, uint32_t vnode);
+void chain_stored_cancel_link(struct chain_set *set, uint32_t link);
 
 /* Drops entries that wait to be appended. */
 void chain_drop_waiting(struct chain_set *set, uint32_t vnode);

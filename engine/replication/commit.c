@@ -12,15 +12,15 @@
 static uint64_t chain_may_commit(const struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
-    const struct chain_live *live = &set->live[vnode];
+    const struct chain_cold *cold = &set->cold[vnode];
     uint64_t last = log_last(set->log, vnode);
     if ((chain->special & CHAIN_DISK) != 0 && chain_stored_here(set, vnode) < last)
         last = chain_stored_here(set, vnode);
     if ((!chain_is_open(chain) && !MUTANT(gate_open)) ||
         ((chain->special & CHAIN_LEASED) != 0 && !set->lease))
         return chain->committed;
-    if (live->counted && live->joined < last && !MUTANT(joiner_not_counted))
-        return live
+    if (cold->counted && cold->joined < last && !MUTANT(joiner_not_counted))
+        return cold
             ->joined; /* a joiner that may be promoted must have all that is committed (rule 8) */
     return last;
 }
@@ -36,8 +36,8 @@ void chain_commit(struct chain_set *set, uint32_t vnode)
     chain->committed = committed;
     if (!chain_is_head(chain))
         chain_pend(set, vnode, CHAIN_UP);
-    if (set->live[vnode].agreed && (chain->special & CHAIN_JOINED) != 0)
-        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_TOLD);
+    if (set->cold[vnode].agreed && (chain->special & CHAIN_JOINED) != 0)
+        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
 }
 
 __attribute__((noinline)) void chain_appended_special(struct chain_set *set, uint32_t vnode)
@@ -46,7 +46,7 @@ __attribute__((noinline)) void chain_appended_special(struct chain_set *set, uin
     if ((chain->special & CHAIN_DISK) != 0)
         chain_unwritten(set, vnode);
     if ((chain->special & CHAIN_JOINER) != 0) {
-        if ((set->live[vnode].whole || MUTANT(ack_unwhole)) && (chain->special & CHAIN_DISK) == 0)
+        if ((set->cold[vnode].whole || MUTANT(ack_unwhole)) && (chain->special & CHAIN_DISK) == 0)
             chain_pend(set, vnode, CHAIN_UP);
         chain_join_commit(set, vnode);
         return;

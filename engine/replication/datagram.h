@@ -10,7 +10,7 @@
 
 #include "engine/replication/vnode.h"
 
-struct vnode_letter {
+struct vnode_datagram {
     struct wire_builder builder;
     struct torc_tx *tx;
     struct link *link;
@@ -18,12 +18,12 @@ struct vnode_letter {
 
 /* An empty packet to the peer of a link; frames are the caller's. False, counted: no send buffer.
  */
-bool vnode_letter_open(struct vnode_set *set, uint32_t link, struct vnode_letter *letter);
+bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram);
 
 /* One with a frame of the vnode, its head filled in. NULL: no link, or as above. */
-void *vnode_letter_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
-    enum wire_frame_type type, uint32_t bytes, struct vnode_letter *letter);
+void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
+    enum wire_frame_type type, uint32_t bytes, struct vnode_datagram *datagram);
 
-void vnode_letter_send(struct vnode_set *set, struct vnode_letter *letter);
+void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram);
 
 #endif

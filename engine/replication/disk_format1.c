@@ -72,7 +72,7 @@ const struct wire_entry *former_entry_read(
 }
 
 int former_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number,
-    const struct journal_piece *piece, uint32_t bytes, struct chain_marks *marks)
+    const struct journal_piece *piece, uint32_t bytes, struct epoch_history *marks)
 {
     const struct torc_service_ops *ops = set->service->ops;
     const void *records = piece + 1;

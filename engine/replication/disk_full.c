@@ -16,12 +16,12 @@
 
 static void full_say(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode_letter letter;
+    struct vnode_datagram datagram;
     const uint32_t up = set->chains.chain[vnode].link[CHAIN_UP];
-    if (MUTANT(full_disk_unsaid) || vnode_letter_start(set, vnode, up, WIRE_FRAME_DISK_FULL,
-                                        sizeof(struct wire_frame), &letter) == NULL)
+    if (MUTANT(full_disk_unsaid) || vnode_datagram_start(set, vnode, up, WIRE_FRAME_DISK_FULL,
+                                        sizeof(struct wire_frame), &datagram) == NULL)
         return;
-    vnode_letter_send(set, &letter);
+    vnode_datagram_send(set, &datagram);
 }
 
 enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_t from)
@@ -32,7 +32,7 @@ enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_
         return CHAIN_TAKEN;
     }
     if (!set->vnode[vnode].durable ||
-        ((chain->special & CHAIN_JOINED) != 0 && !set->chains.live[vnode].counted))
+        ((chain->special & CHAIN_JOINED) != 0 && !set->chains.cold[vnode].counted))
         return CHAIN_TAKEN; /* no commit waits for that joiner yet */
     if (!chain_is_head(chain)) {
         full_say(set, vnode);

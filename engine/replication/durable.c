@@ -18,71 +18,71 @@
 
 void chain_unwritten(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->live[vnode];
-    if (live->unwritten)
+    struct chain_cold *cold = &set->cold[vnode];
+    if (cold->unwritten)
         return;
-    live->unwritten = true;
-    live->unwritten_next = set->unwritten;
+    cold->unwritten = true;
+    cold->unwritten_next = set->unwritten;
     set->unwritten = vnode;
 }
 
 uint64_t chain_stored_here(const struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
-    const struct chain_live *live = &set->live[vnode];
-    const uint64_t own = MUTANT(unsynced_vouched) ? log_last(set->log, vnode) : live->stored;
+    const struct chain_cold *cold = &set->cold[vnode];
+    const uint64_t own = MUTANT(unsynced_vouched) ? log_last(set->log, vnode) : cold->stored;
     if (chain_is_head(chain) || MUTANT(predecessor_unsynced))
         return own;
-    return live->vouched < own ? live->vouched : own;
+    return cold->upstream_durable < own ? cold->upstream_durable : own;
 }
 
 uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t number)
 {
     const struct log_stream *log = set->log;
     const uint64_t kept = (log->mask + 1) / CHAIN_KEPT;
-    const uint64_t written = set->live[vnode].written;
-    if (log_roomy(log) && !set->live[vnode].agreed) /* a joiner needs the whole window */
+    const uint64_t written = set->cold[vnode].written;
+    if (log_roomy(log) && !set->cold[vnode].agreed) /* a joiner needs the whole window */
         number = number > kept ? number - kept : 0;
     return written < number && !MUTANT(released_unwritten) ? written : number;
 }
 
 /* ---- STORED frames ---- */
 
-void chain_saying(struct chain_set *set, uint32_t vnode)
+void chain_stored_due(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     const uint32_t number = set->chain[vnode].link[CHAIN_DOWN];
     struct link *link = &set->link[number];
-    if (live->saying)
+    if (cold->stored_due)
         return;
-    live->saying = true;
-    live->saying_next =
-        (link->pending_classes & LINK_SAYING) != 0 ? link->saying_first : CHAIN_NO_ITEM;
-    link->saying_first = vnode;
-    link->pending_classes |= LINK_SAYING;
+    cold->stored_due = true;
+    cold->stored_due_next =
+        (link->pending_classes & LINK_STORED_DUE) != 0 ? link->stored_due_first : CHAIN_NO_ITEM;
+    link->stored_due_first = vnode;
+    link->pending_classes |= LINK_STORED_DUE;
     chain_activate(set, number);
 }
 
-void chain_unsay(struct chain_set *set, uint32_t vnode)
+void chain_stored_cancel(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->live[vnode];
-    if (!live->saying)
+    struct chain_cold *cold = &set->cold[vnode];
+    if (!cold->stored_due)
         return;
     struct link *link = &set->link[set->chain[vnode].link[CHAIN_DOWN]];
-    uint32_t *place = &link->saying_first;
+    uint32_t *place = &link->stored_due_first;
     while (*place != vnode)
-        place = &set->live[*place].saying_next;
-    *place = live->saying_next;
-    live->saying = false;
-    if (link->saying_first == CHAIN_NO_ITEM)
-        link->pending_classes &= ~LINK_SAYING;
+        place = &set->cold[*place].stored_due_next;
+    *place = cold->stored_due_next;
+    cold->stored_due = false;
+    if (link->stored_due_first == CHAIN_NO_ITEM)
+        link->pending_classes &= ~LINK_STORED_DUE;
 }
 
-void chain_unsay_link(struct chain_set *set, uint32_t number)
+void chain_stored_cancel_link(struct chain_set *set, uint32_t number)
 {
     struct link *link = &set->link[number];
-    while ((link->pending_classes & LINK_SAYING) != 0)
-        chain_unsay(set, link->saying_first);
+    while ((link->pending_classes & LINK_STORED_DUE) != 0)
+        chain_stored_cancel(set, link->stored_due_first);
 }
 
 /* The number that this member and all before it have synced may have grown. */
@@ -91,21 +91,21 @@ static void chain_stored_say(struct chain_set *set, uint32_t vnode)
     const struct chain *chain = &set->chain[vnode];
     const uint8_t silent = CHAIN_UNSYNCED | CHAIN_JOINED | CHAIN_JOINER | CHAIN_CLOSED;
     if (chain->link[CHAIN_DOWN] != CHAIN_NO_LINK && (chain->special & silent) == 0)
-        chain_saying(set, vnode);
+        chain_stored_due(set, vnode);
     chain_commit(set, vnode);
 }
 
 void chain_is_stored(struct chain_set *set, uint32_t vnode, uint64_t number)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT(number <= log_last(set->log, vnode));
-    live->durable = true;
-    live->stored = number;
+    cold->durable = true;
+    cold->stored = number;
     if ((chain->special & CHAIN_CLOSED) != 0)
         return;
     if ((chain->special & CHAIN_JOINER) != 0) {
-        if (live->whole)
+        if (cold->whole)
             chain_pend(set, vnode, CHAIN_UP);
         return;
     }
@@ -114,20 +114,20 @@ void chain_is_stored(struct chain_set *set, uint32_t vnode, uint64_t number)
 
 void chain_is_not_stored(struct chain_set *set, uint32_t vnode)
 {
-    set->live[vnode].durable = false;
-    set->live[vnode].stored = 0;
+    set->cold[vnode].durable = false;
+    set->cold[vnode].stored = 0;
 }
 
 enum chain_result chain_stored(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_stored *stored)
 {
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     if ((set->chain[vnode].special & CHAIN_JOINER) != 0 ||
         !chain_from(set, &set->chain[vnode], from, CHAIN_UP))
         return CHAIN_TAKEN;
-    if (stored->sequence <= live->vouched)
+    if (stored->sequence <= cold->upstream_durable)
         return CHAIN_TAKEN; /* a repetition */
-    live->vouched = stored->sequence;
+    cold->upstream_durable = stored->sequence;
     chain_stored_say(set, vnode);
     return CHAIN_TAKEN;
 }
@@ -135,13 +135,13 @@ enum chain_result chain_stored(
 /* ---- at start ---- */
 
 void chain_restore_begin(
-    struct chain_set *set, uint32_t vnode, uint64_t number, const struct chain_marks *marks)
+    struct chain_set *set, uint32_t vnode, uint64_t number, const struct epoch_history *marks)
 {
     struct chain *chain = &set->chain[vnode];
     log_begin(set->log, vnode, number);
     chain->committed = chain->sent = number;
-    set->live[vnode].marks = *marks;
-    chain->mark_epoch = marks_newest(marks);
+    set->cold[vnode].marks = *marks;
+    chain->last_epoch = history_newest(marks);
 }
 
 int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire_entry *entry)
@@ -151,14 +151,14 @@ int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire
     if (log_window_full(set->log, &chain->log) || !log_room(set->log, bytes, 0))
         return -TORC_ENOMEM;
     memcpy(log_append(set->log, &chain->log, chain->vnode, bytes), entry, bytes);
-    if (entry->epoch != chain->mark_epoch)
-        chain_mark(set, vnode, entry->epoch);
+    if (entry->epoch != chain->last_epoch)
+        chain_note_epoch(set, vnode, entry->epoch);
     return 0;
 }
 
 void chain_restore_cut(struct chain_set *set, uint32_t vnode, uint64_t number)
 {
     log_cut(set->log, vnode, number);
-    marks_cut(&set->live[vnode].marks, number);
-    set->chain[vnode].mark_epoch = marks_newest(&set->live[vnode].marks);
+    history_cut(&set->cold[vnode].marks, number);
+    set->chain[vnode].last_epoch = history_newest(&set->cold[vnode].marks);
 }

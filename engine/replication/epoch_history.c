@@ -5,24 +5,24 @@
 
 #include "engine/base/assert.h"
 
-void marks_note(struct chain_marks *marks, uint64_t epoch, uint64_t first)
+void history_note(struct epoch_history *marks, uint64_t epoch, uint64_t first)
 {
-    TORC_ASSERT(epoch > marks_newest(marks));
-    if (marks->count == WIRE_MARKS_MAX) {
-        memmove(marks->mark, marks->mark + 1, sizeof *marks->mark * (WIRE_MARKS_MAX - 1));
+    TORC_ASSERT(epoch > history_newest(marks));
+    if (marks->count == WIRE_HISTORY_MAX) {
+        memmove(marks->mark, marks->mark + 1, sizeof *marks->mark * (WIRE_HISTORY_MAX - 1));
         marks->count--;
     }
-    marks->mark[marks->count++] = (struct wire_mark){.epoch = epoch, .first = first};
+    marks->mark[marks->count++] = (struct wire_epoch_start){.epoch = epoch, .first = first};
 }
 
-void marks_cut(struct chain_marks *marks, uint64_t last)
+void history_cut(struct epoch_history *marks, uint64_t last)
 {
     while (marks->count > 0 && marks->mark[marks->count - 1].first > last)
         marks->count--;
 }
 
 /* The mark that speaks of a number; count: none does. */
-static uint32_t marks_find(const struct chain_marks *marks, uint64_t number)
+static uint32_t history_find(const struct epoch_history *marks, uint64_t number)
 {
     for (uint32_t i = marks->count; i-- > 0;)
         if (marks->mark[i].first <= number)
@@ -30,39 +30,39 @@ static uint32_t marks_find(const struct chain_marks *marks, uint64_t number)
     return marks->count;
 }
 
-uint64_t marks_epoch(const struct chain_marks *marks, uint64_t number)
+uint64_t history_epoch(const struct epoch_history *marks, uint64_t number)
 {
-    uint32_t at = marks_find(marks, number);
+    uint32_t at = history_find(marks, number);
     return at < marks->count ? marks->mark[at].epoch : 0;
 }
 
 /* The last number that the mark of `number` speaks of. */
-static uint64_t marks_end(const struct chain_marks *marks, uint64_t number)
+static uint64_t history_end(const struct epoch_history *marks, uint64_t number)
 {
-    uint32_t at = marks_find(marks, number);
+    uint32_t at = history_find(marks, number);
     return at + 1 < marks->count ? marks->mark[at + 1].first - 1 : UINT64_MAX;
 }
 
-uint64_t marks_common(
-    const struct chain_marks *one, const struct chain_marks *other, uint64_t from, uint64_t to)
+uint64_t history_common(
+    const struct epoch_history *one, const struct epoch_history *other, uint64_t from, uint64_t to)
 {
     uint64_t number = from;
     while (number < to) {
-        uint64_t epoch = marks_epoch(one, number + 1);
-        if (epoch == 0 || epoch != marks_epoch(other, number + 1))
+        uint64_t epoch = history_epoch(one, number + 1);
+        if (epoch == 0 || epoch != history_epoch(other, number + 1))
             return number;
-        uint64_t end = marks_end(one, number + 1);
-        uint64_t end_other = marks_end(other, number + 1);
+        uint64_t end = history_end(one, number + 1);
+        uint64_t end_other = history_end(other, number + 1);
         end = end < end_other ? end : end_other;
         number = end < to ? end : to;
     }
     return number;
 }
 
-bool marks_take(
-    struct chain_marks *marks, const struct wire_mark *mark, uint32_t count, uint64_t last)
+bool history_take(
+    struct epoch_history *marks, const struct wire_epoch_start *mark, uint32_t count, uint64_t last)
 {
-    if (count > WIRE_MARKS_MAX)
+    if (count > WIRE_HISTORY_MAX)
         return false;
     for (uint32_t i = 0; i < count; i++) {
         if (mark[i].epoch == 0 || mark[i].first == 0 || mark[i].first > last)

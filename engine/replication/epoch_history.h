@@ -13,23 +13,23 @@
 
 #include "engine/wire/messages.h"
 
-struct chain_marks {
+struct epoch_history {
     uint32_t count;
     uint32_t reserved;
-    struct wire_mark mark[WIRE_MARKS_MAX];
+    struct wire_epoch_start mark[WIRE_HISTORY_MAX];
 };
 
 /* Entries from `first` on are of `epoch`, which is newer than all before. */
-void marks_note(struct chain_marks *marks, uint64_t epoch, uint64_t first);
+void history_note(struct epoch_history *marks, uint64_t epoch, uint64_t first);
 
 /* Forgets what is said of entries after `last`. */
-void marks_cut(struct chain_marks *marks, uint64_t last);
+void history_cut(struct epoch_history *marks, uint64_t last);
 
 /* The epoch of the entry of that number, if there is one; 0: not known. */
-uint64_t marks_epoch(const struct chain_marks *marks, uint64_t number);
+uint64_t history_epoch(const struct epoch_history *marks, uint64_t number);
 
 /* Of the newest mark; 0: there is none. */
-static inline uint64_t marks_newest(const struct chain_marks *marks)
+static inline uint64_t history_newest(const struct epoch_history *marks)
 {
     return marks->count > 0 ? marks->mark[marks->count - 1].epoch : 0;
 }
@@ -38,11 +38,11 @@ static inline uint64_t marks_newest(const struct chain_marks *marks)
  * The longest common prefix of two logs: `from` is a number up to which they are known to be the
  * same, `to` the end of the shorter one.
  */
-uint64_t marks_common(
-    const struct chain_marks *one, const struct chain_marks *other, uint64_t from, uint64_t to);
+uint64_t history_common(
+    const struct epoch_history *one, const struct epoch_history *other, uint64_t from, uint64_t to);
 
 /* Marks as they come from another node, checked: both numbers grow, none is 0 or beyond `last`. */
-bool marks_take(
-    struct chain_marks *marks, const struct wire_mark *mark, uint32_t count, uint64_t last);
+bool history_take(struct epoch_history *marks, const struct wire_epoch_start *mark, uint32_t count,
+    uint64_t last);
 
 #endif

@@ -6,57 +6,59 @@
 
 #include "engine/replication/head.h"
 
-/* `part_bytes`: how long the client's parts are. */
-static void vnode_ack_parts(struct vnode_set *set, const struct vnode_caller *caller,
-    uint32_t part_bytes, uint32_t parts, uint64_t bitmap, uint32_t delay_us)
+/* `fragment_bytes`: how long the client's fragments are. */
+static void vnode_ack_fragments(struct vnode_set *set, const struct vnode_caller *caller,
+    uint32_t fragment_bytes, uint32_t fragments, uint64_t bitmap, uint32_t delay_us)
 {
     struct wire_builder *builder =
-        outbox_open(&set->outbox, caller->address, sizeof(struct wire_part_ack));
+        outbox_open(&set->outbox, caller->address, sizeof(struct wire_fragment_ack));
     if (builder == NULL)
         return;
-    struct wire_part_ack *ack =
-        (struct wire_part_ack *)wire_add(builder, WIRE_FRAME_PART_ACK, sizeof *ack);
+    struct wire_fragment_ack *ack =
+        (struct wire_fragment_ack *)wire_add(builder, WIRE_FRAME_FRAGMENT_ACK, sizeof *ack);
     ack->frame.class = caller->class;
     ack->frame.partition = caller->partition;
     ack->frame.epoch = vnode_reply_epoch(set, caller);
-    ack->frame.flags = wire_part_flags(part_bytes);
+    ack->frame.flags = wire_fragment_flags(fragment_bytes);
     ack->session = caller->session;
     ack->number = caller->number;
-    ack->parts = parts;
+    ack->fragments = fragments;
     ack->delay_us = delay_us;
     ack->bitmap = bitmap;
 }
 
 static struct assembly *vnode_assembly(
-    struct vnode_set *set, uint32_t vnode, const struct wire_write_part *part)
+    struct vnode_set *set, uint32_t vnode, const struct wire_write_fragment *fragment)
 {
     struct assembly_name name = {.vnode = vnode,
-        .major = {part->session.epoch, part->session.number},
-        .minor = part->number};
-    const uint32_t part_bytes = wire_part_bytes(&part->frame);
+        .major = {fragment->session.epoch, fragment->session.number},
+        .minor = fragment->number};
+    const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
     struct assembly *assembly = assembly_find(&set->requests, &name);
     if (assembly == NULL &&
-        assembly_may_start(&set->requests, wire_session_account(&part->session)))
-        assembly = assembly_start(&set->requests, &name, part->total, set->chains.now_ns);
+        assembly_may_start(&set->requests, wire_session_account(&fragment->session)))
+        assembly = assembly_start(&set->requests, &name, fragment->total, set->chains.now_ns);
     /* Another length than before: the client has found out what its path takes, and begins again.
      */
-    if (assembly != NULL && assembly->part_bytes != part_bytes)
-        assembly_cut(assembly, part_bytes);
+    if (assembly != NULL && assembly->fragment_bytes != fragment_bytes)
+        assembly_cut(assembly, fragment_bytes);
     return assembly;
 }
 
 /*
- * Should a part of this request be taken at all? Asks the session, by the little that a part says
- * of its request: with awaited_behind 0 it claims nothing about others, but that could make the
- * session forget answers that are still awaited, so it is asked with the widest claim there is.
+ * Should a fragment of this request be taken at all? Asks the session, by the little that a
+ * fragment says of its request: with awaited_behind 0 it claims nothing about others, but that
+ * could make the session forget answers that are still awaited, so it is asked with the widest
+ * claim there is.
  */
-static enum session_verdict vnode_part_verdict(struct vnode_set *set, uint32_t vnode,
-    const struct wire_write_part *part, uint64_t life, struct torc_answer *answer)
+static enum session_verdict vnode_fragment_verdict(struct vnode_set *set, uint32_t vnode,
+    const struct wire_write_fragment *fragment, uint64_t life, struct torc_answer *answer)
 {
     uint64_t widest = set->ring->class[0].session_window - 1u;
-    struct wire_request probe = {.session = part->session,
-        .number = part->number,
-        .awaited_behind = (uint16_t)(part->number - 1 < widest ? part->number - 1 : widest)};
+    struct wire_request probe = {.session = fragment->session,
+        .number = fragment->number,
+        .awaited_behind =
+            (uint16_t)(fragment->number - 1 < widest ? fragment->number - 1 : widest)};
     return session_request(set->sessions, vnode, &probe, life, set->chains.now_ns, answer);
 }
 
@@ -68,7 +70,7 @@ static void vnode_whole_request(struct vnode_set *set, uint32_t vnode, struct as
         request->number != caller->number ||
         memcmp(&request->session, &caller->session, sizeof request->session) != 0) {
         COUNT(set->counters->drop_bad_part);
-        vnode_ack_parts(set, caller, assembly->part_bytes, 0, 0, VNODE_BUSY_DELAY_US);
+        vnode_ack_fragments(set, caller, assembly->fragment_bytes, 0, 0, VNODE_BUSY_DELAY_US);
         assembly_end(&set->requests, assembly);
         return;
     }
@@ -76,48 +78,50 @@ static void vnode_whole_request(struct vnode_set *set, uint32_t vnode, struct as
     assembly_end(&set->requests, assembly);
 }
 
-static void vnode_take_part(struct vnode_set *set, uint32_t vnode,
-    const struct wire_write_part *part, const struct vnode_caller *caller)
+static void vnode_take_fragment(struct vnode_set *set, uint32_t vnode,
+    const struct wire_write_fragment *fragment, const struct vnode_caller *caller)
 {
-    const uint32_t part_bytes = wire_part_bytes(&part->frame);
-    struct assembly *assembly = vnode_assembly(set, vnode, part);
+    const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
+    struct assembly *assembly = vnode_assembly(set, vnode, fragment);
     if (assembly == NULL) {
         COUNT(set->counters->busy_parts);
-        vnode_ack_parts(set, caller, part_bytes, 0, 0, 10 * VNODE_BUSY_DELAY_US);
+        vnode_ack_fragments(set, caller, fragment_bytes, 0, 0, 10 * VNODE_BUSY_DELAY_US);
         return;
     }
-    if (!assembly_add(
-            assembly, part->total, part->offset, (const uint8_t *)(part + 1), set->chains.now_ns)) {
+    if (!assembly_add(assembly, fragment->total, fragment->offset, (const uint8_t *)(fragment + 1),
+            set->chains.now_ns)) {
         COUNT(set->counters->drop_bad_part);
         return;
     }
-    vnode_ack_parts(set, caller, part_bytes, assembly->gapless, assembly_bitmap(assembly), 0);
+    vnode_ack_fragments(
+        set, caller, fragment_bytes, assembly->gapless, assembly_bitmap(assembly), 0);
     if (assembly_whole(assembly))
         vnode_whole_request(set, vnode, assembly, caller);
 }
 
-void vnode_write_part(
-    struct vnode_set *set, const struct wire_write_part *part, struct vnode_client client)
+void vnode_write_fragment(
+    struct vnode_set *set, const struct wire_write_fragment *fragment, struct vnode_client client)
 {
     struct vnode_caller caller = {.address = client.address,
         .life = client.life,
-        .class = part->frame.class,
-        .partition = part->frame.partition,
-        .session = part->session,
-        .number = part->number};
+        .class = fragment->frame.class,
+        .partition = fragment->frame.partition,
+        .session = fragment->session,
+        .number = fragment->number};
     COUNT(set->counters->client_requests);
-    uint32_t vnode = head_find(set, &part->frame, &caller, 0);
+    uint32_t vnode = head_find(set, &fragment->frame, &caller, 0);
     if (vnode == VNODE_NONE)
         return;
     struct torc_answer answer;
-    enum session_verdict verdict = vnode_part_verdict(set, vnode, part, client.life, &answer);
+    enum session_verdict verdict =
+        vnode_fragment_verdict(set, vnode, fragment, client.life, &answer);
     if (verdict == SESSION_NEW) {
-        vnode_take_part(set, vnode, part, &caller);
+        vnode_take_fragment(set, vnode, fragment, &caller);
         return;
     }
-    const uint32_t part_bytes = wire_part_bytes(&part->frame);
-    if (verdict == SESSION_IN_FLIGHT) /* all parts came: the client need not send them again */
-        vnode_ack_parts(
-            set, &caller, part_bytes, (part->total + part_bytes - 1) / part_bytes, 0, 0);
+    const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
+    if (verdict == SESSION_IN_FLIGHT) /* all fragments came: the client need not send them again */
+        vnode_ack_fragments(set, &caller, fragment_bytes,
+            (fragment->total + fragment_bytes - 1) / fragment_bytes, 0, 0);
     head_answer_known(set, vnode, verdict, &caller, &answer);
 }

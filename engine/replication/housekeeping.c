@@ -15,9 +15,9 @@ static void vnode_scan_sessions(struct vnode_set *set, uint32_t vnode)
 static void vnode_scan_requests(struct vnode_set *set)
 {
     uint64_t now_ns = set->chains.now_ns;
-    if (now_ns < VNODE_PART_IDLE_NS)
+    if (now_ns < VNODE_FRAGMENT_IDLE_NS)
         return;
-    struct assembly *old = assembly_oldest(&set->requests, now_ns - VNODE_PART_IDLE_NS);
+    struct assembly *old = assembly_oldest(&set->requests, now_ns - VNODE_FRAGMENT_IDLE_NS);
     if (old != NULL)
         assembly_end(&set->requests, old);
 }
@@ -58,7 +58,7 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
         set->scan_rare = vnodes;
     }
     vnode_scan_requests(set);
-    chain_scan_parts(&set->chains);
+    chain_scan_fragments(&set->chains);
     for (uint32_t i = 0; i < count && i < vnodes; i++) {
         uint32_t vnode = set->scan;
         set->scan = vnode + 1 < vnodes ? vnode + 1 : 0;

@@ -17,23 +17,23 @@
 void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
-    TORC_ASSERT((chain->special & CHAIN_JOINED) != 0 && serial > live->serial);
+    struct chain_cold *cold = &set->cold[vnode];
+    TORC_ASSERT((chain->special & CHAIN_JOINED) != 0 && serial > cold->serial);
     TORC_ASSERT(number >= log_released(set->log, vnode) && number <= log_last(set->log, vnode));
-    live->serial = serial;
-    live->joined = number; /* the joiner has these entries, or gets them by a snapshot */
-    live->agreed = true;
-    live->heard = false;
+    cold->serial = serial;
+    cold->joined = number; /* the joiner has these entries, or gets them by a snapshot */
+    cold->agreed = true;
+    cold->heard = false;
     chain->sent = number;
-    live->parts_sent = 0;
-    chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_TOLD);
+    cold->fragments_sent = 0;
+    chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
 }
 
 void chain_join_cancel(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->live[vnode];
-    TORC_ASSERT(!live->counted);
-    live->agreed = live->heard = false;
+    struct chain_cold *cold = &set->cold[vnode];
+    TORC_ASSERT(!cold->counted);
+    cold->agreed = cold->heard = false;
     set->chain[vnode].due[CHAIN_DOWN] = 0;
 }
 
@@ -41,29 +41,29 @@ enum chain_result chain_joined(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_joined *joined)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     if ((chain->special & CHAIN_JOINED) == 0 || !chain_from(set, chain, from, CHAIN_DOWN))
         return CHAIN_TAKEN;
-    if (!live->agreed || joined->serial != live->serial) {
+    if (!cold->agreed || joined->serial != cold->serial) {
         /* The agreement that it belongs to is void. A snapshot of it is needed no more. */
-        live->heard |= !live->agreed && joined->serial == live->serial;
+        cold->heard |= !cold->agreed && joined->serial == cold->serial;
         return CHAIN_TAKEN;
     }
-    if (joined->number > log_last(set->log, vnode) || joined->number < live->joined) {
+    if (joined->number > log_last(set->log, vnode) || joined->number < cold->joined) {
         if (joined->number > log_last(set->log, vnode))
             COUNT(set->counters->drop_bad_committed);
         return CHAIN_TAKEN;
     }
-    live->joined = joined->number;
-    if (!live->heard) { /* the joiner ignored what was sent before it agreed */
-        live->heard = true;
+    cold->joined = joined->number;
+    if (!cold->heard) { /* the joiner ignored what was sent before it agreed */
+        cold->heard = true;
         chain->sent = joined->number;
-        live->parts_sent = 0;
-        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_TOLD);
+        cold->fragments_sent = 0;
+        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
     }
-    if (chain->sent < live->joined) {
-        chain->sent = live->joined;
-        live->parts_sent = 0;
+    if (chain->sent < cold->joined) {
+        chain->sent = cold->joined;
+        cold->fragments_sent = 0;
     }
     chain_commit(set, vnode);
     return CHAIN_TAKEN;
@@ -72,19 +72,19 @@ enum chain_result chain_joined(
 bool chain_join_caught_up(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
-    if ((chain->special & CHAIN_JOINED) == 0 || live->reported || !live->agreed)
+    struct chain_cold *cold = &set->cold[vnode];
+    if ((chain->special & CHAIN_JOINED) == 0 || cold->reported || !cold->agreed)
         return false;
     bool ready = (chain_is_open(chain) && chain_is_settled(set, vnode)) || MUTANT(report_unready);
-    if (!ready || (!live->heard && !MUTANT(report_unheard)))
+    if (!ready || (!cold->heard && !MUTANT(report_unheard)))
         return false;
-    if (!live->counted && live->joined + (set->log->mask + 1) / CHAIN_NEAR < chain->committed &&
+    if (!cold->counted && cold->joined + (set->log->mask + 1) / CHAIN_NEAR < chain->committed &&
         !MUTANT(report_unheard))
         return false;
-    live->counted = true;
-    if (live->joined < chain->committed && !MUTANT(report_unheard))
+    cold->counted = true;
+    if (cold->joined < chain->committed && !MUTANT(report_unheard))
         return false;
-    live->reported = true;
+    cold->reported = true;
     return true;
 }
 
@@ -93,55 +93,55 @@ bool chain_join_caught_up(struct chain_set *set, uint32_t vnode)
 void chain_join_commit(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
-    const struct chain_live *live = &set->live[vnode];
+    const struct chain_cold *cold = &set->cold[vnode];
     uint64_t last = log_last(set->log, vnode);
-    uint64_t committed = live->told < last ? live->told : last;
-    if (live->whole && committed > chain->committed)
+    uint64_t committed = cold->advertised < last ? cold->advertised : last;
+    if (cold->whole && committed > chain->committed)
         chain->committed = committed;
 }
 
 void chain_join_keep(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT((chain->special & CHAIN_JOINER) != 0 && number >= chain->committed);
     chain_drop_waiting(set, vnode);
     if (!MUTANT(suffix_kept))
         log_cut(set->log, vnode, number);
-    marks_cut(&live->marks, log_last(set->log, vnode));
-    chain->mark_epoch = marks_newest(&live->marks);
-    live->serial = serial;
-    live->agreed = live->whole = true;
+    history_cut(&cold->marks, log_last(set->log, vnode));
+    chain->last_epoch = history_newest(&cold->marks);
+    cold->serial = serial;
+    cold->agreed = cold->whole = true;
     chain_pend(set, vnode, CHAIN_UP);
 }
 
 void chain_join_drop(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
-    TORC_ASSERT((chain->special & CHAIN_JOINER) != 0 && !live->whole);
+    struct chain_cold *cold = &set->cold[vnode];
+    TORC_ASSERT((chain->special & CHAIN_JOINER) != 0 && !cold->whole);
     chain_drop_waiting(set, vnode);
     log_cut(set->log, vnode, log_released(set->log, vnode));
     log_begin(set->log, vnode, number);
-    live->marks = (struct chain_marks){0};
-    chain->mark_epoch = 0;
+    cold->marks = (struct epoch_history){0};
+    chain->last_epoch = 0;
     chain->committed = number;
-    live->serial = serial;
-    live->told = 0;
-    live->agreed = true;
+    cold->serial = serial;
+    cold->advertised = 0;
+    cold->agreed = true;
 }
 
-void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct chain_marks *before)
+void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct epoch_history *before)
 {
-    struct chain_live *live = &set->live[vnode];
-    struct chain_marks since = live->marks; /* of entries that arrived during the transfer */
-    TORC_ASSERT(live->agreed && !live->whole);
-    live->marks = *before;
+    struct chain_cold *cold = &set->cold[vnode];
+    struct epoch_history since = cold->marks; /* of entries that arrived during the transfer */
+    TORC_ASSERT(cold->agreed && !cold->whole);
+    cold->marks = *before;
     for (uint32_t i = 0; i < since.count; i++)
-        if (since.mark[i].epoch > marks_newest(&live->marks))
-            marks_note(&live->marks, since.mark[i].epoch, since.mark[i].first);
-    set->chain[vnode].mark_epoch = marks_newest(&live->marks);
-    live->whole = true;
+        if (since.mark[i].epoch > history_newest(&cold->marks))
+            history_note(&cold->marks, since.mark[i].epoch, since.mark[i].first);
+    set->chain[vnode].last_epoch = history_newest(&cold->marks);
+    cold->whole = true;
     chain_pend(set, vnode, CHAIN_UP);
     chain_join_commit(set, vnode);
 }

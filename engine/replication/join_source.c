@@ -119,12 +119,12 @@ struct vnode_frozen *vnode_frozen_begin(
         .for_whom = (uint8_t)for_whom,
         .number = number,
         .touched_ns = set->chains.now_ns,
-        .marks = set->chains.live[vnode].marks,
+        .marks = set->chains.cold[vnode].marks,
         .limits = set->limits[vnode],
         .time_ms = set->chains.chain[vnode].time_ms,
         .ahead = set->chains.chain[vnode].ahead,
         .raised = set->raised[vnode]};
-    marks_cut(&frozen->marks, number);
+    history_cut(&frozen->marks, number);
     if (for_whom == VNODE_FOR_JOINER)
         COUNT(set->counters->snapshots_begun);
     return frozen;
@@ -135,17 +135,18 @@ struct vnode_frozen *vnode_frozen_begin(
 static void join_say(struct vnode_set *set, uint32_t vnode, enum wire_join_verdict verdict,
     uint64_t number, uint64_t snapshot)
 {
-    struct vnode_letter letter;
-    struct wire_join_agreed *agreed = vnode_letter_start(set, vnode,
-        set->chains.chain[vnode].link[CHAIN_DOWN], WIRE_FRAME_JOIN_AGREED, sizeof *agreed, &letter);
+    struct vnode_datagram datagram;
+    struct wire_join_agreed *agreed =
+        vnode_datagram_start(set, vnode, set->chains.chain[vnode].link[CHAIN_DOWN],
+            WIRE_FRAME_JOIN_AGREED, sizeof *agreed, &datagram);
     if (agreed == NULL)
         return;
-    agreed->serial = set->chains.live[vnode].serial;
+    agreed->serial = set->chains.cold[vnode].serial;
     agreed->number = number;
     agreed->snapshot = snapshot;
     agreed->verdict = verdict;
     agreed->reserved = 0;
-    vnode_letter_send(set, &letter);
+    vnode_datagram_send(set, &datagram);
 }
 
 static void join_say_snapshot(struct vnode_set *set, const struct vnode_frozen *frozen)
@@ -180,8 +181,8 @@ static void join_cancel(struct vnode_set *set, uint32_t vnode)
  * join_repeat would tell the joiner to continue from the log. */
 static void frozen_idle(struct vnode_set *set, struct vnode_frozen *frozen)
 {
-    const struct chain_live *live = &set->chains.live[frozen->vnode];
-    if (live->agreed && !live->heard)
+    const struct chain_cold *cold = &set->chains.cold[frozen->vnode];
+    if (cold->agreed && !cold->heard)
         join_cancel(set, frozen->vnode);
     else
         vnode_frozen_give(set, frozen);
@@ -211,32 +212,32 @@ void vnode_frozen_tidy(struct vnode_set *set)
 static bool join_common(
     struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask, uint64_t *common)
 {
-    const struct chain_live *live = &set->chains.live[vnode];
-    struct chain_marks marks;
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    struct epoch_history marks;
     uint64_t last = log_last(set->chains.log, vnode);
     if (ask->applied > last ||
-        !marks_take(&marks, (const struct wire_mark *)(ask + 1), ask->marks, ask->last))
+        !history_take(&marks, (const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last))
         return false;
-    uint64_t theirs = marks_epoch(&marks, ask->applied);
-    uint64_t ours = marks_epoch(&live->marks, ask->applied);
+    uint64_t theirs = history_epoch(&marks, ask->applied);
+    uint64_t ours = history_epoch(&cold->marks, ask->applied);
     if (ask->applied > 0 && theirs != 0 && ours != 0 && theirs != ours)
         return false;
     uint64_t end = ask->last < last ? ask->last : last;
-    *common = MUTANT(suffix_kept) ? end : marks_common(&live->marks, &marks, ask->applied, end);
+    *common = MUTANT(suffix_kept) ? end : history_common(&cold->marks, &marks, ask->applied, end);
     return true;
 }
 
 /* Repeats the last answer: the joiner has sent the same JOIN_ASK again. */
 static void join_repeat(struct vnode_set *set, uint32_t vnode)
 {
-    const struct chain_live *live = &set->chains.live[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
     const struct vnode_frozen *frozen = frozen_of(set, vnode);
-    if (!live->agreed)
+    if (!cold->agreed)
         join_again(set, vnode);
     else if (frozen != NULL)
         join_say_snapshot(set, frozen);
-    else if (!live->heard)
-        join_say(set, vnode, WIRE_JOIN_LOG, live->joined, 0);
+    else if (!cold->heard)
+        join_say(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
 }
 
 /* True if the log has all entries after `number`. They may fill half a window: beyond that,
@@ -257,13 +258,13 @@ static bool join_builds_on(
     const struct vnode_set *set, const struct vnode_frozen *frozen, const struct wire_join_ask *ask)
 {
     const struct torc_service_ops *ops = set->service->ops;
-    const struct wire_mark *mark = (const struct wire_mark *)(ask + 1);
-    struct chain_marks marks;
+    const struct wire_epoch_start *mark = (const struct wire_epoch_start *)(ask + 1);
+    struct epoch_history marks;
     if (ops->frozen_since == NULL || ask->applied == 0 || ask->applied > frozen->number ||
-        !marks_take(&marks, mark, ask->marks, ask->last))
+        !history_take(&marks, mark, ask->marks, ask->last))
         return false;
-    const uint64_t epoch = marks_epoch(&marks, ask->applied);
-    if ((epoch == 0 || epoch != marks_epoch(&frozen->marks, ask->applied)) &&
+    const uint64_t epoch = history_epoch(&marks, ask->applied);
+    if ((epoch == 0 || epoch != history_epoch(&frozen->marks, ask->applied)) &&
         !MUTANT(delta_base_unchecked))
         return false;
     /* Behind its state versions were raised: its service counts otherwise. */
@@ -285,7 +286,7 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
     }
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
     if (frozen == NULL) {
-        chains->live[vnode].held = TRANSFER_SOURCE_BUSY;
+        chains->cold[vnode].held = TRANSFER_SOURCE_BUSY;
         return; /* other snapshots are being read: the joiner asks again */
     }
     frozen->delta = join_builds_on(set, frozen, ask);
@@ -297,26 +298,26 @@ enum chain_result vnode_join_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_ask *ask)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    struct chain_live *live = &set->chains.live[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
     if ((chain->special & CHAIN_JOINED) == 0 || chain->link[CHAIN_DOWN] != from) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
     if (set->vnode[vnode].differs && !MUTANT(differing_is_source)) {
-        live->held = TRANSFER_DIFFERS;
+        cold->held = TRANSFER_DIFFERS;
         return CHAIN_TAKEN; /* the joiner asks the next tail, once this one has left */
     }
-    if (ask->serial < live->serial || (ask->serial > live->serial && live->counted))
+    if (ask->serial < cold->serial || (ask->serial > cold->serial && cold->counted))
         return CHAIN_TAKEN; /* an old one; or commits already wait for this joiner */
-    if (ask->serial == live->serial) {
+    if (ask->serial == cold->serial) {
         join_repeat(set, vnode);
         return CHAIN_TAKEN;
     }
-    live->held = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
-    if (live->held != TRANSFER_MOVES)
+    cold->held = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
+    if (cold->held != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* it asks again */
     vnode_frozen_end(set, vnode);
-    if (live->agreed)
+    if (cold->agreed)
         chain_join_cancel(&set->chains, vnode);
     join_answer(set, vnode, ask);
     return CHAIN_TAKEN;
@@ -324,9 +325,9 @@ enum chain_result vnode_join_ask(
 
 /* ---- pieces ---- */
 
-static int piece_marks(const struct vnode_frozen *frozen, struct vnode_piece *piece)
+static int piece_history(const struct vnode_frozen *frozen, struct vnode_piece *piece)
 {
-    piece->read.bytes = frozen->marks.count * (uint32_t)sizeof(struct wire_mark);
+    piece->read.bytes = frozen->marks.count * (uint32_t)sizeof(struct wire_epoch_start);
     piece->read.ended = true;
     memcpy(piece->out, frozen->marks.mark, piece->read.bytes);
     return 0;
@@ -353,8 +354,8 @@ int vnode_piece_read(
     struct vnode_set *set, const struct vnode_frozen *frozen, struct vnode_piece *piece)
 {
     int result;
-    if (piece->part == WIRE_SNAPSHOT_MARKS)
-        result = piece_marks(frozen, piece);
+    if (piece->part == WIRE_SNAPSHOT_HISTORY)
+        result = piece_history(frozen, piece);
     else if (piece->part == WIRE_SNAPSHOT_SESSIONS)
         result = session_frozen_read(
             set->sessions, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
@@ -375,10 +376,10 @@ int vnode_piece_read(
 static bool piece_send(
     struct vnode_set *set, struct vnode_frozen *frozen, struct vnode_piece *piece)
 {
-    struct vnode_letter letter;
+    struct vnode_datagram datagram;
     struct wire_snapshot_piece *frame =
-        vnode_letter_start(set, frozen->vnode, set->chains.chain[frozen->vnode].link[CHAIN_DOWN],
-            WIRE_FRAME_SNAPSHOT_PIECE, (uint32_t)sizeof *frame + piece->read.bytes, &letter);
+        vnode_datagram_start(set, frozen->vnode, set->chains.chain[frozen->vnode].link[CHAIN_DOWN],
+            WIRE_FRAME_SNAPSHOT_PIECE, (uint32_t)sizeof *frame + piece->read.bytes, &datagram);
     if (frame == NULL)
         return false;
     frame->snapshot = frozen->id;
@@ -389,7 +390,7 @@ static bool piece_send(
     frame->bytes = (uint16_t)piece->read.bytes;
     frame->reserved = 0;
     memcpy(frame + 1, piece->out, piece->read.bytes);
-    vnode_letter_send(set, &letter);
+    vnode_datagram_send(set, &datagram);
     frozen->pieces++;
     frozen->ended |= piece->next_part == WIRE_SNAPSHOT_END;
     COUNT(set->counters->snapshot_pieces);
@@ -422,7 +423,7 @@ enum chain_result vnode_snapshot_ask(
     }
     struct vnode_frozen *frozen = frozen_of(set, vnode);
     if (frozen == NULL || frozen->id != ask->snapshot) {
-        if (!set->chains.live[vnode].agreed)
+        if (!set->chains.cold[vnode].agreed)
             join_again(set, vnode); /* the snapshot was idle for too long, and has ended */
         return CHAIN_TAKEN;
     }
@@ -433,7 +434,7 @@ enum chain_result vnode_snapshot_ask(
         if (burst->tx_used + SNAPSHOT_TX_KEPT > burst->tx_count)
             return CHAIN_TAKEN;
         int result = vnode_piece_read(set, frozen, &piece);
-        if (result == -TORC_ENOMEM && !set->chains.live[vnode].counted)
+        if (result == -TORC_ENOMEM && !set->chains.cold[vnode].counted)
             join_cancel(set, vnode); /* more changed meanwhile than a snapshot can keep */
         if (result != 0 || !piece_send(set, frozen, &piece))
             return CHAIN_TAKEN;
@@ -459,17 +460,17 @@ static bool snapshot_goes_on(struct vnode_set *set, uint32_t vnode)
 
 void vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
 {
-    const struct chain_live *live = &set->chains.live[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
     const struct log_stream *log = set->chains.log;
-    if (live->heard && !live->agreed && vnode_feeds(set, vnode))
+    if (cold->heard && !cold->agreed && vnode_feeds(set, vnode))
         join_again(set, vnode); /* for what changed since */
-    if (live->heard)
+    if (cold->heard)
         vnode_frozen_end(set, vnode); /* the joiner has the whole snapshot */
     if (chain_join_caught_up(&set->chains, vnode))
         vnode_report(set, vnode);
-    if (!live->agreed || live->counted ||
+    if (!cold->agreed || cold->counted ||
         log_last(log, vnode) - log_released(log, vnode) <= (log->mask + 1) / 2 ||
-        live->joined >= set->chains.chain[vnode].committed)
+        cold->joined >= set->chains.chain[vnode].committed)
         return;
     /* The joiner fell behind, and holds back the log's memory. */
     if (snapshot_goes_on(set, vnode))
@@ -481,7 +482,7 @@ void vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
 /* True if a slow snapshot keeps the disk from taking the one that it needs to free space. */
 static bool snapshot_blocks_disk(struct vnode_set *set, uint32_t vnode)
 {
-    if (!set->vnode[vnode].durable || (set->chains.live[vnode].agreed && !join_is_limited(set)))
+    if (!set->vnode[vnode].durable || (set->chains.cold[vnode].agreed && !join_is_limited(set)))
         return false;
     struct journal *journal = set->disk->journal;
     return set->no_space || (journal_is_nearly_full(journal) && journal_oldest(journal) == vnode);
@@ -489,17 +490,17 @@ static bool snapshot_blocks_disk(struct vnode_set *set, uint32_t vnode)
 
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
 {
-    const struct chain_live *live = &set->chains.live[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
     const struct vnode_frozen *frozen = frozen_of(set, vnode);
     /* With `disk`, a joiner acknowledges only when it has written the snapshot: too late to wait
      * for. */
     const bool is_read = frozen != NULL && frozen->ended &&
                          set->chains.now_ns - frozen->touched_ns > SNAPSHOT_LAST_NS;
-    if (is_read && !live->agreed && !MUTANT(snapshot_awaits_disk))
+    if (is_read && !cold->agreed && !MUTANT(snapshot_awaits_disk))
         vnode_frozen_end(set, vnode);
-    else if (frozen != NULL && !live->counted && snapshot_blocks_disk(set, vnode))
+    else if (frozen != NULL && !cold->counted && snapshot_blocks_disk(set, vnode))
         join_cancel(set, vnode);
-    if (!live->agreed && live->serial != 0 && !vnode_feeds(set, vnode))
+    if (!cold->agreed && cold->serial != 0 && !vnode_feeds(set, vnode))
         join_again(set, vnode);
     vnode_joiner_look(set, vnode);
 }

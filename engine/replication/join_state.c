@@ -19,11 +19,11 @@ static const struct vnode_fetch *fetch_of(const struct vnode_set *set, uint32_t 
 /* The joiner has the whole snapshot. */
 static void look_at_whole(const struct vnode_set *set, uint32_t vnode, struct vnode_transfer *out)
 {
-    const struct chain_live *live = &set->chains.live[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
     const struct link *link = &set->chains.link[set->chains.chain[vnode].link[CHAIN_UP]];
     const uint64_t last = log_last(set->chains.log, vnode);
     out->mark += set->chains.chain[vnode].applied;
-    if (set->vnode[vnode].durable && (!live->durable || live->stored < last))
+    if (set->vnode[vnode].durable && (!cold->durable || cold->stored < last))
         out->awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
     else if (link->in_flight > 0 || link->backoff > 0)
         out->awaits = TRANSFER_NO_ANSWER;
@@ -40,8 +40,8 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
         look_at_whole(set, vnode, &out);
     } else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY) {
         out.awaits = TRANSFER_CLEARING;
-    } else if (set->chains.live[vnode].held != TRANSFER_MOVES && !MUTANT(stall_unnamed)) {
-        out.why = set->chains.live[vnode].held;
+    } else if (set->chains.cold[vnode].held != TRANSFER_MOVES && !MUTANT(stall_unnamed)) {
+        out.why = set->chains.cold[vnode].held;
     } else if (state->join != VNODE_JOIN_FETCH || fetch->asked_ns != 0) {
         out.awaits = TRANSFER_NO_ANSWER;
     } else if (join_is_limited(set)) {
@@ -61,20 +61,20 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
 static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    const struct chain_live *live = &set->chains.live[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
     const bool is_ready = chain_is_open(chain) && chain_is_settled(&set->chains, vnode);
     /* Entries that are not committed, or that follow the report, bring the join no nearer its end.
      */
-    const uint64_t has = live->joined < chain->committed ? live->joined : chain->committed;
+    const uint64_t has = cold->joined < chain->committed ? cold->joined : chain->committed;
     struct vnode_transfer out = {
-        .mark = live->reported ? UINT64_MAX : (is_ready ? has : 0) + live->heard,
-        .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : live->held};
-    if (live->reported)
+        .mark = cold->reported ? UINT64_MAX : (is_ready ? has : 0) + cold->heard,
+        .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : cold->held};
+    if (cold->reported)
         out.awaits = TRANSFER_PROMOTION;
-    else if (live->agreed && live->heard && !is_ready)
+    else if (cold->agreed && cold->heard && !is_ready)
         out.awaits = TRANSFER_CHAIN_WAITS;
-    else if (live->agreed ? live->heard && live->joined < log_last(set->chains.log, vnode)
-                          : live->serial != 0 && !vnode_feeds(set, vnode))
+    else if (cold->agreed ? cold->heard && cold->joined < log_last(set->chains.log, vnode)
+                          : cold->serial != 0 && !vnode_feeds(set, vnode))
         out.awaits = TRANSFER_NO_ANSWER; /* to entries, or to the request to begin again */
     return out;
 }

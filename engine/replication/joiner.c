@@ -58,9 +58,9 @@ static void join_void(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
-    chain_join_drop(&set->chains, vnode, set->chains.live[vnode].serial, 0);
+    chain_join_drop(&set->chains, vnode, set->chains.cold[vnode].serial, 0);
     vnode_disk_void(set, vnode);
-    set->chains.live[vnode].agreed = false;
+    set->chains.cold[vnode].agreed = false;
     chain->applied = 0;
     state->join = VNODE_JOIN_CLEAR;
 }
@@ -74,20 +74,22 @@ static bool join_mend(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
-    struct chain_live *live = &set->chains.live[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode_fetch *fetch = fetch_of(set, vnode);
     if (fetch == NULL || fetch->since == 0 || state->join == VNODE_JOIN_CLEAR)
         return false;
-    struct wire_mark mixed = fetch->mixed;
-    if (fetch->part > WIRE_SNAPSHOT_MARKS)
-        mixed = (struct wire_mark){
-            .epoch = marks_epoch(&fetch->marks, fetch->number), .first = fetch->number};
-    *fetch = (struct vnode_fetch){
-        .vnode = vnode, .since = fetch->since, .since_marks = fetch->since_marks, .mixed = mixed};
+    struct wire_epoch_start mixed = fetch->mixed;
+    if (fetch->part > WIRE_SNAPSHOT_HISTORY)
+        mixed = (struct wire_epoch_start){
+            .epoch = history_epoch(&fetch->marks, fetch->number), .first = fetch->number};
+    *fetch = (struct vnode_fetch){.vnode = vnode,
+        .since = fetch->since,
+        .since_history = fetch->since_history,
+        .mixed = mixed};
     chain_join_drop(&set->chains, vnode, ++set->join_serial, fetch->since);
-    live->agreed = false;
-    live->marks = fetch->since_marks;
-    set->chains.chain[vnode].mark_epoch = marks_newest(&live->marks);
+    cold->agreed = false;
+    cold->marks = fetch->since_history;
+    set->chains.chain[vnode].last_epoch = history_newest(&cold->marks);
     chain->applied = fetch->since;
     state->join = VNODE_JOIN_MEND;
     return true;
@@ -131,8 +133,8 @@ static void join_whole(struct vnode_set *set, uint32_t vnode)
 static void join_anew(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
-    struct chain_live *live = &set->chains.live[vnode];
-    live->agreed = live->whole = false;
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    cold->agreed = cold->whole = false;
     if (state->join_tries < JOIN_TRIES && !join_is_paused(set))
         state->join_tries++;
     COUNT(set->counters->joins_again);
@@ -152,7 +154,7 @@ static void join_with_nothing(struct vnode_set *set, uint32_t vnode)
 static bool join_pauses(struct vnode_set *set, uint32_t vnode)
 {
     const bool pauses = join_is_paused(set);
-    set->chains.live[vnode].held = pauses ? TRANSFER_PAUSED : TRANSFER_MOVES;
+    set->chains.cold[vnode].held = pauses ? TRANSFER_PAUSED : TRANSFER_MOVES;
     if (pauses)
         join_at(set, vnode, set->chains.now_ns + JOIN_PAUSE_NS);
     return pauses;
@@ -160,13 +162,13 @@ static bool join_pauses(struct vnode_set *set, uint32_t vnode)
 
 static void join_ask(struct vnode_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->chains.live[vnode];
-    struct vnode_letter letter;
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    struct vnode_datagram datagram;
     if (join_pauses(set, vnode))
         return;
     join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
     const bool has_memory = vnode_limits_admit(set, vnode);
-    live->held = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
+    cold->held = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
     if (!has_memory && !MUTANT(fetch_held_for_memory))
         return; /* other vnodes have to give memory back first, which may need a fetch */
     if (fetch_of(set, vnode) == NULL) {
@@ -174,24 +176,24 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
         if (fetch == NULL)
             return; /* all fetches are in use by other joiners */
         *fetch = (struct vnode_fetch){.vnode = vnode};
-        live->serial = ++set->join_serial;
+        cold->serial = ++set->join_serial;
     }
     if (!has_memory)
         return;
-    live->held = TRANSFER_MOVES;
-    uint32_t marks = live->marks.count;
-    struct wire_join_ask *ask =
-        vnode_letter_start(set, vnode, set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_JOIN_ASK,
-            (uint32_t)(sizeof *ask + marks * sizeof(struct wire_mark)), &letter);
+    cold->held = TRANSFER_MOVES;
+    uint32_t marks = cold->marks.count;
+    struct wire_join_ask *ask = vnode_datagram_start(set, vnode,
+        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_JOIN_ASK,
+        (uint32_t)(sizeof *ask + marks * sizeof(struct wire_epoch_start)), &datagram);
     if (ask == NULL)
         return;
-    ask->serial = live->serial;
+    ask->serial = cold->serial;
     ask->last = log_last(set->chains.log, vnode);
     ask->applied = set->chains.chain[vnode].applied;
     ask->marks = marks;
     ask->reserved = 0;
-    memcpy(ask + 1, live->marks.mark, marks * sizeof(struct wire_mark));
-    vnode_letter_send(set, &letter);
+    memcpy(ask + 1, cold->marks.mark, marks * sizeof(struct wire_epoch_start));
+    vnode_datagram_send(set, &datagram);
 }
 
 static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
@@ -222,11 +224,11 @@ static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_j
         .mixed = fetch->mixed,
         .wait_ns = VNODE_FETCH_WAIT_NS,
         .begun_ns = set->chains.now_ns,
-        .part = WIRE_SNAPSHOT_MARKS};
+        .part = WIRE_SNAPSHOT_HISTORY};
     if (agreed->verdict == WIRE_JOIN_DELTA) {
         fetch->since = chain->applied;
-        fetch->since_marks = set->chains.live[vnode].marks;
-        marks_cut(&fetch->since_marks, fetch->since);
+        fetch->since_history = set->chains.cold[vnode].marks;
+        history_cut(&fetch->since_history, fetch->since);
     }
     chain_join_drop(&set->chains, vnode, agreed->serial, agreed->number);
     vnode_disk_void(set, vnode);
@@ -263,13 +265,13 @@ enum chain_result vnode_join_agreed(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_agreed *agreed)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    const struct chain_live *live = &set->chains.live[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode *state = &set->vnode[vnode];
     if ((chain->special & CHAIN_JOINER) == 0 || chain->link[CHAIN_UP] != from) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
-    if (agreed->serial != live->serial)
+    if (agreed->serial != cold->serial)
         return CHAIN_TAKEN;
     if (agreed->verdict == WIRE_JOIN_AGAIN) {
         join_anew(set, vnode);
@@ -336,14 +338,14 @@ static const struct wire_snapshot_piece *early_next(
 
 static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
 {
-    struct vnode_letter letter;
+    struct vnode_datagram datagram;
     uint32_t vnode = fetch->vnode;
     if (join_pauses(set, vnode)) {
         fetch->asked_ns = 0;
         return;
     }
-    struct wire_snapshot_ask *ask = vnode_letter_start(set, vnode,
-        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &letter);
+    struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
+        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
     join_at(set, vnode, set->chains.now_ns + fetch->wait_ns);
     early_forget(set, fetch);
     if (ask == NULL)
@@ -355,7 +357,7 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
     ask->reserved = 0;
     fetch->asked_ns = set->chains.now_ns;
     fetch->expected = ask->pieces;
-    vnode_letter_send(set, &letter);
+    vnode_datagram_send(set, &datagram);
 }
 
 /* Requests the next pieces, now or when the limits allow it. */
@@ -388,13 +390,14 @@ static int piece_restore_vnode(
 }
 
 int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, uint16_t part,
-    bool ends, const void *records, uint32_t bytes, struct chain_marks *marks)
+    bool ends, const void *records, uint32_t bytes, struct epoch_history *marks)
 {
     const struct torc_service_ops *ops = set->service->ops;
     int result = 0;
     switch (part) {
-    case WIRE_SNAPSHOT_MARKS:
-        return marks_take(marks, records, bytes / (uint32_t)sizeof(struct wire_mark), number)
+    case WIRE_SNAPSHOT_HISTORY:
+        return history_take(
+                   marks, records, bytes / (uint32_t)sizeof(struct wire_epoch_start), number)
                    ? 0
                    : -TORC_EINVAL;
     case WIRE_SNAPSHOT_SESSIONS:
@@ -421,9 +424,9 @@ static int fetch_restore(
 /* True if the keys that an earlier delta brought belong to the same history as this delta. */
 static bool fetch_mends(const struct vnode_fetch *fetch)
 {
-    const struct wire_mark *mixed = &fetch->mixed;
-    return fetch->since == 0 || mixed->first == 0 || fetch->part != WIRE_SNAPSHOT_MARKS ||
-           (mixed->epoch != 0 && marks_epoch(&fetch->marks, mixed->first) == mixed->epoch) ||
+    const struct wire_epoch_start *mixed = &fetch->mixed;
+    return fetch->since == 0 || mixed->first == 0 || fetch->part != WIRE_SNAPSHOT_HISTORY ||
+           (mixed->epoch != 0 && history_epoch(&fetch->marks, mixed->first) == mixed->epoch) ||
            MUTANT(delta_mended_blindly);
 }
 
@@ -447,7 +450,7 @@ static bool fetch_take(
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
     join_at(set, vnode, set->chains.now_ns + VNODE_FETCH_WAIT_NS);
     if (fetch->part == WIRE_SNAPSHOT_END) {
-        struct chain_marks marks = fetch->marks;
+        struct epoch_history marks = fetch->marks;
         chain_join_whole(&set->chains, vnode, &marks);
         COUNT(*(fetch->since != 0 ? &set->counters->joins_by_delta
                                   : &set->counters->joins_by_snapshot));

@@ -87,7 +87,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_disk *disk = set->disk;
     struct vnode_stored *stored = &disk->vnode[vnode];
-    struct chain_live *live = &set->chains.live[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
     if (stored->whole != 0 || journal_room(disk->journal) < SAVE_PIECE_BYTES)
         return false;
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_DISK);
@@ -113,9 +113,9 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     begin->head.number = frozen->number;
     begin->life = disk->journal->life;
     begin->epoch = set->chains.chain[vnode].epoch;
-    begin->begun = live->begun;
-    disk->save = (struct vnode_save){.frozen = frozen, .part = WIRE_SNAPSHOT_MARKS};
-    live->written = MUTANT(snapshot_without_suffix) ? live->written : frozen->number;
+    begin->begun = cold->begun;
+    disk->save = (struct vnode_save){.frozen = frozen, .part = WIRE_SNAPSHOT_HISTORY};
+    cold->written = MUTANT(snapshot_without_suffix) ? cold->written : frozen->number;
     stored->committed = frozen->number;
     stored->based = true;
     stored->doubt_written = 0;
@@ -156,7 +156,7 @@ static bool save_whole(struct vnode_set *set)
 {
     struct vnode_disk *disk = set->disk;
     const uint32_t vnode = disk->save.frozen->vnode;
-    struct chain_live *live = &set->chains.live[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
     if (!vnode_disk_entries(set, vnode))
         return false; /* what is not committed, and any doubt, must stand behind its beginning */
     struct journal_head *head = vnode_disk_add(set, vnode, JOURNAL_WHOLE, (uint32_t)sizeof *head);
@@ -168,7 +168,7 @@ static bool save_whole(struct vnode_set *set)
     vnode_frozen_give(set, disk->save.frozen);
     disk->save.frozen = NULL;
     COUNT(set->counters->disk_snapshots);
-    journal_touch(disk->journal, vnode, live->written);
+    journal_touch(disk->journal, vnode, cold->written);
     return true;
 }
 

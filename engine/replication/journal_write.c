@@ -88,7 +88,7 @@ static bool written_cut(struct vnode_set *set, uint32_t vnode)
     head->number = stored->cut;
     stored->cut = STORED_NO_CUT;
     if (stored->vouches)
-        journal_touch(set->disk->journal, vnode, set->chains.live[vnode].written);
+        journal_touch(set->disk->journal, vnode, set->chains.cold[vnode].written);
     return true;
 }
 
@@ -148,19 +148,19 @@ static bool written_entry(struct vnode_set *set, uint32_t vnode, const struct wi
 
 bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->chains.live[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
     struct log_stream *log = set->chains.log;
     struct vnode_stored *stored = &set->disk->vnode[vnode];
     if (!stored->based)
         return true; /* its snapshot comes first */
     const uint32_t place = set->disk->journal->vnode[vnode].place;
     bool room = written_doubt(set, vnode) && written_cut(set, vnode);
-    while (room && live->written < log_last(log, vnode)) {
-        room = written_entry(set, vnode, log_entry(log, vnode, live->written + 1));
-        live->written += room;
+    while (room && cold->written < log_last(log, vnode)) {
+        room = written_entry(set, vnode, log_entry(log, vnode, cold->written + 1));
+        cold->written += room;
     }
     if (stored->vouches && set->disk->journal->vnode[vnode].place != place)
-        journal_touch(set->disk->journal, vnode, live->written);
+        journal_touch(set->disk->journal, vnode, cold->written);
     if (set->vnode[vnode].use == VNODE_IN_CHAIN)
         log_release(log, vnode, vnode_releases(set, vnode));
     return room;
@@ -175,8 +175,8 @@ static void written_entries(struct vnode_set *set)
             COUNT(set->counters->disk_waits);
             return;
         }
-        chains->live[vnode].unwritten = false;
-        chains->unwritten = chains->live[vnode].unwritten_next;
+        chains->cold[vnode].unwritten = false;
+        chains->unwritten = chains->cold[vnode].unwritten_next;
     }
 }
 
@@ -247,7 +247,7 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
         __atomic_store_n(
             &set->counters->disk_bytes, disk->journal->writer->bytes, __ATOMIC_RELAXED);
     }
-    const uint64_t again_ns = journal_gather(disk->journal, set->chains.now_ns);
+    const uint64_t again_ns = journal_group_commit(disk->journal, set->chains.now_ns);
     if (again_ns < *wake_ns)
         *wake_ns = again_ns;
 }
@@ -256,15 +256,15 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
 
 void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
 {
-    struct chain_live *live = &set->chains.live[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
     if (set->disk == NULL || !set->disk->vnode[vnode].based)
         return; /* what is on disk of it is not gone on with */
     if (!MUTANT(journal_void_ignored))
         journal_void(set->disk->journal, vnode);
     chain_is_not_stored(&set->chains, vnode);
     set->disk->vnode[vnode].cut = number;
-    if (live->written > number)
-        live->written = number;
+    if (cold->written > number)
+        cold->written = number;
     chain_unwritten(&set->chains, vnode);
 }
 
@@ -280,7 +280,7 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     chain_is_not_stored(&set->chains, vnode);
     disk->vnode[vnode].based = disk->vnode[vnode].vouches = false;
     disk->vnode[vnode].cut = STORED_NO_CUT;
-    set->chains.live[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
+    set->chains.cold[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
 }
 
 void vnode_disk_differs(struct vnode_set *set, uint32_t vnode)

@@ -40,25 +40,25 @@ enum chain_result chain_forward(
 }
 
 /* A joiner gets the tail's commit index. It ignores one that comes before it agreed (rule 7). */
-static __attribute__((noinline)) void chain_told(
+static __attribute__((noinline)) void chain_advertised(
     struct chain_set *set, const struct chain *chain, uint32_t from, uint64_t sequence)
 {
-    struct chain_live *live = &set->live[chain->vnode];
+    struct chain_cold *cold = &set->cold[chain->vnode];
     if ((chain->special & CHAIN_JOINED) != 0) {
         COUNT(set->counters->drop_not_neighbour); /* a joiner sends no commit index */
         return;
     }
-    if (!chain_from(set, chain, from, CHAIN_UP) || !live->agreed)
+    if (!chain_from(set, chain, from, CHAIN_UP) || !cold->agreed)
         return;
-    if (sequence > live->told)
-        live->told = sequence;
+    if (sequence > cold->advertised)
+        cold->advertised = sequence;
     chain_join_commit(set, chain->vnode);
 }
 
 void chain_committed(struct chain_set *set, struct chain *chain, uint32_t from, uint64_t sequence)
 {
     if (TORC_UNLIKELY((chain->special & (CHAIN_JOINER | CHAIN_JOINED)) != 0)) {
-        chain_told(set, chain, from, sequence);
+        chain_advertised(set, chain, from, sequence);
         return;
     }
     if (!chain_from(set, chain, from, CHAIN_DOWN))

@@ -7,18 +7,18 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/chain_internal.h"
 
-static struct assembly_name chain_part_name(uint32_t vnode, uint64_t sequence)
+static struct assembly_name chain_fragment_name(uint32_t vnode, uint64_t sequence)
 {
     return (struct assembly_name){.vnode = vnode, .minor = sequence};
 }
 
 static void chain_stall(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->live[vnode];
-    if (live->stalled)
+    struct chain_cold *cold = &set->cold[vnode];
+    if (cold->stalled)
         return;
-    live->stalled = true;
-    live->stalled_next = set->stalled;
+    cold->stalled = true;
+    cold->stalled_next = set->stalled;
     set->stalled = vnode;
 }
 
@@ -27,8 +27,8 @@ static void chain_stall(struct chain_set *set, uint32_t vnode)
 static bool chain_append_assembled(struct chain_set *set, uint32_t vnode)
 {
     uint64_t next = log_last(set->log, vnode) + 1;
-    struct assembly_name name = chain_part_name(vnode, next);
-    struct assembly *assembly = assembly_find(&set->parts, &name);
+    struct assembly_name name = chain_fragment_name(vnode, next);
+    struct assembly *assembly = assembly_find(&set->fragments, &name);
     if (assembly == NULL || !assembly_whole(assembly))
         return false;
     if (!chain_has_room(set, &set->chain[vnode], assembly->total)) {
@@ -37,7 +37,7 @@ static bool chain_append_assembled(struct chain_set *set, uint32_t vnode)
     }
     chain_append(
         set, &set->chain[vnode], (const struct wire_entry *)assembly->bytes, assembly->total);
-    assembly_end(&set->parts, assembly);
+    assembly_end(&set->fragments, assembly);
     return true;
 }
 
@@ -83,27 +83,27 @@ __attribute__((noinline)) enum chain_result chain_park(
 }
 
 /*
- * An assembly for a part. The last free one is for an entry that is the next of its vnode: it can
- * be appended and freed as soon as it is whole, whatever else waits, so that assemblies never all
- * wait for one that finds none.
+ * An assembly for a fragment. The last free one is for an entry that is the next of its vnode: it
+ * can be appended and freed as soon as it is whole, whatever else waits, so that assemblies never
+ * all wait for one that finds none.
  */
 static struct assembly *chain_assembly(
-    struct chain_set *set, uint32_t vnode, const struct wire_forward_part *part)
+    struct chain_set *set, uint32_t vnode, const struct wire_forward_fragment *fragment)
 {
-    struct assembly_name name = chain_part_name(vnode, part->sequence);
-    struct assembly *assembly = assembly_find(&set->parts, &name);
-    const uint32_t part_bytes = wire_part_bytes(&part->frame);
-    bool next = part->sequence == log_last(set->log, vnode) + 1;
-    if (assembly == NULL && !next && set->parts.used + 1 >= set->parts.count)
+    struct assembly_name name = chain_fragment_name(vnode, fragment->sequence);
+    struct assembly *assembly = assembly_find(&set->fragments, &name);
+    const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
+    bool next = fragment->sequence == log_last(set->log, vnode) + 1;
+    if (assembly == NULL && !next && set->fragments.used + 1 >= set->fragments.count)
         return NULL;
     if (assembly == NULL)
-        assembly = assembly_start(&set->parts, &name, part->total, set->now_ns);
-    if (assembly != NULL && assembly->part_bytes != part_bytes && !assembly_whole(assembly))
-        assembly_cut(assembly, part_bytes); /* the path to here takes less than it did */
+        assembly = assembly_start(&set->fragments, &name, fragment->total, set->now_ns);
+    if (assembly != NULL && assembly->fragment_bytes != fragment_bytes && !assembly_whole(assembly))
+        assembly_cut(assembly, fragment_bytes); /* the path to here takes less than it did */
     return assembly;
 }
 
-/* A whole entry out of parts: is it what its frame and its signatures say? */
+/* A whole entry out of fragments: is it what its frame and its signatures say? */
 static bool chain_assembled_right(
     struct chain_set *set, uint32_t vnode, const struct assembly *assembly)
 {
@@ -114,24 +114,24 @@ static bool chain_assembled_right(
            entry->sequence == assembly->name.minor;
 }
 
-enum chain_result chain_forward_part(
-    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_forward_part *part)
+enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, uint32_t from,
+    const struct wire_forward_fragment *fragment)
 {
     if (!chain_from(set, &set->chain[vnode], from, CHAIN_UP) ||
         !chain_takes(set, &set->chain[vnode]))
         return CHAIN_TAKEN;
-    if (part->sequence <= log_last(set->log, vnode)) {
+    if (fragment->sequence <= log_last(set->log, vnode)) {
         COUNT(set->counters->drop_duplicate_entry);
         return CHAIN_TAKEN;
     }
-    struct assembly *assembly = chain_assembly(set, vnode, part);
+    struct assembly *assembly = chain_assembly(set, vnode, fragment);
     if (assembly == NULL) {
         COUNT(set->counters->drop_withheld);
         return CHAIN_WITHHELD;
     }
     bool was_whole = assembly_whole(assembly);
-    if (!assembly_add(
-            assembly, part->total, part->offset, (const uint8_t *)(part + 1), set->now_ns)) {
+    if (!assembly_add(assembly, fragment->total, fragment->offset, (const uint8_t *)(fragment + 1),
+            set->now_ns)) {
         COUNT(set->counters->drop_bad_part);
         return CHAIN_TAKEN;
     }
@@ -139,21 +139,21 @@ enum chain_result chain_forward_part(
         return CHAIN_TAKEN;
     if (!chain_assembled_right(set, vnode, assembly)) {
         COUNT(set->counters->drop_bad_part);
-        assembly_end(&set->parts, assembly);
+        assembly_end(&set->fragments, assembly);
         return CHAIN_WITHHELD;
     }
     chain_append_waiting(set, vnode);
     return CHAIN_TAKEN;
 }
 
-void chain_scan_parts(struct chain_set *set)
+void chain_scan_fragments(struct chain_set *set)
 {
-    for (uint32_t i = 0; i < set->parts.count && set->parts.used > 0; i++) {
-        struct assembly *assembly = &set->parts.assembly[i];
+    for (uint32_t i = 0; i < set->fragments.count && set->fragments.used > 0; i++) {
+        struct assembly *assembly = &set->fragments.assembly[i];
         if (assembly->used && !assembly_whole(assembly) &&
-            set->now_ns - assembly->touched_ns >= CHAIN_PART_IDLE_NS) {
+            set->now_ns - assembly->touched_ns >= CHAIN_FRAGMENT_IDLE_NS) {
             COUNT(set->counters->parts_given_up);
-            assembly_end(&set->parts, assembly);
+            assembly_end(&set->fragments, assembly);
         }
     }
 }
@@ -167,9 +167,9 @@ uint32_t chain_stalled_take(struct chain_set *set)
 
 uint32_t chain_retry(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_live *live = &set->live[vnode];
-    uint32_t next = live->stalled_next;
-    live->stalled = false;
+    struct chain_cold *cold = &set->cold[vnode];
+    uint32_t next = cold->stalled_next;
+    cold->stalled = false;
     chain_append_waiting(set, vnode);
     return next;
 }

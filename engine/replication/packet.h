@@ -41,10 +41,10 @@ static inline __attribute__((always_inline)) void *chain_add_frame(
 
 /* Notes that the frame that was added last must arrive. */
 static inline void chain_note(struct link *link, uint32_t class, const struct chain *chain,
-    enum link_frame_kind kind, uint64_t sequence, uint32_t part)
+    enum link_frame_kind kind, uint64_t sequence, uint32_t fragment)
 {
     struct link_frame frame = {.sequence = sequence,
-        .part = (uint16_t)part,
+        .fragment = (uint16_t)fragment,
         .kind = (uint8_t)kind,
         .class = (uint8_t) class};
     static_assert(
@@ -145,9 +145,9 @@ enum chain_fill chain_put_up(struct chain_packet *packet, uint32_t vnode);
 /* What goes down beside entries. */
 enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode);
 /* What vnodes say of their disks: first of all, since it may be what makes room at the peer. */
-enum chain_fill chain_put_sayings(struct chain_packet *packet);
-/* What is left of an entry that fits no packet, part by part. */
-enum chain_fill chain_put_parts(
+enum chain_fill chain_put_stored_due(struct chain_packet *packet);
+/* What is left of an entry that fits no packet, fragment by fragment. */
+enum chain_fill chain_put_fragments(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry);
 /* A lost frame: built again from the log as it is now, or forgotten if it is out of date. */
 enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_frame *frame);

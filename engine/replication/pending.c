@@ -47,13 +47,13 @@ void chain_unpend(struct chain_set *set, uint32_t vnode)
     for (uint32_t direction = 0; direction < 2; direction++)
         if (set->chain[vnode].pending[direction])
             chain_unpend_item(set, vnode, (enum chain_direction)direction);
-    chain_unsay(set, vnode);
+    chain_stored_cancel(set, vnode);
 }
 
 void chain_unpend_link(struct chain_set *set, uint32_t number)
 {
     struct link *link = &set->link[number];
-    chain_unsay_link(set, number);
+    chain_stored_cancel_link(set, number);
     while (link->pending_classes != 0) {
         const uint32_t class = (uint32_t)__builtin_ctz(link->pending_classes);
         const uint32_t item = link->pending_first[class];
@@ -76,20 +76,20 @@ static bool chain_scan_waits(const struct chain_set *set, uint32_t vnode)
 void chain_scan(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
-    struct chain_live *live = &set->live[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
     bool waiting = chain_scan_waits(set, vnode);
     uint64_t awaited = waiting ? chain_passed(set, vnode) + 1 : CHAIN_NOTHING_AWAITED;
-    if (awaited != live->scan_awaited) {
-        live->scan_awaited = awaited;
-        live->scan_ns = set->now_ns;
+    if (awaited != cold->scan_awaited) {
+        cold->scan_awaited = awaited;
+        cold->scan_ns = set->now_ns;
     }
     if (!waiting)
         return;
-    if (set->now_ns - live->scan_ns < CHAIN_STUCK_NS || set->link[chain->link[CHAIN_DOWN]].dead)
+    if (set->now_ns - cold->scan_ns < CHAIN_STUCK_NS || set->link[chain->link[CHAIN_DOWN]].dead)
         return;
     COUNT(set->counters->chains_resent);
-    live->scan_ns = set->now_ns;
+    cold->scan_ns = set->now_ns;
     chain->sent = chain_passed(set, vnode);
-    live->parts_sent = 0;
+    cold->fragments_sent = 0;
     chain_pend(set, vnode, CHAIN_DOWN);
 }

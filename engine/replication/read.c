@@ -181,10 +181,10 @@ static bool read_needs_word(
 static void read_pass_down(struct vnode_set *set, uint32_t vnode,
     const struct wire_request *request, struct vnode_client client)
 {
-    struct vnode_letter letter;
+    struct vnode_datagram datagram;
     struct wire_read_down *down =
-        vnode_letter_start(set, vnode, set->chains.chain[vnode].link[CHAIN_DOWN],
-            WIRE_FRAME_READ_DOWN, (uint32_t)sizeof *down + request->length, &letter);
+        vnode_datagram_start(set, vnode, set->chains.chain[vnode].link[CHAIN_DOWN],
+            WIRE_FRAME_READ_DOWN, (uint32_t)sizeof *down + request->length, &datagram);
     if (down == NULL)
         return;
     down->client_ip = client.address.ip;
@@ -194,7 +194,7 @@ static void read_pass_down(struct vnode_set *set, uint32_t vnode,
     down->reserved_too = 0;
     down->life = client.life;
     memcpy(down + 1, request, request->length);
-    vnode_letter_send(set, &letter);
+    vnode_datagram_send(set, &datagram);
 }
 
 /*
@@ -205,7 +205,7 @@ static uint16_t read_down_refusal(const struct vnode_set *set, uint32_t vnode)
 {
     if (!tail_ready(set, vnode))
         return TORC_STATUS_SETTLING;
-    if (set->chains.live[vnode].counted && !MUTANT(read_down_counted))
+    if (set->chains.cold[vnode].counted && !MUTANT(read_down_counted))
         return TORC_STATUS_NO_LEASE;
     return TORC_STATUS_OK;
 }

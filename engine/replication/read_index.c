@@ -59,21 +59,21 @@ void vnode_waits_refuse(struct vnode_set *set, uint32_t vnode, uint16_t status)
 static void waits_send(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
-    struct vnode_letter letter;
+    struct vnode_datagram datagram;
     state->read_ns = set->chains.now_ns + VNODE_READ_WAIT_NS;
-    struct wire_read_ask *ask =
-        vnode_letter_start(set, vnode, state->tail_link, WIRE_FRAME_READ_ASK, sizeof *ask, &letter);
+    struct wire_read_index_request *ask = vnode_datagram_start(
+        set, vnode, state->tail_link, WIRE_FRAME_READ_INDEX_REQUEST, sizeof *ask, &datagram);
     if (ask == NULL)
         return;
     ask->number = state->read_asked;
-    vnode_letter_send(set, &letter);
+    vnode_datagram_send(set, &datagram);
 }
 
 static void waits_ask_next(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
-    if (state->read_asked != state->read_worded) { /* one is under way, or lost */
+    if (state->read_asked != state->read_answered) { /* one is under way, or lost */
         if (set->chains.now_ns >= state->read_ns)
             waits_send(set, vnode);
         return;
@@ -138,7 +138,7 @@ void vnode_waits_ask(struct vnode_set *set, uint32_t vnode)
         vnode_waits_refuse(set, vnode, TORC_STATUS_BUSY);
         return;
     }
-    if (state->read_asked != state->read_worded)
+    if (state->read_asked != state->read_answered)
         waits_send(set, vnode);
     else
         waits_ask_next(set, vnode);
@@ -159,30 +159,30 @@ static uint16_t word_refusal(const struct vnode_set *set, uint32_t vnode)
     return TORC_STATUS_OK;
 }
 
-enum chain_result vnode_read_ask(
-    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_ask *ask)
+enum chain_result vnode_read_index_request(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_request *ask)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    struct vnode_letter letter;
+    struct vnode_datagram datagram;
     if (!chain_is_tail(chain) || (chain->special & CHAIN_CLOSED) != 0) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
-    struct wire_read_word *word =
-        vnode_letter_start(set, vnode, from, WIRE_FRAME_READ_WORD, sizeof *word, &letter);
+    struct wire_read_index_reply *word = vnode_datagram_start(
+        set, vnode, from, WIRE_FRAME_READ_INDEX_REPLY, sizeof *word, &datagram);
     if (word == NULL)
         return CHAIN_TAKEN;
     word->number = ask->number;
     word->committed = chain->committed;
     word->status = word_refusal(set, vnode);
     word->reserved = 0;
-    vnode_letter_send(set, &letter);
+    vnode_datagram_send(set, &datagram);
     COUNT(set->counters->read_words);
     return CHAIN_TAKEN;
 }
 
-enum chain_result vnode_read_word(
-    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_word *word)
+enum chain_result vnode_read_index_reply(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_reply *word)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
@@ -190,9 +190,9 @@ enum chain_result vnode_read_word(
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
-    if (word->number != state->read_asked || state->read_asked == state->read_worded)
+    if (word->number != state->read_asked || state->read_asked == state->read_answered)
         return CHAIN_TAKEN; /* said again */
-    state->read_worded = word->number;
+    state->read_answered = word->number;
     if (word->status != TORC_STATUS_OK) {
         vnode_waits_refuse(set, vnode,
             word->status == TORC_STATUS_SETTLING ? TORC_STATUS_SETTLING : TORC_STATUS_NO_LEASE);

@@ -57,42 +57,43 @@ struct assembly *assembly_start(
             .total = total,
             .touched_ns = now_ns,
             .bytes = assembly->bytes};
-        assembly_cut(assembly, WIRE_PART_BYTES);
+        assembly_cut(assembly, WIRE_FRAGMENT_BYTES);
         pool->used++;
         return assembly;
     }
     return NULL;
 }
 
-void assembly_cut(struct assembly *assembly, uint32_t part_bytes)
+void assembly_cut(struct assembly *assembly, uint32_t fragment_bytes)
 {
-    TORC_ASSERT(part_bytes >= WIRE_PART_BYTES_MIN);
-    assembly->part_bytes = part_bytes;
-    assembly->parts = assembly->missing = (assembly->total + part_bytes - 1) / part_bytes;
+    TORC_ASSERT(fragment_bytes >= WIRE_FRAGMENT_BYTES_MIN);
+    assembly->fragment_bytes = fragment_bytes;
+    assembly->fragments = assembly->missing =
+        (assembly->total + fragment_bytes - 1) / fragment_bytes;
     assembly->gapless = 0;
     memset(assembly->came, 0, sizeof assembly->came);
 }
 
-static bool assembly_came(const struct assembly *assembly, uint32_t part)
+static bool assembly_came(const struct assembly *assembly, uint32_t fragment)
 {
-    return assembly->came[part >> 6] >> (part & 63) & 1;
+    return assembly->came[fragment >> 6] >> (fragment & 63) & 1;
 }
 
 bool assembly_add(struct assembly *assembly, uint32_t total, uint32_t offset, const uint8_t *bytes,
     uint64_t now_ns)
 {
-    const uint32_t part_bytes = assembly->part_bytes;
-    if (total != assembly->total || offset >= total || offset % part_bytes != 0)
+    const uint32_t fragment_bytes = assembly->fragment_bytes;
+    if (total != assembly->total || offset >= total || offset % fragment_bytes != 0)
         return false;
-    uint32_t part = offset / part_bytes;
+    uint32_t fragment = offset / fragment_bytes;
     assembly->touched_ns = now_ns;
-    if (assembly_came(assembly, part) && !(MUTANT(part_counted_twice) && assembly->missing > 0))
+    if (assembly_came(assembly, fragment) && !(MUTANT(part_counted_twice) && assembly->missing > 0))
         return true;
     uint32_t left = total - offset - MUTANT(part_short);
-    memcpy(assembly->bytes + offset, bytes, left < part_bytes ? left : part_bytes);
-    assembly->came[part >> 6] |= (uint64_t)1 << (part & 63);
+    memcpy(assembly->bytes + offset, bytes, left < fragment_bytes ? left : fragment_bytes);
+    assembly->came[fragment >> 6] |= (uint64_t)1 << (fragment & 63);
     assembly->missing--;
-    while (assembly->gapless < assembly->parts && assembly_came(assembly, assembly->gapless))
+    while (assembly->gapless < assembly->fragments && assembly_came(assembly, assembly->gapless))
         assembly->gapless++;
     return true;
 }
@@ -101,8 +102,8 @@ uint64_t assembly_bitmap(const struct assembly *assembly)
 {
     uint64_t bitmap = 0;
     for (uint32_t i = 0; i < 64; i++) {
-        uint32_t part = assembly->gapless + 1 + i;
-        if (part < assembly->parts && assembly_came(assembly, part))
+        uint32_t fragment = assembly->gapless + 1 + i;
+        if (fragment < assembly->fragments && assembly_came(assembly, fragment))
             bitmap |= (uint64_t)1 << i;
     }
     return bitmap;

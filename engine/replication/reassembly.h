@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Assemblies: entries and requests that are too long for a packet, put together again from their
- * parts. Bounded in number; each is of the largest size. Named by (vnode, two numbers): an entry by
- * its epoch and sequence, a client's request by its session and number.
+ * fragments. Bounded in number; each is of the largest size. Named by (vnode, two numbers): an
+ * entry by its epoch and sequence, a client's request by its session and number.
  *
  * Context: the worker that owns them.
  */
@@ -14,8 +14,9 @@
 #include "engine/base/arena.h"
 #include "engine/wire/messages.h"
 
-#define ASSEMBLY_PARTS_MAX ((WIRE_ENTRY_BYTES_MAX + WIRE_PART_BYTES_MIN - 1) / WIRE_PART_BYTES_MIN)
-#define ASSEMBLY_WORDS     ((ASSEMBLY_PARTS_MAX + 63) / 64)
+#define ASSEMBLY_PARTS_MAX                                                                         \
+    ((WIRE_ENTRY_BYTES_MAX + WIRE_FRAGMENT_BYTES_MIN - 1) / WIRE_FRAGMENT_BYTES_MIN)
+#define ASSEMBLY_WORDS ((ASSEMBLY_PARTS_MAX + 63) / 64)
 
 struct assembly_name {
     uint32_t vnode;
@@ -27,11 +28,11 @@ struct assembly_name {
 struct assembly {
     struct assembly_name name;
     bool used;
-    uint32_t total;      /* bytes */
-    uint32_t part_bytes; /* of each part but the last */
-    uint32_t parts;      /* that it consists of */
-    uint32_t missing;    /* parts that have not come */
-    uint32_t gapless;    /* parts that came without a gap from the first */
+    uint32_t total;          /* bytes */
+    uint32_t fragment_bytes; /* of each fragment but the last */
+    uint32_t fragments;      /* that it consists of */
+    uint32_t missing;        /* fragments that have not come */
+    uint32_t gapless;        /* fragments that came without a gap from the first */
     uint64_t touched_ns;
     uint64_t came[ASSEMBLY_WORDS];
     uint8_t *bytes; /* 8-aligned, total of them */
@@ -55,12 +56,13 @@ bool assembly_may_start(const struct assembly_pool *pool, uint16_t account);
 struct assembly *assembly_start(
     struct assembly_pool *pool, const struct assembly_name *name, uint32_t total, uint64_t now_ns);
 
-/* Its parts are of another length than WIRE_PART_BYTES from now on. Forgets those that came. */
-void assembly_cut(struct assembly *assembly, uint32_t part_bytes);
+/* Its fragments are of another length than WIRE_FRAGMENT_BYTES from now on. Forgets those that
+ * came. */
+void assembly_cut(struct assembly *assembly, uint32_t fragment_bytes);
 
 /*
- * Takes a part of the assembly's part_bytes: its bytes, as many as wire_open checked for (total,
- * offset). False if total is not the assembly's.
+ * Takes a fragment of the assembly's fragment_bytes: its bytes, as many as wire_open checked for
+ * (total, offset). False if total is not the assembly's.
  */
 bool assembly_add(struct assembly *assembly, uint32_t total, uint32_t offset, const uint8_t *bytes,
     uint64_t now_ns);
@@ -70,7 +72,8 @@ static inline bool assembly_whole(const struct assembly *assembly)
     return assembly->missing == 0;
 }
 
-/* Which of the 64 parts after the first missing one came: bit i for part gapless + 1 + i. */
+/* Which of the 64 fragments after the first missing one came: bit i for fragment gapless + 1 + i.
+ */
 uint64_t assembly_bitmap(const struct assembly *assembly);
 
 void assembly_end(struct assembly_pool *pool, struct assembly *assembly);

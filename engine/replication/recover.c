@@ -27,7 +27,7 @@ uint32_t vnode_restore_begin(
     while (vnode == VNODE_NONE && set->free_first != VNODE_NONE);
     if (vnode == VNODE_NONE)
         return VNODE_NONE;
-    const struct chain_marks none = {0};
+    const struct epoch_history none = {0};
     struct chain *chain = &set->chains.chain[vnode];
     if (base->former)
         vnode_limits_former(set, vnode);
@@ -37,7 +37,7 @@ uint32_t vnode_restore_begin(
     chain->special = CHAIN_CLOSED;
     chain_set_position(chain, 0, 2, 2); /* as a head, since a tail would answer clients */
     chain->epoch = base->epoch;
-    set->chains.live[vnode].begun = base->begun;
+    set->chains.cold[vnode].begun = base->begun;
     chain_restore_begin(&set->chains, vnode, base->number, &none);
     set->disk->journal->vnode[vnode].place = base->place;
     if (base->class == 0) {
@@ -78,15 +78,15 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
     const struct journal_head *head, uint32_t bytes)
 {
     const struct journal_piece *piece = (const struct journal_piece *)head;
-    struct chain_marks marks = set->chains.live[vnode].marks;
+    struct epoch_history marks = set->chains.cold[vnode].marks;
     bytes -= (uint32_t)sizeof *piece;
     const int result = base->former
                            ? former_piece_restore(set, vnode, base->number, piece, bytes, &marks)
                            : vnode_piece_restore(set, vnode, base->number, piece->part,
                                  piece->ends != 0, piece + 1, bytes, &marks);
-    if (result == 0 && piece->part == WIRE_SNAPSHOT_MARKS) {
-        set->chains.live[vnode].marks = marks;
-        set->chains.chain[vnode].mark_epoch = marks_newest(&marks);
+    if (result == 0 && piece->part == WIRE_SNAPSHOT_HISTORY) {
+        set->chains.cold[vnode].marks = marks;
+        set->chains.chain[vnode].last_epoch = history_newest(&marks);
     }
     return result;
 }
@@ -125,7 +125,7 @@ static int restore_entry(
     restore_committed(set, vnode, head->number);
     if (entry->sequence <= last)
         return 0; /* written again behind a snapshot that came later */
-    if (entry->sequence != last + 1 || entry->epoch < chain->mark_epoch) {
+    if (entry->sequence != last + 1 || entry->epoch < chain->last_epoch) {
         restore_damaged(set, vnode);
         return 0;
     }
@@ -231,7 +231,7 @@ void vnode_restore_end(
     }
     stored->based = stored->vouches = true;
     stored->committed = set->chains.chain[vnode].committed;
-    set->chains.live[vnode].written = last;
+    set->chains.cold[vnode].written = last;
     chain_is_stored(&set->chains, vnode, last);
     if (stored->doubt != stored->doubt_written)
         chain_unwritten(&set->chains, vnode); /* what comes next hides the reason */

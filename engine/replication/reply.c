@@ -56,8 +56,8 @@ void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
     struct vnode_caller caller = {
         .address = client, .class = frame->class, .partition = frame->partition};
     uint64_t version = 0;
-    if (frame->type == WIRE_FRAME_WRITE_PART) {
-        const struct wire_write_part *part = (const struct wire_write_part *)frame;
+    if (frame->type == WIRE_FRAME_WRITE_FRAGMENT) {
+        const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
         caller.session = part->session;
         caller.number = part->number;
     } else {

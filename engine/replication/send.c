@@ -63,7 +63,7 @@ static enum chain_fill chain_put_new(
     uint64_t passed = chain_passed(set, vnode);
     if (chain->sent < passed) {
         chain->sent = passed;
-        set->live[vnode].parts_sent = 0;
+        set->cold[vnode].fragments_sent = 0;
     }
     uint64_t last = log_last(log, vnode);
     while (chain->sent < last) {
@@ -71,7 +71,7 @@ static enum chain_fill chain_put_new(
         enum chain_fill fill = chain_entry_fits(entry)
                                    ? chain_add_entry(packet->link, packet->class, chain, entry,
                                          wire_entry_bytes(entry))
-                                   : chain_put_parts(packet, vnode, entry);
+                                   : chain_put_fragments(packet, vnode, entry);
         if (MUTANT(full_packet_skips) && chain_entry_fits(entry) && fill == CHAIN_PACKET_FULL)
             chain->sent++;
         if (fill == CHAIN_PACKET_FULL)
@@ -137,7 +137,7 @@ static __attribute__((noinline)) enum chain_fill chain_put_pending(
 static uint32_t chain_next_class(const struct link *link, uint32_t from)
 {
     uint32_t lost = link_resend_class(link);
-    uint32_t pending = (link->pending_classes & ~LINK_SAYING) >> from;
+    uint32_t pending = (link->pending_classes & ~LINK_STORED_DUE) >> from;
     uint32_t first = pending != 0 ? from + (uint32_t)__builtin_ctz(pending) : LINK_CLASSES;
     return lost >= from && lost < first ? lost : first;
 }
@@ -145,8 +145,8 @@ static uint32_t chain_next_class(const struct link *link, uint32_t from)
 static void chain_fill_packet(struct chain_packet *packet)
 {
     struct link *link = packet->link;
-    if (TORC_UNLIKELY((link->pending_classes & LINK_SAYING) != 0) && link_may_note(link, 0) &&
-        chain_put_sayings(packet) == CHAIN_PACKET_FULL)
+    if (TORC_UNLIKELY((link->pending_classes & LINK_STORED_DUE) != 0) && link_may_note(link, 0) &&
+        chain_put_stored_due(packet) == CHAIN_PACKET_FULL)
         return;
     packet->class = chain_next_class(link, 0);
     while (packet->class < LINK_CLASSES) {
@@ -169,8 +169,9 @@ static bool chain_link_wants(const struct link *link)
 /* Of what is pending; what is said of disks counts as the first. */
 static uint32_t chain_first_class(const struct link *link)
 {
-    return link->pending_classes == LINK_SAYING ? 0
-                                                : (uint32_t)__builtin_ctz(link->pending_classes);
+    return link->pending_classes == LINK_STORED_DUE
+               ? 0
+               : (uint32_t)__builtin_ctz(link->pending_classes);
 }
 
 /* Would chain_fill_packet find anything to put? */

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Frames that few packets have: parts of large entries, what chains say while they change, words on
- * disks, and whatever was lost.
+ * Frames that few packets have: fragments of large entries, what chains say while they change,
+ * words on disks, and whatever was lost.
  */
 #include <string.h>
 
 #include "engine/replication/chain_internal.h"
 #include "engine/replication/packet.h"
 
-static enum chain_fill chain_put_part(
-    struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry, uint32_t part)
+static enum chain_fill chain_put_fragment(
+    struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry, uint32_t fragment)
 {
     const struct chain *chain = &packet->set->chain[vnode];
     uint32_t total = wire_entry_bytes(entry);
-    uint32_t offset = part * WIRE_PART_BYTES;
-    uint32_t bytes = total - offset < WIRE_PART_BYTES ? total - offset : WIRE_PART_BYTES;
-    struct wire_forward_part *frame = chain_add_frame(
-        packet->link, chain, WIRE_FRAME_FORWARD_PART, (uint32_t)sizeof *frame + bytes);
+    uint32_t offset = fragment * WIRE_FRAGMENT_BYTES;
+    uint32_t bytes = total - offset < WIRE_FRAGMENT_BYTES ? total - offset : WIRE_FRAGMENT_BYTES;
+    struct wire_forward_fragment *frame = chain_add_frame(
+        packet->link, chain, WIRE_FRAME_FORWARD_FRAGMENT, (uint32_t)sizeof *frame + bytes);
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
     frame->entry_epoch = entry->epoch;
@@ -24,21 +24,21 @@ static enum chain_fill chain_put_part(
     frame->total = total;
     frame->offset = offset;
     memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
-    chain_note(packet->link, packet->class, chain, LINK_FRAME_PART, entry->sequence, part);
+    chain_note(packet->link, packet->class, chain, LINK_FRAME_FRAGMENT, entry->sequence, fragment);
     return CHAIN_DONE;
 }
 
-enum chain_fill chain_put_parts(
+enum chain_fill chain_put_fragments(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry)
 {
-    struct chain_live *live = &packet->set->live[vnode];
-    uint32_t parts = (wire_entry_bytes(entry) + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES;
-    while (live->parts_sent < parts) {
-        if (chain_put_part(packet, vnode, entry, live->parts_sent) == CHAIN_PACKET_FULL)
+    struct chain_cold *cold = &packet->set->cold[vnode];
+    uint32_t fragments = (wire_entry_bytes(entry) + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES;
+    while (cold->fragments_sent < fragments) {
+        if (chain_put_fragment(packet, vnode, entry, cold->fragments_sent) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
-        live->parts_sent++;
+        cold->fragments_sent++;
     }
-    live->parts_sent = 0;
+    cold->fragments_sent = 0;
     return CHAIN_DONE;
 }
 
@@ -47,16 +47,16 @@ static enum chain_fill chain_put_joined(struct chain_packet *packet, uint32_t vn
 {
     const struct chain_set *set = packet->set;
     const struct chain *chain = &set->chain[vnode];
-    const struct chain_live *live = &set->live[vnode];
+    const struct chain_cold *cold = &set->cold[vnode];
     bool disk = (chain->special & CHAIN_DISK) != 0 && !MUTANT(joiner_unsynced);
-    if ((!live->whole && !MUTANT(ack_unwhole)) || (disk && !live->durable))
+    if ((!cold->whole && !MUTANT(ack_unwhole)) || (disk && !cold->durable))
         return CHAIN_DONE;
     struct wire_joined *frame =
         chain_add_frame(packet->link, chain, WIRE_FRAME_JOINED, (uint32_t)sizeof *frame);
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
-    frame->serial = live->serial;
-    frame->number = disk ? live->stored : log_last(set->log, vnode);
+    frame->serial = cold->serial;
+    frame->number = disk ? cold->stored : log_last(set->log, vnode);
     chain_note(packet->link, packet->class, chain, LINK_FRAME_COMMITTED, 0, 0);
     return CHAIN_DONE;
 }
@@ -109,14 +109,14 @@ static enum chain_fill chain_put_stored(struct chain_packet *packet, uint32_t vn
     return CHAIN_DONE;
 }
 
-enum chain_fill chain_put_sayings(struct chain_packet *packet)
+enum chain_fill chain_put_stored_due(struct chain_packet *packet)
 {
     struct chain_set *set = packet->set;
     uint32_t vnode;
-    while ((vnode = packet->link->saying_first) != CHAIN_NO_ITEM) {
+    while ((vnode = packet->link->stored_due_first) != CHAIN_NO_ITEM) {
         if (chain_put_stored(packet, vnode) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
-        chain_unsay(set, vnode);
+        chain_stored_cancel(set, vnode);
     }
     return CHAIN_DONE;
 }
@@ -129,10 +129,10 @@ enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
             return CHAIN_PACKET_FULL;
         chain->due[CHAIN_DOWN] &= (uint8_t)~CHAIN_DUE_SYNC;
     }
-    if ((chain->due[CHAIN_DOWN] & CHAIN_DUE_TOLD) != 0) {
-        if (chain_put_number(packet, vnode, LINK_FRAME_TOLD) == CHAIN_PACKET_FULL)
+    if ((chain->due[CHAIN_DOWN] & CHAIN_DUE_ADVERTISE) != 0) {
+        if (chain_put_number(packet, vnode, LINK_FRAME_ADVERTISED) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
-        chain->due[CHAIN_DOWN] &= (uint8_t)~CHAIN_DUE_TOLD;
+        chain->due[CHAIN_DOWN] &= (uint8_t)~CHAIN_DUE_ADVERTISE;
     }
     return CHAIN_DONE;
 }
@@ -141,11 +141,12 @@ enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
  * Will it be sent as news? chain_scan took back that it was ever sent. Such frames must not stand
  * before what is sent anew: the successor may withhold them until it has just that.
  */
-static bool chain_unsaid(const struct chain_set *set, const struct link_frame *frame)
+static bool chain_sends_anew(const struct chain_set *set, const struct link_frame *frame)
 {
     const struct chain *chain = &set->chain[frame->vnode];
     if (frame->sequence == chain->sent + 1)
-        return frame->kind == LINK_FRAME_ENTRY || frame->part >= set->live[frame->vnode].parts_sent;
+        return frame->kind == LINK_FRAME_ENTRY ||
+               frame->fragment >= set->cold[frame->vnode].fragments_sent;
     return frame->sequence > chain->sent;
 }
 
@@ -157,8 +158,8 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
         return CHAIN_DONE; /* the chain changed: all that is of use is said in the new epoch */
     if (frame->kind == LINK_FRAME_COMMITTED)
         return chain_put_up(packet, frame->vnode);
-    if (frame->kind == LINK_FRAME_TOLD)
-        return chain_put_number(packet, frame->vnode, LINK_FRAME_TOLD);
+    if (frame->kind == LINK_FRAME_ADVERTISED)
+        return chain_put_number(packet, frame->vnode, LINK_FRAME_ADVERTISED);
     if (frame->kind == LINK_FRAME_STORED)
         return chain_put_stored(packet, frame->vnode);
     if (frame->sequence <= chain_passed(set, frame->vnode) && !MUTANT(resend_released))
@@ -166,13 +167,13 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
     if (!chain_sends(set, frame->vnode) ||
         (frame->sequence <= log_released(set->log, frame->vnode) && !MUTANT(resend_released)))
         return CHAIN_DONE; /* to a joiner that begins anew */
-    if (chain_unsaid(packet->set, frame))
+    if (chain_sends_anew(packet->set, frame))
         return CHAIN_DONE;
     const struct wire_entry *entry = log_entry(set->log, frame->vnode, frame->sequence);
     enum chain_fill fill =
         frame->kind == LINK_FRAME_ENTRY
             ? chain_add_entry(packet->link, packet->class, chain, entry, wire_entry_bytes(entry))
-            : chain_put_part(packet, frame->vnode, entry, frame->part);
+            : chain_put_fragment(packet, frame->vnode, entry, frame->fragment);
     if (fill == CHAIN_DONE)
         COUNT(set->counters->entries_resent);
     return fill;

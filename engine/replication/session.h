@@ -71,13 +71,13 @@ enum session_verdict {
     SESSION_UNKNOWN,   /* no such session: never opened here, ended, or another client's */
 };
 
-#define SESSION_FROZEN_MOST TORC_FROZEN_MOST
+#define SESSION_FROZEN_MAX TORC_FROZEN_MOST
 
 /*
  * `sessions` a vnode, `window` (power of 2) answers kept for each. NULL when the arena only counts.
  * A vnode takes, for each of its sessions, (16 + 4) * window bytes of answers and of skipped
  * numbers, 16 of lists, and 64 for each place in a table of which at most two thirds are filled.
- * Each of SESSION_FROZEN_MOST snapshots takes 16 * window + 57 for each session of one vnode.
+ * Each of SESSION_FROZEN_MAX snapshots takes 16 * window + 57 for each session of one vnode.
  */
 struct session_table *session_create(
     struct arena *arena, uint32_t vnodes, uint32_t sessions, uint32_t window);

@@ -23,7 +23,7 @@ static_assert(sizeof(struct session_mark) == sizeof(struct torc_cursor), "mark")
 void session_take_snapshots(struct session_table *table, struct arena *arena, uint32_t vnodes)
 {
     table->moving = ARENA_ARRAY(arena, struct session_moving, vnodes);
-    for (uint32_t i = 0; i < SESSION_FROZEN_MOST; i++)
+    for (uint32_t i = 0; i < SESSION_FROZEN_MAX; i++)
         table->frozen[i] = (struct session_frozen){
             .is_kept = ARENA_ARRAY(arena, uint8_t, table->sessions),
             .kept = ARENA_ARRAY(arena, struct session_kept, table->sessions),
@@ -36,7 +36,7 @@ void session_take_snapshots(struct session_table *table, struct arena *arena, ui
 
 static struct session_frozen *session_frozen_of(struct session_table *table, uint32_t vnode)
 {
-    for (uint32_t i = 0; i < SESSION_FROZEN_MOST; i++)
+    for (uint32_t i = 0; i < SESSION_FROZEN_MAX; i++)
         if (table->frozen[i].used && table->frozen[i].vnode == vnode)
             return &table->frozen[i];
     return NULL;
@@ -81,9 +81,9 @@ int session_freeze(struct session_table *table, uint32_t vnode)
     uint32_t number = 0;
     if (session_frozen_of(table, vnode) != NULL)
         return -TORC_EINUSE;
-    while (number < SESSION_FROZEN_MOST && table->frozen[number].used)
+    while (number < SESSION_FROZEN_MAX && table->frozen[number].used)
         number++;
-    if (number == SESSION_FROZEN_MOST)
+    if (number == SESSION_FROZEN_MAX)
         return -TORC_EAGAIN;
     struct session_frozen *frozen = &table->frozen[number];
     frozen->used = true;

@@ -108,7 +108,7 @@ struct session_table {
     uint32_t window_shift;         /* log2(window) */
     uint32_t frozen_now;           /* snapshots in use */
     struct session_moving *moving; /* per vnode */
-    struct session_frozen frozen[SESSION_FROZEN_MOST];
+    struct session_frozen frozen[SESSION_FROZEN_MAX];
 };
 #define SESSION_NOWHERE UINT32_MAX
 

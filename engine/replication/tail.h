@@ -19,7 +19,7 @@ static inline bool chain_pass(
     if (!chain_is_tail(chain) ||
         TORC_UNLIKELY(chain->unusual != 0 || chain->link[CHAIN_UP] != from))
         return false;
-    if (TORC_UNLIKELY(!chain_has(chain, entry) || entry->epoch != chain->mark_epoch) ||
+    if (TORC_UNLIKELY(!chain_has(chain, entry) || entry->epoch != chain->last_epoch) ||
         chain_waits(set, chain) || !log_pass(&chain->log, entry->sequence))
         return false;
     chain_commit_last(set, chain);

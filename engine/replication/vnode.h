@@ -22,10 +22,11 @@
 #include "engine/ring/ring.h"
 #include "engine/ring/transfer.h"
 
-#define VNODE_NONE          UINT32_MAX
-#define VNODE_NO_WAIT       0u /* reads that wait are numbered from 1 */
-#define VNODE_BUSY_DELAY_US 200u
-#define VNODE_PART_IDLE_NS  2000000000u /* a client's large request is given up after so long */
+#define VNODE_NONE             UINT32_MAX
+#define VNODE_NO_WAIT          0u /* reads that wait are numbered from 1 */
+#define VNODE_BUSY_DELAY_US    200u
+#define VNODE_FRAGMENT_IDLE_NS 2000000000u /* a client's large request is given up after so long   \
+                                            */
 
 enum vnode_use {
     VNODE_FREE = 0,
@@ -46,22 +47,22 @@ enum vnode_join {
 
 /* What a vnode has beside its chain. A put touches nothing of it. */
 struct vnode {
-    uint8_t use;          /* enum vnode_use */
-    uint8_t join;         /* enum vnode_join */
-    uint8_t join_tries;   /* that ended because it fell behind */
-    bool rests;           /* its quota is not in force: limits.c */
-    bool empty;           /* nothing was ever applied or restored since it was cleared */
-    bool durable;         /* its class is on disk: the journal has what it has */
-    bool differs;         /* its state, from that of the other replicas: digest.c */
-    uint16_t read_last;   /* of the list that begins at chain.read_first */
-    uint64_t gave_up;     /* chain epoch in which it gave the chain up; 0: none (rule 6) */
-    uint64_t read_asked;  /* number of the newest question to the tail */
-    uint64_t read_worded; /* and of the newest that was answered */
-    uint64_t read_ns;     /* when to ask again */
-    uint64_t join_ns;     /* when the joiner does something next */
-    uint32_t tail_link;   /* to the tail of the chain; CHAIN_NO_LINK: it is this one */
-    uint32_t join_next;   /* the list of joiners; of free slots; of those that clear */
-    uint32_t place;       /* of its partition in the ring */
+    uint8_t use;            /* enum vnode_use */
+    uint8_t join;           /* enum vnode_join */
+    uint8_t join_tries;     /* that ended because it fell behind */
+    bool rests;             /* its quota is not in force: limits.c */
+    bool empty;             /* nothing was ever applied or restored since it was cleared */
+    bool durable;           /* its class is on disk: the journal has what it has */
+    bool differs;           /* its state, from that of the other replicas: digest.c */
+    uint16_t read_last;     /* of the list that begins at chain.read_first */
+    uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
+    uint64_t read_asked;    /* number of the newest question to the tail */
+    uint64_t read_answered; /* and of the newest that was answered */
+    uint64_t read_ns;       /* when to ask again */
+    uint64_t join_ns;       /* when the joiner does something next */
+    uint32_t tail_link;     /* to the tail of the chain; CHAIN_NO_LINK: it is this one */
+    uint32_t join_next;     /* the list of joiners; of free slots; of those that clear */
+    uint32_t place;         /* of its partition in the ring */
     /* removed_buckets.c: what this head, in this epoch, clears of a removed bucket */
     uint64_t clears_epoch;
     uint32_t clear_share : 24; /* that is to go next, */
@@ -87,7 +88,7 @@ struct vnode_frozen {
     uint64_t id; /* 0: none */
     uint64_t number;
     uint64_t touched_ns;
-    struct chain_marks marks;
+    struct epoch_history marks;
     uint64_t limits;  /* of the vnode, as of `number` */
     uint64_t time_ms; /* likewise */
     uint64_t ahead;   /* likewise, */
@@ -116,11 +117,12 @@ struct vnode_fetch {
     uint64_t number;
     /* A delta: what changed since the state after this entry. 0: a whole state. */
     uint64_t since;
-    struct chain_marks since_marks; /* whence the entries of that state are */
-    struct wire_mark mixed; /* an earlier delta broke off, which led to this entry; first 0: none */
+    struct epoch_history since_history; /* whence the entries of that state are */
+    struct wire_epoch_start
+        mixed; /* an earlier delta broke off, which led to this entry; first 0: none */
     uint64_t asked_ns;
     uint64_t wait_ns; /* for an answer, before it is asked again */
-    struct chain_marks marks;
+    struct epoch_history marks;
     uint64_t bytes, begun_ns; /* received of this snapshot, and since when */
     uint16_t part;            /* where it goes on */
     uint8_t cursor[16];
@@ -163,7 +165,7 @@ struct vnode_wait {
 };
 
 /* What becomes of a worker's vnodes is told to control here. */
-struct meeting_worker;
+struct shared_worker;
 
 struct vnode_disk;
 
@@ -274,16 +276,16 @@ struct vnode_client {
 
 void vnode_write(
     struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client);
-void vnode_write_part(
-    struct vnode_set *set, const struct wire_write_part *part, struct vnode_client client);
+void vnode_write_fragment(
+    struct vnode_set *set, const struct wire_write_fragment *part, struct vnode_client client);
 void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client);
 
 /* ---- read_index.c, read.c ---- frames of peers about reads, and what waits for them */
 
-enum chain_result vnode_read_ask(
-    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_ask *ask);
-enum chain_result vnode_read_word(
-    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_word *word);
+enum chain_result vnode_read_index_request(struct vnode_set *set, uint32_t vnode, uint32_t from,
+    const struct wire_read_index_request *ask);
+enum chain_result vnode_read_index_reply(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_reply *word);
 enum chain_result vnode_read_down(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_down *down);
 

@@ -145,7 +145,7 @@ void vnode_change(
     chain->refuses = vnode_refusals(set, vnode, place);
     state->gave_up = 0;
     state->tail_link = tail_link;
-    state->read_worded = state->read_asked;
+    state->read_answered = state->read_asked;
     if (place->position == place->length) {
         vnode_join_begin(set, vnode);
     } else {

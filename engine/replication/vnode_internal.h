@@ -207,7 +207,7 @@ void vnode_piece_passed(struct vnode_set *set, const struct vnode_frozen *frozen
     const struct torc_cursor *cursor);
 /* Takes a piece, the next one, of a snapshot up to `number`; marks go to *marks. 0, or an error. */
 int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, uint16_t part,
-    bool ends, const void *records, uint32_t bytes, struct chain_marks *marks);
+    bool ends, const void *records, uint32_t bytes, struct epoch_history *marks);
 
 /* Up to where the log is of no use any more. */
 uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode);

@@ -54,12 +54,12 @@ const struct ring_bucket *ring_bucket_find(
 }
 
 const uint8_t *ring_bucket_part(
-    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *part_bytes)
+    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *fragment_bytes)
 {
-    *part_bytes = bytes;
+    *fragment_bytes = bytes;
     if (bucket->part == RING_PART_DELIMITER) {
         const uint8_t *end = memchr(key, bucket->delimiter, bytes);
-        *part_bytes = end != NULL ? (uint32_t)(end - key) : bytes;
+        *fragment_bytes = end != NULL ? (uint32_t)(end - key) : bytes;
         return key;
     }
     if (bucket->part != RING_PART_TAG)
@@ -71,6 +71,6 @@ const uint8_t *ring_bucket_part(
     const uint8_t *close = memchr(tag, '}', bytes - (uint32_t)(tag - key));
     if (close == NULL || close == tag)
         return key;
-    *part_bytes = (uint32_t)(close - tag);
+    *fragment_bytes = (uint32_t)(close - tag);
     return tag;
 }

@@ -70,8 +70,8 @@ const char *ring_bucket_fault(const struct ring_bucket *bucket);
 const struct ring_bucket *ring_bucket_find(
     const struct ring_bucket *bucket, uint32_t count, uint16_t id);
 
-/* What of the key is hashed: bytes at the returned address, *part_bytes of them. */
+/* What of the key is hashed: bytes at the returned address, *fragment_bytes of them. */
 const uint8_t *ring_bucket_part(
-    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *part_bytes);
+    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *fragment_bytes);
 
 #endif

@@ -21,11 +21,11 @@ uint64_t ring_hash_in(uint16_t bucket, const void *key, size_t bytes)
 struct ring_hash ring_hash_part(enum torc_hash hash, const struct ring_bucket *bucket,
     uint64_t quick, const void *key, size_t bytes)
 {
-    uint32_t part_bytes;
-    const uint8_t *part = ring_bucket_part(bucket, key, (uint32_t)bytes, &part_bytes);
-    if (part_bytes != bytes)
-        quick = ring_hash_in(bucket->id, part, part_bytes);
-    return ring_hash_known(hash, quick, part, part_bytes);
+    uint32_t fragment_bytes;
+    const uint8_t *part = ring_bucket_part(bucket, key, (uint32_t)bytes, &fragment_bytes);
+    if (fragment_bytes != bytes)
+        quick = ring_hash_in(bucket->id, part, fragment_bytes);
+    return ring_hash_known(hash, quick, part, fragment_bytes);
 }
 
 static struct ring_hash hash_xxh3(const void *key, size_t bytes)

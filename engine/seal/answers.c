@@ -9,7 +9,8 @@
 
 static uint16_t frame_account(const struct wire_frame *frame)
 {
-    static_assert(offsetof(struct wire_reply, session) == offsetof(struct wire_part_ack, session),
+    static_assert(
+        offsetof(struct wire_reply, session) == offsetof(struct wire_fragment_ack, session),
         "both frames of a REPLY packet begin with the session");
     return wire_session_account(&((const struct wire_reply *)frame)->session);
 }

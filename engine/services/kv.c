@@ -470,7 +470,7 @@ static void kv_take_kept(struct kv_store *kv, struct arena *arena, uint32_t froz
     uint32_t places = 16;
     while (places < frozen_blocks && places < UINT32_C(1) << 31)
         places *= 2;
-    kv->kept_most = frozen_blocks;
+    kv->kept_max = frozen_blocks;
     kv->keeps.count = frozen_blocks;
     kv->kept_mask = places - 1;
     kv->kept = ARENA_ARRAY(arena, struct kv_kept, (uint64_t)frozen_blocks + 1);

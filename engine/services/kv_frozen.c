@@ -3,7 +3,7 @@
  * Frozen snapshots: the state of a vnode at one moment, read in pieces while commands continue.
  *
  * Nothing is copied. When a command changes or removes an item, the old blocks go to the snapshot,
- * and the key gets new ones. Up to kv->kept_most blocks, beyond the sum of all quotas, are reserved
+ * and the key gets new ones. Up to kv->kept_max blocks, beyond the sum of all quotas, are reserved
  * for this.
  *
  * Home buckets are read in order, and the items of each by version. Versions are unique in a vnode,
@@ -147,7 +147,7 @@ static void kv_frozen_fail(struct kv_store *kv, struct kv_frozen *frozen)
  * yields to others may keep all that are free. */
 static uint64_t kv_frozen_room(const struct kv_store *kv, const struct kv_frozen *frozen)
 {
-    uint64_t room = kv->kept_most - kv->kept_blocks;
+    uint64_t room = kv->kept_max - kv->kept_blocks;
     for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields; i++) {
         const struct kv_frozen *other = &kv->frozen[i];
         if (!other->used || other->broken || other->thawing || other->yields ||

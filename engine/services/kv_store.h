@@ -184,8 +184,8 @@ struct kv_store {
     struct kv_kept *kept;     /* numbered from 1 */
     uint32_t *kept_first;     /* by home bucket and snapshot, as kv_kept_first says */
     uint32_t kept_mask;
-    uint32_t kept_blocks; /* in use, of kept_most */
-    uint32_t kept_most;
+    uint32_t kept_blocks; /* in use, of kept_max */
+    uint32_t kept_max;
     struct kv_pool keeps; /* of `kept` */
     uint64_t freezes;     /* ever */
     struct kv_frozen frozen[TORC_FROZEN_MOST];

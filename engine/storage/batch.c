@@ -163,7 +163,7 @@ const struct disk_batch *disk_batch_before(const struct disk_view *view, uint64_
     return disk_batch_whole(view, trailer->offset);
 }
 
-bool disk_batch_vouched(const struct disk_view *view, uint64_t offset)
+bool disk_batch_confirmed(const struct disk_view *view, uint64_t offset)
 {
     const struct disk_batch *head = disk_batch_head(view, offset);
     if (head != NULL)

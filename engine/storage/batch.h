@@ -61,9 +61,9 @@ const struct disk_batch *disk_batch_before(const struct disk_view *view, uint64_
 
 /*
  * True if at `offset` there is only the head or only the trailer of a batch without records
- * (disk_writer_vouch), as a crash may leave it. Then nothing is missing.
+ * (disk_writer_confirm), as a crash may leave it. Then nothing is missing.
  */
-bool disk_batch_vouched(const struct disk_view *view, uint64_t offset);
+bool disk_batch_confirmed(const struct disk_view *view, uint64_t offset);
 
 /*
  * For a batch at `offset` that is not whole: true if all its sectors were written. Then it was

@@ -159,7 +159,7 @@ bool journal_synced(struct journal *journal, uint32_t *vnode, uint64_t *number)
 /* ---- the disk ---- */
 
 /* Measures how long the batch took that has just completed. */
-static void gather_measure(struct journal *journal, uint64_t now_ns)
+static void group_measure(struct journal *journal, uint64_t now_ns)
 {
     const uint64_t took_ns = now_ns - journal->asked_ns;
     journal->sync_ns += took_ns / 8 - journal->sync_ns / 8;
@@ -167,49 +167,49 @@ static void gather_measure(struct journal *journal, uint64_t now_ns)
 }
 
 /* Without new entries, confirms the last batch with an empty one. */
-static uint64_t gather_vouch(struct journal *journal, uint64_t now_ns)
+static uint64_t group_confirm(struct journal *journal, uint64_t now_ns)
 {
-    if (journal->vouch_ns == 0)
-        journal->vouch_ns = now_ns + JOURNAL_VOUCH_NS;
+    if (journal->confirm_ns == 0)
+        journal->confirm_ns = now_ns + JOURNAL_CONFIRM_NS;
     if (journal->writer->closed == journal->writer->vouched || MUTANT(last_batch_unvouched))
         return UINT64_MAX;
-    if (now_ns >= journal->vouch_ns)
-        (void)disk_writer_vouch(journal->writer);
-    return now_ns >= journal->vouch_ns ? UINT64_MAX : journal->vouch_ns;
+    if (now_ns >= journal->confirm_ns)
+        (void)disk_writer_confirm(journal->writer);
+    return now_ns >= journal->confirm_ns ? UINT64_MAX : journal->confirm_ns;
 }
 
 /* There are no entries to write. */
-static uint64_t gather_idle(struct journal *journal, uint64_t now_ns)
+static uint64_t group_idle(struct journal *journal, uint64_t now_ns)
 {
-    const uint64_t vouch_ns = gather_vouch(journal, now_ns);
+    const uint64_t confirm_ns = group_confirm(journal, now_ns);
     if (journal->writer->closed != journal->writer->synced)
-        return vouch_ns;
+        return confirm_ns;
     const uint64_t probe_ns = journal_latency_probe(journal, now_ns);
-    return vouch_ns < probe_ns ? vouch_ns : probe_ns;
+    return confirm_ns < probe_ns ? confirm_ns : probe_ns;
 }
 
 /* True if a batch with records is in flight. An empty one delays nobody. */
-static bool gather_busy(const struct disk_writer *writer)
+static bool group_busy(const struct disk_writer *writer)
 {
     const uint64_t under_way = writer->closed - writer->synced;
     return under_way > 1 || (under_way == 1 && writer->closed != writer->vouched);
 }
 
-static uint64_t gather_close(struct journal *journal, uint64_t now_ns)
+static uint64_t group_close(struct journal *journal, uint64_t now_ns)
 {
     const struct disk_writer *writer = journal->writer;
-    if (gather_busy(writer))
+    if (group_busy(writer))
         return UINT64_MAX;
     if (journal->asked_ns != 0)
-        gather_measure(journal, now_ns);
+        group_measure(journal, now_ns);
     if (!disk_writer_is_open(writer))
-        return gather_idle(journal, now_ns);
-    journal->vouch_ns = 0;
+        return group_idle(journal, now_ns);
+    journal->confirm_ns = 0;
     if (journal->open_ns == 0)
         journal->open_ns = now_ns;
     uint64_t wait_ns = journal->sync_ns;
-    if (wait_ns > JOURNAL_GATHER_NS)
-        wait_ns = JOURNAL_GATHER_NS;
+    if (wait_ns > JOURNAL_GROUP_COMMIT_NS)
+        wait_ns = JOURNAL_GROUP_COMMIT_NS;
     if (journal->entries < journal->entries_before && now_ns < journal->open_ns + wait_ns)
         return journal->open_ns + wait_ns;
     (void)disk_writer_close(journal->writer);
@@ -220,10 +220,10 @@ static uint64_t gather_close(struct journal *journal, uint64_t now_ns)
     return UINT64_MAX;
 }
 
-uint64_t journal_gather(struct journal *journal, uint64_t now_ns)
+uint64_t journal_group_commit(struct journal *journal, uint64_t now_ns)
 {
     journal_latency_look(journal, now_ns);
-    const uint64_t again_ns = gather_close(journal, now_ns);
+    const uint64_t again_ns = group_close(journal, now_ns);
     journal_latency_look(journal, now_ns); /* a closed batch is in flight from now on */
     return again_ns;
 }

@@ -116,24 +116,24 @@ enum journal_doubt {
  */
 bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes);
 
-#define JOURNAL_SNAPSHOTS_MAX 8u
-#define JOURNAL_SEGMENTS_MAX  4096u
-#define JOURNAL_GATHER_NS     5000000u  /* a batch waits no longer than this for more entries */
-#define JOURNAL_VOUCH_NS      50000000u /* without entries, until an empty batch confirms the last */
-#define JOURNAL_SEGMENTS_LEFT 8u        /* of the maximum, reserved for snapshots */
-#define JOURNAL_RESERVE       2u        /* segments of a full disk that snapshots may use */
-#define JOURNAL_STUCK_LOOKS   20u       /* checks until clients get NO_SPACE */
+#define JOURNAL_SNAPSHOTS_MAX   8u
+#define JOURNAL_SEGMENTS_MAX    4096u
+#define JOURNAL_GROUP_COMMIT_NS 5000000u /* a batch waits no longer than this for more entries */
+#define JOURNAL_CONFIRM_NS      50000000u /* without entries, until an empty batch confirms the last */
+#define JOURNAL_SEGMENTS_LEFT   8u        /* of the maximum, reserved for snapshots */
+#define JOURNAL_RESERVE         2u        /* segments of a full disk that snapshots may use */
+#define JOURNAL_STUCK_LOOKS     20u       /* checks until clients get NO_SPACE */
 /*
  * After a sync that took longer than SLOW, an empty batch tests the disk while nothing is written:
  * after PROBE, then after twice as long each time, up to PROBE_MAX. A sync that took longer than
  * SYNC_MAX counts as SYNC_MAX, since the clock may have jumped.
  */
-#define JOURNAL_SLOW_NS       50000000u
-#define JOURNAL_SYNC_MAX_NS   1000000000u
-#define JOURNAL_PROBE_NS      100000000u
-#define JOURNAL_PROBE_MAX_NS  10000000000u
-#define JOURNAL_LONG_AGO      (UINT64_C(1) << 62)
-#define JOURNAL_NOTHING       UINT64_MAX
+#define JOURNAL_SLOW_NS         50000000u
+#define JOURNAL_SYNC_MAX_NS     1000000000u
+#define JOURNAL_PROBE_NS        100000000u
+#define JOURNAL_PROBE_MAX_NS    10000000000u
+#define JOURNAL_LONG_AGO        (UINT64_C(1) << 62)
+#define JOURNAL_NOTHING         UINT64_MAX
 
 struct journal_config {
     struct disk_writer_config writer;
@@ -200,12 +200,12 @@ struct journal {
     uint32_t stuck;   /* checks for which space was missing and no snapshot could free any */
     bool cleans;      /* a vnode gets a new snapshot so that segments can be removed */
     uint64_t renew;   /* vnodes with data in batches before this one get new snapshots */
-    /* group commit: see journal_gather */
+    /* group commit: see journal_group_commit */
     uint64_t records;                 /* of vnodes, since the start */
     uint32_t entries, entries_before; /* in the open batch, and in the last one */
     uint64_t open_ns;                 /* when the open batch could first be closed; 0: not yet */
     uint64_t asked_ns, sync_ns;       /* when the last batch was submitted; smoothed sync time */
-    uint64_t vouch_ns;                /* when to confirm it with an empty batch; 0: no need */
+    uint64_t confirm_ns;              /* when to confirm it with an empty batch; 0: no need */
     struct journal_latency latency;
     uint64_t life;
     uint32_t elsewhere; /* number of vnodes with `elsewhere` */
@@ -286,10 +286,10 @@ void journal_tidy(struct journal *journal);
  * time, and entries that come meanwhile share the next one. This one waits for as many entries as
  * the last one had, but no longer than a sync takes. Clients that were answered together write
  * again together, and without this wait, most of them would wait for two syncs. After a while
- * without entries, an empty batch confirms the last one (disk_writer_vouch). Returns when to call
+ * without entries, an empty batch confirms the last one (disk_writer_confirm). Returns when to call
  * again; UINT64_MAX: after the next event.
  */
-uint64_t journal_gather(struct journal *journal, uint64_t now_ns);
+uint64_t journal_group_commit(struct journal *journal, uint64_t now_ns);
 
 /* ---- how the disk does: journal_latency.c ---- */
 

@@ -86,7 +86,7 @@ uint64_t journal_bytes(const struct journal *journal)
 }
 
 /* Returns the maximum size of the stream: its budget, or less if the disk has less. */
-static uint64_t journal_most(const struct journal *journal)
+static uint64_t journal_max(const struct journal *journal)
 {
     const uint64_t bytes = journal_bytes(journal), budget = journal->config.stream_bytes;
     return bytes >= budget || journal->room >= budget - bytes ? budget : bytes + journal->room;
@@ -114,20 +114,20 @@ static bool journal_pressed(const struct journal *journal)
     const uint64_t segment = journal->config.writer.segment_bytes;
     const uint64_t live = journal->live + journal->live / 3 + segment;
     const uint64_t bytes = journal_bytes(journal);
-    return bytes > live && (bytes > journal_most(journal) / 2 || journal_short(journal));
+    return bytes > live && (bytes > journal_max(journal) / 2 || journal_short(journal));
 }
 
 bool journal_is_nearly_full(const struct journal *journal)
 {
     return journal_pressed(journal) &&
-           (journal_bytes(journal) > journal_most(journal) / 4 * 3 || journal_short(journal));
+           (journal_bytes(journal) > journal_max(journal) / 4 * 3 || journal_short(journal));
 }
 
 bool journal_full(const struct journal *journal)
 {
     return journal->segments > JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT ||
            journal_short(journal) ||
-           (journal->cleans && journal_bytes(journal) > journal_most(journal) / 4 * 3);
+           (journal->cleans && journal_bytes(journal) > journal_max(journal) / 4 * 3);
 }
 
 bool journal_no_space(const struct journal *journal)
@@ -139,7 +139,7 @@ bool journal_no_space(const struct journal *journal)
  * a quarter of the log. */
 static uint32_t journal_kept(const struct journal *journal)
 {
-    const uint64_t most = journal_most(journal);
+    const uint64_t most = journal_max(journal);
     const uint64_t each = journal->live + journal->config.writer.segment_bytes;
     uint32_t kept = journal->config.snapshots;
     if (journal_short(journal) || journal_bytes(journal) > most / 4 * 3 || MUTANT(one_is_kept))
@@ -174,7 +174,7 @@ static uint32_t journal_first(const struct journal *journal)
  */
 static uint64_t journal_apart(const struct journal *journal, uint32_t kept)
 {
-    const uint64_t apart = kept > 1 ? journal_most(journal) / 8 / kept : 0;
+    const uint64_t apart = kept > 1 ? journal_max(journal) / 8 / kept : 0;
     if (journal->stuck > 0 || MUTANT(cleaned_for_nothing))
         return 0;
     return apart > journal->live / 3 ? apart : journal->live / 3;

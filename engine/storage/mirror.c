@@ -7,83 +7,83 @@
 #include "engine/base/mutant.h"
 #include "engine/storage/scan.h"
 
-#define TWIN_BOTH 3u
+#define MIRROR_BOTH 3u
 
-void disk_twin_begin(struct disk_twin *twin, uint32_t stream, uint32_t copy)
+void disk_mirror_begin(struct disk_mirror *mirror, uint32_t stream, uint32_t copy)
 {
-    *twin = (struct disk_twin){.stream = {stream, copy}};
+    *mirror = (struct disk_mirror){.stream = {stream, copy}};
 }
 
 /* ---- writing ---- */
 
 /* Chooses the copies for a new segment: a copy that failed does not get it, unless both did. */
-static uint8_t twin_open(struct disk_twin *twin)
+static uint8_t mirror_open(struct disk_mirror *mirror)
 {
-    const bool both = twin->failed == twin->open || MUTANT(twin_failed_goes_on);
-    twin->open = both ? TWIN_BOTH : TWIN_BOTH & ~twin->failed;
-    twin->failed = 0;
-    return twin->open;
+    const bool both = mirror->failed == mirror->open || MUTANT(twin_failed_goes_on);
+    mirror->open = both ? MIRROR_BOTH : MIRROR_BOTH & ~mirror->failed;
+    mirror->failed = 0;
+    return mirror->open;
 }
 
-uint32_t disk_twin_ask(struct disk_twin *twin, const struct torc_disk_request *request,
-    struct torc_disk_request out[DISK_TWINS])
+uint32_t disk_mirror_ask(struct disk_mirror *mirror, const struct torc_disk_request *request,
+    struct torc_disk_request out[DISK_COPIES])
 {
-    const uint8_t to = request->what == TORC_DISK_START   ? twin_open(twin)
-                       : request->what == TORC_DISK_WRITE ? twin->open
-                                                          : TWIN_BOTH;
+    const uint8_t to = request->what == TORC_DISK_START   ? mirror_open(mirror)
+                       : request->what == TORC_DISK_WRITE ? mirror->open
+                                                          : MIRROR_BOTH;
     uint32_t count = 0;
-    TORC_ASSERT(twin->asked_count < DISK_TWIN_ASKED && request->stream == twin->stream[0]);
-    twin->asked[twin->asked_count++] = (struct disk_twin_asked){.to = to,
+    TORC_ASSERT(mirror->asked_count < DISK_MIRROR_ASKED && request->stream == mirror->stream[0]);
+    mirror->asked[mirror->asked_count++] = (struct disk_mirror_asked){.to = to,
         .waits = to,
         .answer = {.what = request->what,
             .stream = request->stream,
             .segment = request->segment,
             .batch = request->batch}};
-    for (uint32_t i = 0; i < DISK_TWINS; i++) {
+    for (uint32_t i = 0; i < DISK_COPIES; i++) {
         if ((to >> i & 1) == 0)
             continue;
         out[count] = *request;
-        out[count++].stream = twin->stream[i];
+        out[count++].stream = mirror->stream[i];
     }
     return count;
 }
 
-static struct disk_twin_asked *twin_find(
-    struct disk_twin *twin, const struct torc_disk_completion *done)
+static struct disk_mirror_asked *mirror_find(
+    struct disk_mirror *mirror, const struct torc_disk_completion *done)
 {
-    for (uint32_t i = 0; i < twin->asked_count; i++) {
-        const struct torc_disk_completion *answer = &twin->asked[i].answer;
+    for (uint32_t i = 0; i < mirror->asked_count; i++) {
+        const struct torc_disk_completion *answer = &mirror->asked[i].answer;
         if (answer->what == done->what && answer->segment == done->segment &&
             answer->batch == done->batch)
-            return &twin->asked[i];
+            return &mirror->asked[i];
     }
     return NULL;
 }
 
 /* Completes a request that both copies have completed. */
-static void twin_answer(struct disk_twin *twin, struct disk_twin_asked *asked)
+static void mirror_answer(struct disk_mirror *mirror, struct disk_mirror_asked *asked)
 {
     struct torc_disk_completion *answer = &asked->answer;
     const bool some = asked->failed != 0 && asked->failed != asked->to;
-    twin->failures += some;
+    mirror->failures += some;
     if (answer->what == TORC_DISK_WRITE) {
-        twin->failed |= asked->failed;
+        mirror->failed |= asked->failed;
         if (some) /* if only one copy has no space, the other continues */
             answer->outcome = TORC_DISK_FAILED;
     }
     if (answer->what == TORC_DISK_START && some) {
-        twin->open &= ~asked->failed;
+        mirror->open &= ~asked->failed;
         answer->outcome = TORC_DISK_OK;
         answer->error = 0;
     }
 }
 
-bool disk_twin_complete(struct disk_twin *twin, const struct torc_disk_completion *done,
+bool disk_mirror_complete(struct disk_mirror *mirror, const struct torc_disk_completion *done,
     struct torc_disk_completion *answer)
 {
-    struct disk_twin_asked *asked = twin_find(twin, done);
-    const uint8_t bit = done->stream == twin->stream[0] ? 1 : 2;
-    if (asked == NULL || (asked->waits & bit) == 0 || done->stream != twin->stream[bit - 1])
+    struct disk_mirror_asked *asked = mirror_find(mirror, done);
+    const uint8_t bit = done->stream == mirror->stream[0] ? 1 : 2;
+    if (asked == NULL || (asked->waits & bit) == 0 || done->stream != mirror->stream[bit - 1])
         return false;
     asked->waits &= ~bit;
     if (done->outcome != TORC_DISK_OK) {
@@ -95,23 +95,23 @@ bool disk_twin_complete(struct disk_twin *twin, const struct torc_disk_completio
     }
     if (asked->waits != 0 && !(MUTANT(twin_first_counts) && asked->failed == 0))
         return false;
-    twin_answer(twin, asked);
+    mirror_answer(mirror, asked);
     *answer = asked->answer;
-    *asked = twin->asked[--twin->asked_count];
+    *asked = mirror->asked[--mirror->asked_count];
     return true;
 }
 
 /* ---- reading ---- */
 
-static bool twin_head_fine(const struct disk_twin_segment *segment, uint32_t which)
+static bool mirror_head_fine(const struct disk_mirror_segment *segment, uint32_t which)
 {
     const enum disk_head head =
         disk_segment_check(segment->half[which].data, TORC_DISK_BLOCK, &segment->place);
     return head != DISK_HEAD_DAMAGED && head != DISK_HEAD_ABSENT;
 }
 
-static const struct disk_batch *twin_batch(
-    const struct disk_twin_segment *segment, uint32_t which, uint64_t offset, uint64_t number)
+static const struct disk_batch *mirror_batch(
+    const struct disk_mirror_segment *segment, uint32_t which, uint64_t offset, uint64_t number)
 {
     const struct disk_view view = {.data = segment->half[which].data,
         .bytes = segment->room,
@@ -121,10 +121,10 @@ static const struct disk_batch *twin_batch(
 }
 
 /* Copies a range from one copy of the segment to the other, which lacks it. */
-static void twin_mend(
-    struct disk_twin_segment *segment, uint32_t from, uint64_t offset, uint64_t bytes)
+static void mirror_mend(
+    struct disk_mirror_segment *segment, uint32_t from, uint64_t offset, uint64_t bytes)
 {
-    struct disk_twin_half *half = &segment->half[from ^ 1];
+    struct disk_mirror_copy *half = &segment->half[from ^ 1];
     const struct disk_view view = {
         .data = half->data, .bytes = segment->room, .seed = disk_seed(&segment->place)};
     half->damaged += disk_batch_written(&view, offset);
@@ -135,31 +135,31 @@ static void twin_mend(
 }
 
 /* Makes both copies equal, up to the first batch that is whole in neither. */
-static void twin_mend_all(struct disk_twin_segment *segment)
+static void mirror_mend_all(struct disk_mirror_segment *segment)
 {
     uint64_t offset = TORC_DISK_BLOCK, number = segment->place.first_batch;
-    const bool fine[DISK_TWINS] = {twin_head_fine(segment, 0), twin_head_fine(segment, 1)};
+    const bool fine[DISK_COPIES] = {mirror_head_fine(segment, 0), mirror_head_fine(segment, 1)};
     if (fine[0] != fine[1])
-        twin_mend(segment, fine[1], 0, TORC_DISK_BLOCK);
+        mirror_mend(segment, fine[1], 0, TORC_DISK_BLOCK);
     for (; segment->next_first == 0 || number < segment->next_first; number++) {
-        const struct disk_batch *batch[DISK_TWINS] = {
-            twin_batch(segment, 0, offset, number), twin_batch(segment, 1, offset, number)};
+        const struct disk_batch *batch[DISK_COPIES] = {
+            mirror_batch(segment, 0, offset, number), mirror_batch(segment, 1, offset, number)};
         const uint32_t from = batch[0] == NULL;
         if (batch[from] == NULL)
             return;
         const uint32_t bytes = batch[from]->bytes;
         if (batch[from ^ 1] == NULL)
-            twin_mend(segment, from, offset, bytes);
+            mirror_mend(segment, from, offset, bytes);
         offset += bytes;
     }
 }
 
 /* True if this copy of the last segment, read alone, lacks a synced batch. */
-static bool twin_damaged(const struct disk_twin_segment *segment, uint32_t which)
+static bool mirror_damaged(const struct disk_mirror_segment *segment, uint32_t which)
 {
     const struct torc_disk_segment listed = {
         .segment = segment->place.segment, .first_batch = segment->place.first_batch};
-    const struct disk_twin_half *half = &segment->half[which];
+    const struct disk_mirror_copy *half = &segment->half[which];
     struct disk_scan scan;
     struct disk_scan_item item;
     enum disk_scan_what what;
@@ -174,7 +174,7 @@ static bool twin_damaged(const struct disk_twin_segment *segment, uint32_t which
 }
 
 /* True if anything follows the head. Otherwise a failed START may have left the segment. */
-static bool twin_used(const struct disk_twin_segment *segment, uint32_t which)
+static bool mirror_used(const struct disk_mirror_segment *segment, uint32_t which)
 {
     return segment->room > TORC_DISK_BLOCK &&
            !disk_zeros(segment->half[which].data + TORC_DISK_BLOCK, DISK_SECTOR);
@@ -184,24 +184,25 @@ static bool twin_used(const struct disk_twin_segment *segment, uint32_t which)
  * Chooses the copy to read from the first batch that is whole in neither. A copy in use had every
  * synced batch of the segment. So if it ends there, or is torn there, no synced batch is missing.
  */
-static uint32_t twin_choose(const struct disk_twin_segment *segment, const bool used[DISK_TWINS])
+static uint32_t mirror_choose(
+    const struct disk_mirror_segment *segment, const bool used[DISK_COPIES])
 {
-    const bool damaged[DISK_TWINS] = {twin_damaged(segment, 0), twin_damaged(segment, 1)};
-    for (uint32_t i = 0; i < DISK_TWINS; i++) {
+    const bool damaged[DISK_COPIES] = {mirror_damaged(segment, 0), mirror_damaged(segment, 1)};
+    for (uint32_t i = 0; i < DISK_COPIES; i++) {
         if (used[i] && !damaged[i])
             return i;
     }
     return damaged[1] && !MUTANT(twin_empty_believed);
 }
 
-const struct disk_twin_half *disk_twin_merge(struct disk_twin_segment *segment)
+const struct disk_mirror_copy *disk_mirror_merge(struct disk_mirror_segment *segment)
 {
-    struct disk_twin_half *half = segment->half;
+    struct disk_mirror_copy *half = segment->half;
     if (half[0].data == NULL || half[1].data == NULL)
         return &half[half[0].data == NULL];
     if (memcmp(half[0].data, half[1].data, segment->room) == 0)
         return &half[half[1].bytes > half[0].bytes];
-    const bool used[DISK_TWINS] = {twin_used(segment, 0), twin_used(segment, 1)};
-    twin_mend_all(segment);
-    return &half[segment->next_first == 0 ? twin_choose(segment, used) : 0];
+    const bool used[DISK_COPIES] = {mirror_used(segment, 0), mirror_used(segment, 1)};
+    mirror_mend_all(segment);
+    return &half[segment->next_first == 0 ? mirror_choose(segment, used) : 0];
 }

@@ -4,8 +4,8 @@
  * at the same places, and completes when both have completed it. Recovery takes each batch from a
  * copy in which it is whole.
  *
- *   writer -> disk_writer_requests -> disk_twin_ask -> driver      one request, two streams
- *   writer <- disk_writer_complete <- disk_twin_complete <- driver
+ *   writer -> disk_writer_requests -> disk_mirror_ask -> driver      one request, two streams
+ *   writer <- disk_writer_complete <- disk_mirror_complete <- driver
  *
  * If one copy fails, the write has failed. The other copy continues alone in a new segment. So a
  * copy that has a segment has every synced batch of it, and the file names show which copy counts.
@@ -17,55 +17,55 @@
 
 #include "engine/storage/writer.h"
 
-#define DISK_TWINS      2u
-#define DISK_TWIN_ASKED (DISK_WRITER_BUFFERS_MAX + 2) /* and a START and a DELETE */
+#define DISK_COPIES       2u
+#define DISK_MIRROR_ASKED (DISK_WRITER_BUFFERS_MAX + 2) /* and a START and a DELETE */
 
 /* A request in flight. */
-struct disk_twin_asked {
+struct disk_mirror_asked {
     struct torc_disk_completion answer; /* so far */
     uint8_t to, waits, failed;          /* bits: copies that got it, have not completed, failed */
 };
 
-struct disk_twin {
-    uint32_t stream[DISK_TWINS]; /* their numbers; the first is the writer's */
-    uint8_t open;                /* bits: copies that have the newest segment */
-    uint8_t failed;              /* of these, the ones that failed in it */
+struct disk_mirror {
+    uint32_t stream[DISK_COPIES]; /* their numbers; the first is the writer's */
+    uint8_t open;                 /* bits: copies that have the newest segment */
+    uint8_t failed;               /* of these, the ones that failed in it */
     uint32_t asked_count;
-    struct disk_twin_asked asked[DISK_TWIN_ASKED];
+    struct disk_mirror_asked asked[DISK_MIRROR_ASKED];
     uint64_t failures; /* counter: requests that succeeded in only one copy */
 };
 
-void disk_twin_begin(struct disk_twin *twin, uint32_t stream, uint32_t copy);
+void disk_mirror_begin(struct disk_mirror *mirror, uint32_t stream, uint32_t copy);
 
 /* Gets the requests that the driver should get instead, and returns their number. */
-uint32_t disk_twin_ask(struct disk_twin *twin, const struct torc_disk_request *request,
-    struct torc_disk_request out[DISK_TWINS]);
+uint32_t disk_mirror_ask(struct disk_mirror *mirror, const struct torc_disk_request *request,
+    struct torc_disk_request out[DISK_COPIES]);
 
 /* Takes a completion of the driver. True: `answer`, the writer's completion, is complete. */
-bool disk_twin_complete(struct disk_twin *twin, const struct torc_disk_completion *done,
+bool disk_mirror_complete(struct disk_mirror *mirror, const struct torc_disk_completion *done,
     struct torc_disk_completion *answer);
 
 /* True while only one copy is written. */
-static inline bool disk_twin_alone(const struct disk_twin *twin)
+static inline bool disk_mirror_alone(const struct disk_mirror *mirror)
 {
-    return twin->open == 1 || twin->open == 2;
+    return mirror->open == 1 || mirror->open == 2;
 }
 
 /* ---- reading ---- */
 
 /* A segment in one copy: `room` bytes, 0 from `bytes` on. NULL: the copy does not have it. */
-struct disk_twin_half {
+struct disk_mirror_copy {
     uint8_t *data;
     uint64_t bytes;
     /* results: batches taken from the other copy, its head included; of these, damaged ones */
     uint64_t lacked, damaged;
 };
 
-struct disk_twin_segment {
+struct disk_mirror_segment {
     struct disk_place place; /* in the first stream, whose number both copies have */
     uint64_t next_first;     /* as for disk_scan_feed */
     uint64_t room;           /* a multiple of TORC_DISK_BLOCK */
-    struct disk_twin_half half[DISK_TWINS];
+    struct disk_mirror_copy half[DISK_COPIES];
 };
 
 /*
@@ -73,6 +73,6 @@ struct disk_twin_segment {
  * neither copy, the rest is that of one copy. In the last segment this is a copy that merely ends
  * there, if there is one, since what it lacks was never confirmed.
  */
-const struct disk_twin_half *disk_twin_merge(struct disk_twin_segment *segment);
+const struct disk_mirror_copy *disk_mirror_merge(struct disk_mirror_segment *segment);
 
 #endif

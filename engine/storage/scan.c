@@ -113,7 +113,7 @@ static enum disk_scan_what scan_fill(const struct disk_scan *scan, struct disk_s
 static bool scan_nothing_left(const struct disk_scan *scan)
 {
     uint64_t at = scan->offset;
-    if (at < scan->view.bytes && disk_batch_vouched(&scan->view, at))
+    if (at < scan->view.bytes && disk_batch_confirmed(&scan->view, at))
         at += TORC_DISK_BLOCK;
     return at >= scan->view.bytes || disk_zeros(scan->view.data + at, scan->view.bytes - at);
 }

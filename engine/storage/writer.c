@@ -113,7 +113,7 @@ bool disk_writer_probe(struct disk_writer *writer)
     return true;
 }
 
-bool disk_writer_vouch(struct disk_writer *writer)
+bool disk_writer_confirm(struct disk_writer *writer)
 {
     return writer->closed != writer->vouched && writer->phase == DISK_WRITER_OPEN &&
            disk_writer_probe(writer);

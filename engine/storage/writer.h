@@ -111,7 +111,7 @@ uint64_t disk_writer_close(struct disk_writer *writer);
  * then loses the last write although it was synced, recovery notices. False: there is nothing to
  * confirm, or a batch in flight confirms it.
  */
-bool disk_writer_vouch(struct disk_writer *writer);
+bool disk_writer_confirm(struct disk_writer *writer);
 
 /*
  * Closes a batch without records, to measure how long the disk takes. False: a batch is open or in

@@ -59,7 +59,7 @@ static_assert(sizeof(struct wire_present) == 264, "present");
 static_assert(sizeof(((struct wire_present *)0)->service) == WIRE_SERVICES * sizeof(uint64_t),
     "services of a present");
 
-struct WIRE_PACKED wire_beat {
+struct WIRE_PACKED wire_heartbeat {
     struct wire_frame frame;
     uint64_t serial;  /* of the lease that is asked for */
     uint64_t adopted; /* epoch of the ring that all its workers use */
@@ -67,13 +67,13 @@ struct WIRE_PACKED wire_beat {
     uint32_t silent;  /* of these, who do not answer; the longest silent follow */
     uint64_t clock;   /* of the member, in ms since 1970; 0: not said */
 };
-static_assert(sizeof(struct wire_beat) == 48, "beat");
-/* Behind a BEAT: a member that does not answer on the data path. */
+static_assert(sizeof(struct wire_heartbeat) == 48, "beat");
+/* Behind a HEARTBEAT: a member that does not answer on the data path. */
 struct WIRE_PACKED wire_silent {
     uint32_t id;
     uint32_t for_ms; /* so long */
 };
-#define WIRE_SILENT_MOST 8u
+#define WIRE_SILENT_MAX 8u
 
 struct WIRE_PACKED wire_grant {
     struct wire_frame frame;

@@ -19,11 +19,11 @@ static bool is_zero(const uint8_t *bytes, size_t count)
 }
 
 /* A part of `total` bytes from `offset`, behind `head` bytes of the frame. */
-static enum wire_drop check_part(
+static enum wire_drop check_fragment(
     const struct wire_frame *frame, uint32_t head, uint32_t total, uint32_t offset)
 {
-    const uint32_t part = wire_part_bytes(frame);
-    if (part < WIRE_PART_BYTES_MIN)
+    const uint32_t part = wire_fragment_bytes(frame);
+    if (part < WIRE_FRAGMENT_BYTES_MIN)
         return WIRE_DROP_bad_flags;
     if (offset % part != 0 || offset >= total)
         return WIRE_DROP_bad_request;
@@ -31,25 +31,25 @@ static enum wire_drop check_part(
     return check_end(frame, head + (rest < part ? rest : part));
 }
 
-static enum wire_drop check_forward_part(const struct wire_frame *frame)
+static enum wire_drop check_forward_fragment(const struct wire_frame *frame)
 {
-    const struct wire_forward_part *part = (const struct wire_forward_part *)frame;
+    const struct wire_forward_fragment *part = (const struct wire_forward_fragment *)frame;
     if (part->total < sizeof(struct wire_entry) || part->total > WIRE_ENTRY_BYTES_MAX)
         return WIRE_DROP_bad_request;
-    return check_part(frame, sizeof *part, part->total, part->offset);
+    return check_fragment(frame, sizeof *part, part->total, part->offset);
 }
 
-static enum wire_drop check_write_part(const struct wire_frame *frame)
+static enum wire_drop check_write_fragment(const struct wire_frame *frame)
 {
-    const struct wire_write_part *part = (const struct wire_write_part *)frame;
+    const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
     if (part->total < sizeof(struct wire_request) || part->total > WIRE_REQUEST_BYTES_MAX)
         return WIRE_DROP_bad_request;
-    return check_part(frame, sizeof *part, part->total, part->offset);
+    return check_fragment(frame, sizeof *part, part->total, part->offset);
 }
 
-static enum wire_drop check_part_ack(const struct wire_frame *frame)
+static enum wire_drop check_fragment_ack(const struct wire_frame *frame)
 {
-    return wire_part_bytes(frame) >= WIRE_PART_BYTES_MIN ? WIRE_TAKEN : WIRE_DROP_bad_flags;
+    return wire_fragment_bytes(frame) >= WIRE_FRAGMENT_BYTES_MIN ? WIRE_TAKEN : WIRE_DROP_bad_flags;
 }
 
 static enum wire_drop check_chunk(const struct wire_frame *frame)
@@ -84,7 +84,7 @@ static enum wire_drop check_refuse(const struct wire_frame *frame)
 }
 
 /* Whence a joiner's entries are: in order, without a number or an epoch twice. */
-static bool marks_are_sound(const struct wire_mark *mark, uint32_t count, uint64_t last)
+static bool history_is_sound(const struct wire_epoch_start *mark, uint32_t count, uint64_t last)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (mark[i].epoch == 0 || mark[i].first == 0 || mark[i].first > last)
@@ -100,12 +100,13 @@ static enum wire_drop check_join_ask(const struct wire_frame *frame)
     const struct wire_join_ask *ask = (const struct wire_join_ask *)frame;
     if (ask->reserved != 0)
         return WIRE_DROP_bad_flags;
-    if (ask->serial == 0 || ask->applied > ask->last || ask->marks > WIRE_MARKS_MAX)
+    if (ask->serial == 0 || ask->applied > ask->last || ask->marks > WIRE_HISTORY_MAX)
         return WIRE_DROP_bad_request;
-    const uint32_t used = (uint32_t)sizeof *ask + ask->marks * (uint32_t)sizeof(struct wire_mark);
+    const uint32_t used =
+        (uint32_t)sizeof *ask + ask->marks * (uint32_t)sizeof(struct wire_epoch_start);
     if (frame->length != used)
         return WIRE_DROP_bad_frame_length;
-    return marks_are_sound((const struct wire_mark *)(ask + 1), ask->marks, ask->last)
+    return history_is_sound((const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last)
                ? WIRE_TAKEN
                : WIRE_DROP_bad_request;
 }
@@ -149,9 +150,9 @@ static enum wire_drop check_snapshot_piece(const struct wire_frame *frame)
     return check_end(frame, (uint32_t)sizeof *piece + piece->bytes);
 }
 
-static enum wire_drop check_read_word(const struct wire_frame *frame)
+static enum wire_drop check_read_index_reply(const struct wire_frame *frame)
 {
-    const struct wire_read_word *word = (const struct wire_read_word *)frame;
+    const struct wire_read_index_reply *word = (const struct wire_read_index_reply *)frame;
     return word->reserved == 0 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
 }
 
@@ -250,12 +251,12 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_LINK_ACK:
     case WIRE_FRAME_COMMITTED:
         return check_usual_body(frame, type);
-    case WIRE_FRAME_FORWARD_PART:
-        return check_forward_part(frame);
-    case WIRE_FRAME_WRITE_PART:
-        return check_write_part(frame);
-    case WIRE_FRAME_PART_ACK:
-        return check_part_ack(frame);
+    case WIRE_FRAME_FORWARD_FRAGMENT:
+        return check_forward_fragment(frame);
+    case WIRE_FRAME_WRITE_FRAGMENT:
+        return check_write_fragment(frame);
+    case WIRE_FRAME_FRAGMENT_ACK:
+        return check_fragment_ack(frame);
     case WIRE_FRAME_HELLO:
         return check_hello(frame);
     case WIRE_FRAME_INFO:
@@ -272,8 +273,8 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
         return check_snapshot_ask(frame);
     case WIRE_FRAME_SNAPSHOT_PIECE:
         return check_snapshot_piece(frame);
-    case WIRE_FRAME_READ_WORD:
-        return check_read_word(frame);
+    case WIRE_FRAME_READ_INDEX_REPLY:
+        return check_read_index_reply(frame);
     case WIRE_FRAME_READ_DOWN:
         return check_read_down(frame);
     case WIRE_FRAME_PRESENT:
@@ -288,14 +289,14 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
         return check_probe(frame);
     case WIRE_FRAME_DIGEST:
         return check_digest(frame);
-    case WIRE_FRAME_BEAT:
+    case WIRE_FRAME_HEARTBEAT:
     case WIRE_FRAME_GRANT:
     case WIRE_FRAME_RAFT: /* raft_message_decode checks it */
     case WIRE_FRAME_EPOCH:
     case WIRE_FRAME_SYNC:
     case WIRE_FRAME_SYNCED:
     case WIRE_FRAME_JOINED:
-    case WIRE_FRAME_READ_ASK:
+    case WIRE_FRAME_READ_INDEX_REQUEST:
     case WIRE_FRAME_STORED:
     case WIRE_FRAME_DISK_FULL:
     case WIRE_FRAME_KNOCK:

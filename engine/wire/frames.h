@@ -21,8 +21,9 @@ struct wire_frame_rule {
 #define IN(type)        ((uint16_t)(1u << (type)))
 #define LONGEST         WIRE_FRAMES_BYTES
 #define PLUS_HEAD(type) (sizeof(struct wire_frame) + sizeof(struct type))
-#define PART_FLAGS      (WIRE_PART_BYTES / WIRE_ALIGN - 1)
-#define BEAT_LONGEST    (sizeof(struct wire_beat) + WIRE_SILENT_MOST * sizeof(struct wire_silent))
+#define FRAGMENT_FLAGS  (WIRE_FRAGMENT_BYTES / WIRE_ALIGN - 1)
+#define HEARTBEAT_LONGEST                                                                          \
+    (sizeof(struct wire_heartbeat) + WIRE_SILENT_MAX * sizeof(struct wire_silent))
 
 /* clang-format off */
 static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
@@ -31,12 +32,12 @@ static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
     [WIRE_FRAME_HELLO]        = {sizeof(struct wire_hello),        sizeof(struct wire_hello),       IN(WIRE_HELLO),   true, 0},
     [WIRE_FRAME_LINK_ACK]     = {sizeof(struct wire_link_ack),     sizeof(struct wire_link_ack),    IN(WIRE_DATA),    true, 0},
     [WIRE_FRAME_FORWARD]      = {PLUS_HEAD(wire_entry),            LONGEST,                         IN(WIRE_DATA),    false, 0},
-    [WIRE_FRAME_FORWARD_PART] = {sizeof(struct wire_forward_part), LONGEST,                         IN(WIRE_DATA),    false, PART_FLAGS},
+    [WIRE_FRAME_FORWARD_FRAGMENT] = {sizeof(struct wire_forward_fragment), LONGEST,                         IN(WIRE_DATA),    false, FRAGMENT_FLAGS},
     [WIRE_FRAME_COMMITTED]    = {sizeof(struct wire_committed),    LONGEST,                         IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_EPOCH]        = {sizeof(struct wire_frame),        sizeof(struct wire_frame),       IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_WRITE]        = {PLUS_HEAD(wire_request),          LONGEST,                         IN(WIRE_REQUEST), false, 0},
-    [WIRE_FRAME_WRITE_PART]   = {sizeof(struct wire_write_part),   LONGEST,                         IN(WIRE_REQUEST), false, PART_FLAGS},
-    [WIRE_FRAME_PART_ACK]     = {sizeof(struct wire_part_ack),     sizeof(struct wire_part_ack),    IN(WIRE_REPLY),   false, PART_FLAGS},
+    [WIRE_FRAME_WRITE_FRAGMENT]   = {sizeof(struct wire_write_fragment),   LONGEST,                         IN(WIRE_REQUEST), false, FRAGMENT_FLAGS},
+    [WIRE_FRAME_FRAGMENT_ACK]     = {sizeof(struct wire_fragment_ack),     sizeof(struct wire_fragment_ack),    IN(WIRE_REPLY),   false, FRAGMENT_FLAGS},
     [WIRE_FRAME_READ]         = {PLUS_HEAD(wire_request),          LONGEST,                         IN(WIRE_REQUEST), false, WIRE_READ_LEVELS - 1},
     [WIRE_FRAME_REPLY]        = {sizeof(struct wire_reply),        LONGEST,                         IN(WIRE_REPLY),   false, WIRE_REPLY_STALE},
     [WIRE_FRAME_INFO]         = {sizeof(struct wire_info),         LONGEST,                         IN(WIRE_INFO),    true, 0},
@@ -49,10 +50,10 @@ static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
     [WIRE_FRAME_SNAPSHOT_ASK] = {sizeof(struct wire_snapshot_ask), sizeof(struct wire_snapshot_ask), IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_SNAPSHOT_PIECE] = {sizeof(struct wire_snapshot_piece), LONGEST,                     IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_JOINED]       = {sizeof(struct wire_joined),       sizeof(struct wire_joined),      IN(WIRE_DATA),    false, 0},
-    [WIRE_FRAME_READ_ASK]     = {sizeof(struct wire_read_ask),     sizeof(struct wire_read_ask),    IN(WIRE_DATA),    false, 0},
-    [WIRE_FRAME_READ_WORD]    = {sizeof(struct wire_read_word),    sizeof(struct wire_read_word),   IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_READ_INDEX_REQUEST]     = {sizeof(struct wire_read_index_request),     sizeof(struct wire_read_index_request),    IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_READ_INDEX_REPLY]    = {sizeof(struct wire_read_index_reply),    sizeof(struct wire_read_index_reply),   IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_READ_DOWN]    = {sizeof(struct wire_read_down) + sizeof(struct wire_request), LONGEST, IN(WIRE_DATA),    false, 0},
-    [WIRE_FRAME_BEAT]         = {sizeof(struct wire_beat),         BEAT_LONGEST,                    IN(WIRE_CONTROL), true, 0},
+    [WIRE_FRAME_HEARTBEAT]         = {sizeof(struct wire_heartbeat),         HEARTBEAT_LONGEST,                    IN(WIRE_CONTROL), true, 0},
     [WIRE_FRAME_GRANT]        = {sizeof(struct wire_grant),        sizeof(struct wire_grant),       IN(WIRE_CONTROL), true, 0},
     [WIRE_FRAME_REPORT]       = {sizeof(struct wire_report) + sizeof(struct wire_fact), LONGEST,    IN(WIRE_CONTROL), true, 0},
     [WIRE_FRAME_RAFT]         = {sizeof(struct wire_raft) + 8,     LONGEST,                         IN(WIRE_CONTROL), true, 0},
@@ -68,8 +69,8 @@ static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
 #undef IN
 #undef LONGEST
 #undef PLUS_HEAD
-#undef PART_FLAGS
-#undef BEAT_LONGEST
+#undef FRAGMENT_FLAGS
+#undef HEARTBEAT_LONGEST
 
 /*
  * True if a frame is aligned, and within the `left` bytes that its packet has from there on. A

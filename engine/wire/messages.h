@@ -99,14 +99,14 @@ static_assert(sizeof(struct wire_packet) == WIRE_PACKET_MIN, "packet header");
 enum wire_frame_type {
     WIRE_FRAME_HELLO = 1,
     WIRE_FRAME_LINK_ACK = 2,
-    WIRE_FRAME_FORWARD = 3,      /* one entry down the chain */
-    WIRE_FRAME_FORWARD_PART = 4, /* a part of an entry that fits no packet */
-    WIRE_FRAME_COMMITTED = 5,    /* the tail's commit number up the chain, cumulative */
-    WIRE_FRAME_EPOCH = 6,        /* answer to a frame of an older chain epoch */
-    WIRE_FRAME_WRITE = 7,        /* a client's request that makes an entry */
-    WIRE_FRAME_WRITE_PART = 8,
-    WIRE_FRAME_PART_ACK = 9, /* which parts of a request arrived */
-    WIRE_FRAME_READ = 10,    /* a client's request that makes none */
+    WIRE_FRAME_FORWARD = 3,          /* one entry down the chain */
+    WIRE_FRAME_FORWARD_FRAGMENT = 4, /* a part of an entry that fits no packet */
+    WIRE_FRAME_COMMITTED = 5,        /* the tail's commit number up the chain, cumulative */
+    WIRE_FRAME_EPOCH = 6,            /* answer to a frame of an older chain epoch */
+    WIRE_FRAME_WRITE = 7,            /* a client's request that makes an entry */
+    WIRE_FRAME_WRITE_FRAGMENT = 8,
+    WIRE_FRAME_FRAGMENT_ACK = 9, /* which parts of a request arrived */
+    WIRE_FRAME_READ = 10,        /* a client's request that makes none */
     WIRE_FRAME_REPLY = 11,
     WIRE_FRAME_INFO = 12,
     WIRE_FRAME_CHUNK = 13,
@@ -117,13 +117,13 @@ enum wire_frame_type {
     WIRE_FRAME_JOIN_AGREED = 18, /* the answer */
     WIRE_FRAME_SNAPSHOT_ASK = 19,
     WIRE_FRAME_SNAPSHOT_PIECE = 20,
-    WIRE_FRAME_JOINED = 21,    /* joiner to tail: all up to a number is here, cumulative */
-    WIRE_FRAME_READ_ASK = 22,  /* member to tail: up to where is committed? */
-    WIRE_FRAME_READ_WORD = 23, /* the tail's word on it */
-    WIRE_FRAME_READ_DOWN = 24, /* a client's read on its way down the chain */
-    WIRE_FRAME_BEAT = 25,      /* member to leader: I live, and ask for a lease */
-    WIRE_FRAME_GRANT = 26,     /* the leader grants it */
-    WIRE_FRAME_REPORT = 27,    /* member to leader: joiners that caught up, chains given up */
+    WIRE_FRAME_JOINED = 21,             /* joiner to tail: all up to a number is here, cumulative */
+    WIRE_FRAME_READ_INDEX_REQUEST = 22, /* member to tail: up to where is committed? */
+    WIRE_FRAME_READ_INDEX_REPLY = 23,   /* the tail's word on it */
+    WIRE_FRAME_READ_DOWN = 24,          /* a client's read on its way down the chain */
+    WIRE_FRAME_HEARTBEAT = 25,          /* member to leader: I live, and ask for a lease */
+    WIRE_FRAME_GRANT = 26,              /* the leader grants it */
+    WIRE_FRAME_REPORT = 27, /* member to leader: joiners that caught up, chains given up */
     WIRE_FRAME_RAFT = 28,
     WIRE_FRAME_PRESENT = 29,
     WIRE_FRAME_ADMIN = 30,
@@ -145,7 +145,7 @@ enum wire_frame_type {
 struct WIRE_PACKED wire_frame {
     uint8_t type;  /* enum wire_frame_type */
     uint8_t flags; /* READ: enum wire_read_level; REPLY: enum wire_reply_flag; of parts and their
-                      acknowledgements: how long they are (wire_part_bytes); else 0 */
+                      acknowledgements: how long they are (wire_fragment_bytes); else 0 */
     uint16_t
         length; /* bytes of the frame, this head included, padded to a multiple of 8 with zeros */
     uint16_t class;
@@ -322,15 +322,15 @@ static_assert(sizeof(struct wire_link_ack) == 56, "link ack");
  * both agree.
  */
 
-struct WIRE_PACKED wire_forward_part {
+struct WIRE_PACKED wire_forward_fragment {
     struct wire_frame frame;
     uint64_t entry_epoch; /* creation epoch and number of the entry */
     uint64_t sequence;
     uint32_t total;  /* bytes of the whole entry, unpadded */
-    uint32_t offset; /* of this part; a multiple of wire_part_bytes */
-    /* min(wire_part_bytes, total - offset) bytes, padded */
+    uint32_t offset; /* of this part; a multiple of wire_fragment_bytes */
+    /* min(wire_fragment_bytes, total - offset) bytes, padded */
 };
-static_assert(sizeof(struct wire_forward_part) == 40, "forward part");
+static_assert(sizeof(struct wire_forward_fragment) == 40, "forward part");
 
 struct WIRE_PACKED wire_committed {
     struct wire_frame frame;
@@ -377,11 +377,11 @@ struct WIRE_PACKED wire_synced {
 static_assert(sizeof(struct wire_synced) == 24, "synced");
 
 /* Entries from `first` on, up to the next mark's, were created in `epoch`. */
-struct WIRE_PACKED wire_mark {
+struct WIRE_PACKED wire_epoch_start {
     uint64_t epoch;
     uint64_t first;
 };
-#define WIRE_MARKS_MAX 16u
+#define WIRE_HISTORY_MAX 16u
 
 /* What a joiner has: entries to `last`, those to `applied` in its state, and whence they are. */
 struct WIRE_PACKED wire_join_ask {
@@ -389,9 +389,9 @@ struct WIRE_PACKED wire_join_ask {
     uint64_t serial; /* grows with each attempt; the answers name it */
     uint64_t last;
     uint64_t applied; /* at most last */
-    uint32_t marks;   /* 0..WIRE_MARKS_MAX; so many follow, both of their numbers growing */
+    uint32_t marks;   /* 0..WIRE_HISTORY_MAX; so many follow, both of their numbers growing */
     uint32_t reserved;
-    /* struct wire_mark[marks] */
+    /* struct wire_epoch_start[marks] */
 };
 static_assert(sizeof(struct wire_join_ask) == 48, "join ask");
 
@@ -414,7 +414,8 @@ static_assert(sizeof(struct wire_join_agreed) == 48, "join agreed");
 
 enum wire_snapshot_part {
     WIRE_SNAPSHOT_END = 0,
-    WIRE_SNAPSHOT_MARKS = 1,    /* struct wire_mark, whence the entries up to the number are */
+    WIRE_SNAPSHOT_HISTORY =
+        1, /* struct wire_epoch_start, whence the entries up to the number are */
     WIRE_SNAPSHOT_SESSIONS = 2, /* engine/replication/session.h */
     WIRE_SNAPSHOT_FORMER = 3,   /* of disk format 1 only: the service's state */
     WIRE_SNAPSHOT_VNODE = 4,    /* struct wire_vnode_record */
@@ -427,7 +428,7 @@ enum wire_snapshot_part {
 static inline uint16_t wire_snapshot_next(uint16_t part)
 {
     switch (part) {
-    case WIRE_SNAPSHOT_MARKS:
+    case WIRE_SNAPSHOT_HISTORY:
         return WIRE_SNAPSHOT_SESSIONS;
     case WIRE_SNAPSHOT_SESSIONS:
         return WIRE_SNAPSHOT_VNODE;
@@ -489,20 +490,20 @@ static_assert(sizeof(struct wire_joined) == 32, "joined");
 
 /* ---- reads on other members than the tail ---- */
 
-struct WIRE_PACKED wire_read_ask {
+struct WIRE_PACKED wire_read_index_request {
     struct wire_frame frame;
     uint64_t number; /* of the question: the answer has it too */
 };
-static_assert(sizeof(struct wire_read_ask) == 24, "read ask");
+static_assert(sizeof(struct wire_read_index_request) == 24, "read ask");
 
-struct WIRE_PACKED wire_read_word {
+struct WIRE_PACKED wire_read_index_reply {
     struct wire_frame frame;
     uint64_t number;
     uint64_t committed; /* with OK: all up to it is committed, and was when the question came */
     uint32_t status;    /* enum torc_status: OK, or why there is no word */
     uint32_t reserved;
 };
-static_assert(sizeof(struct wire_read_word) == 40, "read word");
+static_assert(sizeof(struct wire_read_index_reply) == 40, "read word");
 
 /* A read without lease, from the head through every member; then the client's request. */
 struct WIRE_PACKED wire_read_down {
@@ -519,41 +520,43 @@ static_assert(sizeof(struct wire_read_down) == 40, "read down");
 
 /* WRITE, READ: struct wire_frame, then one struct wire_request with its payload. */
 
-struct WIRE_PACKED wire_write_part {
+struct WIRE_PACKED wire_write_fragment {
     struct wire_frame frame;
     struct wire_session session;
     uint64_t number;
     uint32_t total;  /* bytes of the whole request, unpadded */
-    uint32_t offset; /* of this part; a multiple of wire_part_bytes */
-    /* min(wire_part_bytes, total - offset) bytes, padded */
+    uint32_t offset; /* of this part; a multiple of wire_fragment_bytes */
+    /* min(wire_fragment_bytes, total - offset) bytes, padded */
 };
-static_assert(sizeof(struct wire_write_part) == 48, "write part");
+static_assert(sizeof(struct wire_write_fragment) == 48, "write part");
 
-#define WIRE_PART_BYTES     1344u /* a part's payload; every part but the last has exactly this, */
-#define WIRE_PART_BYTES_MIN 1088u /* or, from a client whose path takes less, at least this */
+#define WIRE_FRAGMENT_BYTES     1344u /* a part's payload; every part but the last has exactly this, \
+                                       */
+#define WIRE_FRAGMENT_BYTES_MIN 1088u /* or, from a client whose path takes less, at least this */
 
-/* How long the parts are that a WRITE_PART or PART_ACK speaks of: its flags, in units of 8 bytes.
+/* How long the parts are that a WRITE_FRAGMENT or FRAGMENT_ACK speaks of: its flags, in units of 8
+ * bytes.
  */
-static inline uint32_t wire_part_bytes(const struct wire_frame *frame)
+static inline uint32_t wire_fragment_bytes(const struct wire_frame *frame)
 {
-    return frame->flags == 0 ? WIRE_PART_BYTES : frame->flags * WIRE_ALIGN;
+    return frame->flags == 0 ? WIRE_FRAGMENT_BYTES : frame->flags * WIRE_ALIGN;
 }
 
 /* The flags that say so. */
-static inline uint8_t wire_part_flags(uint32_t part_bytes)
+static inline uint8_t wire_fragment_flags(uint32_t fragment_bytes)
 {
-    return part_bytes == WIRE_PART_BYTES ? 0 : (uint8_t)(part_bytes / WIRE_ALIGN);
+    return fragment_bytes == WIRE_FRAGMENT_BYTES ? 0 : (uint8_t)(fragment_bytes / WIRE_ALIGN);
 }
 
-struct WIRE_PACKED wire_part_ack {
+struct WIRE_PACKED wire_fragment_ack {
     struct wire_frame frame;
     struct wire_session session;
     uint64_t number;
-    uint32_t parts;    /* arrived without a gap, from the first */
-    uint32_t delay_us; /* not 0: no room for this request now, try again after so long */
-    uint64_t bitmap;   /* bit i: part parts + 1 + i arrived too */
+    uint32_t fragments; /* arrived without a gap, from the first */
+    uint32_t delay_us;  /* not 0: no room for this request now, try again after so long */
+    uint64_t bitmap;    /* bit i: part parts + 1 + i arrived too */
 };
-static_assert(sizeof(struct wire_part_ack) == 56, "part ack");
+static_assert(sizeof(struct wire_fragment_ack) == 56, "part ack");
 
 /*
  * The answer to one request, named by (class, partition, session, number). To a GET: the value's

@@ -17,7 +17,7 @@ static void a_chain_is_left_only_to_who_answers(void **unused)
         uint32_t gone = (leader + 1) % 3, leaving = (leader + 2) % 3;
         sim_kill(sim, gone);
         sim_run(sim, before_ms * MS);
-        sim->node[leaving].meeting.stopping = 1;
+        sim->node[leaving].shared.stopping = 1;
         sim_run(sim, 3 * MS);
         sim_start(sim, gone);
         for (uint64_t end_ns = sim->now_ns + 1000 * MS; sim->now_ns < end_ns;) {

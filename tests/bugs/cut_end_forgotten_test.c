@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "engine/ring/meeting.h"
+#include "engine/ring/shared.h"
 #include "engine/wire/control.h"
 #include "tests/cluster/durable.h"
 #include "tests/cluster/scar.h"
@@ -21,7 +21,7 @@
 
 static uint8_t doubt_of(struct world *world, unsigned id)
 {
-    return ((const struct meeting *)world_node(world, id))->kept[0].doubt;
+    return ((const struct shared *)world_node(world, id))->kept[0].doubt;
 }
 
 static void it_is_known_after_another_crash(void **state)

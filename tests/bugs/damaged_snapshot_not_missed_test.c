@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "engine/ring/meeting.h"
+#include "engine/ring/shared.h"
 #include "engine/storage/journal.h"
 #include "engine/wire/control.h"
 #include "tests/cluster/durable.h"
@@ -27,7 +27,7 @@ static void who_may_have_had_one_says_so(void **state)
     /* however many it wrote, none is whole any more */
     assert_true(scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_WHOLE, 0) > 0);
     world_start(world, 1);
-    const struct meeting_kept *kept = &((const struct meeting *)world_node(world, 1))->kept[0];
+    const struct shared_kept *kept = &((const struct shared *)world_node(world, 1))->kept[0];
     assert_false(kept->here);
     assert_true((kept->doubt & WIRE_KEPT_DAMAGED) != 0);
     for (unsigned id = 2; id <= 3; id++)

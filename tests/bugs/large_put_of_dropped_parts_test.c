@@ -16,12 +16,12 @@
 #include "tests/unit/client_fake.h"
 
 #define VALUE_BYTES (100u * 1024u) /* 77 parts */
-#define PARTS_MOST  100u
+#define PARTS_MAX   100u
 #define DROPPED_AT  20u /* parts that the head has when it drops them */
 
 /* A head that puts one request together. */
 struct head {
-    bool came[PARTS_MOST];
+    bool came[PARTS_MAX];
     uint32_t gapless, times_dropped;
 };
 
@@ -36,13 +36,13 @@ static uint64_t bitmap(const struct head *head, uint32_t parts)
 static void acknowledge(
     struct fake *fake, const struct head *head, const struct fake_frame *frame, uint32_t parts)
 {
-    const struct wire_part_ack ack = {.frame = {.type = WIRE_FRAME_PART_ACK,
-                                          .class = frame->frame.class,
-                                          .partition = frame->frame.partition,
-                                          .epoch = 1},
+    const struct wire_fragment_ack ack = {.frame = {.type = WIRE_FRAME_FRAGMENT_ACK,
+                                              .class = frame->frame.class,
+                                              .partition = frame->frame.partition,
+                                              .epoch = 1},
         .session = frame->part.session,
         .number = frame->part.number,
-        .parts = head->gapless,
+        .fragments = head->gapless,
         .bitmap = bitmap(head, parts)};
     fake_part_ack(fake, frame->member, &ack);
 }
@@ -50,11 +50,11 @@ static void acknowledge(
 static void head_takes(struct fake *fake, const struct fake_frame *frame)
 {
     struct head *head = fake->context;
-    if (frame->frame.type != WIRE_FRAME_WRITE_PART)
+    if (frame->frame.type != WIRE_FRAME_WRITE_FRAGMENT)
         return;
-    uint32_t parts = (frame->part.total + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES;
-    assert_true(parts > 65 && parts < PARTS_MOST);
-    head->came[frame->part.offset / WIRE_PART_BYTES] = true;
+    uint32_t parts = (frame->part.total + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES;
+    assert_true(parts > 65 && parts < PARTS_MAX);
+    head->came[frame->part.offset / WIRE_FRAGMENT_BYTES] = true;
     while (head->came[head->gapless])
         head->gapless++;
     acknowledge(fake, head, frame, parts);

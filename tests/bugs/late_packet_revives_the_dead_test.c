@@ -29,7 +29,7 @@ static void the_dead_stay_down(void **unused)
     struct world *world = durable_world(51, 4, 1, 8);
     const unsigned leader = world_leader(world), id = leader % 4 + 1;
     struct tale_kept kept = {
-        .which = {.from = id, .to = leader, .type = WIRE_FRAME_BEAT, .count = 1}};
+        .which = {.from = id, .to = leader, .type = WIRE_FRAME_HEARTBEAT, .count = 1}};
     world_lose_if(world, tale_keep, &kept);
     while (kept.bytes == 0)
         world_run(world, MS / 10);

@@ -30,7 +30,7 @@ static void new_neighbours_have_a_link_each(void **state)
     (void)state;
     struct flux *flux = flux_create(&(struct flux_config){.seed = 1});
     flux->by_hand = flux->clients_stop = true;
-    flux->node[2].worker->links_most = 3;
+    flux->node[2].worker->links_max = 3;
     flux_show_all(flux);
     flux_run(flux, 5 * FLUX_MS); /* node 2 speaks to 1, 3 and 4 */
     flux_remove(flux, 1, 2);

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "drivers/disk/sim.h"
-#include "engine/ring/meeting.h"
+#include "engine/ring/shared.h"
 #include "engine/storage/journal.h"
 #include "engine/wire/control.h"
 #include "tests/cluster/durable.h"
@@ -92,7 +92,7 @@ static void what_may_be_newer_and_is_damaged_is_missed(void **state)
     for (unsigned id = 1; id <= 5; id++)
         world_kill(world, id);
     world_start(world, 1);
-    const struct meeting_kept *kept = &((const struct meeting *)world_node(world, 1))->kept[small];
+    const struct shared_kept *kept = &((const struct shared *)world_node(world, 1))->kept[small];
     assert_true((kept->doubt & WIRE_KEPT_DAMAGED) != 0);
     world_destroy(world);
 }

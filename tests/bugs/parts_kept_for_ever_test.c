@@ -21,8 +21,8 @@ static void send_parts(struct world *world, uint64_t number)
     for (uint64_t i = 0; i < 7; i++) {
         struct forge forge;
         forge_data(&forge, world, 1, 2, number + i);
-        struct wire_forward_part *part =
-            forge_frame(&forge, WIRE_FRAME_FORWARD_PART, 0, sizeof *part + WIRE_PART_BYTES);
+        struct wire_forward_fragment *part =
+            forge_frame(&forge, WIRE_FRAME_FORWARD_FRAGMENT, 0, sizeof *part + WIRE_FRAGMENT_BYTES);
         part->entry_epoch = part->frame.epoch;
         part->sequence = number + i;
         part->total = 5000;
@@ -54,7 +54,7 @@ static void an_entry_whose_parts_were_dropped_comes_again(void **state)
     struct hand hand = tale_hand(world, 0, key);
     struct parts parts = parts_put(&hand, 0, key, 50000, 1);
     struct tale_loss loss = {
-        .from = 1, .to = 2, .type = WIRE_FRAME_FORWARD_PART, .skip = 20, .count = UINT32_MAX};
+        .from = 1, .to = 2, .type = WIRE_FRAME_FORWARD_FRAGMENT, .skip = 20, .count = UINT32_MAX};
     world_lose_if(world, tale_lose, &loss);
     for (uint32_t part = 0; part < parts.count; part++)
         parts_send(&parts, part);

@@ -14,10 +14,10 @@
 #include "tests/unit/client_fake.h"
 
 /* Refuses the last put until the client has the ring of that epoch. Returns how long it took. */
-static uint64_t refused_until(struct fake *fake, uint64_t epoch, uint64_t most_ns)
+static uint64_t refused_until(struct fake *fake, uint64_t epoch, uint64_t max_ns)
 {
     const uint64_t begun_ns = fake->now_ns;
-    while (client_core_ring(fake->core)->epoch < epoch && fake->now_ns < begun_ns + most_ns) {
+    while (client_core_ring(fake->core)->epoch < epoch && fake->now_ns < begun_ns + max_ns) {
         const struct fake_frame *put = fake_last(fake, WIRE_OP_PUT);
         const struct wire_reply reply = fake_answer(put, TORC_STATUS_WRONG_EPOCH);
         fake_reply(fake, put->member, &reply, NULL);

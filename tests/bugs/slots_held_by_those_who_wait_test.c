@@ -31,7 +31,7 @@ static void put(struct fake *fake, uint32_t index, uint32_t bytes, struct fake_r
 /* A cluster that answers all: a put in parts once its last part is there. */
 static void serve(struct fake *fake, const struct fake_frame *frame)
 {
-    if (frame->frame.type == WIRE_FRAME_WRITE_PART &&
+    if (frame->frame.type == WIRE_FRAME_WRITE_FRAGMENT &&
         frame->part.offset + frame->value_bytes < frame->part.total)
         return;
     struct wire_reply reply = fake_answer(frame, TORC_STATUS_OK);

@@ -54,8 +54,8 @@ static void after_a_death(uint32_t voters, uint64_t disk_ns)
     for (uint64_t seed = 1; seed <= DEATHS; seed++) {
         uint32_t elections;
         /* The longest timeout, a heartbeat, and what votes take on their way and to the disk. */
-        const uint64_t most_ms = 20 + 1 + 2 + 8 * disk_ns / RAFT_SIM_MS;
-        assert_in_range(without_leader_ms(seed, voters, disk_ns, &elections), 5, most_ms);
+        const uint64_t max_ms = 20 + 1 + 2 + 8 * disk_ns / RAFT_SIM_MS;
+        assert_in_range(without_leader_ms(seed, voters, disk_ns, &elections), 5, max_ms);
         split += elections > 1;
     }
     assert_true(split > 3); /* else nothing was tried */

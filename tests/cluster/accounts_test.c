@@ -201,15 +201,16 @@ static bool fragment_is_taken(struct world *world, struct wire_session session, 
 {
     const struct ring *ring = world_ring(world);
     const struct {
-        struct wire_write_part part;
+        struct wire_write_fragment part;
         uint8_t bytes[8];
     } write = {.part = {.session = session,
                    .number = number,
-                   .total = WIRE_PART_BYTES + 8,
-                   .offset = WIRE_PART_BYTES}};
+                   .total = WIRE_FRAGMENT_BYTES + 8,
+                   .offset = WIRE_FRAGMENT_BYTES}};
     send_frame(world, ring->member[ring_chain(ring, 0)->member].id, wire_session_account(&session),
-        WIRE_FRAME_WRITE_PART, 0, &write.part.frame + 1, sizeof write - sizeof write.part.frame);
-    return ((const struct wire_part_ack *)await(world))->delay_us == 0;
+        WIRE_FRAME_WRITE_FRAGMENT, 0, &write.part.frame + 1,
+        sizeof write - sizeof write.part.frame);
+    return ((const struct wire_fragment_ack *)await(world))->delay_us == 0;
 }
 
 static void an_account_gets_half_of_the_buffers_for_large_values(void **state)
@@ -340,7 +341,7 @@ static void a_full_table_refuses_more_and_survives_in_an_image(void **state)
     struct state read;
     arena_init(&arena, memset(memory, 0, room), room);
     state_create(&read, &arena, whole->partitions_room, whole->replicas_room, whole->members_room);
-    assert_true(bytes <= state_image_bytes_most(whole));
+    assert_true(bytes <= state_image_bytes_max(whole));
     state_image_write(whole, image);
     assert_true(state_image_read(&read, image, bytes));
     assert_int_equal(state_digest(&read), state_digest(whole));

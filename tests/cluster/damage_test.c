@@ -14,7 +14,7 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/cluster/state.h"
-#include "engine/ring/meeting.h"
+#include "engine/ring/shared.h"
 #include "engine/storage/batch.h"
 #include "engine/wire/control.h"
 #include "tests/cluster/durable.h"
@@ -63,9 +63,9 @@ static void flip(
         world_disk(world, id), TORC_DISK_STREAM_WORKER, extent->segment.segment, at, bits));
 }
 
-static const struct meeting_kept *kept(struct world *world, unsigned id, uint32_t partition)
+static const struct shared_kept *kept(struct world *world, unsigned id, uint32_t partition)
 {
-    return &((const struct meeting *)world_node(world, id))->kept[partition];
+    return &((const struct shared *)world_node(world, id))->kept[partition];
 }
 
 /* The log has the session, the quota, and three puts. */
@@ -85,7 +85,7 @@ static void every_flipped_byte_is_seen(void **state)
         flip(world, 2, &extent, at, (uint8_t)(1u << at % 8));
         world_start(world, 2);
         const struct node_restore_report *report = node_restore_report(world_node(world, 2));
-        const struct meeting_kept *log = kept(world, 2, 0);
+        const struct shared_kept *log = kept(world, 2, 0);
         assert_true(report->damaged + report->torn > 0);
         assert_true(log->last <= entries);
         assert_true(log->here == 0 || log->last == entries || log->doubt != 0);

@@ -457,8 +457,8 @@ static void send_first_part(struct world *world, uint64_t number, uint32_t bytes
 {
     struct forge forge;
     forge_data(&forge, world, 1, 2, number);
-    struct wire_forward_part *part =
-        forge_frame(&forge, WIRE_FRAME_FORWARD_PART, 0, sizeof *part + WIRE_PART_BYTES);
+    struct wire_forward_fragment *part =
+        forge_frame(&forge, WIRE_FRAME_FORWARD_FRAGMENT, 0, sizeof *part + WIRE_FRAGMENT_BYTES);
     part->entry_epoch = part->frame.epoch;
     part->sequence = 1;
     part->total = bytes;
@@ -479,7 +479,7 @@ static struct world *reach_parts_given_up(unsigned *id)
 {
     struct world *world = tale_chain(3);
     send_first_part(world, 1000, 5000);
-    world_run(world, CHAIN_PART_IDLE_NS + 1000 * MS);
+    world_run(world, CHAIN_FRAGMENT_IDLE_NS + 1000 * MS);
     *id = 2;
     return world;
 }

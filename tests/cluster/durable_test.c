@@ -90,16 +90,16 @@ static void snapshots_that_are_asked_for_free_old_segments(void **state)
     struct hand hand[2];
     struct torc_disk_segment before, after;
     struct world *world = durable_world(14, 3, 1, 2);
-    struct meeting *meeting = world_meeting(world, 2);
+    struct shared *shared = world_meeting(world, 2);
     struct torc_disk *disk = world_disk(world, 2);
     durable_open(hand, world, 2);
     for (unsigned i = 0; i < 600; i++)
         durable_put(&hand[i & 1], i & 1, i / 2 % 50, i);
     assert_true(disk->ops->list(disk, TORC_DISK_STREAM_WORKER, &before, 1) > 1);
     const uint64_t snapshots = WORLD_COUNTER(world, 2, disk_snapshots);
-    meeting->renew++;
+    shared->renew++;
     world_run(world, 200 * MS);
-    assert_int_equal(meeting->worker[0].renewed, meeting->renew);
+    assert_int_equal(shared->worker[0].renewed, shared->renew);
     assert_true(WORLD_COUNTER(world, 2, disk_snapshots) >= snapshots + 2);
     assert_true(disk->ops->list(disk, TORC_DISK_STREAM_WORKER, &after, 1) > 0);
     assert_true(after.segment > before.segment);
@@ -148,7 +148,7 @@ static void start_with_all_partitions(struct world *world, unsigned id, uint32_t
 {
     world_start(world, id);
     for (uint32_t p = 0; p < partitions; p++)
-        assert_true(((const struct meeting *)world_node(world, id))->kept[p].here);
+        assert_true(((const struct shared *)world_node(world, id))->kept[p].here);
 }
 
 /* Half of the workers are gone for good, and the power again and again while their logs move. */

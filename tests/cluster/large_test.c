@@ -54,7 +54,7 @@ static void a_lost_part_alone_is_sent_again(void **state)
     struct hand hand = tale_hand(world, 0, key);
     struct parts parts = parts_put(&hand, 0, key, 3000, 1);
     struct tale_loss loss = {
-        .from = 1, .to = 2, .type = WIRE_FRAME_FORWARD_PART, .skip = 1, .count = 1};
+        .from = 1, .to = 2, .type = WIRE_FRAME_FORWARD_FRAGMENT, .skip = 1, .count = 1};
     world_lose_if(world, tale_lose, &loss);
     for (uint32_t i = 0; i < parts.count; i++)
         parts_send(&parts, i);
@@ -75,7 +75,7 @@ static void the_head_tells_what_came(void **state)
     struct world *world = tale_chain(3);
     char key[16];
     struct hand hand = tale_hand(world, 0, key);
-    struct parts parts = parts_put(&hand, 0, key, 10 * WIRE_PART_BYTES, 1);
+    struct parts parts = parts_put(&hand, 0, key, 10 * WIRE_FRAGMENT_BYTES, 1);
     static const uint32_t order[] = {3, 0, 9, 1};
     static const struct {
         uint32_t gapless;

@@ -16,7 +16,7 @@ struct parts parts_put(
         .number = ++hand->number,
         .request = calloc(1, total),
         .total = total,
-        .count = (total + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES};
+        .count = (total + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES};
     *parts.request = (struct wire_request){.length = total,
         .session = hand->session,
         .number = parts.number,
@@ -47,12 +47,12 @@ void parts_send(struct parts *parts, uint32_t part)
         .sender_incarnation = parts->hand->life,
         .receiver_worker = head.worker,
         .receiver_incarnation = world_incarnation(world, node)};
-    uint32_t offset = part * WIRE_PART_BYTES;
+    uint32_t offset = part * WIRE_FRAGMENT_BYTES;
     uint32_t rest = parts->total - offset;
-    uint32_t bytes = rest < WIRE_PART_BYTES ? rest : WIRE_PART_BYTES;
+    uint32_t bytes = rest < WIRE_FRAGMENT_BYTES ? rest : WIRE_FRAGMENT_BYTES;
     wire_start(&builder, packet, sizeof packet, &header);
-    struct wire_write_part *frame = (struct wire_write_part *)wire_add(
-        &builder, WIRE_FRAME_WRITE_PART, (uint32_t)sizeof *frame + bytes);
+    struct wire_write_fragment *frame = (struct wire_write_fragment *)wire_add(
+        &builder, WIRE_FRAME_WRITE_FRAGMENT, (uint32_t)sizeof *frame + bytes);
     frame->frame.partition = (uint16_t)parts->partition;
     frame->frame.epoch = world_ring(world)->chain_epoch[parts->partition];
     frame->session = parts->hand->session;
@@ -66,11 +66,11 @@ void parts_send(struct parts *parts, uint32_t part)
 
 static void parts_take(struct parts *parts, const struct wire_frame *frame)
 {
-    const struct wire_part_ack *ack = (const struct wire_part_ack *)frame;
+    const struct wire_fragment_ack *ack = (const struct wire_fragment_ack *)frame;
     const struct wire_reply *reply = (const struct wire_reply *)frame;
-    if (frame->type == WIRE_FRAME_PART_ACK && ack->number == parts->number) {
+    if (frame->type == WIRE_FRAME_FRAGMENT_ACK && ack->number == parts->number) {
         parts->acks++;
-        parts->gapless = ack->parts;
+        parts->gapless = ack->fragments;
         parts->bitmap = ack->bitmap;
         parts->delay_us = ack->delay_us;
     }

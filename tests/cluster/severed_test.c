@@ -103,7 +103,7 @@ static unsigned severed(const struct world *world)
     const struct state *state = world_newest(world);
     unsigned count = 0;
     for (uint16_t i = 0; i < state->slots; i++) {
-        const bool out = (state->member[i].flags & STATE_SEVERED) != 0;
+        const bool out = (state->member[i].flags & STATE_ISOLATED) != 0;
         assert_int_equal(state->member[i].state, STATE_UP);
         assert_true(!out || state_replicas_of(state, i) == 0);
         count += out;
@@ -114,7 +114,7 @@ static unsigned severed(const struct world *world)
 static bool is_severed(const struct world *world, unsigned id)
 {
     const struct state *state = world_newest(world);
-    return (state->member[state_slot(state, id)].flags & STATE_SEVERED) != 0;
+    return (state->member[state_slot(state, id)].flags & STATE_ISOLATED) != 0;
 }
 
 static void chains_go_on_without_it(void **unused)

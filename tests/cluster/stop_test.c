@@ -29,7 +29,7 @@ static bool whole(struct world *world, void *context)
 
 static bool has_left(struct world *world, void *context)
 {
-    return node_left(world_node(world, *(const unsigned *)context)) != MEETING_STAYS;
+    return node_left(world_node(world, *(const unsigned *)context)) != SHARED_STAYS;
 }
 
 static struct world *served(uint64_t seed, bool disk)
@@ -89,7 +89,7 @@ static void stop(struct world *world, unsigned id)
 {
     node_leave(world_node(world, id));
     assert_true(world_run_until(world, has_left, &id, 1000 * MS));
-    assert_int_equal(node_left(world_node(world, id)), MEETING_LEFT);
+    assert_int_equal(node_left(world_node(world, id)), SHARED_LEFT);
     assert_true(world_leader(world) != id);
     world_run(world, 100 * MS);
     node_drain(world_node(world, id));
@@ -169,7 +169,7 @@ static void without_a_leader_it_ends_soon_and_says_so(void **unused)
     const uint64_t since_ns = world_now_ns(world);
     node_leave(world_node(world, id));
     assert_true(world_run_until(world, has_left, &id, 2000 * MS));
-    assert_int_equal(node_left(world_node(world, id)), MEETING_NO_LEADER);
+    assert_int_equal(node_left(world_node(world, id)), SHARED_NO_LEADER);
     assert_true(world_now_ns(world) - since_ns <= 50 * BEAT_NS);
     world_destroy(world);
 }

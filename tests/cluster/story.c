@@ -152,7 +152,7 @@ static void story_part(struct story *story, const char *what, const char *partit
     uint64_t number, uint32_t offset, uint32_t total)
 {
     story_add(story, "%s p%s #%llu part %u of %u", what, partition, (unsigned long long)number,
-        offset / WIRE_PART_BYTES + 1, (total + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES);
+        offset / WIRE_FRAGMENT_BYTES + 1, (total + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES);
 }
 
 static void story_frame(struct story *story, const struct wire_frame *frame)
@@ -160,8 +160,8 @@ static void story_frame(struct story *story, const struct wire_frame *frame)
     char name[STORY_NAME_BYTES];
     const struct wire_entry *entry = (const struct wire_entry *)(frame + 1);
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
-    const struct wire_forward_part *part = (const struct wire_forward_part *)frame;
-    const struct wire_write_part *write_part = (const struct wire_write_part *)frame;
+    const struct wire_forward_fragment *part = (const struct wire_forward_fragment *)frame;
+    const struct wire_write_fragment *write_part = (const struct wire_write_fragment *)frame;
     switch (frame->type) {
     case WIRE_FRAME_FORWARD:
         story_add(
@@ -181,18 +181,18 @@ static void story_frame(struct story *story, const struct wire_frame *frame)
     case WIRE_FRAME_REPLY:
         story_reply(story, (const struct wire_reply *)frame);
         break;
-    case WIRE_FRAME_FORWARD_PART:
+    case WIRE_FRAME_FORWARD_FRAGMENT:
         story_part(
             story, "forward", name_of(frame, name), part->sequence, part->offset, part->total);
         break;
-    case WIRE_FRAME_WRITE_PART:
+    case WIRE_FRAME_WRITE_FRAGMENT:
         story_part(story, "write", name_of(frame, name), write_part->number, write_part->offset,
             write_part->total);
         break;
-    case WIRE_FRAME_PART_ACK:
+    case WIRE_FRAME_FRAGMENT_ACK:
         story_add(story, "parts p%s #%llu: %u", name_of(frame, name),
-            (unsigned long long)((const struct wire_part_ack *)frame)->number,
-            ((const struct wire_part_ack *)frame)->parts);
+            (unsigned long long)((const struct wire_fragment_ack *)frame)->number,
+            ((const struct wire_fragment_ack *)frame)->fragments);
         break;
     case WIRE_FRAME_LINK_ACK:
         story_add(story, "ack");

@@ -8,7 +8,7 @@
 struct replica tamper_replica(struct world *world, unsigned id, uint32_t place)
 {
     struct node *node = world_node(world, id);
-    for (uint32_t w = 0; node != NULL && w < node->meeting.workers; w++) {
+    for (uint32_t w = 0; node != NULL && w < node->shared.workers; w++) {
         struct vnode_set *set = &node->worker[w]->vnodes;
         if (set->by_place[place] != VNODE_NONE)
             return (struct replica){set, set->by_place[place]};
@@ -52,28 +52,28 @@ unsigned tamper_member(const struct world *world, uint32_t place, unsigned posit
 
 bool tamper_is_reported(struct world *world, unsigned id, uint32_t place)
 {
-    const struct meeting *meeting = &world_node(world, id)->meeting;
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        for (uint32_t i = 0; i < meeting->worker[w].report_count; i++)
-            if (meeting->worker[w].report[i].place == place &&
-                meeting->worker[w].report[i].differs != 0)
+    const struct shared *shared = &world_node(world, id)->shared;
+    for (uint32_t w = 0; w < shared->workers; w++)
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
+            if (shared->worker[w].report[i].place == place &&
+                shared->worker[w].report[i].differs != 0)
                 return true;
     return false;
 }
 
 static bool is_renewed(struct world *world, void *context)
 {
-    const struct meeting *meeting = context;
+    const struct shared *shared = context;
     (void)world;
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        if (meeting->worker[w].renewed != meeting->renew)
+    for (uint32_t w = 0; w < shared->workers; w++)
+        if (shared->worker[w].renewed != shared->renew)
             return false;
     return true;
 }
 
 bool tamper_snapshots(struct world *world, unsigned id, uint64_t ns)
 {
-    struct meeting *meeting = &world_node(world, id)->meeting;
-    meeting->renew++;
-    return world_run_until(world, is_renewed, meeting, ns);
+    struct shared *shared = &world_node(world, id)->shared;
+    shared->renew++;
+    return world_run_until(world, is_renewed, shared, ns);
 }

@@ -143,9 +143,9 @@ void world_start(struct world *world, unsigned id)
     node->paused_ns = node->stalled_ns = 0;
     for (unsigned w = 0; w < world->config.workers; w++) {
         struct world_end *end = world_end(world, world_address(id, w));
-        const struct meeting *meeting = world_meeting(world, id);
-        end->node = w < meeting->workers ? node->node : NULL;
-        end->to_control = w < meeting->workers ? &meeting->worker[w].to_control : NULL;
+        const struct shared *shared = world_meeting(world, id);
+        end->node = w < shared->workers ? node->node : NULL;
+        end->to_control = w < shared->workers ? &shared->worker[w].to_control : NULL;
         end->wake_ns = world->now_ns;
     }
     world->mail &= ~((uint64_t)1 << (id - 1));
@@ -360,10 +360,10 @@ const char *world_story_text(const struct world *world)
 
 uint64_t world_counter(struct world *world, unsigned id, size_t offset)
 {
-    const struct meeting *meeting = world_meeting(world, id);
+    const struct shared *shared = world_meeting(world, id);
     uint64_t sum = 0;
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        sum += *(const uint64_t *)((const char *)&meeting->worker[w].counters + offset);
+    for (uint32_t w = 0; w < shared->workers; w++)
+        sum += *(const uint64_t *)((const char *)&shared->worker[w].counters + offset);
     return sum;
 }
 
@@ -374,9 +374,9 @@ struct world_protection world_protection(const struct world *world)
 
 uint64_t world_drops(struct world *world, unsigned id, enum wire_drop drop)
 {
-    const struct meeting *meeting = world_meeting(world, id);
+    const struct shared *shared = world_meeting(world, id);
     uint64_t sum = 0;
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        sum += meeting->worker[w].drops[drop];
+    for (uint32_t w = 0; w < shared->workers; w++)
+        sum += shared->worker[w].drops[drop];
     return sum;
 }

@@ -11,7 +11,7 @@
 #include "drivers/disk/sim.h"
 #include "drivers/host/storage.h"
 #include "drivers/net/sim.h"
-#include "engine/ring/meeting.h"
+#include "engine/ring/shared.h"
 #include "tests/cluster/agenda.h"
 #include "tests/cluster/story.h"
 #include "tests/cluster/world.h"
@@ -140,6 +140,6 @@ void world_live_complete(struct world *world, const struct world_end *end);
 uint64_t world_live_request(struct world *world, const struct world_end *end);
 
 /* The meeting place is the first thing in a node. */
-struct meeting *world_meeting(const struct world *world, unsigned id);
+struct shared *world_meeting(const struct world *world, unsigned id);
 
 #endif

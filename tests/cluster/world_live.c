@@ -29,12 +29,12 @@ void world_live_add(struct world *world, unsigned id)
     identity.disk[15] = (uint8_t)id;
     node->disk = disk_sim_create(seed, &identity, &faults);
     node->config.logs = world->config.logs;
-    node->config.members_most = (uint16_t)(world->config.nodes + 1);
-    node->config.peer_workers_most = (uint16_t)world->config.workers;
-    node->config.places_most = world->config.places;
-    node->config.vnodes_most = world->config.places > world->config.partitions
-                                   ? world->config.places
-                                   : world->config.partitions;
+    node->config.members_max = (uint16_t)(world->config.nodes + 1);
+    node->config.peer_workers_max = (uint16_t)world->config.workers;
+    node->config.places_max = world->config.places;
+    node->config.vnodes_max = world->config.places > world->config.partitions
+                                  ? world->config.places
+                                  : world->config.partitions;
     node->config.kv_vnodes = world->config.partitions + world->config.spare;
     node->config.membership.form_wait_ns = 1000000000;
     node->config.membership.heartbeat_ns = world->config.heartbeat_ns;
@@ -140,7 +140,7 @@ void world_live_memory(struct world *world, struct world_node *node)
     const uint32_t quotas = least + prng_below(&prng, world->config.memory);
     if (quotas > node->config.kv_vnodes)
         node->config.kv_vnodes = quotas;
-    node->config.vnodes_most = node->config.membership.slots = least;
+    node->config.vnodes_max = node->config.membership.slots = least;
     node->config.membership.kv_blocks = node->config.kv_vnodes * world->config.class.kv_blocks;
 }
 

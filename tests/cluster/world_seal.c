@@ -20,7 +20,7 @@
 #define FORGED_COUNT (UINT64_C(1) << 58) /* years ahead */
 #define CONTROL_NS   100000000u
 #define CHANGE_NS    500000000u /* between two changes of all key files */
-#define ENDS_MOST    (WORLD_NODES_MAX * WORLD_WORKERS_MAX + WORLD_CLIENTS_MAX)
+#define ENDS_MAX     (WORLD_NODES_MAX * WORLD_WORKERS_MAX + WORLD_CLIENTS_MAX)
 
 /* A set of numbers that are not 0. */
 struct numbers {
@@ -47,7 +47,7 @@ struct world_seals {
     struct world *world;
     struct prng prng;
     bool changes;
-    struct one_seal end[ENDS_MOST];
+    struct one_seal end[ENDS_MAX];
     struct seal_keys keys[WORLD_NODES_MAX + 1]; /* of each node's process */
     struct seal_policy wanted[WORLD_NODES_MAX + 1], running[WORLD_NODES_MAX + 1];
     struct seal_policy next, clients; /* of the files that are being written */
@@ -400,7 +400,7 @@ static void draw_next(struct world_seals *seals)
         (struct seal_policy){.mode = SEAL_OFFER, .secret = {secret_of(key), secret_of(key + 1)}};
     seals->next =
         (struct seal_policy){.mode = prng_below(&seals->prng, 4), .secret = {secret_of(wanted)}};
-    for (unsigned i = 0; i < ENDS_MOST; i++)
+    for (unsigned i = 0; i < ENDS_MAX; i++)
         give_client_keys(seals, &seals->end[i]);
 }
 
@@ -471,7 +471,7 @@ void world_seals_destroy(struct world_seals *seals)
 {
     if (seals == NULL)
         return;
-    for (unsigned i = 0; i < ENDS_MOST; i++)
+    for (unsigned i = 0; i < ENDS_MAX; i++)
         seal_drop(&seals->end[i]);
     crypt_destroy(&seals->crypt);
     free(seals->nonces.place);

@@ -184,16 +184,16 @@ static void end_took(struct world *world, struct world_end *end, unsigned count)
 }
 
 /* The meeting place is the first thing in a node. */
-struct meeting *world_meeting(const struct world *world, unsigned id)
+struct shared *world_meeting(const struct world *world, unsigned id)
 {
-    return (struct meeting *)world->node[id].node;
+    return (struct shared *)world->node[id].node;
 }
 
 static bool world_control_has_mail(const struct world *world, unsigned id)
 {
-    const struct meeting *meeting = world_meeting(world, id);
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        if (meeting->worker[w].to_control.put != meeting->worker[w].to_control.taken)
+    const struct shared *shared = world_meeting(world, id);
+    for (uint32_t w = 0; w < shared->workers; w++)
+        if (shared->worker[w].to_control.put != shared->worker[w].to_control.taken)
             return true;
     return false;
 }
@@ -411,11 +411,11 @@ static void world_control(struct world *world, unsigned id)
     control_due(world, id);
     if (!world_control_has_mail(world, id))
         world->mail &= ~((uint64_t)1 << (id - 1));
-    struct meeting *meeting = world_meeting(world, id);
-    if (meeting->from_control.put != meeting->from_control.taken)
+    struct shared *shared = world_meeting(world, id);
+    if (shared->from_control.put != shared->from_control.taken)
         end_step(world, world_end(world, world_address(id, 0)));
-    mailbox_rewind(&meeting->from_control);
-    mailbox_rewind(&meeting->worker[0].to_control);
+    mailbox_rewind(&shared->from_control);
+    mailbox_rewind(&shared->worker[0].to_control);
 }
 
 /* ---- time ---- */

@@ -39,9 +39,9 @@ static unsigned host_of(struct torc_addr address)
 
 static void node_cut(struct flux *flux, struct flux_node *node, struct arena *arena)
 {
-    mailbox_init(&node->meeting.from_control, arena, MEETING_MAILBOX_SLOTS);
-    mailbox_init(&node->side.to_control, arena, MEETING_MAILBOX_SLOTS);
-    node->worker = worker_create(arena, &flux->config, &node->meeting, 0);
+    mailbox_init(&node->shared.from_control, arena, SHARED_MAILBOX_SLOTS);
+    mailbox_init(&node->side.to_control, arena, SHARED_MAILBOX_SLOTS);
+    node->worker = worker_create(arena, &flux->config, &node->shared, 0);
 }
 
 void flux_start(struct flux *flux, unsigned number)
@@ -49,10 +49,10 @@ void flux_start(struct flux *flux, unsigned number)
     struct flux_node *node = &flux->node[number];
     struct arena arena;
     assert_null(node->worker);
-    memset(&node->meeting, 0, sizeof node->meeting);
+    memset(&node->shared, 0, sizeof node->shared);
     memset(&node->side, 0, sizeof node->side);
-    node->meeting.workers = 1;
-    node->meeting.worker = &node->side;
+    node->shared.workers = 1;
+    node->shared.worker = &node->side;
     node->incarnation = prng_next(&flux->prng) | 1;
     node->lease_ends_ns = 0;
     flux->config.self = number + 1;
@@ -164,7 +164,7 @@ static void lend(struct flux *flux)
             continue;
         uint64_t until = flux->now_ns + FLUX_LEASE_NS;
         node->lease_ends_ns = until;
-        meeting_lease_write(&node->meeting.lease, flux->epoch, until + (uint64_t)node->clock_ns);
+        shared_lease_write(&node->shared.lease, flux->epoch, until + (uint64_t)node->clock_ns);
     }
 }
 
@@ -172,7 +172,7 @@ void flux_show(struct flux *flux, unsigned number)
 {
     struct flux_node *node = &flux->node[number];
     node->shown = flux->rings - 1;
-    ring_publish(&node->meeting.ring, flux->ring[node->shown]);
+    ring_publish(&node->shared.ring, flux->ring[node->shown]);
 }
 
 void flux_show_all(struct flux *flux)
@@ -186,16 +186,16 @@ static void show_some(struct flux *flux)
 {
     for (unsigned i = 0; i < FLUX_NODES; i++) {
         struct flux_node *node = &flux->node[i];
-        bool behind = ring_read(&node->meeting.ring) != flux->ring[flux->rings - 1];
+        bool behind = ring_read(&node->shared.ring) != flux->ring[flux->rings - 1];
         if (flux->by_hand || node->worker == NULL || !behind || flux->now_ns < node->cut_ns)
             continue;
         if (!flux->late) {
             flux_show(flux, i);
         } else if (flux_below(flux, node->hears > 0 ? node->hears : 40) == 0) {
-            bool first = ring_read(&node->meeting.ring) == NULL;
+            bool first = ring_read(&node->shared.ring) == NULL;
             uint32_t from = first ? flux->rings - 1 : node->shown + 1;
             node->shown = from + flux_below(flux, flux->rings - from);
-            ring_publish(&node->meeting.ring, flux->ring[node->shown]);
+            ring_publish(&node->shared.ring, flux->ring[node->shown]);
         }
     }
 }
@@ -311,7 +311,7 @@ void flux_remove(struct flux *flux, uint32_t partition, unsigned node)
     chain->leaver = 0;
 }
 
-static const struct meeting_report *report_of(
+static const struct shared_report *report_of(
     const struct flux *flux, unsigned number, uint32_t partition)
 {
     const struct flux_node *node = &flux->node[number];
@@ -327,14 +327,14 @@ bool flux_caught_up(const struct flux *flux, uint32_t partition)
     const struct ring_chain_spec *chain = &flux->chain[partition];
     if (chain->joined == 0)
         return false;
-    const struct meeting_report *report =
+    const struct shared_report *report =
         report_of(flux, chain->replica[chain->length - 1].member, partition);
     return report != NULL && report->caught_up == chain->epoch;
 }
 
 bool flux_gave_up(const struct flux *flux, uint32_t partition, unsigned node)
 {
-    const struct meeting_report *report = report_of(flux, node, partition);
+    const struct shared_report *report = report_of(flux, node, partition);
     return report != NULL && report->gave_up == flux->chain[partition].epoch;
 }
 
@@ -393,7 +393,7 @@ struct flux *flux_create(const struct flux_config *config)
     struct ring *plan = ring_build(&flux->spec, aligned_alloc(64, bytes), &why);
     assert_non_null(plan);
     flux->config =
-        (struct node_config){.plan = plan, .ring = flux->spec, .vnodes_most = FLUX_PARTITIONS + 2};
+        (struct node_config){.plan = plan, .ring = flux->spec, .vnodes_max = FLUX_PARTITIONS + 2};
     node_config_defaults(&flux->config);
     flux->lend = true;
     for (unsigned i = 0; i < FLUX_NODES; i++)

@@ -31,8 +31,8 @@
 #define FLUX_MS         1000000ull
 
 struct flux_node {
-    struct meeting meeting;
-    struct meeting_worker side;
+    struct shared shared;
+    struct shared_worker side;
     struct worker *worker; /* NULL: it is down */
     void *memory;
     uint64_t memory_bytes;

@@ -25,7 +25,7 @@ static struct flux *flux_by_hand(const struct flux_config *config)
 
 static void lease(struct flux *flux, unsigned node, uint64_t epoch, uint64_t ns)
 {
-    meeting_lease_write(&flux->node[node].meeting.lease, epoch, flux->now_ns + ns);
+    shared_lease_write(&flux->node[node].shared.lease, epoch, flux->now_ns + ns);
 }
 
 static void lease_all(struct flux *flux)
@@ -309,7 +309,7 @@ static bool lose_first_word(
     (void)to;
     if (frame->type == WIRE_FRAME_COMMITTED)
         return true;
-    if (frame->type != WIRE_FRAME_READ_WORD || flux->context != NULL)
+    if (frame->type != WIRE_FRAME_READ_INDEX_REPLY || flux->context != NULL)
         return false;
     flux->context = flux;
     return true;
@@ -391,7 +391,7 @@ static void a_tail_that_may_not_act_gives_no_word_and_reports_no_joiner(void **s
     flux_show(flux, 3);
     flux_show(flux, 4);
     flux_run(flux, 20 * FLUX_MS);
-    assert_true(flux->node[4].worker->vnodes.chains.live[flux_vnode(flux, 4, 0)].whole);
+    assert_true(flux->node[4].worker->vnodes.chains.cold[flux_vnode(flux, 4, 0)].whole);
     assert_false(flux_caught_up(flux, 0));
     flux_show_all(flux);
     assert_true(flux_run_until(flux, caught_up, 20 * FLUX_MS));

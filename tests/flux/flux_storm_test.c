@@ -231,16 +231,16 @@ static void not_at_rest(struct flux *flux)
                 continue;
             const struct worker *worker = flux->node[i].worker;
             uint32_t vnode = flux_vnode(flux, i, p);
-            const struct chain_live *live = &worker->vnodes.chains.live[vnode];
+            const struct chain_cold *cold = &worker->vnodes.chains.cold[vnode];
             printf("p%u node %u: epoch %llu of %llu, place %u of %u + %u, special %x, last %llu "
                    "committed %llu sent %llu, joined %llu%s%s%s, join %u, told %llu\n",
                 p, i, (unsigned long long)chain->epoch, (unsigned long long)flux->chain[p].epoch,
                 chain->position, chain->length, chain->position + chain->steps + 1 - chain->length,
                 chain->special, (unsigned long long)flux_last(flux, i, p),
                 (unsigned long long)chain->committed, (unsigned long long)chain->sent,
-                (unsigned long long)live->joined, live->agreed ? " agreed" : "",
-                live->heard ? " heard" : "", live->counted ? " counted" : "",
-                worker->vnodes.vnode[vnode].join, (unsigned long long)live->told);
+                (unsigned long long)cold->joined, cold->agreed ? " agreed" : "",
+                cold->heard ? " heard" : "", cold->counted ? " counted" : "",
+                worker->vnodes.vnode[vnode].join, (unsigned long long)cold->advertised);
         }
     for (unsigned i = 0; i < FLUX_CLIENTS; i++)
         if (flux->client[i].busy)

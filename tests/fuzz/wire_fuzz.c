@@ -111,8 +111,8 @@ static void read_entry(const struct wire_entry *entry, size_t room)
 /* A part of `total`, behind `head` bytes of its frame. */
 static void read_part(const struct wire_frame *frame, size_t head, uint32_t total, uint32_t offset)
 {
-    const uint32_t part = wire_part_bytes(frame);
-    promise(part >= WIRE_PART_BYTES_MIN && part <= WIRE_PART_BYTES);
+    const uint32_t part = wire_fragment_bytes(frame);
+    promise(part >= WIRE_FRAGMENT_BYTES_MIN && part <= WIRE_FRAGMENT_BYTES);
     promise(offset < total && offset % part == 0);
     const uint32_t rest = total - offset;
     const uint32_t bytes = rest < part ? rest : part;
@@ -122,13 +122,13 @@ static void read_part(const struct wire_frame *frame, size_t head, uint32_t tota
 
 static void read_parts(const struct wire_frame *frame)
 {
-    if (frame->type == WIRE_FRAME_FORWARD_PART) {
-        const struct wire_forward_part *part = (const struct wire_forward_part *)frame;
+    if (frame->type == WIRE_FRAME_FORWARD_FRAGMENT) {
+        const struct wire_forward_fragment *part = (const struct wire_forward_fragment *)frame;
         promise(part->total >= sizeof(struct wire_entry) && part->total <= WIRE_ENTRY_BYTES_MAX);
         read_part(frame, sizeof *part, part->total, part->offset);
     }
-    if (frame->type == WIRE_FRAME_WRITE_PART) {
-        const struct wire_write_part *part = (const struct wire_write_part *)frame;
+    if (frame->type == WIRE_FRAME_WRITE_FRAGMENT) {
+        const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
         promise(
             part->total >= sizeof(struct wire_request) && part->total <= WIRE_REQUEST_BYTES_MAX);
         read_part(frame, sizeof *part, part->total, part->offset);

@@ -83,12 +83,12 @@ static bool lies_in_mailbox(uintptr_t line, const struct mailbox *mailbox)
 static bool is_meant(uintptr_t line)
 {
     for (unsigned i = 0; i < NODES; i++) {
-        const struct meeting *meeting = &node[i]->engine->meeting;
-        if (lies_in_mailbox(line, &meeting->from_control) ||
-            lies_in(line, &meeting->lease, sizeof meeting->lease))
+        const struct shared *shared = &node[i]->engine->shared;
+        if (lies_in_mailbox(line, &shared->from_control) ||
+            lies_in(line, &shared->lease, sizeof shared->lease))
             return true;
         for (unsigned k = 0; k < WORKERS; k++)
-            if (lies_in_mailbox(line, &meeting->worker[k].to_control))
+            if (lies_in_mailbox(line, &shared->worker[k].to_control))
                 return true;
     }
     return false;
@@ -184,7 +184,7 @@ static uint64_t adopted(void)
 {
     uint64_t sum = 0;
     for (unsigned i = 0; i < NODES * WORKERS; i++) {
-        const struct meeting_worker *side = &node[i / WORKERS]->engine->meeting.worker[i % WORKERS];
+        const struct shared_worker *side = &node[i / WORKERS]->engine->shared.worker[i % WORKERS];
         const uint64_t revision = __atomic_load_n(&side->adopted, __ATOMIC_RELAXED);
         if (revision == 0)
             return 0;

@@ -24,7 +24,7 @@ static void tell_member(FILE *out, const struct state_member *was, const struct 
         return;
     fprintf(out, "| member %u %s%s%s ", now->state != STATE_FREE ? now->id : was->id,
         states[now->state], (now->flags & STATE_DRAINING) != 0 ? " draining" : "",
-        (now->flags & STATE_SEVERED) != 0 ? " isolated" : "");
+        (now->flags & STATE_ISOLATED) != 0 ? " isolated" : "");
 }
 
 void changes_tell(FILE *out, uint64_t at_us, uint8_t command, const struct changes_before *before,

@@ -97,7 +97,7 @@ static unsigned echo_member(const struct echo *echo, struct torc_addr address, u
 /* What the node's control published; NULL: nothing. */
 static const struct ring *echo_ring(const struct echo *echo, unsigned id)
 {
-    return ((const struct meeting *)world_node(echo->world, id))->ring.current;
+    return ((const struct shared *)world_node(echo->world, id))->ring.current;
 }
 
 /* ---- what comes ---- */
@@ -134,8 +134,8 @@ static void echo_take_request(
     struct echo *echo, const struct world_heard *heard, const struct wire_frame *frame)
 {
     struct asked_name name = {.from = heard->other, .partition = partition_of(frame)};
-    if (frame->type == WIRE_FRAME_WRITE_PART) {
-        const struct wire_write_part *part = (const struct wire_write_part *)frame;
+    if (frame->type == WIRE_FRAME_WRITE_FRAGMENT) {
+        const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
         name.epoch = part->session.epoch;
         name.session = part->session.number;
         name.number = part->number;
@@ -268,7 +268,7 @@ static void echo_send_reply(
 }
 
 static void echo_send_part_ack(
-    struct echo *echo, const struct world_heard *heard, const struct wire_part_ack *ack)
+    struct echo *echo, const struct world_heard *heard, const struct wire_fragment_ack *ack)
 {
     struct asked_name name = {.from = heard->other,
         .partition = partition_of(&ack->frame),
@@ -291,7 +291,7 @@ static void echo_send_replies(
         if (frame->type == WIRE_FRAME_REPLY)
             echo_send_reply(echo, heard, (const struct wire_reply *)frame);
         else
-            echo_send_part_ack(echo, heard, (const struct wire_part_ack *)frame);
+            echo_send_part_ack(echo, heard, (const struct wire_fragment_ack *)frame);
 }
 
 /* Is that the member that the node's own ring names? */

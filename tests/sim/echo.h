@@ -5,7 +5,7 @@
  *
  *   a request, each time it comes    one REPLY to the address that it came from, in at most one
  *                                    packet; with a value only to a READ; for a part of a request
- *                                    also one PART_ACK. Two more REPLYs for each change of the
+ *                                    also one FRAGMENT_ACK. Two more REPLYs for each change of the
  *                                    chain while the request was under way
  *   an INFO, another version         one CHUNK, one REFUSE, no longer than what it answers
  *   an ADMIN                         one ANSWER, likewise

@@ -206,7 +206,7 @@ static void draw_stranger(struct plan *plan)
 
 /* Calls a second to a cluster with a sick disk: those that had to wait must not keep later ones
  * waiting, also if all are for one key. */
-#define SICK_CALLS_MOST 500u
+#define SICK_CALLS_MAX 500u
 
 /* Nothing but that: so each call's time is bounded, and how often a sick node gets its chains. */
 static void draw_sick_alone(struct prng *prng, struct plan *plan)
@@ -225,8 +225,8 @@ static void draw_sick_alone(struct prng *prng, struct plan *plan)
     world->class.min_members = 1;
     plan->large = 0;
     plan->deadline_ns = draw(prng, 2000, 5000) * MS;
-    if (plan->calls_per_s > SICK_CALLS_MOST)
-        plan->calls_per_s = SICK_CALLS_MOST;
+    if (plan->calls_per_s > SICK_CALLS_MAX)
+        plan->calls_per_s = SICK_CALLS_MAX;
     if (prng_below(prng, 2) == 0)
         return;
     plan->hang_every_ns = 0;

@@ -26,14 +26,14 @@ static void tell_member(struct world *world, const struct state_member *member, 
 }
 
 /* What a node kept of the partition at a place; NULL: nothing. */
-static const struct meeting_kept *kept_of(
-    const struct meeting *meeting, const struct state *state, uint32_t place)
+static const struct shared_kept *kept_of(
+    const struct shared *shared, const struct state *state, uint32_t place)
 {
-    if (meeting->kept == NULL || place < state->shape.partitions)
-        return meeting->kept != NULL ? &meeting->kept[place] : NULL;
-    for (uint32_t i = 0; i < meeting->kept_others; i++)
-        if (meeting->kept_name[i] == state_name_of(state, place))
-            return &meeting->kept[state->shape.partitions + i];
+    if (shared->kept == NULL || place < state->shape.partitions)
+        return shared->kept != NULL ? &shared->kept[place] : NULL;
+    for (uint32_t i = 0; i < shared->kept_others; i++)
+        if (shared->kept_name[i] == state_name_of(state, place))
+            return &shared->kept[state->shape.partitions + i];
     return NULL;
 }
 
@@ -43,7 +43,7 @@ static void tell_kept(struct world *world, const struct state *state, uint32_t p
         const struct node *node = world_node(world, state->member[i].id);
         if (state->member[i].state == STATE_FREE || node == NULL)
             continue;
-        const struct meeting_kept *kept = kept_of(&node->meeting, state, place);
+        const struct shared_kept *kept = kept_of(&node->shared, state, place);
         if (kept == NULL || kept->here == 0)
             continue;
         fprintf(out, "    node %u kept up to %llu, doubt %u\n", state->member[i].id,

@@ -138,7 +138,7 @@ static uint64_t ring_digest_of(const struct ring *ring)
 
 static void check_ring(struct rules *rules, unsigned id)
 {
-    const struct ring *ring = ((const struct meeting *)world_node(rules->world, id))->ring.current;
+    const struct ring *ring = ((const struct shared *)world_node(rules->world, id))->ring.current;
     if (ring == NULL || ring->epoch == rules->epoch[id])
         return;
     if (ring->epoch < rules->epoch[id])
@@ -348,7 +348,7 @@ static bool is_as_seen(struct rules *rules, unsigned id, const struct vnode_set 
 {
     const struct chain *chain = &set->chains.chain[i];
     const struct rules_seen *seen = seen_of(rules, set->vnode[i].place, id);
-    uint64_t begun = set->chains.live[i].begun;
+    uint64_t begun = set->chains.cold[i].begun;
     return chain->epoch == seen->epoch && chain->committed == seen->committed &&
            log_last(set->chains.log, i) == seen->last && chain->position == seen->position &&
            chain->length == seen->length && begun == seen->begun &&
@@ -390,7 +390,7 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
             continue;
         if (!is_as_seen(rules, id, set, i)) {
             struct inside_vnode vnode = inside_vnode(node, worker, i);
-            check_vnode(rules, id, &vnode, set->chains.live[i].begun);
+            check_vnode(rules, id, &vnode, set->chains.cold[i].begun);
         }
         check_lease(rules, id, set, set->vnode[i].place, i);
     }

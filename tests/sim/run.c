@@ -26,7 +26,7 @@
 
 #define MS                  1000000ull
 #define S                   1000000000ull
-#define RUN_UNDER_WAY_MOST  500000u
+#define RUN_UNDER_WAY_MAX   500000u
 #define RUN_ANSWER_NS       3000000000ull
 #define RUN_SERVICE_NS      60000000ull  /* the default lease, and 50 ms */
 #define RUN_SEED_NS         (50 * MS)    /* until a client without a ring asks the next seed */
@@ -148,7 +148,7 @@ static void run_story(void *context, const char *what)
 static bool run_over(struct world *world, void *context)
 {
     struct run *run = context;
-    if (run->moments++ % 16 == 0 && net_sim_under_way(world_net(world)) > RUN_UNDER_WAY_MOST)
+    if (run->moments++ % 16 == 0 && net_sim_under_way(world_net(world)) > RUN_UNDER_WAY_MAX)
         run_fail(run, "storm", "more packets are under way than any load explains");
     return !run->result.held;
 }

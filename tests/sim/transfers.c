@@ -78,7 +78,7 @@ static bool must_leave(
     const struct state_member *member =
         &state->member[state_places(state, place)[state->chain[place].leaver - 1].member];
     const struct node *node = world_node(rules->world, member->id);
-    return node == NULL || node->meeting.stopping != 0 ||
+    return node == NULL || node->shared.stopping != 0 ||
            world_incarnation(rules->world, member->id) != member->incarnation ||
            rules->plan->world.compare_ns != 0;
 }
@@ -208,7 +208,7 @@ static uint64_t mark_of(
     const struct state *state = fate_state(rules->fate);
     const struct node *node = world_node(rules->world, state->member[joiner.member].id);
     uint64_t mark = state->chain[place].epoch;
-    if (node == NULL || joiner.worker >= node->control->meeting->workers)
+    if (node == NULL || joiner.worker >= node->control->shared->workers)
         return mark;
     const struct vnode_set *set = &node->worker[joiner.worker]->vnodes;
     const uint32_t vnode = set->by_place[place];
@@ -227,13 +227,13 @@ static uint64_t stage_at(
 {
     const struct state *state = fate_state(rules->fate);
     const struct node *node = world_node(rules->world, state->member[tail.member].id);
-    if (node == NULL || tail.worker >= node->control->meeting->workers)
+    if (node == NULL || tail.worker >= node->control->shared->workers)
         return 0;
     const struct vnode_set *set = &node->worker[tail.worker]->vnodes;
     const uint32_t vnode = set->by_place[place];
     if (vnode == VNODE_NONE)
         return 0;
-    return (uint64_t)set->chains.live[vnode].heard + set->chains.live[vnode].reported;
+    return (uint64_t)set->chains.cold[vnode].heard + set->chains.cold[vnode].reported;
 }
 
 static bool network_is_sound(const struct plan *plan)

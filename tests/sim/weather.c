@@ -284,12 +284,12 @@ static void weather_stall(struct weather *weather)
 
 void weather_reported(struct weather *weather, unsigned id)
 {
-    const struct meeting *meeting = world_node(weather->world, id)->control->meeting;
+    const struct shared *shared = world_node(weather->world, id)->control->shared;
     uint64_t reports = 0;
     if (weather->at_ns[WEATHER_STALL] == UINT64_MAX)
         return;
-    for (uint32_t w = 0; w < meeting->workers; w++)
-        reports += meeting->worker[w].reports;
+    for (uint32_t w = 0; w < shared->workers; w++)
+        reports += shared->worker[w].reports;
     const bool more = reports > weather->reports[id];
     weather->reports[id] = reports;
     if (more && prng_below(&weather->prng, 4) == 0)

@@ -6,12 +6,12 @@
 #include "drivers/disk/sim.h"
 #include "engine/cluster/state.h"
 
-#define MS               1000000ull
+#define MS              1000000ull
 /* With lives of at most three times restart_wait_ns: the first life may have been a long one, a new
  * leader forgets what another one knew, and then the wait is soon longer than a life. */
-#define SICK_SERVES_MOST 5u
+#define SICK_SERVES_MAX 5u
 /* For calls that queued behind one sick disk to end: the bound on calls is for one fault. */
-#define SICK_BACKLOG_NS  (100 * MS)
+#define SICK_BACKLOG_NS (100 * MS)
 
 void weather_sick_disk(
     struct weather_sick *sick, struct world *world, const struct plan *plan, struct prng *prng)
@@ -75,7 +75,7 @@ void weather_sick_loop(
 
 const char *weather_sick_broken(const struct weather_sick *sick)
 {
-    return sick->served > SICK_SERVES_MOST
+    return sick->served > SICK_SERVES_MAX
                ? "a node that goes down again and again got its chains each time"
                : NULL;
 }

@@ -17,10 +17,10 @@
 #include "tests/unit/ring_fixture.h"
 
 #define READERS       3u
-#define RINGS_MOST    20000u
+#define RINGS_MAX     20000u
 #define RINGS_LEAST   10u
-#define PENDING_MOST  512u /* retired and not yet released: bounds the memory */
-#define SECONDS_MOST  1.0
+#define PENDING_MAX   512u /* retired and not yet released: bounds the memory */
+#define SECONDS_MAX   1.0
 #define PATIENCE_S    10.0 /* on a machine that is busy with other things */
 #define YIELDS        100u
 #define STAMP(epoch)  ((epoch)*0x9e3779b97f4a7c15u | 1)
@@ -232,16 +232,16 @@ static bool all_adopted(struct crowd *crowd, unsigned long revision)
 /* Control: unpublish by publishing; if told so, wait for adoption; retire. */
 static void swap_rings(struct crowd *crowd, bool wait_for_adoption)
 {
-    double end = now_s() + SECONDS_MOST;
-    while (crowd->published < RINGS_MOST && now_s() < end) {
+    double end = now_s() + SECONDS_MAX;
+    while (crowd->published < RINGS_MAX && now_s() < end) {
         struct ring *old = ring_publish(&crowd->slot, make_ring(crowd->published + 1));
         crowd->published++;
         if (wait_for_adoption)
             assert_true(all_adopted(crowd, crowd->published));
         ring_retire(old, release, &crowd->released);
         crowd->retired++;
-        if (crowd->retired > PENDING_MOST)
-            assert_true(wait_until(&crowd->released, crowd->retired - PENDING_MOST));
+        if (crowd->retired > PENDING_MAX)
+            assert_true(wait_until(&crowd->released, crowd->retired - PENDING_MAX));
     }
 }
 

@@ -33,10 +33,10 @@ static uint8_t byte_at(uint32_t offset)
 /* Adds part `part` as it would come in a packet. */
 static bool add(struct assembly *assembly, uint32_t part, uint64_t now_ns)
 {
-    uint8_t bytes[WIRE_PART_BYTES];
-    uint32_t offset = part * WIRE_PART_BYTES;
+    uint8_t bytes[WIRE_FRAGMENT_BYTES];
+    uint32_t offset = part * WIRE_FRAGMENT_BYTES;
     uint32_t left = assembly->total - offset;
-    for (uint32_t i = 0; i < WIRE_PART_BYTES; i++)
+    for (uint32_t i = 0; i < WIRE_FRAGMENT_BYTES; i++)
         bytes[i] = i < left ? byte_at(offset + i) : 0xee; /* not to be read */
     return assembly_add(assembly, assembly->total, offset, bytes, now_ns);
 }
@@ -53,11 +53,11 @@ static void check_came(const struct assembly *assembly, const bool *came)
 {
     uint32_t gapless = 0, missing = 0;
     uint64_t bitmap = 0;
-    while (gapless < assembly->parts && came[gapless])
+    while (gapless < assembly->fragments && came[gapless])
         gapless++;
-    for (uint32_t i = 0; i < assembly->parts; i++)
+    for (uint32_t i = 0; i < assembly->fragments; i++)
         missing += !came[i];
-    for (uint32_t i = 0; i < 64 && gapless + 1 + i < assembly->parts; i++)
+    for (uint32_t i = 0; i < 64 && gapless + 1 + i < assembly->fragments; i++)
         bitmap |= (uint64_t)came[gapless + 1 + i] << i;
     assert_int_equal(assembly->gapless, gapless);
     assert_int_equal(assembly->missing, missing);
@@ -68,9 +68,9 @@ static void check_came(const struct assembly *assembly, const bool *came)
 static void parts_in_any_order_become_the_whole(void **state)
 {
     (void)state;
-    static const uint32_t totals[] = {1, WIRE_PART_BYTES - 1, WIRE_PART_BYTES, WIRE_PART_BYTES + 1,
-        WIRE_PART_BYTES * 63 + 5, WIRE_PART_BYTES * 64, WIRE_PART_BYTES * 65 + 1, 300000,
-        WIRE_ENTRY_BYTES_MAX};
+    static const uint32_t totals[] = {1, WIRE_FRAGMENT_BYTES - 1, WIRE_FRAGMENT_BYTES,
+        WIRE_FRAGMENT_BYTES + 1, WIRE_FRAGMENT_BYTES * 63 + 5, WIRE_FRAGMENT_BYTES * 64,
+        WIRE_FRAGMENT_BYTES * 65 + 1, 300000, WIRE_ENTRY_BYTES_MAX};
     void *memory;
     struct prng prng = {5};
     struct assembly_pool pool = fixture_pool(2, &memory);
@@ -80,11 +80,11 @@ static void parts_in_any_order_become_the_whole(void **state)
         struct assembly *assembly = assembly_start(&pool, &name, totals[t], 1);
         memset(assembly->bytes, 0, totals[t]);
         memset(came, 0, sizeof came);
-        assert_int_equal(
-            assembly->parts, totals[t] / WIRE_PART_BYTES + (totals[t] % WIRE_PART_BYTES != 0));
+        assert_int_equal(assembly->fragments,
+            totals[t] / WIRE_FRAGMENT_BYTES + (totals[t] % WIRE_FRAGMENT_BYTES != 0));
         check_came(assembly, came);
         while (!assembly_whole(assembly)) {
-            uint32_t part = prng_below(&prng, assembly->parts);
+            uint32_t part = prng_below(&prng, assembly->fragments);
             assert_true(add(assembly, part, 2));
             came[part] = true;
             check_came(assembly, came);
@@ -101,8 +101,8 @@ static void a_part_that_came_is_not_taken_again(void **state)
     void *memory;
     struct assembly_pool pool = fixture_pool(1, &memory);
     struct assembly_name name = name_of(1, 1);
-    struct assembly *assembly = assembly_start(&pool, &name, 2 * WIRE_PART_BYTES, 1);
-    uint8_t other[WIRE_PART_BYTES] = {0};
+    struct assembly *assembly = assembly_start(&pool, &name, 2 * WIRE_FRAGMENT_BYTES, 1);
+    uint8_t other[WIRE_FRAGMENT_BYTES] = {0};
     assert_true(add(assembly, 0, 2));
     assert_true(assembly_add(assembly, assembly->total, 0, other, 9));
     assert_int_equal(assembly->missing, 1);
@@ -118,15 +118,15 @@ static void a_part_that_contradicts_the_others_is_refused(void **state)
     void *memory;
     struct assembly_pool pool = fixture_pool(1, &memory);
     struct assembly_name name = name_of(1, 1);
-    uint32_t total = 2 * WIRE_PART_BYTES + 5;
+    uint32_t total = 2 * WIRE_FRAGMENT_BYTES + 5;
     struct assembly *assembly = assembly_start(&pool, &name, total, 1);
-    uint8_t bytes[WIRE_PART_BYTES] = {0};
+    uint8_t bytes[WIRE_FRAGMENT_BYTES] = {0};
     assert_false(assembly_add(assembly, total - 1, 0, bytes, 2));
     assert_false(assembly_add(assembly, total + 1, 0, bytes, 2));
     assert_false(assembly_add(assembly, total, 1, bytes, 2));
-    assert_false(assembly_add(assembly, total, 3 * WIRE_PART_BYTES, bytes, 2));
-    assert_false(
-        assembly_add(assembly, total, UINT32_MAX / WIRE_PART_BYTES * WIRE_PART_BYTES, bytes, 2));
+    assert_false(assembly_add(assembly, total, 3 * WIRE_FRAGMENT_BYTES, bytes, 2));
+    assert_false(assembly_add(
+        assembly, total, UINT32_MAX / WIRE_FRAGMENT_BYTES * WIRE_FRAGMENT_BYTES, bytes, 2));
     assert_int_equal(assembly->missing, 3);
     assert_true(assembly->touched_ns == 1);
     free(memory);
@@ -141,20 +141,20 @@ static void parts_of_another_length_begin_again(void **state)
     struct assembly_name name = name_of(1, 1);
     const uint32_t total = WIRE_REQUEST_BYTES_MAX;
     struct assembly *assembly = assembly_start(&pool, &name, total, 1);
-    static uint8_t bytes[WIRE_PART_BYTES];
+    static uint8_t bytes[WIRE_FRAGMENT_BYTES];
     memset(bytes, 0xee, sizeof bytes);
     assert_true(assembly_add(assembly, total, 0, bytes, 2));
-    assembly_cut(assembly, WIRE_PART_BYTES_MIN);
+    assembly_cut(assembly, WIRE_FRAGMENT_BYTES_MIN);
     assert_int_equal(assembly->gapless, 0);
-    for (uint32_t offset = 0; offset < total; offset += WIRE_PART_BYTES_MIN) {
+    for (uint32_t offset = 0; offset < total; offset += WIRE_FRAGMENT_BYTES_MIN) {
         assert_false(assembly_whole(assembly));
-        memset(bytes, (int)(offset / WIRE_PART_BYTES_MIN), sizeof bytes);
+        memset(bytes, (int)(offset / WIRE_FRAGMENT_BYTES_MIN), sizeof bytes);
         assert_true(assembly_add(assembly, total, offset, bytes, 3));
     }
     assert_true(assembly_whole(assembly));
     for (uint32_t i = 0; i < total; i++)
-        assert_int_equal(assembly->bytes[i], (uint8_t)(i / WIRE_PART_BYTES_MIN));
-    assert_false(assembly_add(assembly, total, WIRE_PART_BYTES, bytes, 4));
+        assert_int_equal(assembly->bytes[i], (uint8_t)(i / WIRE_FRAGMENT_BYTES_MIN));
+    assert_false(assembly_add(assembly, total, WIRE_FRAGMENT_BYTES, bytes, 4));
     free(memory);
 }
 
@@ -216,7 +216,7 @@ static void the_oldest_is_the_one_untouched_for_longest(void **state)
     assert_null(assembly_oldest(&pool, UINT64_MAX));
     for (unsigned i = 0; i < 3; i++) {
         struct assembly_name name = name_of(i, 1);
-        assembly[i] = assembly_start(&pool, &name, 3 * WIRE_PART_BYTES, 100 + i);
+        assembly[i] = assembly_start(&pool, &name, 3 * WIRE_FRAGMENT_BYTES, 100 + i);
     }
     assert_null(assembly_oldest(&pool, 100));
     assert_ptr_equal(assembly_oldest(&pool, 101), assembly[0]);

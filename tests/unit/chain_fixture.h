@@ -52,7 +52,7 @@ static inline void fixture_chains_take(
     chain_set_create(set, arena, log_bytes_min(), vnodes, window);
     set->link = link_create(arena, 2);
     park_init(&set->park, arena, CHAINS_PARKED);
-    assembly_pool_init(&set->parts, arena, CHAINS_PARTS);
+    assembly_pool_init(&set->fragments, arena, CHAINS_PARTS);
     fixture->buffer = arena_take(arena, CHAINS_TX * sizeof *fixture->buffer);
     fixture->seen = ARENA_ARRAY(arena, struct chain_seen, CHAINS_FRAMES);
 }
@@ -139,30 +139,30 @@ static inline enum chain_result fixture_forward(
 
 /* Part `part` of an entry that was cut into parts of that length comes from the predecessor. */
 static inline enum chain_result fixture_forward_cut(struct chain_fixture *fixture, uint32_t vnode,
-    const struct wire_entry *entry, uint32_t part, uint32_t part_bytes)
+    const struct wire_entry *entry, uint32_t part, uint32_t fragment_bytes)
 {
-    uint64_t room[(sizeof(struct wire_forward_part) + WIRE_PART_BYTES) / 8] = {0};
-    struct wire_forward_part *frame = (struct wire_forward_part *)room;
-    uint32_t total = wire_entry_bytes(entry), offset = part * part_bytes;
-    uint32_t bytes = total - offset < part_bytes ? total - offset : part_bytes;
-    *frame = (struct wire_forward_part){.frame = {.flags = wire_part_flags(part_bytes)},
+    uint64_t room[(sizeof(struct wire_forward_fragment) + WIRE_FRAGMENT_BYTES) / 8] = {0};
+    struct wire_forward_fragment *frame = (struct wire_forward_fragment *)room;
+    uint32_t total = wire_entry_bytes(entry), offset = part * fragment_bytes;
+    uint32_t bytes = total - offset < fragment_bytes ? total - offset : fragment_bytes;
+    *frame = (struct wire_forward_fragment){.frame = {.flags = wire_fragment_flags(fragment_bytes)},
         .entry_epoch = entry->epoch,
         .sequence = entry->sequence,
         .total = total,
         .offset = offset};
     memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
-    return chain_forward_part(&fixture->set, vnode, LINK_UP, frame);
+    return chain_forward_fragment(&fixture->set, vnode, LINK_UP, frame);
 }
 
-static inline enum chain_result fixture_forward_part(
+static inline enum chain_result fixture_forward_fragment(
     struct chain_fixture *fixture, uint32_t vnode, const struct wire_entry *entry, uint32_t part)
 {
-    return fixture_forward_cut(fixture, vnode, entry, part, WIRE_PART_BYTES);
+    return fixture_forward_cut(fixture, vnode, entry, part, WIRE_FRAGMENT_BYTES);
 }
 
-static inline uint32_t fixture_parts(const struct wire_entry *entry)
+static inline uint32_t fixture_fragments(const struct wire_entry *entry)
 {
-    return (wire_entry_bytes(entry) + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES;
+    return (wire_entry_bytes(entry) + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES;
 }
 
 static inline void fixture_committed(
@@ -198,8 +198,8 @@ static inline void fixture_see(struct chain_fixture *fixture, const struct torc_
     assert_true(frame->epoch == CHAINS_EPOCH);
     if (frame->type == WIRE_FRAME_FORWARD) {
         seen->sequence = ((const struct wire_entry *)(frame + 1))->sequence;
-    } else if (frame->type == WIRE_FRAME_FORWARD_PART) {
-        const struct wire_forward_part *part = (const struct wire_forward_part *)frame;
+    } else if (frame->type == WIRE_FRAME_FORWARD_FRAGMENT) {
+        const struct wire_forward_fragment *part = (const struct wire_forward_fragment *)frame;
         seen->sequence = part->sequence;
         seen->total = part->total;
         seen->offset = part->offset;

@@ -53,11 +53,12 @@ static void an_entry_that_is_there_already_is_dropped(void **state)
     (void)fixture_forward(&fixture, 0, 2, 40);
     assert_int_equal(fixture_forward(&fixture, 0, 1, 40), CHAIN_TAKEN);
     assert_int_equal(fixture_forward(&fixture, 0, 2, 99), CHAIN_TAKEN);
-    assert_int_equal(fixture_forward_part(&fixture, 0, fixture_entry(0, 2, LARGE), 0), CHAIN_TAKEN);
+    assert_int_equal(
+        fixture_forward_fragment(&fixture, 0, fixture_entry(0, 2, LARGE), 0), CHAIN_TAKEN);
     assert_true(fixture.counters.drop_duplicate_entry == 3);
     assert_true(log_last(fixture.set.log, 0) == 2);
     fixture_check_entry(&fixture, 0, 2, 40);
-    assert_int_equal(fixture.set.parts.used, 0);
+    assert_int_equal(fixture.set.fragments.used, 0);
     free(fixture.memory);
 }
 
@@ -139,18 +140,18 @@ static void frames_from_others_than_the_neighbour_change_nothing(void **state)
     (void)state;
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 1, 3, CHAINS_WINDOW);
-    struct wire_forward_part part = {.sequence = 1, .total = 5000};
+    struct wire_forward_fragment part = {.sequence = 1, .total = 5000};
     (void)fixture_forward(&fixture, 0, 1, 40);
     const struct wire_entry *entry = fixture_entry(0, 2, 40);
     assert_int_equal(
         chain_forward(&fixture.set, &fixture.set.chain[0], LINK_DOWN, entry), CHAIN_TAKEN);
     assert_int_equal(chain_forward(&fixture.set, &fixture.set.chain[0], 7, entry), CHAIN_TAKEN);
-    assert_int_equal(chain_forward_part(&fixture.set, 0, LINK_DOWN, &part), CHAIN_TAKEN);
+    assert_int_equal(chain_forward_fragment(&fixture.set, 0, LINK_DOWN, &part), CHAIN_TAKEN);
     chain_committed(&fixture.set, &fixture.set.chain[0], LINK_UP, 1);
     assert_true(fixture.counters.drop_not_neighbour == 4);
     assert_true(log_last(fixture.set.log, 0) == 1);
     assert_true(fixture.set.chain[0].committed == 0);
-    assert_int_equal(fixture.set.parts.used, 0);
+    assert_int_equal(fixture.set.fragments.used, 0);
     free(fixture.memory);
 }
 
@@ -255,14 +256,14 @@ static void parts_in_any_order_become_an_entry(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 2, 3, CHAINS_WINDOW);
     const struct wire_entry *entry = fixture_entry(0, 1, LARGE);
-    assert_int_equal(fixture_parts(entry), 4);
+    assert_int_equal(fixture_fragments(entry), 4);
     static const uint32_t order[] = {2, 0, 3, 2, 0};
     for (unsigned i = 0; i < 5; i++)
-        assert_int_equal(fixture_forward_part(&fixture, 0, entry, order[i]), CHAIN_TAKEN);
+        assert_int_equal(fixture_forward_fragment(&fixture, 0, entry, order[i]), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 0);
-    assert_int_equal(fixture_forward_part(&fixture, 0, entry, 1), CHAIN_TAKEN);
+    assert_int_equal(fixture_forward_fragment(&fixture, 0, entry, 1), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 1 && fixture.set.chain[0].committed == 1);
-    assert_int_equal(fixture.set.parts.used, 0);
+    assert_int_equal(fixture.set.fragments.used, 0);
     fixture_check_entry(&fixture, 0, 1, LARGE);
     free(fixture.memory);
 }
@@ -274,17 +275,18 @@ static void a_large_entry_waits_for_those_before_it(void **state)
     fixture_chains(&fixture, 1, 2, 3, CHAINS_WINDOW);
     for (uint32_t part = 0; part < 4; part++)
         assert_int_equal(
-            fixture_forward_part(&fixture, 0, fixture_entry(0, 2, LARGE), part), CHAIN_TAKEN);
+            fixture_forward_fragment(&fixture, 0, fixture_entry(0, 2, LARGE), part), CHAIN_TAKEN);
     assert_int_equal(fixture_forward(&fixture, 0, 3, 40), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 0);
-    assert_int_equal(fixture.set.parts.used, 1);
+    assert_int_equal(fixture.set.fragments.used, 1);
     /* a part again, once it is whole, adds nothing */
-    assert_int_equal(fixture_forward_part(&fixture, 0, fixture_entry(0, 2, LARGE), 1), CHAIN_TAKEN);
+    assert_int_equal(
+        fixture_forward_fragment(&fixture, 0, fixture_entry(0, 2, LARGE), 1), CHAIN_TAKEN);
     assert_int_equal(fixture_forward(&fixture, 0, 1, 40), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 3);
     fixture_check_entry(&fixture, 0, 2, LARGE);
     fixture_check_entry(&fixture, 0, 3, 40);
-    assert_int_equal(fixture.set.parts.used, 0);
+    assert_int_equal(fixture.set.fragments.used, 0);
     free(fixture.memory);
 }
 
@@ -294,7 +296,7 @@ static void the_entry_before_it_lets_a_large_one_follow(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 2, 3, CHAINS_WINDOW);
     for (uint32_t part = 0; part < 4; part++)
-        (void)fixture_forward_part(&fixture, 0, fixture_entry(0, 2, LARGE), part);
+        (void)fixture_forward_fragment(&fixture, 0, fixture_entry(0, 2, LARGE), part);
     assert_int_equal(fixture_forward(&fixture, 0, 1, 40), CHAIN_TAKEN); /* nothing is parked */
     assert_true(log_last(fixture.set.log, 0) == 2);
     free(fixture.memory);
@@ -308,18 +310,20 @@ static void the_last_assembly_is_for_an_entry_that_is_next(void **state)
     fixture_chains(&fixture, 2, 1, 3, CHAINS_WINDOW);
     for (uint64_t i = 0; i + 1 < CHAINS_PARTS; i++)
         assert_int_equal(
-            fixture_forward_part(&fixture, 0, fixture_entry(0, 3 + i, LARGE), 0), CHAIN_TAKEN);
+            fixture_forward_fragment(&fixture, 0, fixture_entry(0, 3 + i, LARGE), 0), CHAIN_TAKEN);
     assert_int_equal(
-        fixture_forward_part(&fixture, 0, fixture_entry(0, 9, LARGE), 0), CHAIN_WITHHELD);
+        fixture_forward_fragment(&fixture, 0, fixture_entry(0, 9, LARGE), 0), CHAIN_WITHHELD);
     assert_true(fixture.counters.drop_withheld == 1);
-    assert_int_equal(fixture_forward_part(&fixture, 0, fixture_entry(0, 1, LARGE), 0), CHAIN_TAKEN);
     assert_int_equal(
-        fixture_forward_part(&fixture, 1, fixture_entry(1, 1, LARGE), 0), CHAIN_WITHHELD);
+        fixture_forward_fragment(&fixture, 0, fixture_entry(0, 1, LARGE), 0), CHAIN_TAKEN);
+    assert_int_equal(
+        fixture_forward_fragment(&fixture, 1, fixture_entry(1, 1, LARGE), 0), CHAIN_WITHHELD);
     for (uint32_t part = 1; part < 4; part++)
         assert_int_equal(
-            fixture_forward_part(&fixture, 0, fixture_entry(0, 1, LARGE), part), CHAIN_TAKEN);
+            fixture_forward_fragment(&fixture, 0, fixture_entry(0, 1, LARGE), part), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 1);
-    assert_int_equal(fixture_forward_part(&fixture, 1, fixture_entry(1, 1, LARGE), 0), CHAIN_TAKEN);
+    assert_int_equal(
+        fixture_forward_fragment(&fixture, 1, fixture_entry(1, 1, LARGE), 0), CHAIN_TAKEN);
     free(fixture.memory);
 }
 
@@ -330,12 +334,12 @@ static void parts_may_begin_again_at_another_length(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 2, 3, CHAINS_WINDOW);
     const struct wire_entry *entry = fixture_entry(0, 1, LARGE);
-    assert_int_equal(fixture_forward_part(&fixture, 0, entry, 0), CHAIN_TAKEN);
+    assert_int_equal(fixture_forward_fragment(&fixture, 0, entry, 0), CHAIN_TAKEN);
     for (uint32_t part = 5; part-- > 0;)
         assert_int_equal(
-            fixture_forward_cut(&fixture, 0, entry, part, WIRE_PART_BYTES_MIN), CHAIN_TAKEN);
+            fixture_forward_cut(&fixture, 0, entry, part, WIRE_FRAGMENT_BYTES_MIN), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 1);
-    assert_int_equal(fixture.set.parts.used, 0);
+    assert_int_equal(fixture.set.fragments.used, 0);
     fixture_check_entry(&fixture, 0, 1, LARGE);
     free(fixture.memory);
 }
@@ -345,12 +349,12 @@ static void a_part_of_another_length_is_dropped(void **state)
     (void)state;
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 1, 3, CHAINS_WINDOW);
-    (void)fixture_forward_part(&fixture, 0, fixture_entry(0, 1, LARGE), 0);
+    (void)fixture_forward_fragment(&fixture, 0, fixture_entry(0, 1, LARGE), 0);
     assert_int_equal(
-        fixture_forward_part(&fixture, 0, fixture_entry(0, 1, LARGE + 1), 1), CHAIN_TAKEN);
+        fixture_forward_fragment(&fixture, 0, fixture_entry(0, 1, LARGE + 1), 1), CHAIN_TAKEN);
     assert_true(fixture.counters.drop_bad_part == 1);
-    assert_int_equal(fixture.set.parts.used, 1);
-    assert_int_equal(fixture.set.parts.assembly[0].missing, 3);
+    assert_int_equal(fixture.set.fragments.used, 1);
+    assert_int_equal(fixture.set.fragments.assembly[0].missing, 3);
     free(fixture.memory);
 }
 
@@ -378,23 +382,24 @@ static void an_entry_that_is_not_what_its_parts_said_is_given_up(void **state)
         struct chain_fixture fixture;
         fixture_chains(&fixture, 1, 1, 3, CHAINS_WINDOW);
         for (uint32_t part = 0; part < 4; part++) {
-            struct wire_forward_part *frame;
-            uint64_t room[(sizeof *frame + WIRE_PART_BYTES) / 8] = {0};
+            struct wire_forward_fragment *frame;
+            uint64_t room[(sizeof *frame + WIRE_FRAGMENT_BYTES) / 8] = {0};
             struct wire_entry *entry = wrong_entry(how);
-            uint32_t total = wire_entry_bytes(entry), offset = part * WIRE_PART_BYTES;
-            frame = (struct wire_forward_part *)room;
-            *frame = (struct wire_forward_part){.sequence = 1, .total = total, .offset = offset};
+            uint32_t total = wire_entry_bytes(entry), offset = part * WIRE_FRAGMENT_BYTES;
+            frame = (struct wire_forward_fragment *)room;
+            *frame =
+                (struct wire_forward_fragment){.sequence = 1, .total = total, .offset = offset};
             memcpy(frame + 1, (uint8_t *)entry + offset,
-                total - offset < WIRE_PART_BYTES ? total - offset : WIRE_PART_BYTES);
-            assert_int_equal(chain_forward_part(&fixture.set, 0, LINK_UP, frame),
+                total - offset < WIRE_FRAGMENT_BYTES ? total - offset : WIRE_FRAGMENT_BYTES);
+            assert_int_equal(chain_forward_fragment(&fixture.set, 0, LINK_UP, frame),
                 part < 3 ? CHAIN_TAKEN : CHAIN_WITHHELD);
         }
         assert_true(fixture.counters.drop_bad_part == 1);
         assert_true(log_last(fixture.set.log, 0) == 0);
-        assert_int_equal(fixture.set.parts.used, 0);
+        assert_int_equal(fixture.set.fragments.used, 0);
         /* the right one still can come */
         for (uint32_t part = 0; part < 4; part++)
-            (void)fixture_forward_part(&fixture, 0, fixture_entry(0, 1, LARGE), part);
+            (void)fixture_forward_fragment(&fixture, 0, fixture_entry(0, 1, LARGE), part);
         assert_true(log_last(fixture.set.log, 0) == 1);
         free(fixture.memory);
     }
@@ -408,8 +413,8 @@ static uint64_t fill_large(struct chain_fixture *fixture, uint32_t vnode)
     uint64_t sequence = 1;
     for (; log_room(fixture->set.log, WIRE_ENTRY_BYTES_MAX, 1); sequence++) {
         const struct wire_entry *entry = fixture_entry(vnode, sequence, TORC_VALUE_BYTES_MAX);
-        for (uint32_t part = 0; part < fixture_parts(entry); part++)
-            assert_int_equal(fixture_forward_part(fixture, vnode, entry, part), CHAIN_TAKEN);
+        for (uint32_t part = 0; part < fixture_fragments(entry); part++)
+            assert_int_equal(fixture_forward_fragment(fixture, vnode, entry, part), CHAIN_TAKEN);
         assert_true(log_last(fixture->set.log, vnode) == sequence);
     }
     return sequence - 1;
@@ -422,8 +427,8 @@ static void a_whole_entry_without_room_in_the_log_waits_and_is_retried(void **st
     fixture_chains(&fixture, 2, 1, 3, CHAINS_WINDOW);
     uint64_t held = fill_large(&fixture, 0);
     const struct wire_entry *entry = fixture_entry(1, 1, TORC_VALUE_BYTES_MAX);
-    for (uint32_t part = 0; part < fixture_parts(entry); part++)
-        assert_int_equal(fixture_forward_part(&fixture, 1, entry, part), CHAIN_TAKEN);
+    for (uint32_t part = 0; part < fixture_fragments(entry); part++)
+        assert_int_equal(fixture_forward_fragment(&fixture, 1, entry, part), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 1) == 0);
     assert_false(chain_quiet(&fixture.set));
 
@@ -434,7 +439,7 @@ static void a_whole_entry_without_room_in_the_log_waits_and_is_retried(void **st
     assert_int_equal(chain_retry(&fixture.set, 1), CHAIN_NO_ITEM);
     assert_true(log_last(fixture.set.log, 1) == 1);
     assert_int_equal(chain_stalled_take(&fixture.set), CHAIN_NO_ITEM);
-    assert_int_equal(fixture.set.parts.used, 0);
+    assert_int_equal(fixture.set.fragments.used, 0);
     free(fixture.memory);
 }
 

@@ -128,10 +128,10 @@ static void a_large_entry_goes_in_parts(void **state)
     assert_int_equal(fixture.seen_count, 6);
     uint32_t total = 96 + 1 + 5000;
     for (uint32_t i = 1; i <= 4; i++) {
-        assert_int_equal(fixture.seen[i].type, WIRE_FRAME_FORWARD_PART);
+        assert_int_equal(fixture.seen[i].type, WIRE_FRAME_FORWARD_FRAGMENT);
         assert_true(fixture.seen[i].sequence == 2);
         assert_int_equal(fixture.seen[i].total, total);
-        assert_int_equal(fixture.seen[i].offset, (i - 1) * WIRE_PART_BYTES);
+        assert_int_equal(fixture.seen[i].offset, (i - 1) * WIRE_FRAGMENT_BYTES);
     }
     assert_true(fixture.seen[5].type == WIRE_FRAME_FORWARD && fixture.seen[5].sequence == 3);
     free(fixture.memory);
@@ -148,8 +148,8 @@ static void the_longest_entry_that_fits_goes_whole(void **state)
     (void)fixture_create(&fixture, 0, longest + 1);
     (void)fixture_flush(&fixture);
     assert_int_equal(fixture.seen[0].type, WIRE_FRAME_FORWARD);
-    assert_int_equal(fixture.seen[1].type, WIRE_FRAME_FORWARD_PART);
-    assert_int_equal(fixture.seen[2].type, WIRE_FRAME_FORWARD_PART);
+    assert_int_equal(fixture.seen[1].type, WIRE_FRAME_FORWARD_FRAGMENT);
+    assert_int_equal(fixture.seen[2].type, WIRE_FRAME_FORWARD_FRAGMENT);
     assert_int_equal(fixture.seen_count, 3);
     free(fixture.memory);
 }
@@ -185,7 +185,7 @@ static void what_was_lost_is_built_again_before_what_is_new(void **state)
     assert_int_equal(fixture.seen_count, 4);
     assert_true(fixture.seen[0].type == WIRE_FRAME_FORWARD && fixture.seen[0].sequence == 1);
     assert_true(fixture.seen[1].sequence == 2 && fixture.seen[1].offset == 0);
-    assert_true(fixture.seen[2].sequence == 2 && fixture.seen[2].offset == WIRE_PART_BYTES);
+    assert_true(fixture.seen[2].sequence == 2 && fixture.seen[2].offset == WIRE_FRAGMENT_BYTES);
     assert_true(fixture.seen[3].type == WIRE_FRAME_FORWARD && fixture.seen[3].sequence == 3);
     assert_true(fixture.counters.entries_resent == 3);
     assert_true(fixture.seen[0].packet > 2); /* a number is never used again */
@@ -314,7 +314,7 @@ static void parts_go_on_where_they_stopped(void **state)
     for (uint32_t i = 0; i < 4; i++) {
         assert_int_equal(fixture_flush(&fixture), 1);
         assert_int_equal(fixture.seen_count, 1);
-        assert_int_equal(fixture.seen[0].offset, i * WIRE_PART_BYTES);
+        assert_int_equal(fixture.seen[0].offset, i * WIRE_FRAGMENT_BYTES);
     }
     assert_int_equal(fixture_flush(&fixture), 0);
     free(fixture.memory);

@@ -170,7 +170,7 @@ struct wire_reply fake_answer(const struct fake_frame *to, uint16_t status)
         .session = to->request.session,
         .number = to->request.number,
         .status = status};
-    if (to->frame.type == WIRE_FRAME_WRITE_PART) {
+    if (to->frame.type == WIRE_FRAME_WRITE_FRAGMENT) {
         reply.session = to->part.session;
         reply.number = to->part.number;
     }
@@ -195,7 +195,7 @@ void fake_reply(
     send_frame(fake, member, &header, &copy, (uint32_t)sizeof copy, value, copy.bytes);
 }
 
-void fake_part_ack(struct fake *fake, uint32_t member, const struct wire_part_ack *ack)
+void fake_part_ack(struct fake *fake, uint32_t member, const struct wire_fragment_ack *ack)
 {
     const struct wire_packet header = {.type = WIRE_REPLY,
         .sender = fake->member[member].id,
@@ -264,11 +264,11 @@ static void see_frame(struct fake *fake, const struct wire_view *view,
     seen->worker = worker;
     seen->header = view->header;
     seen->frame = *frame;
-    if (frame->type == WIRE_FRAME_WRITE_PART) {
-        seen->part = *(const struct wire_write_part *)frame;
+    if (frame->type == WIRE_FRAME_WRITE_FRAGMENT) {
+        seen->part = *(const struct wire_write_fragment *)frame;
         const uint32_t rest = seen->part.total - seen->part.offset;
-        const uint32_t part_bytes = wire_part_bytes(frame);
-        seen->value_bytes = rest < part_bytes ? rest : part_bytes;
+        const uint32_t fragment_bytes = wire_fragment_bytes(frame);
+        seen->value_bytes = rest < fragment_bytes ? rest : fragment_bytes;
         memcpy(seen->value, (const uint8_t *)frame + sizeof seen->part, seen->value_bytes);
     } else {
         const struct wire_request *request = (const struct wire_request *)(frame + 1);
@@ -477,7 +477,7 @@ const char *fake_key(const struct fake *fake, uint32_t partition, uint32_t index
 const struct fake_frame *fake_last(const struct fake *fake, uint16_t operation)
 {
     for (uint32_t i = fake->frames; i-- > 0;)
-        if (fake->frame[i].frame.type != WIRE_FRAME_WRITE_PART &&
+        if (fake->frame[i].frame.type != WIRE_FRAME_WRITE_FRAGMENT &&
             fake->frame[i].request.operation == operation)
             return &fake->frame[i];
     return NULL;
@@ -487,7 +487,7 @@ uint32_t fake_count(const struct fake *fake, uint16_t operation)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < fake->frames; i++)
-        count += fake->frame[i].frame.type != WIRE_FRAME_WRITE_PART &&
+        count += fake->frame[i].frame.type != WIRE_FRAME_WRITE_FRAGMENT &&
                  fake->frame[i].request.operation == operation;
     return count;
 }

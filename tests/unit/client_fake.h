@@ -32,7 +32,7 @@ struct fake_frame {
     uint8_t key[TORC_KEY_BYTES_MAX];
     uint8_t value[WIRE_FRAMES_BYTES];
     uint32_t value_bytes;
-    struct wire_write_part part; /* WRITE_PART: value is its payload */
+    struct wire_write_fragment part; /* WRITE_FRAGMENT: value is its payload */
 };
 
 struct fake_result {
@@ -117,7 +117,7 @@ const char *fake_key(const struct fake *fake, uint32_t partition, uint32_t index
 struct wire_reply fake_answer(const struct fake_frame *to, uint16_t status);
 void fake_reply(
     struct fake *fake, uint32_t member, const struct wire_reply *reply, const void *value);
-void fake_part_ack(struct fake *fake, uint32_t member, const struct wire_part_ack *ack);
+void fake_part_ack(struct fake *fake, uint32_t member, const struct wire_fragment_ack *ack);
 /* Answers every SESSION_OPEN seen since the last forget with {1, 100 + partition}. */
 void fake_open_sessions(struct fake *fake);
 /* A packet as it is. */

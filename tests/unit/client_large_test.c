@@ -40,19 +40,19 @@ static void put_big(struct fake *fake, const char *key, struct fake_result *resu
 
 static uint32_t parts_of(const struct fake_frame *part)
 {
-    return (part->part.total + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES;
+    return (part->part.total + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES;
 }
 
 static void acknowledge(struct fake *fake, const struct fake_frame *part, uint32_t parts,
     uint64_t bitmap, uint32_t delay_us)
 {
-    const struct wire_part_ack ack = {.frame = {.type = WIRE_FRAME_PART_ACK,
-                                          .class = part->frame.class,
-                                          .partition = part->frame.partition,
-                                          .epoch = 1},
+    const struct wire_fragment_ack ack = {.frame = {.type = WIRE_FRAME_FRAGMENT_ACK,
+                                              .class = part->frame.class,
+                                              .partition = part->frame.partition,
+                                              .epoch = 1},
         .session = part->part.session,
         .number = part->part.number,
-        .parts = parts,
+        .fragments = parts,
         .bitmap = bitmap,
         .delay_us = delay_us};
     fake_part_ack(fake, part->member, &ack);
@@ -66,17 +66,17 @@ static void a_large_put_is_whole_when_all_parts_are_there(void **state)
     put_big(fake, "key", &result);
     fake_settle(fake);
     const struct fake_frame first = fake->frame[0];
-    assert_int_equal(first.frame.type, WIRE_FRAME_WRITE_PART);
+    assert_int_equal(first.frame.type, WIRE_FRAME_WRITE_FRAGMENT);
     assert_int_equal(fake->frames, WINDOW);
     const uint32_t parts = parts_of(&first);
-    assert_int_equal(parts, (48 + 3 + BIG + WIRE_PART_BYTES - 1) / WIRE_PART_BYTES);
+    assert_int_equal(parts, (48 + 3 + BIG + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES);
     for (uint32_t have = 1; have <= parts; have++)
         acknowledge(fake, &first, have, 0, 0);
     assert_int_equal(fake->frames, parts); /* each once */
     uint8_t *request = calloc(1, first.part.total);
     for (uint32_t i = 0; i < parts; i++) {
         const struct fake_frame *part = &fake->frame[i];
-        assert_int_equal(part->part.offset, i * WIRE_PART_BYTES);
+        assert_int_equal(part->part.offset, i * WIRE_FRAGMENT_BYTES);
         memcpy(request + part->part.offset, part->value, part->value_bytes);
     }
     /* What the client signed over its pieces is what the parts make. */
@@ -107,7 +107,7 @@ static void only_missing_parts_are_sent_again(void **state)
     acknowledge(fake, &first, 5, (1ull << 10) - 1, 0);
     uint32_t again = 0;
     for (uint32_t i = 0; i < fake->frames; i++) {
-        const uint32_t part = fake->frame[i].part.offset / WIRE_PART_BYTES;
+        const uint32_t part = fake->frame[i].part.offset / WIRE_FRAGMENT_BYTES;
         assert_true(part == 5 || part >= WINDOW);
         again += part == 5;
     }
@@ -115,7 +115,7 @@ static void only_missing_parts_are_sent_again(void **state)
     fake_forget(fake);
     fake_run(fake, 10 * MS, 0); /* silence: the rest of the window, too */
     for (uint32_t i = 0; i < fake->frames; i++) {
-        const uint32_t part = fake->frame[i].part.offset / WIRE_PART_BYTES;
+        const uint32_t part = fake->frame[i].part.offset / WIRE_FRAGMENT_BYTES;
         assert_true(part == 5 || part >= 16);
     }
 }
@@ -156,7 +156,7 @@ static void parts_dropped_by_the_head_are_sent_again(void **state)
     fake_forget(fake);
     acknowledge(fake, &first, 1, 0, 0); /* only that one, now */
     assert_int_equal(fake->frames, WINDOW);
-    assert_int_equal(fake->frame[0].part.offset, WIRE_PART_BYTES);
+    assert_int_equal(fake->frame[0].part.offset, WIRE_FRAGMENT_BYTES);
 }
 
 static void large_values_wait_for_a_slot(void **state)

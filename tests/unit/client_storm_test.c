@@ -34,7 +34,7 @@ struct session {
 
 struct partial {
     uint64_t session, number;
-    uint32_t total, part_bytes;
+    uint32_t total, fragment_bytes;
     uint8_t *bytes;
     bool got[64];
 };
@@ -166,27 +166,27 @@ static void write_whole(struct fake *fake, struct session *session, const struct
 static void write_part(struct fake *fake, struct session *session, const struct fake_frame *frame)
 {
     struct model *model = model_of(fake);
-    const struct wire_write_part *part = &frame->part;
+    const struct wire_write_fragment *part = &frame->part;
     if (session->number[part->number].answered) {
         answer(fake, frame, session->number[part->number].status,
             session->number[part->number].version);
         return;
     }
     struct partial *partial = &model->partial[part->number % 8];
-    const uint32_t part_bytes = wire_part_bytes(&part->frame);
+    const uint32_t fragment_bytes = wire_fragment_bytes(&part->frame);
     if (partial->session != part->session.number || partial->number != part->number ||
-        partial->part_bytes != part_bytes) {
+        partial->fragment_bytes != fragment_bytes) {
         free(partial->bytes);
         *partial = (struct partial){.session = part->session.number,
             .number = part->number,
             .total = part->total,
-            .part_bytes = part_bytes,
+            .fragment_bytes = fragment_bytes,
             .bytes = malloc(part->total)};
     }
     assert_int_equal(partial->total, part->total);
     memcpy(partial->bytes + part->offset, frame->value, frame->value_bytes);
-    partial->got[part->offset / part_bytes] = true;
-    const uint32_t parts = (part->total + part_bytes - 1) / part_bytes;
+    partial->got[part->offset / fragment_bytes] = true;
+    const uint32_t parts = (part->total + fragment_bytes - 1) / fragment_bytes;
     uint32_t have = 0;
     while (have < parts && partial->got[have])
         have++;
@@ -199,13 +199,13 @@ static void write_part(struct fake *fake, struct session *session, const struct 
             wire_request_value(request), wire_request_value_bytes(request));
         return;
     }
-    struct wire_part_ack ack = {.frame = {.type = WIRE_FRAME_PART_ACK,
-                                    .flags = wire_part_flags(part_bytes),
-                                    .partition = frame->frame.partition,
-                                    .epoch = 1},
+    struct wire_fragment_ack ack = {.frame = {.type = WIRE_FRAME_FRAGMENT_ACK,
+                                        .flags = wire_fragment_flags(fragment_bytes),
+                                        .partition = frame->frame.partition,
+                                        .epoch = 1},
         .session = part->session,
         .number = part->number,
-        .parts = have};
+        .fragments = have};
     for (uint32_t i = 0; i < 64 && have + 1 + i < parts; i++)
         ack.bitmap |= (uint64_t)partial->got[have + 1 + i] << i;
     fake_part_ack(fake, frame->member, &ack);
@@ -232,7 +232,7 @@ static void read_key(struct fake *fake, const struct fake_frame *frame)
 static void serve_one(struct fake *fake, const struct fake_frame *frame)
 {
     struct model *model = model_of(fake);
-    const bool part = frame->frame.type == WIRE_FRAME_WRITE_PART;
+    const bool part = frame->frame.type == WIRE_FRAME_WRITE_FRAGMENT;
     if (prng_below(&fake->prng, 100) < model->busy) {
         if (!part)
             answer(fake, frame, TORC_STATUS_BUSY, frame->request.argument);

@@ -25,8 +25,8 @@ struct sync_disk {
 };
 
 struct sync_kind {
-    uint64_t least_ns, more_ns; /* a sync takes */
-    uint32_t slow;              /* of 100: four times as long */
+    uint64_t min_ns, more_ns; /* a sync takes */
+    uint32_t slow;            /* of 100: four times as long */
     bool reads;
 };
 
@@ -43,7 +43,7 @@ static void disk_step(struct fake *fake, struct sync_disk *disk, const struct sy
     }
     if (disk->syncing > 0 || disk->frames == 0)
         return;
-    uint64_t takes_ns = kind->least_ns + prng_next(&fake->prng) % (kind->more_ns + 1);
+    uint64_t takes_ns = kind->min_ns + prng_next(&fake->prng) % (kind->more_ns + 1);
     if (prng_next(&fake->prng) % 100 < kind->slow)
         takes_ns *= 4;
     disk->syncing = disk->frames;
@@ -118,19 +118,19 @@ static void slow_syncs_are_waited_for(void **state)
 {
     (void)state;
     static const struct sync_kind kinds[] = {
-        {.least_ns = 5 * MS},
-        {.least_ns = 4 * MS, .more_ns = 8 * MS},
-        {.least_ns = 1 * MS, .more_ns = 2 * MS, .slow = 5},
-        {.least_ns = 4 * MS, .more_ns = 8 * MS, .slow = 5},
-        {.least_ns = 30 * MS, .more_ns = 30 * MS},
-        {.least_ns = 4 * MS, .more_ns = 8 * MS, .reads = true},
-        {.least_ns = 30 * MS, .more_ns = 30 * MS, .slow = 5, .reads = true},
+        {.min_ns = 5 * MS},
+        {.min_ns = 4 * MS, .more_ns = 8 * MS},
+        {.min_ns = 1 * MS, .more_ns = 2 * MS, .slow = 5},
+        {.min_ns = 4 * MS, .more_ns = 8 * MS, .slow = 5},
+        {.min_ns = 30 * MS, .more_ns = 30 * MS},
+        {.min_ns = 4 * MS, .more_ns = 8 * MS, .reads = true},
+        {.min_ns = 30 * MS, .more_ns = 30 * MS, .slow = 5, .reads = true},
     };
     for (unsigned i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         const unsigned again = sent_again(&kinds[i]);
         print_message("syncs of %llu to %llu us, %u%% of them slow%s: %u of 1000 puts sent again\n",
-            (unsigned long long)kinds[i].least_ns / 1000,
-            (unsigned long long)(kinds[i].least_ns + kinds[i].more_ns) / 1000, kinds[i].slow,
+            (unsigned long long)kinds[i].min_ns / 1000,
+            (unsigned long long)(kinds[i].min_ns + kinds[i].more_ns) / 1000, kinds[i].slow,
             kinds[i].reads ? ", and reads" : "", again);
         assert_true(again <= (kinds[i].slow > 0 ? 100 : 20));
     }

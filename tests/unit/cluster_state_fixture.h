@@ -53,7 +53,7 @@ static inline uint16_t command_form_of(
     form->config_hash = 77;
     form->partitions = partitions;
     form->replicas = replicas;
-    form->members_most = STATES_MEMBERS;
+    form->members_max = STATES_MEMBERS;
     form->hash = TORC_HASH_XXH3;
     form->claim = TORC_CLAIM_SPREAD;
     form->on_loss = on_loss;
@@ -113,8 +113,8 @@ static inline uint16_t command_down_of(void *out, uint32_t id, unsigned life)
 
 static inline uint16_t command_sever_of(void *out, uint32_t id, unsigned life, bool on)
 {
-    uint16_t bytes = command_start(out, COMMAND_SEVER, 0);
-    struct command_sever *sever = out;
+    uint16_t bytes = command_start(out, COMMAND_ISOLATE, 0);
+    struct command_isolate *sever = out;
     sever->id = id;
     sever->on = on;
     sever->incarnation = id * 1000u + life;

@@ -115,7 +115,7 @@ static void restore(struct states *to, const struct states *from)
     size_t bytes = state_image_bytes(&from->state);
     uint8_t *image = malloc(bytes);
     assert_non_null(image);
-    assert_true(bytes <= state_image_bytes_most(&from->state));
+    assert_true(bytes <= state_image_bytes_max(&from->state));
     state_image_write(&from->state, image);
     assert_true(state_image_read(&to->state, image, bytes));
     assert_true(state_sound(&to->state));

@@ -367,7 +367,7 @@ static void one_who_is_severed_leaves_what_others_serve(void **unused)
     /* an operator's word about draining is another matter */
     assert_true(states_member(&states, COMMAND_DRAIN, first + 1u, 1)->changed);
     assert_true(states_member(&states, COMMAND_DRAIN, first + 1u, 0)->changed);
-    assert_int_equal(states.state.member[first].flags, STATE_SEVERED);
+    assert_int_equal(states.state.member[first].flags, STATE_ISOLATED);
     assert_true(states_sever(&states, first + 1u, 1, false)->ring);
     assert_true(states_step(&states, COMMAND_JOIN, 0, first)->changed);
     assert_true(states_up(&states, other + 1u, 2)->ring);

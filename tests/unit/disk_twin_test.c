@@ -16,18 +16,18 @@
 /* Two halves of one segment, the last one of its stream. */
 struct halves {
     struct image image;
-    struct disk_twin_segment segment;
-    uint8_t data[DISK_TWINS][ROOM];
+    struct disk_mirror_segment segment;
+    uint8_t data[DISK_COPIES][ROOM];
 };
 
 static struct halves halves;
 
 static void halves_again(void)
 {
-    for (uint32_t i = 0; i < DISK_TWINS; i++) {
+    for (uint32_t i = 0; i < DISK_COPIES; i++) {
         memcpy(halves.data[i], halves.image.data, ROOM);
         halves.segment.half[i] =
-            (struct disk_twin_half){.data = halves.data[i], .bytes = halves.image.bytes};
+            (struct disk_mirror_copy){.data = halves.data[i], .bytes = halves.image.bytes};
     }
 }
 
@@ -36,7 +36,7 @@ static void halves_begin(uint32_t batches)
     image_start(&halves.image, 3, 7, ROOM);
     for (uint32_t i = 0; i < batches; i++)
         (void)image_batch(&halves.image, 2, i == 1 ? 2500 : 40, 6 + i);
-    halves.segment = (struct disk_twin_segment){.place = halves.image.place, .room = ROOM};
+    halves.segment = (struct disk_mirror_segment){.place = halves.image.place, .room = ROOM};
     halves_again();
 }
 
@@ -48,7 +48,7 @@ static void halves_end(void)
 /* What a scan says of the two made one. */
 static struct said halves_read(void)
 {
-    const struct disk_twin_half *half = disk_twin_merge(&halves.segment);
+    const struct disk_mirror_copy *half = disk_mirror_merge(&halves.segment);
     const struct torc_disk_segment listed = {.segment = 3, .first_batch = 7, .bytes = ROOM};
     struct disk_scan scan;
     disk_scan_begin(&scan, &FIXTURE_IDENTITY, FIXTURE_STREAM);
@@ -89,7 +89,7 @@ static void blocks_that_cannot_be_read_are_made_up_for(void **state)
     for (uint32_t at = 0; at < 2 * ROOM;
          at += TORC_DISK_BLOCK) { /* also where nothing was written */
         halves_again();
-        struct disk_twin_half *half = &halves.segment.half[at >= ROOM];
+        struct disk_mirror_copy *half = &halves.segment.half[at >= ROOM];
         memset(half->data + at % ROOM, TORC_DISK_UNREADABLE, TORC_DISK_BLOCK);
         half->bytes = ROOM;
         const struct said said = halves_read();
@@ -129,7 +129,7 @@ static void a_torn_end_is_no_damage(void **state)
     const uint32_t last = WRITTEN - TORC_DISK_BLOCK;
     for (uint32_t which = 0; which < 3; which++) {
         halves_begin(BATCHES);
-        for (uint32_t i = 0; i < DISK_TWINS; i++) {
+        for (uint32_t i = 0; i < DISK_COPIES; i++) {
             if (which == i || which == 2)
                 memset(halves.data[i] + last + 512 * i, 0, TORC_DISK_BLOCK - 512 * i);
         }
@@ -145,7 +145,7 @@ static void a_torn_end_is_no_damage(void **state)
 static void one_that_was_never_used_says_nothing(void **state)
 {
     (void)state;
-    for (uint32_t i = 0; i < DISK_TWINS; i++) {
+    for (uint32_t i = 0; i < DISK_COPIES; i++) {
         halves_begin(1);
         memset(halves.data[i] + TORC_DISK_BLOCK, 0, ROOM - TORC_DISK_BLOCK);
         halves.data[i ^ 1][TORC_DISK_BLOCK + 100] ^= 1;
@@ -157,7 +157,7 @@ static void one_that_was_never_used_says_nothing(void **state)
 static void one_alone_is_read_as_it_is(void **state)
 {
     (void)state;
-    for (uint32_t i = 0; i < DISK_TWINS; i++) {
+    for (uint32_t i = 0; i < DISK_COPIES; i++) {
         halves_begin(BATCHES);
         halves.segment.half[i].data = NULL;
         const struct said said = halves_read();
@@ -171,14 +171,14 @@ static void one_alone_is_read_as_it_is(void **state)
 #define MAIN 0u
 #define COPY TORC_DISK_STREAM_COPY
 
-static struct disk_twin twin;
+static struct disk_mirror mirror;
 
 /* Asks for something; returns to which streams it goes, a bit for each. */
 static uint32_t ask(uint32_t what, uint64_t segment, uint64_t batch)
 {
     const struct torc_disk_request request = {.what = what, .segment = segment, .batch = batch};
-    struct torc_disk_request out[DISK_TWINS];
-    const uint32_t count = disk_twin_ask(&twin, &request, out);
+    struct torc_disk_request out[DISK_COPIES];
+    const uint32_t count = disk_mirror_ask(&mirror, &request, out);
     uint32_t to = 0;
     for (uint32_t i = 0; i < count; i++) {
         assert_true(out[i].segment == segment && out[i].batch == batch && out[i].what == what);
@@ -194,7 +194,7 @@ static int answer(
     const struct torc_disk_completion done = {
         .what = what, .stream = stream, .segment = segment, .batch = batch, .outcome = outcome};
     struct torc_disk_completion all;
-    if (!disk_twin_complete(&twin, &done, &all))
+    if (!disk_mirror_complete(&mirror, &done, &all))
         return -1;
     assert_true(all.stream == MAIN && all.segment == segment && all.batch == batch);
     return (int)all.outcome;
@@ -207,13 +207,13 @@ static void start(uint64_t segment, uint32_t to)
     assert_int_equal(first, to == 3 ? -1 : TORC_DISK_OK);
     if (to == 3)
         assert_int_equal(answer(COPY, TORC_DISK_START, segment, 1, TORC_DISK_OK), TORC_DISK_OK);
-    assert_true(disk_twin_alone(&twin) == (to != 3));
+    assert_true(disk_mirror_alone(&mirror) == (to != 3));
 }
 
 static void a_batch_is_synced_once_both_have_it(void **state)
 {
     (void)state;
-    disk_twin_begin(&twin, MAIN, COPY);
+    disk_mirror_begin(&mirror, MAIN, COPY);
     start(1, 3);
     assert_int_equal(ask(TORC_DISK_WRITE, 1, 1), 3);
     assert_int_equal(ask(TORC_DISK_WRITE, 1, 2), 3);
@@ -223,7 +223,7 @@ static void a_batch_is_synced_once_both_have_it(void **state)
     assert_int_equal(answer(MAIN, TORC_DISK_WRITE, 1, 1, TORC_DISK_OK), -1);
     assert_int_equal(answer(MAIN, TORC_DISK_WRITE, 1, 2, TORC_DISK_OK), TORC_DISK_OK);
     assert_int_equal(answer(COPY, TORC_DISK_WRITE, 1, 1, TORC_DISK_OK), TORC_DISK_OK);
-    assert_true(twin.asked_count == 0 && twin.failures == 0);
+    assert_true(mirror.asked_count == 0 && mirror.failures == 0);
 }
 
 /* So that a segment which both have never holds what one of them lacks. */
@@ -231,7 +231,7 @@ static void one_that_failed_is_left_out_of_the_next_segment(void **state)
 {
     (void)state;
     for (uint32_t outcome = TORC_DISK_FAILED; outcome <= TORC_DISK_NO_SPACE; outcome++) {
-        disk_twin_begin(&twin, MAIN, COPY);
+        disk_mirror_begin(&mirror, MAIN, COPY);
         start(1, 3);
         assert_int_equal(ask(TORC_DISK_WRITE, 1, 1), 3);
         assert_int_equal(answer(MAIN, TORC_DISK_WRITE, 1, 1, outcome), -1);
@@ -241,18 +241,18 @@ static void one_that_failed_is_left_out_of_the_next_segment(void **state)
         assert_int_equal(answer(COPY, TORC_DISK_WRITE, 2, 1, TORC_DISK_OK), TORC_DISK_OK);
         start(3, 3);
         assert_int_equal(ask(TORC_DISK_DELETE, 1, 0), 3);
-        assert_true(twin.failures == 1);
+        assert_true(mirror.failures == 1);
     }
 }
 
 static void one_that_cannot_begin_a_segment_is_done_without(void **state)
 {
     (void)state;
-    disk_twin_begin(&twin, MAIN, COPY);
+    disk_mirror_begin(&mirror, MAIN, COPY);
     assert_int_equal(ask(TORC_DISK_START, 1, 1), 3);
     assert_int_equal(answer(COPY, TORC_DISK_START, 1, 1, TORC_DISK_NO_SPACE), -1);
     assert_int_equal(answer(MAIN, TORC_DISK_START, 1, 1, TORC_DISK_OK), TORC_DISK_OK);
-    assert_true(disk_twin_alone(&twin));
+    assert_true(disk_mirror_alone(&mirror));
     assert_int_equal(ask(TORC_DISK_WRITE, 1, 1), 1);
     assert_int_equal(answer(MAIN, TORC_DISK_WRITE, 1, 1, TORC_DISK_OK), TORC_DISK_OK);
     start(2, 3);
@@ -261,7 +261,7 @@ static void one_that_cannot_begin_a_segment_is_done_without(void **state)
 static void where_both_fail_both_are_tried_again(void **state)
 {
     (void)state;
-    disk_twin_begin(&twin, MAIN, COPY);
+    disk_mirror_begin(&mirror, MAIN, COPY);
     start(1, 3);
     assert_int_equal(ask(TORC_DISK_WRITE, 1, 1), 3);
     assert_int_equal(answer(MAIN, TORC_DISK_WRITE, 1, 1, TORC_DISK_NO_SPACE), -1);
@@ -272,7 +272,7 @@ static void where_both_fail_both_are_tried_again(void **state)
     start(3, 3);
 }
 
-TEST_GROUP(disk_twin)
+TEST_GROUP(disk_mirror)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_byte_of_either_is_made_up_for),

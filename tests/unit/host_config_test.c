@@ -285,12 +285,12 @@ static void test_slots_follow_from_the_number_of_members(void **state)
     assert_int_equal(parse(text, &config, error), 0);
     host_config_node(&config, &node);
     const uint32_t share = 65536 * 3 / 99 + 1;
-    assert_in_range(node.vnodes_most, share, share + 8);
+    assert_in_range(node.vnodes_max, share, share + 8);
     assert_int_equal(node.kv_vnodes, 65536);
     host_config_free(&config);
     assert_int_equal(parse(text_with(0, NULL), &config, error), 0);
     host_config_node(&config, &node);
-    assert_in_range(node.vnodes_most, 32, 40); /* of three, two must hold everything */
+    assert_in_range(node.vnodes_max, 32, 40); /* of three, two must hold everything */
     host_config_free(&config);
 }
 
@@ -386,7 +386,7 @@ static void test_nodes_may_know_different_members_and_leases(void **state)
         hash[i] = config.config_hash;
         struct node_config node;
         host_config_node(&config, &node);
-        assert_true(node.vnodes_most >= 32);
+        assert_true(node.vnodes_max >= 32);
         assert_true(node.membership.lease_ns == (i == 2 ? 20000000u : 10000000u));
         host_config_free(&config);
     }

@@ -8,10 +8,10 @@
 #include "tests/harness/group.h"
 #include "tests/unit/link_fixture.h"
 
-#define FRAMES_MOST 60000u
-#define PIPE_MOST   4096u
-#define PACKET_MOST 12000u
-#define IN_PIPE     (PACKET_MOST * LINK_PACKET_FRAMES)
+#define FRAMES_MAX 60000u
+#define PIPE_MAX   4096u
+#define PACKET_MAX 12000u
+#define IN_PIPE    (PACKET_MAX * LINK_PACKET_FRAMES)
 
 enum frame_state { FRAME_NEW = 0, FRAME_IN_FLIGHT, FRAME_LOST, FRAME_ARRIVED };
 
@@ -57,11 +57,11 @@ struct run {
 static void side_start(struct side *side, uint32_t credit, uint32_t wanted)
 {
     fixture_link(&side->fixture, credit);
-    side->packet = calloc(PACKET_MOST, sizeof *side->packet);
+    side->packet = calloc(PACKET_MAX, sizeof *side->packet);
     side->frame = calloc(IN_PIPE, sizeof *side->frame);
-    side->state = calloc(FRAMES_MOST, 1);
-    side->delivered = calloc(FRAMES_MOST, sizeof *side->delivered);
-    side->pipe = calloc(PIPE_MOST, sizeof *side->pipe);
+    side->state = calloc(FRAMES_MAX, 1);
+    side->delivered = calloc(FRAMES_MAX, sizeof *side->delivered);
+    side->pipe = calloc(PIPE_MAX, sizeof *side->pipe);
     side->frame_count = side->created = side->piped = 0;
     side->wanted = wanted;
     side->paused = false;
@@ -82,7 +82,7 @@ static void side_end(struct side *side)
 static void pipe_put(struct run *run, struct side *to, struct piped packet)
 {
     uint32_t copies = prng_below(&run->prng, 1000) < run->duplication ? 2 : 1;
-    for (uint32_t i = 0; i < copies && to->piped < PIPE_MOST; i++) {
+    for (uint32_t i = 0; i < copies && to->piped < PIPE_MAX; i++) {
         if (prng_below(&run->prng, 1000) < run->loss)
             continue;
         packet.at_ns =
@@ -131,7 +131,7 @@ static void side_send(struct run *run, struct side *side, struct side *to, uint3
         packet.has_ack = true;
         memcpy(&packet.ack, fixture->packet + WIRE_PACKET_MIN, sizeof packet.ack);
     }
-    assert_true(header.number < PACKET_MOST);
+    assert_true(header.number < PACKET_MAX);
     side->packet[header.number] =
         (struct model_packet){.first = first, .frames = side->frame_count - first};
     link_packet_sent(fixture->link, run->now_ns);

@@ -81,12 +81,12 @@ static void gather_rounds(struct gather *gather, uint32_t clients, uint32_t roun
     while (rounds-- > 0) {
         gather_add(gather, clients);
         uint64_t again_ns;
-        while ((again_ns = journal_gather(gather->journal, gather->now_ns)) != UINT64_MAX)
+        while ((again_ns = journal_group_commit(gather->journal, gather->now_ns)) != UINT64_MAX)
             gather->now_ns = again_ns;
         gather_sync(gather);
     }
     assert_int_equal(
-        journal_gather(gather->journal, gather->now_ns), gather->now_ns + JOURNAL_VOUCH_NS);
+        journal_group_commit(gather->journal, gather->now_ns), gather->now_ns + JOURNAL_CONFIRM_NS);
 }
 
 static void one_client_waits_for_nobody(void **state)
@@ -97,7 +97,7 @@ static void one_client_waits_for_nobody(void **state)
     gather_rounds(&gather, 1, 20);
     gather_add(&gather, 1);
     const uint64_t closed = gather_closed(&gather);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 1);
     free(gather.memory);
 }
@@ -110,14 +110,14 @@ static void what_comes_during_a_sync_shares_the_next(void **state)
     gather_rounds(&gather, 1, 20);
     const uint64_t closed = gather_closed(&gather);
     gather_add(&gather, 1);
-    (void)journal_gather(gather.journal, gather.now_ns);
+    (void)journal_group_commit(gather.journal, gather.now_ns);
     for (int i = 0; i < 5; i++) {
         gather_add(&gather, 1);
-        assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+        assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     }
     assert_int_equal(gather_closed(&gather), closed + 1);
     gather_sync(&gather);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 2);
     free(gather.memory);
 }
@@ -130,13 +130,13 @@ static void the_first_of_many_waits_for_the_others(void **state)
     gather_rounds(&gather, 10, 40);
     const uint64_t closed = gather_closed(&gather);
     gather_add(&gather, 1);
-    const uint64_t again_ns = journal_gather(gather.journal, gather.now_ns);
+    const uint64_t again_ns = journal_group_commit(gather.journal, gather.now_ns);
     assert_true(again_ns > gather.now_ns && again_ns <= gather.now_ns + GATHER_SYNC_NS);
     gather_add(&gather, 8);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), again_ns);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), again_ns);
     assert_int_equal(gather_closed(&gather), closed);
     gather_add(&gather, 1);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 1);
     free(gather.memory);
 }
@@ -149,13 +149,13 @@ static void who_does_not_come_is_waited_for_once(void **state)
     gather_rounds(&gather, 10, 40);
     const uint64_t closed = gather_closed(&gather);
     gather_add(&gather, 1);
-    const uint64_t again_ns = journal_gather(gather.journal, gather.now_ns);
-    assert_int_equal(journal_gather(gather.journal, again_ns), UINT64_MAX);
+    const uint64_t again_ns = journal_group_commit(gather.journal, gather.now_ns);
+    assert_int_equal(journal_group_commit(gather.journal, again_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 1);
     gather.now_ns = again_ns;
     gather_sync(&gather);
     gather_add(&gather, 1);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 2);
     free(gather.memory);
 }
@@ -167,21 +167,21 @@ static void the_last_batch_is_vouched_for_once(void **state)
     gather_begin(&gather);
     gather_rounds(&gather, 3, 5);
     const uint64_t closed = gather_closed(&gather);
-    gather.now_ns = journal_gather(gather.journal, gather.now_ns);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    gather.now_ns = journal_group_commit(gather.journal, gather.now_ns);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 1);
     /* Whoever comes meanwhile does not wait for it. */
     gather_add(&gather, 3);
-    (void)journal_gather(gather.journal, gather.now_ns);
+    (void)journal_group_commit(gather.journal, gather.now_ns);
     assert_int_equal(gather_closed(&gather), closed + 2);
     gather_sync(&gather);
-    gather.now_ns = journal_gather(gather.journal, gather.now_ns);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    gather.now_ns = journal_group_commit(gather.journal, gather.now_ns);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 3);
     gather_sync(&gather);
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
-    gather.now_ns += 10ull * JOURNAL_VOUCH_NS;
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
+    gather.now_ns += 10ull * JOURNAL_CONFIRM_NS;
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(gather_closed(&gather), closed + 3);
     free(gather.memory);
 }
@@ -198,11 +198,11 @@ static void a_sync_that_does_not_end_shows(void **state)
     gather_rounds(&gather, 1, 20);
     assert_true(journal_latency(gather.journal, gather.now_ns) <= 2 * GATHER_SYNC_NS);
     gather_add(&gather, 1);
-    (void)journal_gather(gather.journal, gather.now_ns);
+    (void)journal_group_commit(gather.journal, gather.now_ns);
     for (unsigned i = 0; i < 5; i++) { /* others come meanwhile, and wait as well */
         gather.now_ns += 1000 * MS;
         gather_add(&gather, 1);
-        (void)journal_gather(gather.journal, gather.now_ns);
+        (void)journal_group_commit(gather.journal, gather.now_ns);
     }
     assert_int_equal(journal_latency(gather.journal, gather.now_ns), 5000 * MS);
     free(gather.memory);
@@ -216,7 +216,7 @@ static void gather_complete(struct gather *gather, const struct torc_disk_reques
         .segment = request->segment,
         .batch = request->batch};
     assert_true(journal_complete(gather->journal, &done));
-    (void)journal_gather(gather->journal, gather->now_ns);
+    (void)journal_group_commit(gather->journal, gather->now_ns);
 }
 
 /* A batch does not wait for an empty one in flight. It ends soon after that one, and is slow, too.
@@ -228,11 +228,11 @@ static void syncs_that_overlap_count_in_full(void **state)
     (void)state;
     gather_begin(&gather);
     gather_rounds(&gather, 1, 20);
-    gather.now_ns = journal_gather(gather.journal, gather.now_ns);
-    (void)journal_gather(gather.journal, gather.now_ns);
+    gather.now_ns = journal_group_commit(gather.journal, gather.now_ns);
+    (void)journal_group_commit(gather.journal, gather.now_ns);
     assert_int_equal(journal_requests(gather.journal, &empty, 1), 1);
     gather_add(&gather, 1);
-    (void)journal_gather(gather.journal, gather.now_ns);
+    (void)journal_group_commit(gather.journal, gather.now_ns);
     assert_int_equal(journal_requests(gather.journal, &full, 1), 1);
     gather.now_ns += 300 * MS;
     gather_complete(&gather, &empty);
@@ -251,7 +251,7 @@ static void a_slow_disk_is_tried_until_it_is_fast(void **state)
     gather_begin(&gather);
     for (unsigned i = 0; i < 20; i++) {
         gather_add(&gather, 1);
-        (void)journal_gather(gather.journal, gather.now_ns);
+        (void)journal_group_commit(gather.journal, gather.now_ns);
         gather.now_ns += 300 * MS;
         gather_sync(&gather);
     }
@@ -259,7 +259,7 @@ static void a_slow_disk_is_tried_until_it_is_fast(void **state)
     for (unsigned i = 0; i < 12; i++) {
         const uint64_t closed = gather_closed(&gather), from_ns = gather.now_ns;
         uint64_t again_ns;
-        while ((again_ns = journal_gather(gather.journal, gather.now_ns)) != UINT64_MAX)
+        while ((again_ns = journal_group_commit(gather.journal, gather.now_ns)) != UINT64_MAX)
             gather.now_ns = again_ns;
         assert_int_equal(gather_closed(&gather), closed + 1);
         assert_true(i < 2 || gather.now_ns - from_ns >= pause_ns);
@@ -268,7 +268,7 @@ static void a_slow_disk_is_tried_until_it_is_fast(void **state)
         gather.now_ns += i < 11 ? 300 * MS : 0;
         gather_sync(&gather);
     }
-    assert_int_equal(journal_gather(gather.journal, gather.now_ns), UINT64_MAX);
+    assert_int_equal(journal_group_commit(gather.journal, gather.now_ns), UINT64_MAX);
     assert_int_equal(journal_latency(gather.journal, gather.now_ns), GATHER_SYNC_NS);
     free(gather.memory);
 }
@@ -282,7 +282,7 @@ static void a_full_disk_is_not_a_slow_one(void **state)
     gather_begin(&gather);
     gather_rounds(&gather, 1, 20);
     gather_add(&gather, 1);
-    (void)journal_gather(gather.journal, gather.now_ns);
+    (void)journal_group_commit(gather.journal, gather.now_ns);
     assert_int_equal(journal_requests(gather.journal, request, 4), 1);
     const struct torc_disk_completion failed = {.what = request[0].what,
         .outcome = TORC_DISK_NO_SPACE,
@@ -292,12 +292,12 @@ static void a_full_disk_is_not_a_slow_one(void **state)
     assert_true(journal_complete(gather.journal, &failed));
     for (unsigned i = 0; i < 5; i++) {
         gather.now_ns += 1000 * MS;
-        (void)journal_gather(gather.journal, gather.now_ns);
+        (void)journal_group_commit(gather.journal, gather.now_ns);
         assert_true(journal_latency(gather.journal, gather.now_ns) <= 2 * GATHER_SYNC_NS);
     }
     disk_writer_retry(gather.journal->writer);
     gather_sync(&gather);
-    (void)journal_gather(gather.journal, gather.now_ns);
+    (void)journal_group_commit(gather.journal, gather.now_ns);
     assert_true(journal_latency(gather.journal, gather.now_ns) <= 2 * GATHER_SYNC_NS);
     free(gather.memory);
 }

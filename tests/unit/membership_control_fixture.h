@@ -19,8 +19,8 @@
 struct control_fixture {
     struct ring_fixture ring;
     struct ring *plan;
-    struct meeting meeting;
-    struct meeting_worker *side;
+    struct shared shared;
+    struct shared_worker *side;
     struct membership_config live;
     struct control *control;
     void *memory;
@@ -50,13 +50,12 @@ static inline void fixture_release(struct control_fixture *fixture)
 static inline struct control *fixture_control_take(struct control_fixture *fixture,
     struct arena *arena, const struct control_config *config, uint16_t workers)
 {
-    struct meeting_worker *side = ARENA_ARRAY(arena, struct meeting_worker, workers);
-    mailbox_init(
-        side != NULL ? &fixture->meeting.from_control : NULL, arena, MEETING_MAILBOX_SLOTS);
+    struct shared_worker *side = ARENA_ARRAY(arena, struct shared_worker, workers);
+    mailbox_init(side != NULL ? &fixture->shared.from_control : NULL, arena, SHARED_MAILBOX_SLOTS);
     for (uint16_t i = 0; i < workers; i++)
-        mailbox_init(side != NULL ? &side[i].to_control : NULL, arena, MEETING_MAILBOX_SLOTS);
+        mailbox_init(side != NULL ? &side[i].to_control : NULL, arena, SHARED_MAILBOX_SLOTS);
     fixture->side = side;
-    return control_create(arena, config, &fixture->meeting);
+    return control_create(arena, config, &fixture->shared);
 }
 
 /* Control of member 1 of `members`, whose ids are 1, 2, ... free with fixture_control_end. */
@@ -69,7 +68,7 @@ static inline struct control_fixture *fixture_control(uint16_t members, uint16_t
     for (uint16_t i = 0; i < members; i++)
         fixture->ring.member[i].incarnation = 0;
     fixture->plan = fixture_build(&fixture->ring);
-    fixture->live = (struct membership_config){.disk = 1, .members_most = (uint16_t)(members + 1)};
+    fixture->live = (struct membership_config){.disk = 1, .members_max = (uint16_t)(members + 1)};
     struct control_config config = {.plan = fixture->plan,
         .spec = fixture->ring.spec,
         .self = 1,
@@ -86,8 +85,8 @@ static inline struct control_fixture *fixture_control(uint16_t members, uint16_t
     fixture->control = fixture_control_take(fixture, &arena, &config, workers);
     assert_int_equal(arena.used, counting.used);
     fixture->memory = arena.base;
-    fixture->meeting.workers = workers;
-    fixture->meeting.worker = fixture->side;
+    fixture->shared.workers = workers;
+    fixture->shared.worker = fixture->side;
     fixture->now_ns = 1000 * MS;
     control_fixture_now = fixture;
     return fixture;
@@ -108,8 +107,8 @@ static inline uint64_t fixture_step(struct control_fixture *fixture)
 /* All workers take up the published ring. */
 static inline void fixture_adopt(struct control_fixture *fixture)
 {
-    for (uint32_t i = 0; i < fixture->meeting.workers; i++)
-        fixture->side[i].adopted = ring_read(&fixture->meeting.ring)->revision;
+    for (uint32_t i = 0; i < fixture->shared.workers; i++)
+        fixture->side[i].adopted = ring_read(&fixture->shared.ring)->revision;
 }
 
 static inline struct torc_addr fixture_address(uint32_t id)
@@ -140,7 +139,7 @@ static inline void fixture_claim(struct control_fixture *fixture)
     uint8_t command[COMMAND_BYTES];
     uint16_t bytes = command_form_of(
         command, fixture->plan->partitions, fixture->plan->class[0].replicas, COMMAND_LOSS_WAIT);
-    ((struct command_form *)command)->members_most = fixture->live.members_most;
+    ((struct command_form *)command)->members_max = fixture->live.members_max;
     fixture_apply(fixture, command, bytes);
     for (uint32_t id = 1; id <= fixture->plan->members; id++) {
         fixture_apply(fixture, command, command_add_of(command, id));
@@ -170,8 +169,8 @@ static inline void fixture_serve(struct control_fixture *fixture)
     (void)fixture_step(fixture);
     fixture_adopt(fixture);
     (void)fixture_step(fixture);
-    while (mailbox_peek(&fixture->meeting.from_control) != NULL)
-        mailbox_pop(&fixture->meeting.from_control, 1);
+    while (mailbox_peek(&fixture->shared.from_control) != NULL)
+        mailbox_pop(&fixture->shared.from_control, 1);
 }
 
 /* The oldest packet that control wants sent, opened; false if there is none. */
@@ -184,7 +183,7 @@ struct control_sent {
 
 static inline bool fixture_sent(struct control_fixture *fixture, struct control_sent *sent)
 {
-    const struct mailbox_packet *packet = mailbox_peek(&fixture->meeting.from_control);
+    const struct mailbox_packet *packet = mailbox_peek(&fixture->shared.from_control);
     memset(sent, 0, sizeof *sent);
     sent->view.frames = sent->view.end = sent->packet;
     if (packet == NULL)
@@ -192,7 +191,7 @@ static inline bool fixture_sent(struct control_fixture *fixture, struct control_
     sent->to = packet->address;
     sent->bytes = packet->bytes;
     memcpy(sent->packet, packet->data, packet->bytes);
-    mailbox_pop(&fixture->meeting.from_control, 1);
+    mailbox_pop(&fixture->shared.from_control, 1);
     assert_int_equal(
         wire_open(sent->packet, sent->bytes, fixture->plan->cluster, &sent->view), WIRE_TAKEN);
     return true;

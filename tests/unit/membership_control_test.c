@@ -11,7 +11,7 @@ static void a_node_alone_serves_soon(void **state)
     struct control_fixture *fixture = fixture_control(1, 1);
     fixture_serve(fixture);
     assert_true(fixture->now_ns < 1000 * MS + 100 * MS);
-    assert_non_null(ring_read(&fixture->meeting.ring));
+    assert_non_null(ring_read(&fixture->shared.ring));
     fixture_control_end(fixture);
 }
 
@@ -22,21 +22,21 @@ static void the_next_ring_waits_until_every_worker_adopted_the_last(void **state
     fixture_serve(fixture);
     fixture_lose(fixture, 2);
     (void)fixture_step(fixture);
-    const struct ring *second = ring_read(&fixture->meeting.ring);
+    const struct ring *second = ring_read(&fixture->shared.ring);
     assert_true(second->revision == 2);
     assert_int_equal(fixture->retired_count, 0);
 
     fixture_lose(fixture, 3);
     fixture->side[0].adopted = 2;                          /* worker 1 may still read the first */
     assert_true(fixture_step(fixture) == fixture->now_ns); /* looks again at once */
-    assert_ptr_equal(ring_read(&fixture->meeting.ring), second);
+    assert_ptr_equal(ring_read(&fixture->shared.ring), second);
     assert_int_equal(fixture->retired_count, 0);
 
     fixture->side[1].adopted = 2;
     (void)fixture_step(fixture);
     assert_int_equal(fixture->retired_count, 1);
     (void)fixture_step(fixture);
-    const struct ring *third = ring_read(&fixture->meeting.ring);
+    const struct ring *third = ring_read(&fixture->shared.ring);
     assert_true(third->revision == 3);
     assert_int_equal(third->member[1].state, RING_MEMBER_DOWN);
     assert_int_equal(third->member[2].state, RING_MEMBER_DOWN);
@@ -57,15 +57,15 @@ static void a_ring_is_built_only_where_nobody_reads(void **state)
         (void)fixture_step(fixture);
     }
     assert_int_equal(fixture->retired_count, CONTROL_RINGS - 1);
-    const struct ring *current = ring_read(&fixture->meeting.ring);
+    const struct ring *current = ring_read(&fixture->shared.ring);
     uint64_t revision = current->revision;
     fixture_lose(fixture, 5);
     assert_true(fixture_step(fixture) == fixture->now_ns);
-    assert_ptr_equal(ring_read(&fixture->meeting.ring), current); /* no place yet */
+    assert_ptr_equal(ring_read(&fixture->shared.ring), current); /* no place yet */
     fixture_release(fixture);
     (void)fixture_step(fixture);
-    assert_true(ring_read(&fixture->meeting.ring)->revision == revision + 1);
-    assert_int_equal(ring_read(&fixture->meeting.ring)->member[4].state, RING_MEMBER_DOWN);
+    assert_true(ring_read(&fixture->shared.ring)->revision == revision + 1);
+    assert_int_equal(ring_read(&fixture->shared.ring)->member[4].state, RING_MEMBER_DOWN);
     fixture_control_end(fixture);
 }
 

@@ -29,7 +29,7 @@ static struct sim *served(uint64_t seed, uint32_t members, uint16_t replicas, ui
 static bool is_isolated(const struct sim *sim, uint32_t index)
 {
     const struct state_member *member = sim_member(sim, index);
-    return member != NULL && (member->flags & STATE_SEVERED) != 0;
+    return member != NULL && (member->flags & STATE_ISOLATED) != 0;
 }
 
 static unsigned isolated(const struct sim *sim)

@@ -47,7 +47,7 @@ bool sim_balanced(const struct sim *sim, uint32_t replicas)
 bool sim_leased(const struct sim *sim, uint32_t index)
 {
     const struct sim_node *node = &sim->node[index];
-    return node->alive && node->meeting.lease.until_ns > sim_clock(sim, node);
+    return node->alive && node->shared.lease.until_ns > sim_clock(sim, node);
 }
 
 struct state_member *sim_member(const struct sim *sim, uint32_t index)

@@ -62,7 +62,7 @@ static void the_ring_comes_whole_in_pieces_of_any_size(void **state)
     (void)state;
     struct control_fixture *fixture = fixture_control(60, 1);
     fixture_serve(fixture);
-    const struct ring *ring = ring_read(&fixture->meeting.ring);
+    const struct ring *ring = ring_read(&fixture->shared.ring);
     static uint8_t expected[65536], got[65536];
     uint32_t total = (uint32_t)ring_image_bytes(ring);
     assert_true(total > 2 * WIRE_CHUNK_BYTES_MAX && total <= sizeof expected);
@@ -171,19 +171,19 @@ static void snapshots_are_asked_for_once_at_a_time(void **state)
 {
     (void)state;
     struct control_fixture *fixture = fixture_control(2, 2);
-    struct meeting *meeting = &fixture->meeting;
-    struct meeting_kept kept = {0};
+    struct shared *shared = &fixture->shared;
+    struct shared_kept kept = {0};
     struct wire_chunk chunk = {0};
     static uint8_t got[65536];
     fixture_serve(fixture);
     assert_true(ask(fixture, WIRE_INFO_SNAPSHOT, 0, 0, WIRE_LENGTH_MAX, &chunk));
     assert_int_equal(chunk.status, TORC_STATUS_INVALID); /* durability is memory */
-    assert_int_equal(meeting->renew, 0);
-    meeting->kept = &kept;
+    assert_int_equal(shared->renew, 0);
+    shared->kept = &kept;
     for (unsigned i = 0; i < 3; i++) {
         assert_true(ask(fixture, WIRE_INFO_SNAPSHOT, 0, 0, WIRE_LENGTH_MAX, &chunk));
         assert_int_equal(chunk.status, TORC_STATUS_OK);
-        assert_int_equal(meeting->renew, 1);
+        assert_int_equal(shared->renew, 1);
         fixture->side[0].renewed = 1; /* the other worker is not done */
     }
     fixture->side[1].renewed = 1;
@@ -219,9 +219,9 @@ static void answers_without_room_are_counted(void **state)
         for (uint32_t i = 0; i < CONTROL_PACKETS_A_STEP; i++)
             fixture_info(fixture, worker, WIRE_INFO_RING, 0, 0, WIRE_LENGTH_MAX);
     (void)fixture_step(fixture);
-    assert_int_equal(fixture_drop_sent(fixture), MEETING_MAILBOX_SLOTS);
+    assert_int_equal(fixture_drop_sent(fixture), SHARED_MAILBOX_SLOTS);
     assert_true(fixture->control->counters.mailbox_full ==
-                4 * CONTROL_PACKETS_A_STEP - MEETING_MAILBOX_SLOTS);
+                4 * CONTROL_PACKETS_A_STEP - SHARED_MAILBOX_SLOTS);
     fixture_control_end(fixture);
 }
 

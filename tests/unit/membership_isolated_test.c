@@ -17,7 +17,7 @@
 static bool is_severed(const struct sim *sim, uint32_t index)
 {
     const struct state_member *member = sim_member(sim, index);
-    return member != NULL && (member->flags & STATE_SEVERED) != 0;
+    return member != NULL && (member->flags & STATE_ISOLATED) != 0;
 }
 
 static unsigned severed(const struct sim *sim)

@@ -10,7 +10,7 @@ static struct control_config sim_config(
     struct sim *sim, struct sim_node *node, struct membership_config *live)
 {
     *live = (struct membership_config){.disk = node->disk.id,
-        .members_most = SIM_MOST,
+        .members_max = SIM_MAX,
         .voters = sim->voters != 0 ? sim->voters : (uint16_t)(sim->members < 5 ? 0 : 5),
         .lease_ns = node->lease_ns,
         .heartbeat_ns = node->lease_ns / 10,
@@ -37,13 +37,13 @@ static struct control *sim_take(struct sim *sim, struct sim_node *node, struct a
 {
     struct membership_config live;
     struct control_config config = sim_config(sim, node, &live);
-    struct meeting_worker *side = ARENA_ARRAY(arena, struct meeting_worker, 1);
-    struct meeting_report *report = ARENA_ARRAY(arena, struct meeting_report, SIM_PARTS);
-    mailbox_init(side != NULL ? &node->meeting.from_control : NULL, arena, 256);
+    struct shared_worker *side = ARENA_ARRAY(arena, struct shared_worker, 1);
+    struct shared_report *report = ARENA_ARRAY(arena, struct shared_report, SIM_PARTS);
+    mailbox_init(side != NULL ? &node->shared.from_control : NULL, arena, 256);
     mailbox_init(side != NULL ? &side->to_control : NULL, arena, 256);
     node->side = side;
     node->report = report;
-    return control_create(arena, &config, &node->meeting);
+    return control_create(arena, &config, &node->shared);
 }
 
 void sim_start(struct sim *sim, uint32_t index)
@@ -54,23 +54,23 @@ void sim_start(struct sim *sim, uint32_t index)
     for (uint32_t i = 0; i < node->ring.spec.members; i++)
         node->ring.member[i].address.ip = sim_address(i).ip + sim->moved;
     node->incarnation = ++sim->lives * 0x1001 + 1000000;
-    memset(&node->meeting, 0, sizeof node->meeting);
+    memset(&node->shared, 0, sizeof node->shared);
     memset(node->vnode, 0, sizeof node->vnode);
     (void)sim_take(sim, node, &counting);
     struct arena arena = memory_counted(counting);
     node->control = sim_take(sim, node, &arena);
     assert_int_equal(arena.used, counting.used);
     node->memory = arena.base;
-    node->meeting.workers = 1;
-    node->meeting.worker = node->side;
+    node->shared.workers = 1;
+    node->shared.worker = node->side;
     node->side->report = node->report;
     node->side->report_count = SIM_PARTS;
     memset(node->silent, 0, sizeof node->silent);
     memset(node->heard_ns, 0, sizeof node->heard_ns);
     node->side->silent = node->silent;
-    node->side->silent_count = SIM_MOST;
+    node->side->silent_count = SIM_MAX;
     for (uint32_t p = 0; p < SIM_PARTS; p++)
-        node->report[p].place = MEETING_NO_PLACE;
+        node->report[p].place = SHARED_NO_PLACE;
     node->adopted = NULL;
     node->revision = 0;
     node->alive = true;
@@ -209,13 +209,13 @@ static void sim_collect(struct sim *sim, uint32_t index)
     struct sim_node *node = &sim->node[index];
     const struct mailbox_packet *packet;
     uint8_t older[WIRE_PACKET_BYTES];
-    while ((packet = mailbox_peek(&node->meeting.from_control)) != NULL) {
+    while ((packet = mailbox_peek(&node->shared.from_control)) != NULL) {
         struct torc_addr from = sim_address(index);
         from.ip += sim->moved;
         const uint32_t bytes = node->older ? sim_older(packet, older) : 0;
         sim_put(sim, from, packet->address, bytes != 0 ? older : packet->data,
             bytes != 0 ? bytes : packet->bytes);
-        mailbox_pop(&node->meeting.from_control, 1);
+        mailbox_pop(&node->shared.from_control, 1);
     }
 }
 
@@ -265,13 +265,13 @@ static void fake_vnode(struct sim *sim, struct sim_node *node, uint32_t partitio
 {
     const struct ring *ring = node->adopted;
     struct fake_vnode *vnode = &node->vnode[partition];
-    struct meeting_report *report = &node->report[partition];
+    struct shared_report *report = &node->report[partition];
     int place = ring_position_of(ring, partition, node->id);
     uint64_t epoch = ring->chain_epoch[partition];
     if (vnode->chain_epoch != epoch) {
         *vnode = (struct fake_vnode){.chain_epoch = epoch, .since_ns = sim->now_ns};
         report->caught_up = report->gave_up = 0;
-        report->place = place >= 0 ? partition : MEETING_NO_PLACE;
+        report->place = place >= 0 ? partition : SHARED_NO_PLACE;
         report->chain_epoch = epoch;
     }
     report->bytes = (uint64_t)sim->filled * ROOM_BLOCK_BYTES;
@@ -307,13 +307,13 @@ static void fake_silence(struct sim *sim, struct sim_node *node)
             continue;
         if (node->heard_ns[other] == 0 || (!sim->mute[self][other] && !sim->mute[other][self]))
             node->heard_ns[other] = sim->now_ns;
-        node->silent[i] = MEETING_ANSWERS + (uint32_t)((sim->now_ns - node->heard_ns[other]) / MS);
+        node->silent[i] = SHARED_ANSWERS + (uint32_t)((sim->now_ns - node->heard_ns[other]) / MS);
     }
 }
 
 static void sim_work(struct sim *sim, struct sim_node *node)
 {
-    const struct ring *ring = ring_read(&node->meeting.ring);
+    const struct ring *ring = ring_read(&node->shared.ring);
     if (ring != NULL && ring->revision != node->revision) {
         assert_true(node->adopted == NULL || ring->revision > node->revision);
         node->revision = ring->revision;
@@ -344,9 +344,9 @@ static void check_leases(const struct sim *sim)
     const struct state *newest = sim_newest(sim);
     for (uint32_t i = 0; i < sim->nodes; i++) {
         const struct sim_node *node = &sim->node[i];
-        struct meeting_lease lease;
+        struct shared_lease lease;
         if (!node->alive || sim->now_ns < node->paused_to_ns || node->adopted == NULL ||
-            !meeting_lease_read(&node->meeting.lease, &lease) ||
+            !shared_lease_read(&node->shared.lease, &lease) ||
             lease.until_ns <= sim_clock(sim, node) || node->adopted->epoch < lease.epoch)
             continue;
         uint16_t slot = state_slot(newest, node->id);

@@ -21,7 +21,7 @@
 #define SIM_MORE  8u /* partitions that other classes may have */
 #define SIM_PARTS 16u
 #define SIM_LEASE (10 * MS)
-#define SIM_MOST  10u
+#define SIM_MAX   10u
 #define SIM_AWAY  (40 * MS)
 
 /* ---- nodes ---- */
@@ -44,14 +44,14 @@ struct sim_node {
     struct ring_fixture ring;
     struct ring *plan;
     struct control *control;
-    struct meeting meeting;
-    struct meeting_worker *side;
-    struct meeting_report *report;
+    struct shared shared;
+    struct shared_worker *side;
+    struct shared_report *report;
     void *memory;
     const struct ring *adopted;
     uint64_t revision;
     struct fake_vnode vnode[SIM_PARTS];
-    uint32_t silent[SIM_MOST];
+    uint32_t silent[SIM_MAX];
     uint64_t heard_ns[SIM_NODES]; /* when another's data came last, and ours came there */
 };
 

@@ -103,9 +103,9 @@ static void how_full_the_store_is(void **state)
     (void)state;
     struct control_fixture *fixture = fixture_control(3, 2);
     fixture_serve(fixture);
-    struct meeting_report first = {.place = 0, .keys = 10, .bytes = 900, .quota = 1000};
-    struct meeting_report second[] = {{.place = 1, .keys = 5, .bytes = 450, .quota = 1000},
-        {.place = MEETING_NO_PLACE, .keys = 77, .bytes = 77, .quota = 77}};
+    struct shared_report first = {.place = 0, .keys = 10, .bytes = 900, .quota = 1000};
+    struct shared_report second[] = {{.place = 1, .keys = 5, .bytes = 450, .quota = 1000},
+        {.place = SHARED_NO_PLACE, .keys = 77, .bytes = 77, .quota = 77}};
     fixture->side[0].report = &first;
     fixture->side[0].report_count = 1;
     fixture->side[1].report = second;

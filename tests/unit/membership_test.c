@@ -497,7 +497,8 @@ static void a_former_life_is_not_listened_to(void **unused)
         .sender_incarnation = sim->node[1].incarnation - 1,
         .receiver_incarnation = sim->node[0].incarnation};
     wire_start(&builder, buffer, sizeof buffer, &header);
-    struct wire_beat *beat = (struct wire_beat *)wire_add(&builder, WIRE_FRAME_BEAT, sizeof *beat);
+    struct wire_heartbeat *beat =
+        (struct wire_heartbeat *)wire_add(&builder, WIRE_FRAME_HEARTBEAT, sizeof *beat);
     assert_non_null(beat);
     uint32_t bytes = wire_seal(&builder, sim->node[0].control->cluster);
     uint64_t dropped = live->counters.drop_fence;
@@ -511,7 +512,7 @@ static void a_former_life_is_not_listened_to(void **unused)
         assert_int_equal(peer->heard_ns, life == 0 ? 1 : peer->heard_ns);
         header.sender_incarnation++;
         wire_start(&builder, buffer, sizeof buffer, &header);
-        assert_non_null(wire_add(&builder, WIRE_FRAME_BEAT, sizeof *beat));
+        assert_non_null(wire_add(&builder, WIRE_FRAME_HEARTBEAT, sizeof *beat));
         bytes = wire_seal(&builder, sim->node[0].control->cluster);
     }
     assert_true(peer->heard_ns != 1); /* it itself is */

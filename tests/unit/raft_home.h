@@ -110,7 +110,7 @@ struct home {
     struct member history[TOKENS_MAX]; /* as of a token; [0]: as this life began */
     struct raft_image image;
     uint64_t image_token; /* persists image_memory[1]; 0: nobody needs it */
-    uint64_t most_bytes;
+    uint64_t max_bytes;
 };
 
 static inline void home_store(struct home *home)
@@ -199,8 +199,8 @@ static inline void home_turn(struct home *home)
     assert_true(raft_store_persisted(home->store) <= home->token);
     if (home->image_token != 0 && raft_store_persisted(home->store) >= home->image_token)
         home->image_token = 0;
-    if (disk_sim_bytes(home->disk) > home->most_bytes)
-        home->most_bytes = disk_sim_bytes(home->disk);
+    if (disk_sim_bytes(home->disk) > home->max_bytes)
+        home->max_bytes = disk_sim_bytes(home->disk);
 }
 
 static inline void home_settle(struct home *home)

@@ -93,7 +93,7 @@ static void what_a_snapshot_stands_for_is_removed(void **state)
         home_settle(home);
     }
     assert_true(raft_store_writer(home->store)->segments > 12);
-    assert_true(home->most_bytes <= 6 * 262144);
+    assert_true(home->max_bytes <= 6 * 262144);
     assert_true(raft_store_bytes(home->store) == disk_sim_bytes(home->disk));
     home_crash(home, DISK_SIM_POWER);
     assert_true(home->raft.now.last == 2500 && home->raft.now.snapshot == 2498);
@@ -376,7 +376,7 @@ static void a_full_disk_goes_on_with_what_a_snapshot_frees(void **state)
         home_persist(home, &persist);
         home_settle(home);
         for (unsigned i = 0; i < 4; i++) {
-            raft_store_vouch(home->store);
+            raft_store_confirm(home->store);
             home_settle(home);
         }
         struct disk_sim_faults full = calm;

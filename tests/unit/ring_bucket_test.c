@@ -12,7 +12,7 @@
 #include "engine/ring/ring.h"
 #include "tests/harness/group.h"
 
-static void check_part(uint8_t part, char delimiter, const char *key, const char *counts)
+static void check_fragment(uint8_t part, char delimiter, const char *key, const char *counts)
 {
     const struct ring_bucket bucket = {.id = 3, .part = part, .delimiter = (uint8_t)delimiter};
     uint32_t bytes;
@@ -25,17 +25,17 @@ static void check_part(uint8_t part, char delimiter, const char *key, const char
 static void the_part_of_a_key_that_counts(void **state)
 {
     (void)state;
-    check_part(RING_PART_ALL, 0, "a{b}/c", "a{b}/c");
-    check_part(RING_PART_DELIMITER, '/', "user/7/name", "user");
-    check_part(RING_PART_DELIMITER, '/', "/7", "");
-    check_part(RING_PART_DELIMITER, '/', "user", "user");
+    check_fragment(RING_PART_ALL, 0, "a{b}/c", "a{b}/c");
+    check_fragment(RING_PART_DELIMITER, '/', "user/7/name", "user");
+    check_fragment(RING_PART_DELIMITER, '/', "/7", "");
+    check_fragment(RING_PART_DELIMITER, '/', "user", "user");
     /* as Redis Cluster has it */
-    check_part(RING_PART_TAG, 0, "{user1000}.following", "user1000");
-    check_part(RING_PART_TAG, 0, "foo{}{bar}", "foo{}{bar}");
-    check_part(RING_PART_TAG, 0, "foo{{bar}}zap", "{bar");
-    check_part(RING_PART_TAG, 0, "foo{bar}{zap}", "bar");
-    check_part(RING_PART_TAG, 0, "foo{bar", "foo{bar");
-    check_part(RING_PART_TAG, 0, "foo}bar{", "foo}bar{");
+    check_fragment(RING_PART_TAG, 0, "{user1000}.following", "user1000");
+    check_fragment(RING_PART_TAG, 0, "foo{}{bar}", "foo{}{bar}");
+    check_fragment(RING_PART_TAG, 0, "foo{{bar}}zap", "{bar");
+    check_fragment(RING_PART_TAG, 0, "foo{bar}{zap}", "bar");
+    check_fragment(RING_PART_TAG, 0, "foo{bar", "foo{bar");
+    check_fragment(RING_PART_TAG, 0, "foo}bar{", "foo}bar{");
 }
 
 static struct ring_hash hash_of(const struct ring_bucket *bucket, const char *key)

@@ -48,7 +48,7 @@ static void check_spread(uint32_t partitions, uint16_t members, uint16_t replica
     check_even(total, partitions * replicas, members);
 }
 
-static uint16_t replicas_most(uint16_t members)
+static uint16_t replicas_max(uint16_t members)
 {
     return members < TORC_REPLICAS_MAX ? members : TORC_REPLICAS_MAX;
 }
@@ -58,7 +58,7 @@ static void replicas_heads_and_tails_are_even_and_chains_distinct(void **state)
     (void)state;
     for (uint16_t members = 1; members <= 20; members++) {
         for (uint32_t partitions = 1; partitions <= 130; partitions++) {
-            for (uint16_t replicas = 1; replicas <= replicas_most(members); replicas++)
+            for (uint16_t replicas = 1; replicas <= replicas_max(members); replicas++)
                 check_spread(partitions, members, replicas);
         }
     }
@@ -71,7 +71,7 @@ static void they_are_for_large_rings_too(void **state)
     static const uint32_t partitions[] = {1, 5, 1025, 1536, 4096, 10007, 65535, 65536};
     for (size_t m = 0; m < sizeof members / sizeof *members; m++) {
         for (size_t p = 0; p < sizeof partitions / sizeof *partitions; p++)
-            check_spread(partitions[p], members[m], replicas_most(members[m]));
+            check_spread(partitions[p], members[m], replicas_max(members[m]));
     }
 }
 
@@ -95,7 +95,7 @@ static void blocks_are_preference_lists_without_exception(void **state)
     (void)state;
     for (uint16_t members = 1; members <= 9; members++) {
         for (uint32_t partitions = 1; partitions <= 40; partitions++) {
-            uint16_t replicas = replicas_most(members);
+            uint16_t replicas = replicas_max(members);
             make(TORC_CLAIM_BLOCKS, partitions, members, replicas);
             assert_int_equal(exceptions(partitions, members, replicas), 0);
         }
@@ -106,7 +106,7 @@ static void spread_chains_are_preference_lists_where_members_divide_q(void **sta
 {
     (void)state;
     for (uint16_t members = 1; members <= 12; members++) {
-        for (uint16_t replicas = 1; replicas <= replicas_most(members); replicas++) {
+        for (uint16_t replicas = 1; replicas <= replicas_max(members); replicas++) {
             make(TORC_CLAIM_SPREAD, members * 7u, members, replicas);
             assert_int_equal(exceptions(members * 7u, members, replicas), 0);
         }

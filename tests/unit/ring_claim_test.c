@@ -58,7 +58,7 @@ static void check_spread(uint32_t partitions, uint16_t members, uint16_t replica
         fail_msg("Q %u, %u members, N %u", partitions, members, replicas);
 }
 
-static uint16_t replicas_most(uint16_t members)
+static uint16_t replicas_max(uint16_t members)
 {
     return members < TORC_REPLICAS_MAX ? members : TORC_REPLICAS_MAX;
 }
@@ -68,7 +68,7 @@ static void spread_is_balanced_and_as_spread_as_can_be(void **state)
     (void)state;
     for (uint16_t members = 1; members <= 24; members++) {
         for (uint32_t partitions = 1; partitions <= 200; partitions++) {
-            for (uint16_t replicas = 1; replicas <= replicas_most(members); replicas++)
+            for (uint16_t replicas = 1; replicas <= replicas_max(members); replicas++)
                 check_spread(partitions, members, replicas);
         }
     }
@@ -81,7 +81,7 @@ static void spread_holds_for_large_rings(void **state)
     static const uint32_t partitions[] = {1023, 1025, 4096, 10007, 65535, 65536};
     for (size_t m = 0; m < sizeof members / sizeof *members; m++) {
         for (size_t p = 0; p < sizeof partitions / sizeof *partitions; p++)
-            check_spread(partitions[p], members[m], replicas_most(members[m]));
+            check_spread(partitions[p], members[m], replicas_max(members[m]));
     }
 }
 

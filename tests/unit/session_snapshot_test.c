@@ -45,7 +45,7 @@ struct model {
     uint64_t next[OPENED];               /* about where its client is */
     uint32_t opened;
     struct prng prng;
-    struct reader reader[SESSION_FROZEN_MOST];
+    struct reader reader[SESSION_FROZEN_MAX];
     uint32_t snapshots, again, parts;
 };
 
@@ -230,7 +230,7 @@ static void reader_start(struct model *model, struct reader *reader)
 
 static void step_reader(struct model *model)
 {
-    struct reader *reader = &model->reader[prng_below(&model->prng, SESSION_FROZEN_MOST)];
+    struct reader *reader = &model->reader[prng_below(&model->prng, SESSION_FROZEN_MAX)];
     if (!reader->on)
         reader_start(model, reader);
     else if (reader->count != 0 && prng_below(&model->prng, 3) == 0)

@@ -44,7 +44,7 @@ static void control_is_for_one_cluster_and_the_others_name_theirs(void **state)
 {
     (void)state;
     struct built built;
-    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_BEAT, sizeof(struct wire_beat));
+    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, sizeof(struct wire_heartbeat));
     assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN);
     assert_int_equal(open_with(&built, CLUSTER + 1), WIRE_DROP_bad_packet_crc);
     uint8_t *at = begin(&built, WIRE_PRESENT, WIRE_FRAME_PRESENT, sizeof(struct wire_present));
@@ -60,11 +60,11 @@ static void frames_stay_in_their_packets(void **state)
 {
     (void)state;
     struct built built;
-    (void)begin(&built, WIRE_DATA, WIRE_FRAME_BEAT, sizeof(struct wire_beat));
+    (void)begin(&built, WIRE_DATA, WIRE_FRAME_HEARTBEAT, sizeof(struct wire_heartbeat));
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_type);
     (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_ADMIN, sizeof(struct wire_answer));
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_type);
-    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_BEAT, sizeof(struct wire_beat));
+    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, sizeof(struct wire_heartbeat));
     (void)wire_add(&built.builder, WIRE_FRAME_GRANT, sizeof(struct wire_grant));
     memset(built.builder.packet + built.builder.used - 24, 0, 24);
     assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN); /* several at once */
@@ -124,10 +124,10 @@ static void a_heartbeat_names_some_of_the_silent(void **state)
 {
     (void)state;
     struct built built;
-    const uint32_t most = sizeof(struct wire_beat) + 8 * sizeof(struct wire_silent);
-    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_BEAT, most);
+    const uint32_t most = sizeof(struct wire_heartbeat) + 8 * sizeof(struct wire_silent);
+    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, most);
     assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN);
-    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_BEAT, most + 8);
+    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, most + 8);
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_length);
 }
 

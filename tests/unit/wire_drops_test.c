@@ -99,26 +99,26 @@ static const struct breach breaches[] = {
     {"info padding",           SAMPLE_INFO_RING, 48 + 127, 1,    1,              MEND_PACKET,  BECAUSE(bad_padding)},
     {"info padding, first",    SAMPLE_INFO_RING, 48 + 32, 1,     1,              MEND_PACKET,  BECAUSE(bad_padding)},
 
-    {"part between parts",     SAMPLE_FORWARD_PART, BODY(wire_forward_part, offset), 8, MEND_PACKET, BECAUSE(bad_request)},
-    {"part behind the end",    SAMPLE_FORWARD_PART, BODY(wire_forward_part, total), 1344, MEND_PACKET, BECAUSE(bad_request)},
-    {"entry of parts too long", SAMPLE_FORWARD_PART, BODY(wire_forward_part, total), TOO_LONG_ENTRY, MEND_PACKET, BECAUSE(bad_request)},
-    {"entry of parts too short", SAMPLE_FORWARD_PART_LAST, BODY(wire_forward_part, total), 95, MEND_PACKET, BECAUSE(bad_request)},
-    {"last part that is full", SAMPLE_FORWARD_PART, BODY(wire_forward_part, total), 2687, MEND_PACKET, BECAUSE(bad_padding)},
-    {"last part far shorter",  SAMPLE_FORWARD_PART, BODY(wire_forward_part, total), 2000, MEND_PACKET, BECAUSE(bad_frame_length)},
-    {"short part in the middle", SAMPLE_FORWARD_PART_LAST, BODY(wire_forward_part, offset), 1344, MEND_PACKET, BECAUSE(bad_frame_length)},
-    {"part padding",           SAMPLE_FORWARD_PART_LAST, 48 + 61, 1, 1,          MEND_PACKET,  BECAUSE(bad_padding)},
-    {"write part between",     SAMPLE_WRITE_PART, BODY(wire_write_part, offset), 1345, MEND_PACKET, BECAUSE(bad_request)},
-    {"request of parts too long", SAMPLE_WRITE_PART, BODY(wire_write_part, total), TOO_LONG_REQUEST, MEND_PACKET, BECAUSE(bad_request)},
-    {"request of parts too short", SAMPLE_WRITE_PART, BODY(wire_write_part, total), 47, MEND_PACKET, BECAUSE(bad_request)},
-    {"write part length",      SAMPLE_WRITE_PART, BODY(wire_write_part, total), 2 * 1344 + 30, MEND_PACKET, BECAUSE(bad_frame_length)},
-    {"write part padding",     SAMPLE_WRITE_PART, 48 + 71, 1,    0x80,           MEND_PACKET,  BECAUSE(bad_padding)},
+    {"part between parts",     SAMPLE_FORWARD_FRAGMENT, BODY(wire_forward_fragment, offset), 8, MEND_PACKET, BECAUSE(bad_request)},
+    {"part behind the end",    SAMPLE_FORWARD_FRAGMENT, BODY(wire_forward_fragment, total), 1344, MEND_PACKET, BECAUSE(bad_request)},
+    {"entry of parts too long", SAMPLE_FORWARD_FRAGMENT, BODY(wire_forward_fragment, total), TOO_LONG_ENTRY, MEND_PACKET, BECAUSE(bad_request)},
+    {"entry of parts too short", SAMPLE_FORWARD_FRAGMENT_LAST, BODY(wire_forward_fragment, total), 95, MEND_PACKET, BECAUSE(bad_request)},
+    {"last part that is full", SAMPLE_FORWARD_FRAGMENT, BODY(wire_forward_fragment, total), 2687, MEND_PACKET, BECAUSE(bad_padding)},
+    {"last part far shorter",  SAMPLE_FORWARD_FRAGMENT, BODY(wire_forward_fragment, total), 2000, MEND_PACKET, BECAUSE(bad_frame_length)},
+    {"short part in the middle", SAMPLE_FORWARD_FRAGMENT_LAST, BODY(wire_forward_fragment, offset), 1344, MEND_PACKET, BECAUSE(bad_frame_length)},
+    {"part padding",           SAMPLE_FORWARD_FRAGMENT_LAST, 48 + 61, 1, 1,          MEND_PACKET,  BECAUSE(bad_padding)},
+    {"write part between",     SAMPLE_WRITE_FRAGMENT, BODY(wire_write_fragment, offset), 1345, MEND_PACKET, BECAUSE(bad_request)},
+    {"request of parts too long", SAMPLE_WRITE_FRAGMENT, BODY(wire_write_fragment, total), TOO_LONG_REQUEST, MEND_PACKET, BECAUSE(bad_request)},
+    {"request of parts too short", SAMPLE_WRITE_FRAGMENT, BODY(wire_write_fragment, total), 47, MEND_PACKET, BECAUSE(bad_request)},
+    {"write part length",      SAMPLE_WRITE_FRAGMENT, BODY(wire_write_fragment, total), 2 * 1344 + 30, MEND_PACKET, BECAUSE(bad_frame_length)},
+    {"write part padding",     SAMPLE_WRITE_FRAGMENT, 48 + 71, 1,    0x80,           MEND_PACKET,  BECAUSE(bad_padding)},
 
-    {"write part too short",   SAMPLE_WRITE_PART, FRAME(flags),  135,            MEND_PACKET,  BECAUSE(bad_flags)},
-    {"write part too long",    SAMPLE_WRITE_PART, FRAME(flags),  168,            MEND_PACKET,  BECAUSE(bad_flags)},
-    {"write part of 1152",     SAMPLE_WRITE_PART, FRAME(flags),  144,            MEND_PACKET,  BECAUSE(bad_request)},
-    {"part ack too short",     SAMPLE_PART_ACK,   FRAME(flags),  135,            MEND_PACKET,  BECAUSE(bad_flags)},
-    {"member's part of 1152",  SAMPLE_FORWARD_PART, FRAME(flags), 144,           MEND_PACKET,  BECAUSE(bad_request)},
-    {"member's part too short", SAMPLE_FORWARD_PART, FRAME(flags), 135,          MEND_PACKET,  BECAUSE(bad_flags)},
+    {"write part too short",   SAMPLE_WRITE_FRAGMENT, FRAME(flags),  135,            MEND_PACKET,  BECAUSE(bad_flags)},
+    {"write part too long",    SAMPLE_WRITE_FRAGMENT, FRAME(flags),  168,            MEND_PACKET,  BECAUSE(bad_flags)},
+    {"write part of 1152",     SAMPLE_WRITE_FRAGMENT, FRAME(flags),  144,            MEND_PACKET,  BECAUSE(bad_request)},
+    {"part ack too short",     SAMPLE_FRAGMENT_ACK,   FRAME(flags),  135,            MEND_PACKET,  BECAUSE(bad_flags)},
+    {"member's part of 1152",  SAMPLE_FORWARD_FRAGMENT, FRAME(flags), 144,           MEND_PACKET,  BECAUSE(bad_request)},
+    {"member's part too short", SAMPLE_FORWARD_FRAGMENT, FRAME(flags), 135,          MEND_PACKET,  BECAUSE(bad_flags)},
 
     {"more value than said",   SAMPLE_REPLY,     BODY(wire_reply, bytes), 8,     MEND_PACKET,  BECAUSE(bad_frame_length)},
     {"less value than said",   SAMPLE_REPLY,     BODY(wire_reply, total), 10,    MEND_PACKET,  BECAUSE(bad_request)},
@@ -159,7 +159,7 @@ static const struct breach breaches[] = {
     {"more piece than said",   SAMPLE_SNAPSHOT_PIECE, BODY(wire_snapshot_piece, bytes), 8, MEND_PACKET, BECAUSE(bad_frame_length)},
     {"piece padding",          SAMPLE_SNAPSHOT_PIECE, 48 + 79, 1, 1,             MEND_PACKET,  BECAUSE(bad_padding)},
     {"piece with flags",       SAMPLE_SNAPSHOT_PIECE, BODY(wire_snapshot_piece, reserved), 1, MEND_PACKET, BECAUSE(bad_flags)},
-    {"word with flags",        SAMPLE_READ_WORD, BODY(wire_read_word, reserved), 1, MEND_PACKET, BECAUSE(bad_flags)},
+    {"word with flags",        SAMPLE_READ_INDEX_REPLY, BODY(wire_read_index_reply, reserved), 1, MEND_PACKET, BECAUSE(bad_flags)},
     {"read down to nobody",    SAMPLE_READ_DOWN, BODY(wire_read_down, client_port), 0, MEND_PACKET, BECAUSE(bad_request)},
     {"read down with flags",   SAMPLE_READ_DOWN, BODY(wire_read_down, reserved), 1, MEND_PACKET, BECAUSE(bad_flags)},
     {"read down of an account", SAMPLE_READ_DOWN, BODY(wire_read_down, account), 1, MEND_PACKET, BECAUSE(bad_flags)},
@@ -327,10 +327,11 @@ static enum wire_drop open_part(uint8_t packet_type, enum wire_frame_type type, 
     const struct wire_packet header = {.type = packet_type, .sender_incarnation = SAMPLE_LIFE};
     struct wire_builder builder;
     wire_start(&builder, packet, WIRE_PACKET_BYTES, &header);
-    const bool forward = type == WIRE_FRAME_FORWARD_PART;
-    const size_t head = forward ? sizeof(struct wire_forward_part) : sizeof(struct wire_write_part);
-    const size_t at = forward ? offsetof(struct wire_forward_part, total)
-                              : offsetof(struct wire_write_part, total);
+    const bool forward = type == WIRE_FRAME_FORWARD_FRAGMENT;
+    const size_t head =
+        forward ? sizeof(struct wire_forward_fragment) : sizeof(struct wire_write_fragment);
+    const size_t at = forward ? offsetof(struct wire_forward_fragment, total)
+                              : offsetof(struct wire_write_fragment, total);
     uint8_t *frame = (uint8_t *)wire_add(&builder, type, (uint32_t)head + total);
     memset(frame + sizeof(struct wire_frame), 0, head + total - sizeof(struct wire_frame));
     memcpy(frame + at, &total, sizeof total);
@@ -342,9 +343,9 @@ static void no_whole_is_shorter_than_its_header(void **state)
 {
     (void)state;
     for (uint32_t total = 1; total < 100; total++) {
-        assert_int_equal(open_part(WIRE_DATA, WIRE_FRAME_FORWARD_PART, total),
+        assert_int_equal(open_part(WIRE_DATA, WIRE_FRAME_FORWARD_FRAGMENT, total),
             total < sizeof(struct wire_entry) ? WIRE_DROP_bad_request : WIRE_TAKEN);
-        assert_int_equal(open_part(WIRE_REQUEST, WIRE_FRAME_WRITE_PART, total),
+        assert_int_equal(open_part(WIRE_REQUEST, WIRE_FRAME_WRITE_FRAGMENT, total),
             total < sizeof(struct wire_request) ? WIRE_DROP_bad_request : WIRE_TAKEN);
     }
 }

@@ -139,14 +139,14 @@ static void forward_of_the_greatest_length(void **state)
 static void forward_part(void **state)
 {
     (void)state;
-    const struct wire_forward_part *frame =
-        open_one(SAMPLE_FORWARD_PART, WIRE_FRAME_FORWARD_PART, true);
+    const struct wire_forward_fragment *frame =
+        open_one(SAMPLE_FORWARD_FRAGMENT, WIRE_FRAME_FORWARD_FRAGMENT, true);
     assert_int_equal(frame->entry_epoch, 8);
     assert_int_equal(frame->sequence, 78);
     assert_int_equal(frame->total, 2709);
-    assert_int_equal(frame->offset, WIRE_PART_BYTES);
-    expect_bytes((const uint8_t *)(frame + 1), WIRE_PART_BYTES, 1);
-    frame = open_one(SAMPLE_FORWARD_PART_LAST, WIRE_FRAME_FORWARD_PART, true);
+    assert_int_equal(frame->offset, WIRE_FRAGMENT_BYTES);
+    expect_bytes((const uint8_t *)(frame + 1), WIRE_FRAGMENT_BYTES, 1);
+    frame = open_one(SAMPLE_FORWARD_FRAGMENT_LAST, WIRE_FRAME_FORWARD_FRAGMENT, true);
     assert_int_equal(frame->frame.length, 64);
     expect_bytes((const uint8_t *)(frame + 1), 21, 1);
 }
@@ -180,21 +180,23 @@ static void write_and_read(void **state)
 static void write_part(void **state)
 {
     (void)state;
-    const struct wire_write_part *frame = open_one(SAMPLE_WRITE_PART, WIRE_FRAME_WRITE_PART, true);
+    const struct wire_write_fragment *frame =
+        open_one(SAMPLE_WRITE_FRAGMENT, WIRE_FRAME_WRITE_FRAGMENT, true);
     assert_int_equal(frame->session.number, 1001);
     assert_int_equal(frame->number, 43);
     assert_int_equal(frame->total, 2709);
-    assert_int_equal(frame->offset, 2 * WIRE_PART_BYTES);
+    assert_int_equal(frame->offset, 2 * WIRE_FRAGMENT_BYTES);
     expect_bytes((const uint8_t *)(frame + 1), 21, 1);
 }
 
 static void part_ack(void **state)
 {
     (void)state;
-    const struct wire_part_ack *frame = open_one(SAMPLE_PART_ACK, WIRE_FRAME_PART_ACK, true);
+    const struct wire_fragment_ack *frame =
+        open_one(SAMPLE_FRAGMENT_ACK, WIRE_FRAME_FRAGMENT_ACK, true);
     assert_int_equal(frame->session.epoch, 7);
     assert_int_equal(frame->number, 43);
-    assert_int_equal(frame->parts, 1);
+    assert_int_equal(frame->fragments, 1);
     assert_int_equal(frame->bitmap, 1);
 }
 
@@ -257,13 +259,13 @@ static void frames_belong_in_the_packets_that_the_protocol_names(void **state)
     static const uint8_t home[SAMPLES] = {[SAMPLE_HELLO] = WIRE_HELLO,
         [SAMPLE_LINK_ACK] = WIRE_DATA,
         [SAMPLE_FORWARD] = WIRE_DATA,
-        [SAMPLE_FORWARD_PART] = WIRE_DATA,
+        [SAMPLE_FORWARD_FRAGMENT] = WIRE_DATA,
         [SAMPLE_COMMITTED] = WIRE_DATA,
         [SAMPLE_EPOCH] = WIRE_DATA,
         [SAMPLE_WRITE] = WIRE_REQUEST,
-        [SAMPLE_WRITE_PART] = WIRE_REQUEST,
+        [SAMPLE_WRITE_FRAGMENT] = WIRE_REQUEST,
         [SAMPLE_READ] = WIRE_REQUEST,
-        [SAMPLE_PART_ACK] = WIRE_REPLY,
+        [SAMPLE_FRAGMENT_ACK] = WIRE_REPLY,
         [SAMPLE_REPLY] = WIRE_REPLY,
         [SAMPLE_INFO_STATS] = WIRE_INFO,
         [SAMPLE_CHUNK_STATS] = WIRE_CHUNK,

@@ -115,23 +115,23 @@ static void add_request(
 
 static void add_forward_part(struct wire_builder *builder, uint32_t part, uint32_t bytes)
 {
-    struct wire_forward_part *frame =
-        add(builder, WIRE_FRAME_FORWARD_PART, (uint32_t)sizeof *frame + bytes);
+    struct wire_forward_fragment *frame =
+        add(builder, WIRE_FRAME_FORWARD_FRAGMENT, (uint32_t)sizeof *frame + bytes);
     frame->entry_epoch = 8;
     frame->sequence = 78;
-    frame->total = 2 * WIRE_PART_BYTES + 21;
-    frame->offset = part * WIRE_PART_BYTES;
+    frame->total = 2 * WIRE_FRAGMENT_BYTES + 21;
+    frame->offset = part * WIRE_FRAGMENT_BYTES;
     fill((uint8_t *)(frame + 1), bytes, 1);
 }
 
 static void add_write_part(struct wire_builder *builder)
 {
-    struct wire_write_part *frame =
-        add(builder, WIRE_FRAME_WRITE_PART, (uint32_t)sizeof *frame + 21);
+    struct wire_write_fragment *frame =
+        add(builder, WIRE_FRAME_WRITE_FRAGMENT, (uint32_t)sizeof *frame + 21);
     frame->session = session;
     frame->number = 43;
-    frame->total = 2 * WIRE_PART_BYTES + 21;
-    frame->offset = 2 * WIRE_PART_BYTES;
+    frame->total = 2 * WIRE_FRAGMENT_BYTES + 21;
+    frame->offset = 2 * WIRE_FRAGMENT_BYTES;
     fill((uint8_t *)(frame + 1), 21, 1);
 }
 
@@ -143,10 +143,10 @@ static void add_committed(struct wire_builder *builder)
 
 static void add_part_ack(struct wire_builder *builder)
 {
-    struct wire_part_ack *frame = add(builder, WIRE_FRAME_PART_ACK, sizeof *frame);
+    struct wire_fragment_ack *frame = add(builder, WIRE_FRAME_FRAGMENT_ACK, sizeof *frame);
     frame->session = session;
     frame->number = 43;
-    frame->parts = 1;
+    frame->fragments = 1;
     frame->delay_us = 0;
     frame->bitmap = 1;
 }
@@ -254,15 +254,15 @@ static void add_join_ask(struct wire_builder *builder)
 {
     const uint32_t marks = 2;
     struct wire_join_ask *frame = add(builder, WIRE_FRAME_JOIN_ASK,
-        (uint32_t)sizeof *frame + marks * (uint32_t)sizeof(struct wire_mark));
-    struct wire_mark *mark = (struct wire_mark *)(frame + 1);
+        (uint32_t)sizeof *frame + marks * (uint32_t)sizeof(struct wire_epoch_start));
+    struct wire_epoch_start *mark = (struct wire_epoch_start *)(frame + 1);
     frame->serial = 5;
     frame->last = 70;
     frame->applied = 66;
     frame->marks = marks;
     frame->reserved = 0;
-    mark[0] = (struct wire_mark){.epoch = 2, .first = 1};
-    mark[1] = (struct wire_mark){.epoch = 7, .first = 41};
+    mark[0] = (struct wire_epoch_start){.epoch = 2, .first = 1};
+    mark[1] = (struct wire_epoch_start){.epoch = 7, .first = 41};
 }
 
 static void add_join_agreed(struct wire_builder *builder)
@@ -315,13 +315,14 @@ static void add_stored(struct wire_builder *builder)
 
 static void add_read_ask(struct wire_builder *builder)
 {
-    struct wire_read_ask *frame = add(builder, WIRE_FRAME_READ_ASK, sizeof *frame);
+    struct wire_read_index_request *frame =
+        add(builder, WIRE_FRAME_READ_INDEX_REQUEST, sizeof *frame);
     frame->number = 31;
 }
 
 static void add_read_word(struct wire_builder *builder)
 {
-    struct wire_read_word *frame = add(builder, WIRE_FRAME_READ_WORD, sizeof *frame);
+    struct wire_read_index_reply *frame = add(builder, WIRE_FRAME_READ_INDEX_REPLY, sizeof *frame);
     frame->number = 31;
     frame->committed = 76;
     frame->status = TORC_STATUS_OK;
@@ -360,18 +361,18 @@ static void add_reply_stale(struct wire_builder *builder)
     X(FORWARD, DATA, add_forward(b, &plan_put))                                                    \
     X(FORWARD_EMPTY, DATA, add_forward(b, &plan_empty))                                            \
     X(FORWARD_CLOSE, DATA, add_forward(b, &plan_close))                                            \
-    X(FORWARD_PART, DATA, add_forward_part(b, 1, WIRE_PART_BYTES))                                 \
-    X(FORWARD_PART_LAST, DATA, add_forward_part(b, 2, 21))                                         \
+    X(FORWARD_FRAGMENT, DATA, add_forward_part(b, 1, WIRE_FRAGMENT_BYTES))                         \
+    X(FORWARD_FRAGMENT_LAST, DATA, add_forward_part(b, 2, 21))                                     \
     X(COMMITTED, DATA, add_committed(b))                                                           \
     X(EPOCH, DATA, add(b, WIRE_FRAME_EPOCH, sizeof(struct wire_frame)))                            \
     X(DATA_MANY, DATA, add_data_many(b))                                                           \
     X(DATA_FULL, DATA, add_data_full(b))                                                           \
     X(WRITE, REQUEST, add_request(b, WIRE_FRAME_WRITE, &plan_put))                                 \
     X(WRITE_OPEN, REQUEST, add_request(b, WIRE_FRAME_WRITE, &plan_open))                           \
-    X(WRITE_PART, REQUEST, add_write_part(b))                                                      \
+    X(WRITE_FRAGMENT, REQUEST, add_write_part(b))                                                  \
     X(READ, REQUEST, add_request(b, WIRE_FRAME_READ, &plan_get))                                   \
     X(REQUEST_MANY, REQUEST, add_request_many(b))                                                  \
-    X(PART_ACK, REPLY, add_part_ack(b))                                                            \
+    X(FRAGMENT_ACK, REPLY, add_part_ack(b))                                                        \
     X(REPLY, REPLY, add_reply(b, 11))                                                              \
     X(REPLY_MANY, REPLY, add_reply_many(b))                                                        \
     X(INFO_RING, INFO, add_info(b, WIRE_INFO_RING))                                                \
@@ -386,8 +387,8 @@ static void add_reply_stale(struct wire_builder *builder)
     X(SNAPSHOT_ASK, DATA, add_snapshot_ask(b))                                                     \
     X(SNAPSHOT_PIECE, DATA, add_snapshot_piece(b))                                                 \
     X(JOINED, DATA, add_joined(b))                                                                 \
-    X(READ_ASK, DATA, add_read_ask(b))                                                             \
-    X(READ_WORD, DATA, add_read_word(b))                                                           \
+    X(READ_INDEX_REQUEST, DATA, add_read_ask(b))                                                   \
+    X(READ_INDEX_REPLY, DATA, add_read_word(b))                                                    \
     X(READ_DOWN, DATA, add_read_down(b))                                                           \
     X(READ_LOCAL, REQUEST, add_read_local(b))                                                      \
     X(REPLY_STALE, REPLY, add_reply_stale(b))                                                      \

@@ -15,20 +15,20 @@ enum sample {
     SAMPLE_HELLO,
     SAMPLE_LINK_ACK,
     SAMPLE_FORWARD,
-    SAMPLE_FORWARD_EMPTY,     /* a value of 0 bytes, no padding */
-    SAMPLE_FORWARD_CLOSE,     /* an entry of the engine's own */
-    SAMPLE_FORWARD_PART,      /* a full one */
-    SAMPLE_FORWARD_PART_LAST, /* a short one */
+    SAMPLE_FORWARD_EMPTY,         /* a value of 0 bytes, no padding */
+    SAMPLE_FORWARD_CLOSE,         /* an entry of the engine's own */
+    SAMPLE_FORWARD_FRAGMENT,      /* a full one */
+    SAMPLE_FORWARD_FRAGMENT_LAST, /* a short one */
     SAMPLE_COMMITTED,
     SAMPLE_EPOCH,
     SAMPLE_DATA_MANY, /* many frames, the last without a CRC of its own */
     SAMPLE_DATA_FULL, /* of the greatest length */
     SAMPLE_WRITE,
     SAMPLE_WRITE_OPEN, /* of a session */
-    SAMPLE_WRITE_PART,
+    SAMPLE_WRITE_FRAGMENT,
     SAMPLE_READ,
     SAMPLE_REQUEST_MANY,
-    SAMPLE_PART_ACK,
+    SAMPLE_FRAGMENT_ACK,
     SAMPLE_REPLY,
     SAMPLE_REPLY_MANY,
     SAMPLE_INFO_RING,
@@ -43,8 +43,8 @@ enum sample {
     SAMPLE_SNAPSHOT_ASK,
     SAMPLE_SNAPSHOT_PIECE,
     SAMPLE_JOINED,
-    SAMPLE_READ_ASK,
-    SAMPLE_READ_WORD,
+    SAMPLE_READ_INDEX_REQUEST,
+    SAMPLE_READ_INDEX_REPLY,
     SAMPLE_READ_DOWN,
     SAMPLE_READ_LOCAL,
     SAMPLE_REPLY_STALE,

@@ -18,8 +18,8 @@
 
 #include "engine/base/histogram.h"
 
-#define LOAD_KEY_BYTES    96u
-#define LOAD_NUMBER_LEAST 16u /* bytes of a value from which its number can be read back */
+#define LOAD_KEY_BYTES  96u
+#define LOAD_NUMBER_MIN 16u /* bytes of a value from which its number can be read back */
 
 /* Calls of one kind. */
 struct load_pass {

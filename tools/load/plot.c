@@ -31,10 +31,10 @@ static double plot_y(const struct plot *plot, double us)
 }
 
 /* Whole powers of ten around what is to be seen. */
-static void plot_cover(struct plot *plot, double least_us, double most_us)
+static void plot_cover(struct plot *plot, double min_us, double max_us)
 {
-    plot->y_low = floor(log10(fmax(least_us, 1e-3)));
-    plot->y_high = fmax(ceil(log10(fmax(most_us, 1e-3))), plot->y_low + 1);
+    plot->y_low = floor(log10(fmax(min_us, 1e-3)));
+    plot->y_high = fmax(ceil(log10(fmax(max_us, 1e-3))), plot->y_low + 1);
 }
 
 static void plot_text(
@@ -128,13 +128,13 @@ static void plot_line(const struct plot *plot, const struct plot_point *point, u
 void plot_curve(FILE *file, const char *title, const struct plot_point *point, unsigned points)
 {
     struct plot plot = {.file = file, .x_high = 1};
-    double least_us = points != 0 ? point[0].p50_us : 1, most_us = least_us;
+    double min_us = points != 0 ? point[0].p50_us : 1, max_us = min_us;
     for (unsigned i = 0; i < points; i++) {
-        least_us = fmin(least_us, point[i].p50_us);
-        most_us = fmax(most_us, point[i].p999_us);
+        min_us = fmin(min_us, point[i].p50_us);
+        max_us = fmax(max_us, point[i].p999_us);
         plot.x_high = fmax(plot.x_high, point[i].rate);
     }
-    plot_cover(&plot, least_us, most_us);
+    plot_cover(&plot, min_us, max_us);
     plot_open(&plot, title, "calls a second");
     for (unsigned i = 0; i <= 4; i++) {
         char text[32];

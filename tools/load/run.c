@@ -104,7 +104,7 @@ static uint64_t found(
                           (bytes == 0 || memcmp(result->value, scratch, bytes) == 0);
         return same ? value_of_key(call) : UINT64_MAX;
     }
-    if (bytes < LOAD_NUMBER_LEAST)
+    if (bytes < LOAD_NUMBER_MIN)
         return 0;
     const uint64_t number =
         result->value_bytes == bytes ? load_value_number(result->value, bytes, scratch) : 0;

@@ -3,8 +3,8 @@
  * Where workers and control meet, and the only place: the published ring, mailboxes, and
  * numbers that one side writes and the other reads. Neither includes the other's code.
  */
-#ifndef RING_MEETING_H
-#define RING_MEETING_H
+#ifndef RING_SHARED_H
+#define RING_SHARED_H
 
 #include "engine/base/counters.h"
 #include "engine/base/durations.h"
@@ -13,22 +13,21 @@
 #include "engine/ring/ring.h"
 #include "engine/wire/wire.h"
 
-#define MEETING_MAILBOX_SLOTS 64u
+#define SHARED_MAILBOX_SLOTS 64u
 
 /*
  * The lease of this node, written by control under a sequence lock: `serial` is odd while it
  * writes. In force at a worker whose ring's epoch is at least `epoch`, until `until_ns` of the
  * host's clock as it is handed to the steps (before the engine makes it steady).
  */
-struct meeting_lease {
+struct shared_lease {
     uint64_t serial;
     uint64_t epoch;
     uint64_t until_ns; /* 0: none */
 };
 
 /* Control's thread alone. */
-static inline void meeting_lease_write(
-    struct meeting_lease *lease, uint64_t epoch, uint64_t until_ns)
+static inline void shared_lease_write(struct shared_lease *lease, uint64_t epoch, uint64_t until_ns)
 {
     uint64_t serial = __atomic_load_n(&lease->serial, __ATOMIC_RELAXED);
     __atomic_store_n(&lease->serial, serial + 1, __ATOMIC_RELAXED);
@@ -39,7 +38,7 @@ static inline void meeting_lease_write(
 }
 
 /* Any thread. False: control is just writing; the caller keeps what it had, or tries again. */
-static inline bool meeting_lease_read(const struct meeting_lease *lease, struct meeting_lease *copy)
+static inline bool shared_lease_read(const struct shared_lease *lease, struct shared_lease *copy)
 {
     copy->serial = __atomic_load_n(&lease->serial, __ATOMIC_ACQUIRE);
     copy->epoch = __atomic_load_n(&lease->epoch, __ATOMIC_RELAXED);
@@ -55,8 +54,8 @@ static inline bool meeting_lease_read(const struct meeting_lease *lease, struct 
  * caught_up == E and place == p read after it say that in chain epoch E the tail reported p's
  * joiner. All three epochs are of rings, so they name one chain of p for ever.
  */
-struct meeting_report {
-    uint64_t place;       /* of its partition in the ring; MEETING_NO_PLACE: the slot is free */
+struct shared_report {
+    uint64_t place;       /* of its partition in the ring; SHARED_NO_PLACE: the slot is free */
     uint64_t chain_epoch; /* that the vnode is in */
     uint64_t caught_up;   /* as tail: chain epoch in which the joiner was reported; 0: none */
     uint64_t gave_up;     /* as leaver: chain epoch in which it gave the chain up; 0: none */
@@ -66,13 +65,13 @@ struct meeting_report {
     uint64_t keys, bytes, quota;       /* likewise: struct torc_usage */
     uint64_t evicted;                  /* likewise */
 } __attribute__((aligned(64)));
-#define MEETING_NO_PLACE UINT64_MAX
+#define SHARED_NO_PLACE UINT64_MAX
 
 /*
  * What a worker reports of a vnode that is a joiner, or its tail. Only for operators: each number
  * is written and read alone, so they may be of different moments.
  */
-struct meeting_transfer {
+struct shared_transfer {
     uint64_t chain_epoch;    /* of the transfer */
     uint32_t why;            /* enum transfer_why */
     uint32_t tries;          /* joiner: times that it began again, up to 4 */
@@ -86,7 +85,7 @@ struct meeting_transfer {
  * What came back from the disk of a partition, and is in no chain yet. Written before the first
  * step; later its worker alone sets `here` to 0, once it takes part in a chain or is dropped.
  */
-struct meeting_kept {
+struct shared_kept {
     uint64_t last;   /* number of the last entry */
     uint32_t here;   /* 1: there is something */
     uint16_t worker; /* that has it */
@@ -97,7 +96,7 @@ struct meeting_kept {
  * A worker's part in comparisons of replicas, each of which a number names (struct wire_digest).
  * The worker writes the fields behind `serial` under a sequence lock.
  */
-struct meeting_digest {
+struct shared_digest {
     uint64_t mark;    /* written by control: the head here is to append this comparison's entry */
     uint64_t differs; /* likewise: this comparison found that the replica differs */
     uint64_t serial;  /* odd while the worker writes */
@@ -107,10 +106,10 @@ struct meeting_digest {
 };
 
 /* What a worker says of a member on the data path: 0: it has nothing to do with it; */
-#define MEETING_ANSWERS 1u /* or it answers; or this and for how many ms it has not */
+#define SHARED_ANSWERS 1u /* or it answers; or this and for how many ms it has not */
 
 /* One worker's side. Written by the worker but for the mailboxes' other ends. */
-struct meeting_worker {
+struct shared_worker {
     struct mailbox to_control; /* PRESENT, CONTROL, INFO and CHUNK packets, as they came */
     uint64_t adopted;          /* revision of the ring that this worker uses; 0: none */
     uint64_t quiet;            /* while draining: nothing under way */
@@ -124,12 +123,12 @@ struct meeting_worker {
     uint64_t elsewhere;        /* vnodes that are on disk only in logs of former workers */
     uint64_t newer_epoch; /* newest chain epoch of a peer's frame, if newer than ours; for tests */
     uint64_t evicted[RING_CLASSES_MAX]; /* keys, by class, of chains whose head was here */
-    struct meeting_report *report;      /* [report_count], set before the first step */
-    struct meeting_transfer *transfer;  /* [report_count], likewise */
+    struct shared_report *report;       /* [report_count], set before the first step */
+    struct shared_transfer *transfer;   /* [report_count], likewise */
     uint32_t report_count;
     uint32_t silent_count; /* [members] by place in the ring; set before the first step */
     uint32_t *silent;
-    struct meeting_digest digest;
+    struct shared_digest digest;
     struct counters counters;
     uint64_t drops[WIRE_DROP_COUNT];
     struct durations durations;
@@ -137,33 +136,33 @@ struct meeting_worker {
 } __attribute__((aligned(64)));
 
 /* How far a node that is about to stop has left its chains (membership/leave.c). */
-enum meeting_left {
-    MEETING_STAYS = 0,      /* not yet */
-    MEETING_LEFT = 1,       /* it is in no chain, and does not lead if anybody else can */
-    MEETING_NEEDED = 2,     /* likewise, but for chains that too few others are in */
-    MEETING_NO_LEADER = 3,  /* no leader answers who could take it out */
-    MEETING_NOT_LET_GO = 4, /* the leader answers, and does not take it out */
+enum shared_left {
+    SHARED_STAYS = 0,      /* not yet */
+    SHARED_LEFT = 1,       /* it is in no chain, and does not lead if anybody else can */
+    SHARED_NEEDED = 2,     /* likewise, but for chains that too few others are in */
+    SHARED_NO_LEADER = 3,  /* no leader answers who could take it out */
+    SHARED_NOT_LET_GO = 4, /* the leader answers, and does not take it out */
 };
 
-struct meeting {
+struct shared {
     struct ring_slot ring;       /* written by control */
     struct mailbox from_control; /* packets that worker 0 is to send */
     uint64_t draining;           /* set by any thread, once */
     uint64_t stopping;           /* likewise: the node leaves its chains, and then stops */
-    uint64_t left;               /* written by control: enum meeting_left */
-    struct meeting_lease lease;  /* written by control */
+    uint64_t left;               /* written by control: enum shared_left */
+    struct shared_lease lease;   /* written by control */
     uint64_t wall_ns;   /* likewise: added to the host's clock, it gives the time since 1970
                            that heads write into entries; 0: not known */
     uint64_t renew;     /* written by control: grows when snapshots of all are wanted */
     uint64_t bandwidth; /* likewise: of this node for transfers (ring/transfer.h) */
     /* [places] What was kept of partitions of class 0, by partition; then of others, in the order
      * of kept_name. NULL: no class is on disk. */
-    struct meeting_kept *kept;
+    struct shared_kept *kept;
     const uint32_t *kept_name; /* [kept_others] class << 16 and partition, in rising order */
     uint32_t kept_others;
     uint16_t kept_else; /* doubt about what is not named: enum wire_kept_doubt */
     uint32_t workers;
-    struct meeting_worker *worker; /* [workers] */
+    struct shared_worker *worker; /* [workers] */
     /* By slot, written by all workers: the time up to which an account has used its rate. */
     uint64_t account_used_ns[ACCOUNTS_MAX] __attribute__((aligned(64)));
 } __attribute__((aligned(64)));

@@ -10,15 +10,15 @@
 
 #define RESTARTS_MAX 16u
 
-static uint32_t part_bytes(const struct client_large *large, uint32_t part)
+static uint32_t fragment_bytes(const struct client_large *large, uint32_t fragment)
 {
-    const uint32_t rest = large->total - part * large->part_bytes;
-    return rest < large->part_bytes ? rest : large->part_bytes;
+    const uint32_t rest = large->total - fragment * large->fragment_bytes;
+    return rest < large->fragment_bytes ? rest : large->fragment_bytes;
 }
 
-/* Adds a READ for the rest of a part; false: the packet is full. */
+/* Adds a READ for the rest of a fragment; false: the packet is full. */
 static bool add_read(struct client_core *core, const struct client_large *large,
-    struct wire_builder *builder, uint32_t part)
+    struct wire_builder *builder, uint32_t fragment)
 {
     const struct client_request *request = &core->requests[large->request];
     const uint32_t bytes =
@@ -30,7 +30,7 @@ static bool add_read(struct client_core *core, const struct client_large *large,
     frame->flags = request->level;
     struct wire_request *wire = (struct wire_request *)(frame + 1);
     client_wire_read(core, request, bytes, wire);
-    wire->argument |= part * large->part_bytes + large->filled[part];
+    wire->argument |= fragment * large->fragment_bytes + large->filled[fragment];
     memcpy(wire + 1, request->key, request->key_bytes);
     if (request->value_bytes != 0)
         memcpy((uint8_t *)(wire + 1) + request->key_bytes, request->value, request->value_bytes);
@@ -38,8 +38,8 @@ static bool add_read(struct client_core *core, const struct client_large *large,
     return true;
 }
 
-/* Fills one packet with READs from `part` on; returns the next part wanted. */
-static uint32_t send_packet(struct client_core *core, struct client_large *large, uint32_t part)
+/* Fills one packet with READs from `fragment` on; returns the next fragment wanted. */
+static uint32_t send_packet(struct client_core *core, struct client_large *large, uint32_t fragment)
 {
     const struct client_request *request = &core->requests[large->request];
     struct client_destination *destination = client_destination_of(core, request);
@@ -48,20 +48,20 @@ static uint32_t send_packet(struct client_core *core, struct client_large *large
         return CLIENT_NONE;
     struct wire_builder builder;
     wire_start(&builder, tx->data, core->packet_bytes, client_packet_header(core, destination));
-    while (part != CLIENT_NONE && add_read(core, large, &builder, part)) {
-        client_large_part_sent(core, large, part);
-        part = client_large_next(core, large, part + 1);
+    while (fragment != CLIENT_NONE && add_read(core, large, &builder, fragment)) {
+        client_large_fragment_sent(core, large, fragment);
+        fragment = client_large_next(core, large, fragment + 1);
     }
     tx->bytes = wire_seal(&builder, core->ring->cluster);
     tx->to = destination->address;
-    return part;
+    return fragment;
 }
 
-void client_get_parts_pump(struct client_core *core, struct client_large *large)
+void client_get_fragments_pump(struct client_core *core, struct client_large *large)
 {
-    uint32_t part = client_large_next(core, large, 0);
-    while (part != CLIENT_NONE)
-        part = send_packet(core, large, part);
+    uint32_t fragment = client_large_next(core, large, 0);
+    while (fragment != CLIENT_NONE)
+        fragment = send_packet(core, large, fragment);
 }
 
 /* ---- answers ---- */
@@ -72,8 +72,9 @@ static void begin(
     large->total = reply->total;
     large->version = reply->version;
     large->stale = false;
-    large->part_bytes = client_value_max(core->packet_bytes);
-    client_large_begin(core, large, (reply->total + large->part_bytes - 1) / large->part_bytes);
+    large->fragment_bytes = client_value_max(core->packet_bytes);
+    client_large_begin(
+        core, large, (reply->total + large->fragment_bytes - 1) / large->fragment_bytes);
 }
 
 void client_get_restart(struct client_core *core, struct client_request *request)
@@ -104,22 +105,23 @@ static void whole(
     client_finish(core, request, &result);
 }
 
-/* Takes the bytes of an answer if they are the next ones of their part. */
+/* Takes the bytes of an answer if they are the next ones of their fragment. */
 static bool take(
     struct client_core *core, struct client_large *large, const struct wire_reply *reply)
 {
-    const uint32_t part = reply->offset / large->part_bytes;
-    if (part >= large->parts || large->state[part] == CLIENT_PART_HERE ||
-        reply->offset != part * large->part_bytes + large->filled[part] || reply->bytes == 0)
+    const uint32_t fragment = reply->offset / large->fragment_bytes;
+    if (fragment >= large->fragments || large->state[fragment] == CLIENT_FRAGMENT_HERE ||
+        reply->offset != fragment * large->fragment_bytes + large->filled[fragment] ||
+        reply->bytes == 0)
         return false;
-    const uint32_t wanted = part_bytes(large, part) - large->filled[part];
+    const uint32_t wanted = fragment_bytes(large, fragment) - large->filled[fragment];
     const uint32_t bytes = reply->bytes < wanted ? reply->bytes : wanted;
     memcpy(large->value + reply->offset, reply + 1, bytes);
-    large->filled[part] = (uint16_t)(large->filled[part] + bytes);
-    client_large_part_here(core, large, part);
+    large->filled[fragment] = (uint16_t)(large->filled[fragment] + bytes);
+    client_large_fragment_here(core, large, fragment);
     if (bytes < wanted) {
-        large->state[part] = CLIENT_PART_WANTED;
-        large->base = part < large->base ? part : large->base;
+        large->state[fragment] = CLIENT_FRAGMENT_WANTED;
+        large->base = fragment < large->base ? fragment : large->base;
     }
     return true;
 }
@@ -132,7 +134,7 @@ static bool is_short(const struct client_core *core, const struct wire_reply *re
            client_value_max(core->packet_bytes) > least;
 }
 
-__attribute__((noinline)) void client_get_part(
+__attribute__((noinline)) void client_get_fragment(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
     if (request->large == CLIENT_NO_LARGE && !client_large_take(core, request)) {
@@ -158,6 +160,6 @@ __attribute__((noinline)) void client_get_part(
         return;
     }
     client_large_progress(core, large);
-    if (large->base == large->parts)
+    if (large->base == large->fragments)
         whole(core, request, large);
 }
