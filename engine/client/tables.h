@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The rows of a client's tables, which are all allocated at its start: calls, sessions,
+ * destinations, and large values.
+ */
+#ifndef CLIENT_TABLES_H
+#define CLIENT_TABLES_H
+
+#include "engine/client/client.h"
+#include "engine/client/wheel.h"
+#include "engine/wire/wire.h"
+
+enum client_state {
+    CLIENT_FREE = 0,
+    CLIENT_SUBMITTED, /* in core->submitted, which is no list: to be taken whole */
+    CLIENT_UNROUTED,  /* on core->unrouted */
+    CLIENT_LARGE,     /* on core->large_waiting */
+    CLIENT_SESSION,   /* on its session's waiting list */
+    CLIENT_PENDING,   /* on its destination's list */
+    CLIENT_SENT,      /* on no list from here on */
+    CLIENT_DELAYED,
+};
+
+/* Two cache lines: what it takes to send it, and what its answer needs. What the call says is in
+ * the order of struct client_call, and copied in few pieces. */
+struct client_request {
+    const uint8_t *key;
+    const uint8_t *value;
+    uint32_t value_bytes;
+    uint16_t key_bytes;
+    uint16_t bucket; /* that has the key */
+    uint8_t operation;
+    uint8_t flags : 4;   /* enum wire_request_flag */
+    uint8_t level : 2;   /* reads: enum wire_read_level */
+    uint8_t to : 2;      /* reads: enum client_to */
+    uint8_t class;       /* that has the key */
+    uint8_t place;       /* reads: in the chain, who is asked; CLIENT_ANYWHERE: not chosen yet */
+    uint32_t generation; /* reads: makes the number of each use of the slot its own; never 0 */
+    uint64_t argument;   /* reads: in the upper half; below it the id of CLIENT_TO_MEMBER */
+    uint64_t deadline_ns;
+    uint64_t due_ns; /* SENT: to be sent again; DELAYED: likewise; else the deadline */
+    struct client_link link;
+
+    client_done done;
+    void *context;
+    uint64_t number; /* writes: in the session, 0: not yet given; reads: generation and slot */
+    uint64_t sent_ns;
+    struct client_timer timer;
+    uint32_t partition; /* its place in the ring, and the index of its session */
+    uint32_t destination;
+    uint32_t packet; /* stamp of the packet that it went in last */
+    uint16_t large;  /* CLIENT_NO_LARGE, or index */
+    uint8_t packet_slot;
+    bool read : 1;        /* as the operation says */
+    bool sent : 1;        /* once in a packet: may have taken effect */
+    bool opening : 1;     /* carries its session's SESSION_OPEN; was not sent itself */
+    bool routed : 1;      /* partition is of the ring in use */
+    bool wants_large : 1; /* fits no packet */
+    uint8_t unused : 3;   /* set with the others, so that they are written at once */
+    uint8_t state;        /* enum client_state */
+    uint8_t tries;        /* sent so many times before without an answer: backoff */
+    uint8_t retries;      /* for the result */
+    uint8_t hint;         /* last enum torc_status that a node gave; 0: none */
+};
+static_assert(sizeof(struct client_request) == 128, "two lines");
+static_assert(offsetof(struct client_request, done) == 64, "what an answer needs in the second");
+#define CLIENT_NO_LARGE   UINT16_MAX
+#define CLIENT_ANYWHERE   UINT8_MAX
+#define CLIENT_CLASS_SCAN UINT8_MAX /* `class` of a scan, which client_scan_route places */
+static_assert(TORC_REPLICAS_MAX + 1 < CLIENT_ANYWHERE, "places of a chain");
+
+enum client_session_state {
+    CLIENT_SESSION_CLOSED = 0,
+    CLIENT_SESSION_OPENING,
+    CLIENT_SESSION_OPEN
+};
+
+/* The session of a partition, and what else a write to it needs: the first line is enough. */
+struct client_session {
+    struct wire_session id; /* while it opens: of the one that it replaces, or 0 */
+    uint64_t next;          /* number of the next request */
+    uint64_t lowest;        /* number still awaited, or next */
+    uint64_t used_ns;       /* last answer */
+    struct client_list waiting;
+    uint32_t head; /* destination */
+    uint8_t state;
+    bool ready;        /* on core->ready_session */
+    uint8_t hint;      /* last enum torc_status that kept it from opening; 0: none, or it opened */
+    uint32_t *numbers; /* requests by their numbers: that of n at n & core->session_mask */
+    uint32_t carrier;  /* request that carries SESSION_OPEN, or CLIENT_NONE */
+    uint64_t nonce;    /* of the opening under way */
+    uint64_t full_ns;  /* when the head last had no room for it; 0: it never said so */
+} __attribute__((aligned(64)));
+
+/* How long a core takes to answer. */
+struct client_path {
+    uint64_t srtt_ns, rttvar_ns; /* 0: never measured */
+    uint64_t rto_ns;
+    uint64_t backed_ns; /* when `backoff` grew last */
+    uint32_t backoff;   /* doublings of the timeout since the last measurement */
+    uint64_t rtt_ns;    /* as measured last, */
+    uint64_t heard_ns;  /* and when */
+};
+
+/* One core of a member. */
+struct client_destination {
+    struct wire_packet header; /* of every packet there, but for its number */
+    struct torc_addr address;
+    uint16_t member, worker;
+    uint32_t timeouts;    /* in a row; one of a path never measured, which is long, counts as
+                             CLIENT_SILENT */
+    uint64_t incarnation; /* 0: its node was not heard of yet */
+    uint64_t busy;        /* bit i: a packet of slot i is in flight */
+    struct client_list pending;
+    struct wire_builder builder;
+    struct torc_tx *tx;         /* the packet being filled, or NULL */
+    uint32_t fragments;         /* of large values in flight */
+    uint8_t slot;               /* of the packet being filled */
+    bool ready;                 /* on core->ready_destination */
+    bool opened;                /* on core->open_destination */
+    struct client_path path[2]; /* of writes, which wait for a chain and its disks; of reads */
+    uint32_t stamp[CLIENT_WINDOW_MAX]; /* of the packet of each slot; 0: none is in flight */
+} __attribute__((aligned(64)));
+static_assert(sizeof(struct client_destination) == 512, "found without a multiplication");
+
+#define CLIENT_FRAGMENTS_MAX 976u
+static_assert(
+    CLIENT_FRAGMENTS_MAX * WIRE_FRAGMENT_BYTES_MIN >= WIRE_REQUEST_BYTES_MAX, "parts of a put");
+static_assert(
+    CLIENT_FRAGMENTS_MAX * WIRE_FRAGMENT_BYTES_MIN >= TORC_VALUE_BYTES_MAX, "parts of a get");
+
+enum client_fragment {
+    CLIENT_FRAGMENT_WANTED = 0,
+    CLIENT_FRAGMENT_IN_FLIGHT,
+    CLIENT_FRAGMENT_HERE
+};
+
+/* A value under way in fragments: a put's, or a get's together with its buffer. */
+struct client_large {
+    uint32_t request;        /* CLIENT_NONE: free */
+    uint32_t total;          /* bytes: of the put's request, of the get's value */
+    uint32_t fragment_bytes; /* of each fragment but the last */
+    uint32_t fragments;
+    uint32_t base;      /* all fragments before it are HERE */
+    uint32_t here;      /* fragments that are HERE */
+    bool fewer;         /* put: the head last said that it has fewer than `base` */
+    uint32_t in_flight; /* fragments */
+    bool pump;          /* there may be something to send */
+    bool probing;       /* put: only the first fragment, until the head said what it has */
+    bool active;        /* the fragments go out; a get before its first answer: not yet */
+    struct wire_request
+        header;       /* put: signed once, so that fragments of all retries fit together */
+    uint64_t version; /* get: all fragments have this one */
+    uint32_t restarts;
+    bool stale; /* get: a fragment of it may be older than it should */
+    uint32_t sent_us[CLIENT_FRAGMENTS_MAX];
+    uint16_t filled[CLIENT_FRAGMENTS_MAX]; /* get: bytes here of a fragment */
+    uint8_t state[CLIENT_FRAGMENTS_MAX];
+    uint8_t *value; /* get: TORC_VALUE_BYTES_MAX */
+};
+
+/*
+ * What was sent lately. Most is answered before it could time out, so that a place in this queue,
+ * which nobody need look for again, stands in for a timer until it is old enough.
+ */
+struct client_recent {
+    uint64_t sent_ns; /* of the request when it was put here: another now, it was sent again */
+    uint32_t index;
+};
+#define CLIENT_RECENT_MAX (1u << 17)
+
+#endif
