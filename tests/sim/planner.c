@@ -41,6 +41,7 @@ struct planner {
     uint64_t members;       /* members_number at that commit */
     uint64_t changes;       /* of the state, when it was last looked at */
     bool was_staged;        /* likewise */
+    uint32_t last_commit;   /* likewise */
     uint64_t compared;
     void (*story)(void *, const char *);
     void *context;
@@ -114,7 +115,11 @@ static void look_at_state(struct planner *planner, const struct state *state)
             snprintf(planner->broken, sizeof planner->broken,
                 "member %u is only staged, and has a replica", state->member[i].id);
     const bool is_staged = staged_any(state);
-    if (planner->was_staged && !is_staged && state->committed == planner->read.number &&
+    /* The same changes give the same number again, which may be that of an earlier commit. */
+    const bool is_commit = state->committed != planner->last_commit ||
+                           (planner->busy && planner->word.verb == WIRE_VERB_PLAN_COMMIT);
+    planner->last_commit = state->committed;
+    if (planner->was_staged && !is_staged && is_commit && state->committed == planner->read.number &&
         planner->read.number != 0) {
         const struct shown spare = planner->committed;
         planner->committed = planner->read;
