@@ -50,7 +50,8 @@ static void disks_begin(void *context, uint32_t node, struct node *engine)
     struct torc_disk *disk = ((struct cluster_disks *)context)->node[node].disk;
     uint64_t bytes;
     const void *memory = node_disk_memory(engine, 0, &bytes);
-    node_restore_end(engine); /* there is nothing */
+    static const struct recovery_stream nothing[TORC_DISK_STREAMS_MAX];
+    (void)node_restore(engine, nothing);
     if (disk->ops->lend != NULL)
         disk->ops->lend(disk, TORC_DISK_STREAM_WORKER, memory, bytes);
 }

@@ -21,7 +21,7 @@ if processor_needs != ''
 endif
 
 # Raft's storage on any disk driver; the simulator uses it too.
-host_storage = static_library('torc_host_storage', files('storage.c', 'storage_read.c'), c_args: '-D_GNU_SOURCE',
+host_storage = static_library('torc_host_storage', files('storage.c', 'storage_read.c', 'stream.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], pic: true)
 host_storage_dep = declare_dependency(link_with: host_storage, dependencies: engine_dep)
 

@@ -1,39 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include <torc/error.h>
 
 #include "drivers/disk/posix.h"
 #include "drivers/host/disk.h"
 #include "drivers/host/host.h"
+#include "drivers/host/stream.h"
 
 #define TELL_NS 10000000000u /* between two lines of progress */
 
-/* A segment in memory, kept after the first pass. */
-struct restore_copy {
-    void *data; /* NULL: none */
-    int64_t bytes;
-};
-
 struct restore {
     struct torc_node *node;
-    struct torc_disk_segment *segment[TORC_DISK_STREAMS_MAX];
-    uint32_t count[TORC_DISK_STREAMS_MAX];
-    struct restore_copy *copy[TORC_DISK_STREAMS_MAX]; /* by the same indexes */
-    uint64_t left;                                    /* memory for further copies, in bytes */
-    void *scratch;                                    /* for a segment without a copy */
-    uint64_t room;                                    /* bytes of the largest segment */
+    struct host_stream host[TORC_DISK_STREAMS_MAX];
+    uint64_t keep_bytes; /* memory for segments of all streams: most are needed three times */
     uint64_t read_bytes, read_ns, began_ns, told_ns;
     char *error;
     size_t error_bytes;
 };
 
-static int restore_refused(const struct restore *restore, int error, uint32_t stream)
+static int restore_refused(const struct restore *restore, int error)
 {
     const struct node_restore_report *report = node_restore_report(restore->node->engine);
+    const uint32_t worker = report->fault.stream - TORC_DISK_STREAM_WORKER;
     char partitions[128];
     (void)snprintf(partitions, sizeof partitions,
         "was written with more partitions than %d (it contains partition %" PRIu32
@@ -47,7 +37,7 @@ static int restore_refused(const struct restore *restore, int error, uint32_t st
         return -TORC_ECONFIG;
     }
     const char *what =
-        error == -TORC_ECONFIG  ? disk_head_text(report->head)
+        error == -TORC_ECONFIG  ? disk_head_text(report->fault.head)
         : error == -TORC_ENOMEM ? "holds more than fits into memory: set memory.kv back to its "
                                   "former value, and memory.log to twice its former value"
         : report->partition > 0
@@ -56,29 +46,8 @@ static int restore_refused(const struct restore *restore, int error, uint32_t st
     (void)snprintf(restore->error, restore->error_bytes,
         "data_dir: the log of worker %" PRIu32 ", segment %" PRIu64
         ": %s; torc log verify %s shows details",
-        stream - TORC_DISK_STREAM_WORKER, report->segment, what, restore->node->config.data_dir);
+        worker, report->fault.segment, what, restore->node->config.data_dir);
     return error;
-}
-
-static int restore_list(struct restore *restore, uint32_t stream)
-{
-    struct torc_disk *disk = restore->node->disk;
-    const int count = disk->ops->list(disk, stream, NULL, 0);
-    if (count <= 0)
-        return count;
-    struct torc_disk_segment *segment = calloc((size_t)count, sizeof *segment);
-    if (segment == NULL)
-        return -TORC_ENOMEM;
-    restore->segment[stream] = segment;
-    restore->count[stream] = (uint32_t)count;
-    restore->copy[stream] = calloc((size_t)count, sizeof **restore->copy);
-    const int again = disk->ops->list(disk, stream, segment, (uint32_t)count);
-    if (again != count || restore->copy[stream] == NULL)
-        return -TORC_EIO;
-    for (int i = 0; i < count; i++)
-        restore->room = segment[i].bytes > restore->room ? segment[i].bytes : restore->room;
-    node_restore_stream(restore->node->engine, stream, segment, (uint32_t)count);
-    return 0;
 }
 
 static void restore_tell(struct restore *restore, uint32_t stream, uint64_t segment)
@@ -98,52 +67,21 @@ static void restore_tell(struct restore *restore, uint32_t stream, uint64_t segm
     host_trace(&restore->node->trace, "%s", line);
 }
 
-/* A segment that cannot be read at all counts as damaged, like its unreadable blocks. */
-static int64_t restore_read_disk(
-    struct restore *restore, uint32_t stream, const struct torc_disk_segment *wanted, void *data)
+/* host_stream_read, and tells of the progress. */
+static const void *restore_read(
+    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes)
 {
-    struct torc_disk *disk = restore->node->disk;
-    const int64_t bytes = disk->ops->read(disk, stream, wanted, data, wanted->bytes);
-    if (bytes >= 0)
-        return bytes;
-    memset(data, TORC_DISK_UNREADABLE, wanted->bytes);
-    return (int64_t)wanted->bytes;
-}
-
-/* Most segments are needed three times. As many as fit into memory are read only once. */
-static const void *restore_read(struct restore *restore, uint32_t stream,
-    const struct torc_disk_segment *wanted, int64_t *bytes)
-{
-    struct restore_copy *copy = &restore->copy[stream][wanted - restore->segment[stream]];
-    if (copy->data == NULL) {
-        const uint64_t began_ns = host_now_ns();
-        if (wanted->bytes <= restore->left)
-            copy->data = aligned_alloc(TORC_DISK_BLOCK, wanted->bytes);
-        if (copy->data != NULL)
-            restore->left -= wanted->bytes;
-        void *data = copy->data != NULL ? copy->data : restore->scratch;
-        copy->bytes = restore_read_disk(restore, stream, wanted, data);
-        restore->read_bytes += (uint64_t)copy->bytes;
-        restore->read_ns += host_now_ns() - began_ns;
-    }
-    *bytes = copy->bytes;
-    return copy->data != NULL ? copy->data : restore->scratch;
-}
-
-static int restore_feed_all(struct restore *restore)
-{
-    const struct torc_disk_segment *wanted;
-    uint32_t stream;
-    while ((wanted = node_restore_wanted(restore->node->engine, &stream)) != NULL) {
-        int64_t bytes;
-        const void *data = restore_read(restore, stream, wanted, &bytes);
-        const int error = node_restore_feed(restore->node->engine, data, (uint64_t)bytes);
-        if (error != 0)
-            return restore_refused(restore, error, stream);
-        restore_tell(restore, stream, wanted->segment);
-    }
-    node_restore_end(restore->node->engine);
-    return 0;
+    struct restore *restore = stream->context;
+    struct host_stream *host = &restore->host[stream->number];
+    const bool was_kept = host->kept[position].data != NULL;
+    const uint64_t began_ns = host_now_ns();
+    host->keep_bytes = restore->keep_bytes;
+    const void *data = host_stream_read(&host->stream, position, bytes);
+    restore->keep_bytes = host->keep_bytes;
+    restore->read_bytes += was_kept ? 0 : *bytes;
+    restore->read_ns += host_now_ns() - began_ns;
+    restore_tell(restore, stream->number, stream->segment[position].segment);
+    return data;
 }
 
 static void restore_said(const struct restore *restore)
@@ -169,50 +107,38 @@ static void restore_said(const struct restore *restore)
             "restored: %" PRIu64 " batches are damaged, the first in segment %" PRIu64
             " of worker %" PRIu32 " at byte %" PRIu64 "; %" PRIu64
             " partitions fetch what is missing from their other replicas",
-            report->damaged, report->segment, report->stream - TORC_DISK_STREAM_WORKER,
-            report->offset, report->vnodes_damaged);
-}
-
-static void restore_free(struct restore *restore)
-{
-    for (uint32_t i = 0; i < TORC_DISK_STREAMS_MAX; i++) {
-        const uint32_t count = restore->copy[i] != NULL ? restore->count[i] : 0;
-        for (uint32_t j = 0; j < count; j++)
-            free(restore->copy[i][j].data);
-        free(restore->copy[i]);
-        free(restore->segment[i]);
-    }
-    free(restore->scratch);
+            report->damaged, report->fault.segment, report->fault.stream - TORC_DISK_STREAM_WORKER,
+            report->fault.offset, report->vnodes_damaged);
 }
 
 int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes)
 {
     struct restore restore = {.node = node,
-        .room = TORC_DISK_BLOCK,
-        .left = host_memory_available("") / 2,
+        .keep_bytes = host_memory_available("") / 2,
         .began_ns = host_now_ns(),
         .told_ns = host_now_ns(),
         .error = error,
         .error_bytes = error_bytes};
+    struct recovery_stream stream[TORC_DISK_STREAMS_MAX] = {0};
     int result = 0;
-    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && result == 0; i++)
-        result = restore_list(&restore, i);
-    restore.scratch = result == 0 ? aligned_alloc(TORC_DISK_BLOCK, restore.room)
-                                  : NULL; /* touched only if used */
-    if (result != 0 || restore.scratch == NULL) {
-        result = result != 0 ? result : -TORC_ENOMEM;
-        if (result == -TORC_EIO)
-            (void)snprintf(error, error_bytes,
-                "data_dir: its logs cannot be listed: %s; make all of it readable and writable for "
-                "the user that runs torcd",
-                disk_posix_error());
-        else
-            (void)snprintf(error, error_bytes, "data_dir: not enough memory to read its logs");
-    } else {
-        result = restore_feed_all(&restore);
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && result == 0; i++) {
+        result = host_stream_open(&restore.host[i], node->disk, i, 0);
+        stream[i] = restore.host[i].stream;
+        stream[i].read = restore_read;
+        stream[i].context = &restore;
     }
-    if (result == 0)
+    if (result == -TORC_EIO)
+        (void)snprintf(error, error_bytes,
+            "data_dir: its logs cannot be listed: %s; make all of it readable and writable for "
+            "the user that runs torcd",
+            disk_posix_error());
+    else if (result != 0)
+        (void)snprintf(error, error_bytes, "data_dir: not enough memory to read its logs");
+    else if ((result = node_restore(node->engine, stream)) != 0)
+        result = restore_refused(&restore, result);
+    else
         restore_said(&restore);
-    restore_free(&restore);
+    for (uint32_t i = 0; i < TORC_DISK_STREAMS_MAX; i++)
+        host_stream_close(&restore.host[i]);
     return result;
 }

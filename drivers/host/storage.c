@@ -84,7 +84,7 @@ const struct raft_store *host_storage_store(const struct host_storage *storage)
 static void storage_explain(struct host_storage *storage, int error)
 {
     const struct raft_store_report *report = raft_store_report(storage->store);
-    const char *what = error == -TORC_ECONFIG  ? disk_head_text(report->head)
+    const char *what = error == -TORC_ECONFIG  ? disk_head_text(report->fault.head)
                        : error == -TORC_EIO    ? "is damaged, and so is its copy"
                        : error == -TORC_ENOMEM ? "holds more than fits into memory"
                                                : "contains records that this release does not know";
@@ -92,7 +92,7 @@ static void storage_explain(struct host_storage *storage, int error)
         "Raft's log: segment %" PRIu64 " %s (at byte %" PRIu64 ", %" PRIu64 " batches lost); "
         "so this node cannot know how it voted: remove the member and add it again with an empty "
         "data_dir",
-        report->segment, what, report->offset, report->damaged);
+        report->fault.segment, what, report->fault.offset, report->damaged);
 }
 
 /* Reports batches that one copy has lost. The other one has them. */
@@ -107,47 +107,20 @@ static void storage_tell_mended(struct host_storage *storage, const struct stora
             read->damaged, read->first_segment);
 }
 
-static int storage_feed_all(struct host_storage *storage, const struct storage_read *read)
-{
-    const struct torc_disk_segment *wanted;
-    while ((wanted = raft_store_wanted(storage->store)) != NULL) {
-        const struct storage_segment *segment = storage_read_find(read, wanted->segment);
-        const int error = raft_store_feed(storage->store, segment->data, segment->bytes);
-        if (error != 0) {
-            storage_explain(storage, error);
-            return error;
-        }
-    }
-    raft_store_recovered(storage->store);
-    return raft_store_report(storage->store)->empty ? 0 : 1;
-}
-
-/* Returns the size of the largest possible snapshot: no larger than the log. */
-static uint64_t storage_image_most_bytes(const struct storage_read *read)
-{
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < read->count; i++)
-        bytes += read->segment[i].bytes;
-    return bytes;
-}
-
+/* Returns 1 if the log had anything, else 0; or an error. */
 static int storage_recover(
     struct host_storage *storage, struct raft *raft, const struct storage_read *read)
 {
-    const uint64_t image_bytes = storage_image_most_bytes(read);
-    struct torc_disk_segment *segment = calloc(read->count + 1, sizeof *segment);
-    uint8_t *image = malloc(image_bytes + 1);
-    int result = -TORC_ENOMEM;
-    if (segment != NULL && image != NULL) {
-        for (uint32_t i = 0; i < read->count; i++)
-            segment[i] = read->segment[i].listed;
-        result = raft_store_recover(storage->store, raft, segment, read->count, image, image_bytes);
-    }
-    if (result == 0)
-        result = storage_feed_all(storage, read);
+    uint8_t *image = malloc(read->bytes + 1); /* no snapshot is larger than the log */
+    if (image == NULL)
+        return -TORC_ENOMEM;
+    const int error =
+        raft_store_recover(storage->store, raft, &read->merged.stream, image, read->bytes);
     free(image);
-    free(segment);
-    return result;
+    if (error == 0)
+        return raft_store_report(storage->store)->empty ? 0 : 1;
+    storage_explain(storage, error);
+    return error;
 }
 
 /* Begins a new segment in both copies, and a snapshot. Then no old segment is needed. */
@@ -172,7 +145,7 @@ int host_storage_restore(void *context, struct raft *raft)
         storage_begin_anew(storage);
         raft_store_doubt(storage->store);
     }
-    storage_read_free(&read);
+    host_stream_close(&read.merged);
     if (result < 0 && storage->why[0] == '\0')
         (void)snprintf(storage->why, sizeof storage->why,
             "Raft's log cannot be read: %s; check data_dir and its disk", torc_strerror(result));

@@ -25,7 +25,7 @@ void host_storage_destroy(struct host_storage *storage);
 uint64_t host_storage_disk(const struct torc_disk *disk);
 
 /*
- * Gives the raft what was kept. 1: there was something; 0: nothing; else what raft_store_feed
+ * Gives the raft what was kept. 1: there was something; 0: nothing; else what raft_store_recover
  * says, or -TORC_ENOMEM: the node must not take part, host_storage_why says why. Once.
  */
 int host_storage_restore(void *context, struct raft *raft);

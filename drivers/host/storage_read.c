@@ -6,157 +6,95 @@
 
 #include <torc/error.h>
 
-static const uint32_t streams[DISK_COPIES] = {TORC_DISK_STREAM_RAFT, TORC_DISK_STREAM_COPY};
-
-/* ---- which segments there are ---- */
-
-static int read_list(
-    struct torc_disk *disk, uint32_t stream, struct torc_disk_segment **segment, uint32_t *count)
+/* Lists the segments that either copy has, each with the larger of its sizes. */
+static int merge_lists(struct host_stream *merged, const struct host_stream copy[DISK_COPIES])
 {
-    const int there = disk->ops->list(disk, stream, NULL, 0);
-    if (there < 0)
-        return there;
-    *count = (uint32_t)there;
-    *segment = calloc(*count + 1, sizeof **segment);
-    if (*segment == NULL)
+    const struct recovery_stream *one = &copy[0].stream, *other = &copy[1].stream;
+    struct torc_disk_segment *list = calloc(one->segments + other->segments + 1, sizeof *list);
+    merged->stream.segment = list;
+    merged->kept = calloc(one->segments + other->segments + 1, sizeof *merged->kept);
+    if (list == NULL || merged->kept == NULL)
         return -TORC_ENOMEM;
-    return disk->ops->list(disk, stream, *segment, *count) == there ? 0 : -TORC_EIO;
-}
-
-static void read_merge_lists(struct storage_read *read,
-    struct torc_disk_segment *const segment[DISK_COPIES], const uint32_t count[DISK_COPIES])
-{
-    uint32_t at[DISK_COPIES] = {0, 0};
-    while (at[0] < count[0] || at[1] < count[1]) {
-        const uint64_t next[DISK_COPIES] = {
-            at[0] < count[0] ? segment[0][at[0]].segment : UINT64_MAX,
-            at[1] < count[1] ? segment[1][at[1]].segment : UINT64_MAX};
-        struct storage_segment *one = &read->segment[read->count++];
-        one->in[0] = next[0] <= next[1];
-        one->in[1] = next[1] <= next[0];
-        one->listed = one->in[0] ? segment[0][at[0]] : segment[1][at[1]];
-        if (at[1] < count[1] && one->in[0] && one->in[1] &&
-            segment[1][at[1]].bytes > one->listed.bytes)
-            one->listed.bytes = segment[1][at[1]].bytes;
-        at[0] += one->in[0];
-        at[1] += one->in[1];
+    for (uint32_t i = 0, k = 0; i < one->segments || k < other->segments;) {
+        const uint64_t ones = i < one->segments ? one->segment[i].segment : UINT64_MAX;
+        const uint64_t others = k < other->segments ? other->segment[k].segment : UINT64_MAX;
+        struct torc_disk_segment *segment = &list[merged->stream.segments++];
+        *segment = ones <= others ? one->segment[i++] : other->segment[k];
+        if (others <= ones && other->segment[k].bytes > segment->bytes)
+            segment->bytes = other->segment[k].bytes;
+        k += others <= ones;
     }
-}
-
-static int read_lists(struct storage_read *read)
-{
-    struct torc_disk_segment *segment[DISK_COPIES] = {NULL, NULL};
-    uint32_t count[DISK_COPIES] = {0, 0};
-    int error = 0;
-    for (uint32_t i = 0; i < DISK_COPIES && error == 0; i++)
-        error = read_list(read->disk, streams[i], &segment[i], &count[i]);
-    if (error == 0) {
-        read->segment = calloc(count[0] + count[1] + 1, sizeof *read->segment);
-        error = read->segment == NULL ? -TORC_ENOMEM : 0;
-    }
-    if (error == 0)
-        read_merge_lists(read, segment, count);
-    free(segment[0]);
-    free(segment[1]);
-    return error;
-}
-
-/* ---- what is in them ---- */
-
-/* A segment that cannot be read at all counts as damaged, like its unreadable blocks. */
-static void read_half(struct storage_read *read, const struct storage_segment *segment,
-    uint32_t which, struct disk_mirror_copy *half, uint64_t room)
-{
-    struct torc_disk *disk = read->disk;
-    int64_t bytes = disk->ops->read(disk, streams[which], &segment->listed, half->data, room);
-    if (bytes < 0) {
-        memset(half->data, TORC_DISK_UNREADABLE, room);
-        bytes = (int64_t)room;
-    }
-    memset(half->data + bytes, 0, room - (uint64_t)bytes);
-    half->bytes = (uint64_t)bytes;
-}
-
-static void read_count(struct storage_read *read, const struct storage_segment *segment,
-    const struct disk_mirror_copy half[DISK_COPIES])
-{
-    for (uint32_t i = 0; i < DISK_COPIES; i++) {
-        if (half[i].damaged > 0 && read->damaged == 0)
-            read->first_segment = segment->listed.segment;
-        read->lacked += half[i].lacked;
-        read->damaged += half[i].damaged;
-    }
-    read->lacked += segment->in[0] != segment->in[1];
-}
-
-/* Keeps a segment's data without the zeros at its end. */
-static int read_keep(struct storage_segment *segment, const struct disk_mirror_copy *half)
-{
-    uint64_t bytes = half->bytes;
-    while (bytes >= TORC_DISK_BLOCK && bytes % TORC_DISK_BLOCK == 0 &&
-           disk_zeros(half->data + bytes - TORC_DISK_BLOCK, TORC_DISK_BLOCK))
-        bytes -= TORC_DISK_BLOCK;
-    segment->data = malloc(bytes + 1);
-    if (segment->data == NULL)
-        return -TORC_ENOMEM;
-    memcpy(segment->data, half->data, bytes);
-    segment->bytes = bytes;
     return 0;
 }
 
-static int read_segment(
-    struct storage_read *read, uint32_t position, uint8_t *const data[DISK_COPIES])
+/* Reads a copy's next segment, if that is the wanted one, into `room` bytes that end in zeros. */
+static int read_copy(struct host_stream *host, uint32_t *position,
+    const struct disk_mirror_segment *wanted, struct disk_mirror_copy *copy)
 {
-    struct storage_segment *segment = &read->segment[position];
-    struct disk_mirror_segment mirrored = {.place = {.identity = read->disk->identity,
-                                               .stream = TORC_DISK_STREAM_RAFT,
-                                               .segment = segment->listed.segment,
-                                               .first_batch = segment->listed.first_batch},
-        .next_first = position + 1 < read->count ? segment[1].listed.first_batch : 0,
-        .room = disk_blocks(segment->listed.bytes)};
+    if (*position == host->stream.segments ||
+        host->stream.segment[*position].segment != wanted->place.segment)
+        return 0;
+    const void *data = host_stream_read(&host->stream, (*position)++, &copy->bytes);
+    copy->data = calloc(1, wanted->room + 1);
+    if (copy->data == NULL)
+        return -TORC_ENOMEM;
+    memcpy(copy->data, data, copy->bytes);
+    return 0;
+}
+
+/* Merges the copies of a segment, counts what they lack, and keeps the result. */
+static int merge_segment(
+    struct storage_read *read, struct disk_mirror_segment *both, struct host_segment *kept)
+{
+    const struct disk_mirror_copy *merged = disk_mirror_merge(both);
     for (uint32_t i = 0; i < DISK_COPIES; i++) {
-        if (!segment->in[i])
-            continue;
-        mirrored.half[i].data = data[i];
-        read_half(read, segment, i, &mirrored.half[i], mirrored.room);
+        if (both->half[i].damaged > 0 && read->damaged == 0)
+            read->first_segment = both->place.segment;
+        read->lacked += both->half[i].lacked + (both->half[i].data == NULL);
+        read->damaged += both->half[i].damaged;
     }
-    const struct disk_mirror_copy *half = disk_mirror_merge(&mirrored);
-    read_count(read, segment, mirrored.half);
-    return read_keep(segment, half);
+    kept->bytes = merged->bytes;
+    while (kept->bytes >= TORC_DISK_BLOCK && kept->bytes % TORC_DISK_BLOCK == 0 &&
+           disk_zeros(merged->data + kept->bytes - TORC_DISK_BLOCK, TORC_DISK_BLOCK))
+        kept->bytes -= TORC_DISK_BLOCK;
+    kept->data = malloc(kept->bytes + 1);
+    if (kept->data == NULL)
+        return -TORC_ENOMEM;
+    memcpy(kept->data, merged->data, kept->bytes);
+    read->bytes += kept->bytes;
+    return 0;
 }
 
 int storage_read(struct storage_read *read, struct torc_disk *disk)
 {
-    *read = (struct storage_read){.disk = disk};
-    int error = read_lists(read);
-    uint64_t room = TORC_DISK_BLOCK;
-    for (uint32_t i = 0; i < read->count; i++) {
-        const uint64_t bytes = disk_blocks(read->segment[i].listed.bytes);
-        room = bytes > room ? bytes : room;
+    struct host_stream copy[DISK_COPIES] = {0};
+    uint32_t position[DISK_COPIES] = {0};
+    struct recovery_stream *stream = &read->merged.stream;
+    int error = host_stream_open(&copy[0], disk, TORC_DISK_STREAM_RAFT, 0);
+    if (error == 0)
+        error = host_stream_open(&copy[1], disk, TORC_DISK_STREAM_COPY, 0);
+    *read = (struct storage_read){.merged.stream = {.identity = disk->identity,
+                                      .number = TORC_DISK_STREAM_RAFT,
+                                      .read = host_stream_read,
+                                      .context = &read->merged}};
+    if (error == 0)
+        error = merge_lists(&read->merged, copy);
+    for (uint32_t i = 0; i < stream->segments && error == 0; i++) {
+        const struct torc_disk_segment *listed = &stream->segment[i];
+        struct disk_mirror_segment both = {.place = {.identity = disk->identity,
+                                               .stream = TORC_DISK_STREAM_RAFT,
+                                               .segment = listed->segment,
+                                               .first_batch = listed->first_batch},
+            .next_first = i + 1 < stream->segments ? listed[1].first_batch : 0,
+            .room = disk_blocks(listed->bytes)};
+        for (uint32_t k = 0; k < DISK_COPIES && error == 0; k++)
+            error = read_copy(&copy[k], &position[k], &both, &both.half[k]);
+        if (error == 0)
+            error = merge_segment(read, &both, &read->merged.kept[i]);
+        free(both.half[0].data);
+        free(both.half[1].data);
     }
-    uint8_t *data[DISK_COPIES] = {
-        aligned_alloc(TORC_DISK_BLOCK, room), aligned_alloc(TORC_DISK_BLOCK, room)};
-    if (error == 0 && (data[0] == NULL || data[1] == NULL))
-        error = -TORC_ENOMEM;
-    for (uint32_t i = 0; i < read->count && error == 0; i++)
-        error = read_segment(read, i, data);
-    free(data[0]);
-    free(data[1]);
+    host_stream_close(&copy[0]);
+    host_stream_close(&copy[1]);
     return error;
-}
-
-void storage_read_free(struct storage_read *read)
-{
-    for (uint32_t i = 0; i < read->count; i++)
-        free(read->segment[i].data);
-    free(read->segment);
-    *read = (struct storage_read){.disk = NULL};
-}
-
-const struct storage_segment *storage_read_find(const struct storage_read *read, uint64_t segment)
-{
-    uint32_t i = 0;
-    while (i + 1 < read->count && read->segment[i].listed.segment != segment)
-        i++;
-    return &read->segment[i];
 }

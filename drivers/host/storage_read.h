@@ -7,29 +7,18 @@
 #ifndef HOST_STORAGE_READ_H
 #define HOST_STORAGE_READ_H
 
+#include "drivers/host/stream.h"
 #include "engine/storage/mirror.h"
 
-struct storage_segment {
-    struct torc_disk_segment listed;
-    bool in[DISK_COPIES]; /* which copies have it */
-    uint8_t *data;        /* without the zeros at its end */
-    uint64_t bytes;
-};
-
 struct storage_read {
-    struct torc_disk *disk;
-    struct storage_segment *segment; /* in order */
-    uint32_t count;
-    uint64_t lacked;        /* batches and heads that one of the copies has not */
-    uint64_t damaged;       /* of these, damaged ones; blocks */
-    uint64_t first_segment; /* with a damaged one */
+    struct host_stream merged; /* all its segments are kept, without the zeros at their ends */
+    uint64_t bytes;            /* of all of them */
+    uint64_t lacked;           /* batches and heads that one of the copies lacks */
+    uint64_t damaged;          /* of these, damaged ones; blocks */
+    uint64_t first_segment;    /* with a damaged one */
 };
 
-/* 0, -TORC_EIO or -TORC_ENOMEM. Free it in any case. */
+/* Returns 0, -TORC_EIO or -TORC_ENOMEM. Call host_stream_close of `merged` in any case. */
 int storage_read(struct storage_read *read, struct torc_disk *disk);
-void storage_read_free(struct storage_read *read);
-
-/* The segment of that number; it is there. */
-const struct storage_segment *storage_read_find(const struct storage_read *read, uint64_t segment);
 
 #endif

@@ -19,6 +19,7 @@
 #include "engine/membership/membership.h"
 #include "engine/ring/ring.h"
 #include "engine/ring/shared.h"
+#include "engine/storage/recovery.h"
 #include "engine/storage/segment.h"
 
 struct node;
@@ -190,27 +191,15 @@ void node_disk_room(struct node *node, unsigned worker, uint64_t bytes);
  */
 void node_disk_renew(struct node *node, unsigned worker, uint64_t segment);
 
-/*
- * At start, before any step, the host gives back what is on disk: of all workers that this node
- * ever had, whatever their number is now.
- *
- *   for each stream from TORC_DISK_STREAM_WORKER on that has segments: node_restore_stream
- *   while ((segment = node_restore_wanted(node, &stream)) != NULL): read it; node_restore_feed
- *   node_restore_end
- *
- * After an error the node must not run; the report says why.
- */
 struct node_restore_report {
     uint64_t segments, batches; /* that there are */
     uint64_t vnodes, entries;   /* restored; entries: replayed on top of snapshots */
     uint64_t torn;              /* streams whose end was cut: what nobody was told of */
     uint64_t damaged;           /* batches, and heads of segments */
     uint64_t vnodes_damaged;    /* that lost something by it: their chains bring it back */
-    enum disk_head head;        /* of the segment that was refused; else FINE */
     uint32_t partition;         /* that it was refused for: there are not so many; 0: for none */
-    char service[32];         /* -TORC_ENOTFOUND: that wrote some of it, and that this node lacks */
-    uint32_t stream;          /* of the first damage, or of what was refused, */
-    uint64_t segment, offset; /* and where it is */
+    char service[32]; /* -TORC_ENOTFOUND: that wrote some of it, and that this node lacks */
+    struct recovery_fault fault;
 };
 
 /*
@@ -220,22 +209,16 @@ struct node_restore_report {
  */
 const char *node_kept_fault(struct node *node);
 
-/* A stream's segments as the driver lists them; they stay the caller's until node_restore_end. */
-void node_restore_stream(
-    struct node *node, uint32_t stream, const struct torc_disk_segment *segment, uint32_t count);
-
-/* The segment to read and feed next, most of them more than once; NULL: that was all. */
-const struct torc_disk_segment *node_restore_wanted(struct node *node, uint32_t *stream);
-
 /*
- * The bytes of the wanted segment, 8-aligned.
- *   0
- *   -TORC_ECONFIG  it is another cluster's, node's, disk's, stream's or version's: report.head
- *   -TORC_EINVAL   what this code did not write
- *   -TORC_ENOMEM   it holds more than this node has memory for: fewer workers, a smaller log
+ * At start, before any step: restores what is on disk, of all workers that this node ever had.
+ * `stream` has TORC_DISK_STREAMS_MAX elements, by number. Returns 0, or an error that the report
+ * explains; then the node must not run.
+ *   -TORC_ECONFIG    a segment is another cluster's, node's, disk's, stream's or version's
+ *   -TORC_EINVAL     a record that this code did not write
+ *   -TORC_ENOTFOUND  data of a service that this node lacks
+ *   -TORC_ENOMEM     more than this node has memory for: fewer workers, a smaller log
  */
-int node_restore_feed(struct node *node, const void *data, uint64_t bytes);
-void node_restore_end(struct node *node);
+int node_restore(struct node *node, const struct recovery_stream *stream);
 const struct node_restore_report *node_restore_report(const struct node *node);
 
 enum node_state {

@@ -24,17 +24,7 @@ _Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WI
 _Static_assert(DISK_WRITER_NO_SPACE == (int)DISK_FULL && DISK_WRITER_DEAD == (int)DISK_DEAD,
     "and how it does, too");
 
-void node_restore_stream(
-    struct node *node, uint32_t stream, const struct torc_disk_segment *segment, uint32_t count)
-{
-    struct restore *restore = node->restore;
-    TORC_ASSERT(stream >= TORC_DISK_STREAM_WORKER && stream < TORC_DISK_STREAMS_MAX);
-    if (restore == NULL || count == 0)
-        return;
-    restore->service = node->worker[0]->vnodes.service;
-    restore->stream[stream] = (struct restore_stream){.segment = segment, .segments = count};
-    restore->report.segments += count;
-}
+enum restore_pass { RESTORE_LOOK, RESTORE_PIECES, RESTORE_RECORDS };
 
 static struct restore_vnode *vnode_of(
     const struct restore *restore, uint16_t class, uint16_t partition)
@@ -72,15 +62,16 @@ static uint8_t served_by(struct restore *restore, const struct journal_begin *be
     return number;
 }
 
-static void look_begin(
-    struct restore *restore, const struct disk_scan_item *item, const struct journal_head *head)
+static void look_begin(struct restore *restore, const struct recovery_pass *pass)
 {
+    const struct disk_scan_item *item = &pass->item;
+    const struct journal_head *head = item->body;
     const struct journal_begin *begin = (const struct journal_begin *)head;
     struct restore_coming *coming = &vnode_of(restore, head->class, head->partition)->coming;
     if (begin->life >= restore->life)
         restore->life = begin->life + 1;
-    *coming = (struct restore_coming){.stream = restore->at,
-        .segment = restore->position,
+    *coming = (struct restore_coming){.stream = pass->stream->number,
+        .segment = pass->position,
         .base = {.life = begin->life,
             .epoch = begin->epoch,
             .begun = begin->begun,
@@ -92,11 +83,11 @@ static void look_begin(
             .served_by = served_by(restore, begin, item->bytes)}};
 }
 
-static void look_piece(struct restore *restore, const struct journal_head *head)
+static void look_piece(struct restore *restore, uint32_t stream, const struct journal_head *head)
 {
     const struct journal_piece *piece = (const struct journal_piece *)head;
     struct restore_coming *coming = &vnode_of(restore, head->class, head->partition)->coming;
-    if (coming->stream != restore->at || head->number != coming->pieces) {
+    if (coming->stream != stream || head->number != coming->pieces) {
         coming->stream = 0;
         return;
     }
@@ -105,13 +96,13 @@ static void look_piece(struct restore *restore, const struct journal_head *head)
     coming->ended = coming->base.former ? piece->ends != 0 : piece->ends == JOURNAL_ENDS_ALL;
 }
 
-static void look_whole(struct restore *restore, const struct journal_head *head)
+static void look_whole(struct restore *restore, uint32_t stream, const struct journal_head *head)
 {
     struct restore_vnode *vnode = vnode_of(restore, head->class, head->partition);
     struct restore_coming *coming = &vnode->coming;
     const bool whole =
-        coming->stream == restore->at && coming->ended && head->number == coming->base.number;
-    if (whole && look_newer(vnode, coming, restore->at)) {
+        coming->stream == stream && coming->ended && head->number == coming->base.number;
+    if (whole && look_newer(vnode, coming, stream)) {
         vnode->base = coming->base;
         vnode->base.places = head->place - coming->base.place;
         vnode->stream = coming->stream;
@@ -125,7 +116,7 @@ static bool partition_sound(struct restore *restore, uint16_t class, uint16_t pa
 {
     if (restore_index(restore, class, partition) != RESTORE_NONE)
         return true;
-    if (class != 0 && restore->pass == RESTORE_LOOK)
+    if (class != 0)
         return restore_index_add(restore, class, partition);
     restore->report.partition = partition;
     return false;
@@ -151,33 +142,31 @@ static bool record_sound(struct restore *restore, const struct disk_scan_item *i
     return item->kind != JOURNAL_PLACES || places_sound(restore, item);
 }
 
-static void look_record(struct restore *restore, const struct disk_scan_item *item)
+static void look_record(struct restore *restore, const struct recovery_pass *pass)
 {
+    const struct disk_scan_item *item = &pass->item;
+    const uint32_t stream = pass->stream->number;
     const struct journal_head *head = item->body;
     struct restore_vnode *vnode = vnode_of(restore, head->class, head->partition);
     if (item->kind == JOURNAL_BEGIN)
-        look_begin(restore, item, head);
+        look_begin(restore, pass);
     else if (item->kind == JOURNAL_PIECE)
-        look_piece(restore, head);
+        look_piece(restore, stream, head);
     else if (item->kind == JOURNAL_WHOLE)
-        look_whole(restore, head);
-    else if (item->kind == JOURNAL_LEFT && vnode->stream == restore->at &&
+        look_whole(restore, stream, head);
+    else if (item->kind == JOURNAL_LEFT && vnode->stream == stream &&
              vnode->base.epoch <= head->number)
         vnode->stream = 0; /* else it had come back already when the last of it went */
 }
 
-static void look_damage(struct restore *restore, const struct disk_scan_item *item)
+static void look_damage(struct restore *restore, const struct recovery_pass *pass)
 {
-    struct node_restore_report *report = &restore->report;
-    struct restore_stream *stream = &restore->stream[restore->at];
-    if (report->damaged == 0) {
-        report->stream = restore->at;
-        report->segment = item->segment;
-        report->offset = item->offset;
-    }
-    report->damaged += item->count == 0 ? 1 : item->count;
+    const struct disk_scan_item *item = &pass->item;
+    if (restore->report.damaged == 0)
+        restore->report.fault = recovery_fault_here(pass);
+    restore->report.damaged += item->count == 0 ? 1 : item->count;
     if (item->count > 0 && !item->sound)
-        stream->damaged = item->batch + item->count - 1;
+        restore->stream[pass->stream->number].damaged = item->batch + item->count - 1;
 }
 
 /* ---- whose a vnode is ---- */
@@ -215,8 +204,10 @@ static int assign_all(struct node *node)
             continue;
         if (restore->vnode[p].base.served_by == SERVICE_NONE)
             return -TORC_ENOTFOUND;
-        if (!assign(node, p))
+        if (!assign(node, p)) {
+            restore->report.fault = (struct recovery_fault){.stream = restore->vnode[p].stream};
             return -TORC_ENOMEM;
+        }
         struct restore_stream *stream = &restore->stream[restore->vnode[p].stream];
         if (!stream->needed || restore->vnode[p].segment < stream->from)
             stream->from = restore->vnode[p].segment;
@@ -231,41 +222,43 @@ static int assign_all(struct node *node)
  * Does a record that concerns a partition stand behind the beginning of the snapshot that counts,
  * in its stream? Places do not tell: one that left and came back may count from lower ones.
  */
-static bool record_counts(const struct restore *restore, const struct disk_scan_item *item,
-    const struct restore_vnode *vnode)
+static bool record_counts(const struct recovery_pass *pass, const struct restore_vnode *vnode)
 {
-    if (vnode->stream != restore->at || item->batch < vnode->base.batch)
+    const struct disk_scan_item *item = &pass->item;
+    if (vnode->stream != pass->stream->number || item->batch < vnode->base.batch)
         return false;
     return item->batch > vnode->base.batch || item->offset > vnode->base.offset;
 }
 
 /* Who has fewer records than it had then lost some; who has as many did not. */
-static void replay_places(struct node *node, const struct disk_scan_item *item)
+static void replay_places(struct node *node, const struct recovery_pass *pass)
 {
+    const struct disk_scan_item *item = &pass->item;
     const struct restore *restore = node->restore;
     const struct journal_head *head = item->body;
     const struct journal_place *place = (const struct journal_place *)(head + 1);
     for (uint64_t i = 0; i < head->number; i++, place++) {
         const struct restore_vnode *vnode = vnode_of(restore, place->class, place->partition);
-        if (record_counts(restore, item, vnode))
+        if (record_counts(pass, vnode))
             vnode_restore_place(
                 &node->worker[vnode->worker]->vnodes, vnode->slot, place->place, item->batch);
     }
 }
 
-static int replay(struct node *node, const struct disk_scan_item *item)
+static int replay(struct node *node, const struct recovery_pass *pass, enum restore_pass which)
 {
+    const struct disk_scan_item *item = &pass->item;
     const struct restore *restore = node->restore;
     const struct journal_head *head = item->body;
     const struct restore_vnode *vnode = vnode_of(restore, head->class, head->partition);
-    if (item->kind == JOURNAL_PLACES && restore->pass == RESTORE_RECORDS)
-        replay_places(node, item);
+    if (item->kind == JOURNAL_PLACES && which == RESTORE_RECORDS)
+        replay_places(node, pass);
     if (item->kind == JOURNAL_PLACES ||
         item->kind == JOURNAL_LEFT || /* said by a slot that it had before */
-        !record_counts(restore, item, vnode))
+        !record_counts(pass, vnode))
         return 0;
     struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
-    if (restore->pass == RESTORE_PIECES) {
+    if (which == RESTORE_PIECES) {
         const bool of_it =
             item->kind == JOURNAL_PIECE && head->place - vnode->base.place < vnode->base.places;
         if (!of_it)
@@ -280,125 +273,49 @@ static int replay(struct node *node, const struct disk_scan_item *item)
 
 /* ---- passes ---- */
 
-static void pass_stream(struct node *node)
+/* Reads a stream from a segment on. */
+static int read_stream(
+    struct node *node, const struct recovery_stream *stream, uint32_t from, enum restore_pass which)
 {
     struct restore *restore = node->restore;
-    while (restore->at < TORC_DISK_STREAMS_MAX) {
-        const struct restore_stream *stream = &restore->stream[restore->at];
-        if (stream->segments > 0 && (restore->pass == RESTORE_LOOK || stream->needed))
-            break;
-        restore->at++;
-    }
-    if (restore->at == TORC_DISK_STREAMS_MAX)
-        return;
-    restore->position = restore->pass == RESTORE_LOOK ? 0 : restore->stream[restore->at].from;
-    disk_scan_begin(&restore->scan, &node->disk, restore->at);
-    restore->scan.salvages = true; /* places tell what is missing */
-}
-
-static void pieces_end(struct node *node)
-{
-    const struct restore *restore = node->restore;
-    for (uint32_t p = 0; p < restore->partitions + restore->others; p++) {
-        const struct restore_vnode *vnode = &restore->vnode[p];
-        if (vnode->worker != RESTORE_NOWHERE)
-            vnode_restore_entries(&node->worker[vnode->worker]->vnodes, vnode->slot);
-    }
-}
-
-static int pass_next(struct node *node)
-{
-    struct restore *restore = node->restore;
+    struct recovery_pass pass;
     int error = 0;
-    while (restore->at == TORC_DISK_STREAMS_MAX && restore->pass != RESTORE_READY && error == 0) {
-        if (restore->pass == RESTORE_LOOK)
-            error = assign_all(node);
-        else if (restore->pass == RESTORE_PIECES)
-            pieces_end(node);
-        restore->pass++;
-        restore->at = TORC_DISK_STREAM_WORKER;
-        if (restore->pass != RESTORE_READY)
-            pass_stream(node);
+    recovery_begin(&pass, stream, from, stream->segments);
+    pass.scan.salvages = true; /* places tell what is missing */
+    while (error == 0 && recovery_next(&pass)) {
+        if (pass.item.what == DISK_SCAN_DAMAGED && which == RESTORE_LOOK)
+            look_damage(restore, &pass);
+        else if (pass.item.what != DISK_SCAN_RECORD)
+            continue;
+        else if (!record_sound(restore, &pass.item))
+            error = -TORC_EINVAL;
+        else if (which == RESTORE_LOOK)
+            look_record(restore, &pass);
+        else
+            error = replay(node, &pass, which);
+    }
+    if (which == RESTORE_LOOK) {
+        struct restore_stream *found = &restore->stream[stream->number];
+        found->torn = pass.scan.torn || pass.scan.cut;
+        found->next_batch = disk_scan_next_batch(&pass.scan);
+        found->next_segment = disk_scan_next_segment(&pass.scan);
+        restore->report.segments += stream->segments;
+        restore->report.batches += pass.scan.batches;
+        restore->report.torn += found->torn;
+    }
+    return recovery_end(&pass, error, &restore->report.fault);
+}
+
+static int read_streams(
+    struct node *node, const struct recovery_stream *stream, enum restore_pass which)
+{
+    int error = 0;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++) {
+        const struct restore_stream *found = &node->restore->stream[i];
+        if (which == RESTORE_LOOK ? stream[i].segments > 0 : found->needed)
+            error = read_stream(node, &stream[i], found->from, which);
     }
     return error;
-}
-
-/* A stream was read to its end. */
-static int pass_stream_end(struct node *node)
-{
-    struct restore *restore = node->restore;
-    struct restore_stream *stream = &restore->stream[restore->at];
-    if (restore->pass == RESTORE_LOOK) {
-        stream->torn = restore->scan.torn || restore->scan.cut;
-        stream->next_batch = disk_scan_next_batch(&restore->scan);
-        stream->next_segment = disk_scan_next_segment(&restore->scan);
-        restore->report.batches += restore->scan.batches;
-        restore->report.torn += stream->torn;
-    }
-    restore->at++;
-    pass_stream(node);
-    return pass_next(node);
-}
-
-const struct torc_disk_segment *node_restore_wanted(struct node *node, uint32_t *stream)
-{
-    struct restore *restore = node->restore;
-    if (restore == NULL)
-        return NULL;
-    if (restore->at == 0) {
-        restore->at = TORC_DISK_STREAM_WORKER;
-        pass_stream(node);
-        (void)pass_next(node);
-    }
-    if (restore->pass == RESTORE_READY)
-        return NULL;
-    *stream = restore->at;
-    return &restore->stream[restore->at].segment[restore->position];
-}
-
-static int feed_items(struct node *node)
-{
-    struct restore *restore = node->restore;
-    struct disk_scan_item item;
-    enum disk_scan_what what;
-    while ((what = disk_scan_next(&restore->scan, &item)) != DISK_SCAN_END) {
-        int error = 0;
-        if (what == DISK_SCAN_RECORD && !record_sound(restore, &item))
-            error = -TORC_EINVAL;
-        else if (what == DISK_SCAN_RECORD && restore->pass == RESTORE_LOOK)
-            look_record(restore, &item);
-        else if (what == DISK_SCAN_RECORD)
-            error = replay(node, &item);
-        else if (what == DISK_SCAN_DAMAGED && restore->pass == RESTORE_LOOK)
-            look_damage(restore, &item);
-        if (error != 0) {
-            restore->report.stream = restore->at;
-            restore->report.segment = item.segment;
-            restore->report.offset = item.offset;
-            return error;
-        }
-    }
-    return 0;
-}
-
-int node_restore_feed(struct node *node, const void *data, uint64_t bytes)
-{
-    struct restore *restore = node->restore;
-    const struct restore_stream *stream = &restore->stream[restore->at];
-    const struct torc_disk_segment *segment = &stream->segment[restore->position];
-    const uint64_t next_first =
-        restore->position + 1 < stream->segments ? segment[1].first_batch : 0;
-    const enum disk_head head = disk_scan_feed(&restore->scan, segment, data, bytes, next_first);
-    if (head > DISK_HEAD_DAMAGED) {
-        restore->report.head = head;
-        restore->report.stream = restore->at;
-        restore->report.segment = segment->segment;
-        return -TORC_ECONFIG;
-    }
-    const int error = feed_items(node);
-    if (error != 0)
-        return error;
-    return ++restore->position < stream->segments ? 0 : pass_stream_end(node);
 }
 
 /* ---- the end ---- */
@@ -454,9 +371,8 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
 }
 
 /* A worker that there is no more. */
-static void end_stream(struct restore *restore, uint32_t number)
+static void end_stream(struct restore *restore, const struct recovery_stream *stream)
 {
-    const struct restore_stream *stream = &restore->stream[number];
     for (uint32_t i = 0; i < stream->segments; i++) {
         const uint64_t segment = stream->segment[i].segment;
         struct restore_former *run = &restore->former[restore->formers];
@@ -465,7 +381,8 @@ static void end_stream(struct restore *restore, uint32_t number)
         else if (restore->formers == RESTORE_FORMER_MAX)
             return;
         else
-            restore->former[restore->formers++] = (struct restore_former){number, segment, segment};
+            restore->former[restore->formers++] =
+                (struct restore_former){stream->number, segment, segment};
     }
 }
 
@@ -494,18 +411,18 @@ uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
     return 1;
 }
 
-void node_restore_end(struct node *node)
+/* Hands what was found to the journals, and to control. */
+static void end_all(struct node *node, const struct recovery_stream *stream)
 {
     struct restore *restore = node->restore;
-    if (restore == NULL)
-        return;
     for (uint32_t i = 0; i < node->shared.workers; i++) {
         struct vnode_disk *disk = node->worker[i]->vnodes.disk;
-        const struct restore_stream *stream = &restore->stream[TORC_DISK_STREAM_WORKER + i];
+        const struct recovery_stream *own = &stream[TORC_DISK_STREAM_WORKER + i];
+        const struct restore_stream *found = &restore->stream[TORC_DISK_STREAM_WORKER + i];
         disk->journal->life = restore->life;
-        if (stream->segments > 0)
-            journal_begin(disk->journal, stream->next_batch, stream->next_segment, stream->segment,
-                stream->segments);
+        if (own->segments > 0)
+            journal_begin(
+                disk->journal, found->next_batch, found->next_segment, own->segment, own->segments);
         restore->report.entries += disk->restored;
         node->worker[i]->side->counters.disk_restored = disk->restored;
     }
@@ -522,8 +439,31 @@ void node_restore_end(struct node *node)
         node->shared.worker[i].elsewhere = node->worker[i]->vnodes.disk->journal->elsewhere;
     for (uint32_t i = TORC_DISK_STREAM_WORKER + node->shared.workers; i < TORC_DISK_STREAMS_MAX;
          i++)
-        end_stream(restore, i);
+        end_stream(restore, &stream[i]);
     node->worker[0]->side->counters.disk_damaged = restore->report.damaged;
+}
+
+int node_restore(struct node *node, const struct recovery_stream *stream)
+{
+    struct restore *restore = node->restore;
+    if (restore == NULL)
+        return 0;
+    restore->service = node->worker[0]->vnodes.service;
+    int error = read_streams(node, stream, RESTORE_LOOK);
+    if (error == 0)
+        error = assign_all(node);
+    if (error == 0)
+        error = read_streams(node, stream, RESTORE_PIECES);
+    for (uint32_t p = 0; p < restore->partitions + restore->others && error == 0; p++) {
+        const struct restore_vnode *vnode = &restore->vnode[p];
+        if (vnode->worker != RESTORE_NOWHERE)
+            vnode_restore_entries(&node->worker[vnode->worker]->vnodes, vnode->slot);
+    }
+    if (error == 0)
+        error = read_streams(node, stream, RESTORE_RECORDS);
+    if (error == 0)
+        end_all(node, stream);
+    return error;
 }
 
 const struct node_restore_report *node_restore_report(const struct node *node)

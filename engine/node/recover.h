@@ -7,13 +7,10 @@
 
 #include "engine/node/node.h"
 #include "engine/replication/vnode_journal.h"
-#include "engine/storage/scan.h"
 
 #define RESTORE_NOWHERE    UINT16_MAX
 #define RESTORE_FORMER_MAX 256u
 #define RESTORE_REMOVE_NS  10000000u /* between two segments: others wait for the disk, too */
-
-enum restore_pass { RESTORE_LOOK = 0, RESTORE_PIECES, RESTORE_RECORDS, RESTORE_READY };
 
 /* A snapshot whose end was not seen yet. */
 struct restore_coming {
@@ -35,8 +32,6 @@ struct restore_vnode {
 };
 
 struct restore_stream {
-    const struct torc_disk_segment *segment;
-    uint32_t segments;
     uint32_t from;    /* the first that is needed after LOOK */
     bool needed;      /* at all */
     bool torn;        /* its end was cut */
@@ -46,7 +41,6 @@ struct restore_stream {
 
 struct restore {
     struct node_restore_report report;
-    struct disk_scan scan;
     struct restore_stream stream[TORC_DISK_STREAMS_MAX];
     const struct torc_service *service; /* of any worker: all have the same ones */
     /* [places] Those of class 0 by partition, then those of other classes as they were found:
@@ -70,9 +64,6 @@ struct restore {
     } former[RESTORE_FORMER_MAX]; /* what finds no room goes after the next start */
     uint32_t formers, removed;    /* runs; those that are gone */
     uint64_t remove_ns;           /* not before */
-    enum restore_pass pass;
-    uint32_t at;       /* the stream that is read; 0: not begun */
-    uint32_t position; /* the segment of it */
 };
 
 /* A request to remove one of them, if that is due; for worker 0. Returns how many: 0 or 1. */

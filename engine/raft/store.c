@@ -40,8 +40,7 @@ struct raft_store *raft_store_create(struct arena *arena, const struct raft_stor
         return NULL;
     *store = (struct raft_store){.config = *config, .writer = disk, .segment = segment};
     store->config.segment_bytes = (uint32_t)writer.segment_bytes;
-    store->recovery.truncate = truncate;
-    store->recovery.pass = STORE_READY;
+    store->truncate = truncate;
     for (uint32_t i = 0; i < RAFT_STORE_PERSISTS_MAX; i++)
         store->jobs[i].records = records + (size_t)i * STORE_JOB_BYTES;
     return store;
@@ -93,7 +92,6 @@ void raft_store_persist(
     struct raft_store *store, const struct raft *raft, const struct raft_persist *persist)
 {
     TORC_ASSERT(persist->token > store->persisted);
-    TORC_ASSERT(store->recovery.pass == STORE_READY);
     TORC_ASSERT(store->job_count < RAFT_STORE_PERSISTS_MAX);
     struct store_job *job = store_job(store, store->job_count);
     job_begin(job, persist);
@@ -256,7 +254,6 @@ void raft_store_confirm(struct raft_store *store)
 
 void raft_store_doubt(struct raft_store *store)
 {
-    TORC_ASSERT(store->recovery.pass == STORE_READY);
     store->proven = disk_writer_batch(store->writer);
     store->first_synced = 0;
     raft_store_confirm(store);

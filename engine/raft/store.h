@@ -4,9 +4,7 @@
  * restores a raft from them. Sans-I/O: the owner moves requests to a disk driver and completions
  * back (include/torc/disk.h).
  *
- *   at start   raft_create, raft_store_create; the driver lists the stream's segments
- *              raft_store_recover; while raft_store_wanted: read it, raft_store_feed
- *              raft_store_recovered; then raft_start
+ *   at start   raft_create, raft_store_create, raft_store_recover, raft_start
  *   then       update.persist -> raft_store_persist -> raft_store_requests -> driver ...
  *              driver -> raft_store_complete; raft_store_persisted rises -> RAFT_EVENT_PERSISTED
  *              raft_store_state is DEAD -> RAFT_EVENT_STORAGE_LOST
@@ -21,7 +19,7 @@
 #define RAFT_STORE_H
 
 #include "engine/raft/raft.h"
-#include "engine/storage/scan.h"
+#include "engine/storage/recovery.h"
 #include "engine/storage/writer.h"
 
 #define RAFT_STORE_SEGMENT_BYTES 1048576u
@@ -45,40 +43,24 @@ struct raft_store_report {
     uint64_t snapshot_index;             /* 0: none */
     uint64_t term;
     uint32_t vote;
-    bool empty;               /* nothing was ever written, or all of it is gone */
-    bool torn;                /* the end was cut: what nobody was told of */
-    uint64_t damaged;         /* batches */
-    enum disk_head head;      /* of the segment that was refused; else FINE */
-    uint64_t segment, offset; /* of the first damage, or of what was refused */
+    bool empty;       /* nothing was ever written, or all of it is gone */
+    bool torn;        /* the end was cut: what nobody was told of */
+    uint64_t damaged; /* batches */
+    struct recovery_fault fault;
 };
 
 /*
- * Begins recovery into a raft that was just created, from the segments that the driver lists, in
- * their order. `scratch` holds a snapshot, while recovery lasts. 0, or -TORC_ENOMEM: more than
- * RAFT_STORE_SEGMENTS_MAX segments.
+ * Reads the stream into a raft that was just created. `scratch` holds a snapshot meanwhile. From
+ * then on the store writes behind what is there. Returns 0 or, with raft_store_report saying where:
+ *   -TORC_ECONFIG  a segment is another cluster's, node's, disk's, stream's or version's
+ *   -TORC_EIO      damage: not all that this member promised is known any more, so it must not vote
+ *   -TORC_EINVAL   a record that this code did not write
+ *   -TORC_ENOMEM   scratch or the raft is too small, or there are over RAFT_STORE_SEGMENTS_MAX
+ * segments
  */
 int raft_store_recover(struct raft_store *store, struct raft *raft,
-    const struct torc_disk_segment *segments, uint32_t count, void *scratch, uint64_t bytes);
+    const struct recovery_stream *stream, void *scratch, uint64_t scratch_bytes);
 
-/* The segment to read and feed next, most of them more than once; NULL: that was all. */
-const struct torc_disk_segment *raft_store_wanted(const struct raft_store *store);
-
-/*
- * The bytes of the wanted segment, 8-aligned; its file may be shorter than it was listed.
- *   0
- *   -TORC_ECONFIG  it is another cluster's, node's, disk's, stream's or version's: report.head
- *   -TORC_EIO      damaged: what this member promised is not all known any more. It must not vote
- *                  or lead with what is left; report says where.
- *   -TORC_EINVAL   what this code did not write
- *   -TORC_ENOMEM   scratch or the raft's own room is too small
- * After an error recovery is over.
- */
-int raft_store_feed(struct raft_store *store, const void *data, uint64_t bytes);
-
-/* After the last one was fed: from now on the store writes behind what is there. */
-void raft_store_recovered(struct raft_store *store);
-
-/* Any time from the first feed on. */
 const struct raft_store_report *raft_store_report(const struct raft_store *store);
 
 /* ---- writing ---- */

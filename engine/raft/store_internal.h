@@ -33,9 +33,8 @@ struct store_job {
 };
 
 struct store_segment {
-    struct torc_disk_segment listed; /* recovery */
-    uint64_t first_record;           /* recovery: counted from the stream's beginning */
-    uint64_t last_index;             /* highest index of an entry in it */
+    struct torc_disk_segment listed;
+    uint64_t last_index; /* highest index of an entry in it */
 };
 
 /* A batch, until it is synced. */
@@ -44,38 +43,10 @@ struct store_batch {
     uint64_t last_index;
 };
 
-/* A snapshot in the stream. */
-struct store_image {
-    struct raft_store_snapshot head;
-    uint64_t bytes;      /* so many came */
-    uint64_t record;     /* its first piece, or its SNAPSHOT if it has none */
-    uint32_t segment;    /* position in the table of where that is */
-    uint32_t in_segment; /* of its SNAPSHOT */
-};
-
+/* A truncation that recovery has found. */
 struct store_truncate {
-    uint64_t record, from;
-};
-
-enum store_pass { STORE_FIRST, STORE_LOOK, STORE_IMAGE, STORE_REPLAY, STORE_READY };
-
-struct store_recovery {
-    struct raft *raft;
-    enum store_pass pass;
-    uint32_t position; /* in the table: wanted */
-    uint32_t from;     /* the first that is needed */
-    uint64_t first;    /* as the newest state says */
-    bool known;        /* a state was read */
-    bool pruned;       /* the stream's first segments were removed */
-    bool gap;          /* there was damage: what follows may lack its beginning */
-    uint64_t records;  /* so far in this pass */
-    struct disk_scan scan;
-    uint64_t next_batch, next_segment;
-    struct store_image coming, newest; /* newest.head.index 0: none */
-    struct store_truncate *truncate;   /* STORE_TRUNCATES_MAX; rising in record and in from */
-    uint32_t truncates, truncate_next;
-    uint8_t *scratch;
-    uint64_t scratch_bytes;
+    uint64_t place; /* recovery_place */
+    uint64_t from;
 };
 
 struct raft_store {
@@ -96,7 +67,7 @@ struct raft_store {
     uint64_t first_synced; /* and as the disk does */
     uint64_t proven;       /* from this batch on what is synced is in every copy there is */
     bool vouch;            /* a state is to be written, whoever asks for it */
-    struct store_recovery recovery;
+    struct store_truncate *truncate; /* [STORE_TRUNCATES_MAX] for recovery */
     struct raft_store_report report;
 };
 

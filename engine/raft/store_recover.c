@@ -19,32 +19,29 @@
 #include "engine/base/mutant.h"
 #include "engine/raft/store_internal.h"
 
-int raft_store_recover(struct raft_store *store, struct raft *raft,
-    const struct torc_disk_segment *segments, uint32_t count, void *scratch, uint64_t bytes)
-{
-    struct store_recovery *recovery = &store->recovery;
-    struct store_truncate *truncate = recovery->truncate;
-    if (count > RAFT_STORE_SEGMENTS_MAX)
-        return -TORC_ENOMEM;
-    TORC_ASSERT(store->segments == 0 && store->job_count == 0);
-    *recovery = (struct store_recovery){
-        .raft = raft, .truncate = truncate, .scratch = scratch, .scratch_bytes = bytes};
-    for (uint32_t i = 0; i < count; i++)
-        store->segment[i] = (struct store_segment){.listed = segments[i]};
-    store->segments = count;
-    recovery->position = count > 0 ? count - 1 : 0;
-    store->report = (struct raft_store_report){.segments = count, .empty = true};
-    disk_scan_begin(&recovery->scan, &store->config.identity, TORC_DISK_STREAM_RAFT);
-    return 0;
-}
+/* A snapshot in the stream. */
+struct store_image {
+    struct raft_store_snapshot head;
+    uint64_t bytes;      /* so many came */
+    uint64_t place;      /* of its first piece, or of its SNAPSHOT if it has none */
+    uint32_t segment;    /* position of that */
+    uint32_t in_segment; /* of its SNAPSHOT */
+};
 
-const struct torc_disk_segment *raft_store_wanted(const struct raft_store *store)
-{
-    const struct store_recovery *recovery = &store->recovery;
-    if (recovery->pass == STORE_READY || recovery->position >= store->segments)
-        return NULL;
-    return &store->segment[recovery->position].listed;
-}
+struct store_recovery {
+    struct raft_store *store;
+    struct raft *raft;
+    const struct recovery_stream *stream;
+    struct recovery_pass pass;
+    uint32_t from;                     /* the first segment that is needed */
+    uint64_t first;                    /* the first such batch, as the newest state says */
+    bool known;                        /* a state was read */
+    bool gap;                          /* there was damage: what follows may lack its beginning */
+    struct store_image coming, newest; /* newest.head.index 0: none */
+    struct store_truncate *truncate;   /* rising in place and in from */
+    uint32_t truncates, truncate_next;
+    uint8_t *scratch;
+};
 
 /* ---- FIRST ---- */
 
@@ -70,15 +67,15 @@ static int first_record(struct store_recovery *recovery, const struct disk_scan_
 
 /* ---- LOOK ---- */
 
-static int look_state(struct raft_store *store, const struct disk_scan_item *item)
+static int look_state(struct store_recovery *recovery, const struct disk_scan_item *item)
 {
     struct raft_store_state state;
     const int error = state_read(item, &state);
     if (error != 0)
         return error;
-    store->report.term = state.term;
-    store->report.vote = state.vote;
-    store->recovery.known = true;
+    recovery->store->report.term = state.term;
+    recovery->store->report.vote = state.vote;
+    recovery->known = true;
     return 0;
 }
 
@@ -95,7 +92,7 @@ static int look_truncate(struct store_recovery *recovery, const struct disk_scan
     if (recovery->truncates == STORE_TRUNCATES_MAX)
         return -TORC_ENOMEM;
     recovery->truncate[recovery->truncates++] =
-        (struct store_truncate){.record = recovery->records, .from = truncate.from};
+        (struct store_truncate){.place = recovery_place(&recovery->pass), .from = truncate.from};
     return 0;
 }
 
@@ -114,7 +111,8 @@ static bool piece_read(const struct disk_scan_item *item, struct raft_store_piec
  */
 static int look_headless(struct store_recovery *recovery)
 {
-    const bool lacks = recovery->gap || (recovery->pruned && recovery->newest.head.index == 0);
+    const bool pruned = recovery->stream->segment[recovery->from].first_batch > 1;
+    const bool lacks = recovery->gap || (pruned && recovery->newest.head.index == 0);
     recovery->coming = (struct store_image){0};
     return lacks ? 0 : -TORC_EINVAL;
 }
@@ -127,8 +125,9 @@ static int look_piece(struct store_recovery *recovery, const struct disk_scan_it
     if (!piece_read(item, &piece))
         return -TORC_EINVAL;
     if (piece.offset == 0)
-        *coming = (struct store_image){
-            .head = piece.image, .record = recovery->records, .segment = recovery->position};
+        *coming = (struct store_image){.head = piece.image,
+            .place = recovery_place(&recovery->pass),
+            .segment = recovery->pass.position};
     else if (memcmp(&coming->head, &piece.image, sizeof coming->head) != 0 ||
              coming->bytes != piece.offset)
         return look_headless(recovery);
@@ -144,13 +143,14 @@ static int look_snapshot(struct store_recovery *recovery, const struct disk_scan
         return -TORC_EINVAL;
     memcpy(&head, item->body, sizeof head);
     if (head.bytes == 0)
-        *coming = (struct store_image){
-            .head = head, .record = recovery->records, .segment = recovery->position};
+        *coming = (struct store_image){.head = head,
+            .place = recovery_place(&recovery->pass),
+            .segment = recovery->pass.position};
     if (head.index == 0 || head.reserved != 0)
         return -TORC_EINVAL;
     if (memcmp(&coming->head, &head, sizeof head) != 0 || coming->bytes != head.bytes)
         return look_headless(recovery);
-    coming->in_segment = recovery->position;
+    coming->in_segment = recovery->pass.position;
     recovery->newest = *coming;
     return 0;
 }
@@ -169,9 +169,9 @@ static bool entry_read(const struct disk_scan_item *item, struct raft_entry *ent
     return (head.flags | head.reserved | head.reserved_too) == 0;
 }
 
-static int look_entry(struct raft_store *store, const struct disk_scan_item *item)
+static int look_entry(struct store_recovery *recovery, const struct disk_scan_item *item)
 {
-    struct store_segment *segment = &store->segment[store->recovery.position];
+    struct store_segment *segment = &recovery->store->segment[recovery->pass.position];
     struct raft_entry entry;
     if (!entry_read(item, &entry))
         return -TORC_EINVAL;
@@ -180,12 +180,11 @@ static int look_entry(struct raft_store *store, const struct disk_scan_item *ite
     return 0;
 }
 
-static int look_record(struct raft_store *store, const struct disk_scan_item *item)
+static int look_record(struct store_recovery *recovery, const struct disk_scan_item *item)
 {
-    struct store_recovery *recovery = &store->recovery;
     switch (item->kind) {
     case RAFT_STORE_STATE:
-        return look_state(store, item);
+        return look_state(recovery, item);
     case RAFT_STORE_TRUNCATE:
         return look_truncate(recovery, item);
     case RAFT_STORE_PIECE:
@@ -193,20 +192,10 @@ static int look_record(struct raft_store *store, const struct disk_scan_item *it
     case RAFT_STORE_SNAPSHOT:
         return look_snapshot(recovery, item);
     case RAFT_STORE_ENTRY:
-        return look_entry(store, item);
+        return look_entry(recovery, item);
     default:
         return -TORC_EINVAL;
     }
-}
-
-static void look_damage(struct raft_store *store, const struct disk_scan_item *item)
-{
-    struct raft_store_report *report = &store->report;
-    if (report->damaged == 0) {
-        report->segment = item->segment;
-        report->offset = item->offset;
-    }
-    report->damaged += item->count;
 }
 
 /* ---- IMAGE ---- */
@@ -215,21 +204,12 @@ static int image_record(struct store_recovery *recovery, const struct disk_scan_
 {
     const struct store_image *newest = &recovery->newest;
     struct raft_store_piece piece;
-    if (item->kind != RAFT_STORE_PIECE || recovery->records < newest->record ||
+    if (item->kind != RAFT_STORE_PIECE || recovery_place(&recovery->pass) < newest->place ||
         !piece_read(item, &piece) || memcmp(&piece.image, &newest->head, sizeof piece.image) != 0)
         return 0;
     memcpy(recovery->scratch + piece.offset, (const uint8_t *)item->body + sizeof piece,
         item->bytes - sizeof piece);
     return 0;
-}
-
-static int image_restore(struct raft_store *store)
-{
-    const struct raft_store_snapshot *head = &store->recovery.newest.head;
-    const struct raft_image image = {
-        .index = head->index, .term = head->term, .bytes = head->bytes, .crc = head->crc};
-    store->report.snapshot_index = image.index;
-    return raft_restore_snapshot(store->recovery.raft, &image, store->recovery.scratch);
 }
 
 /* ---- REPLAY ---- */
@@ -238,197 +218,139 @@ static int image_restore(struct raft_store *store)
 static bool replay_truncated(struct store_recovery *recovery, uint64_t index)
 {
     while (recovery->truncate_next < recovery->truncates &&
-           recovery->truncate[recovery->truncate_next].record < recovery->records)
+           recovery->truncate[recovery->truncate_next].place < recovery_place(&recovery->pass))
         recovery->truncate_next++;
     return recovery->truncate_next < recovery->truncates &&
            recovery->truncate[recovery->truncate_next].from <= index;
 }
 
-static int replay_record(struct raft_store *store, const struct disk_scan_item *item)
+static int replay_record(struct store_recovery *recovery, const struct disk_scan_item *item)
 {
-    struct store_recovery *recovery = &store->recovery;
     struct raft_entry entry;
     if (item->kind != RAFT_STORE_ENTRY || !entry_read(item, &entry))
         return 0;
     if (entry.index <= recovery->newest.head.index ||
         (replay_truncated(recovery, entry.index) && !MUTANT(store_replaced_restored)))
         return 0;
-    store->report.entries++;
+    recovery->store->report.entries++;
     return raft_restore_entry(recovery->raft, &entry);
 }
 
 /* ---- passes ---- */
 
-static int pass_record(struct raft_store *store, const struct disk_scan_item *item)
+typedef int store_handler(struct store_recovery *recovery, const struct disk_scan_item *item);
+
+/* Gives the records of some segments to `handle`. */
+static int store_pass(
+    struct store_recovery *recovery, uint32_t from, uint32_t to, store_handler *handle)
 {
-    switch (store->recovery.pass) {
-    case STORE_FIRST:
-        return first_record(&store->recovery, item);
-    case STORE_LOOK:
-        return look_record(store, item);
-    case STORE_IMAGE:
-        return image_record(&store->recovery, item);
-    default:
-        return replay_record(store, item);
+    struct raft_store_report *report = &recovery->store->report;
+    const struct disk_scan_item *item = &recovery->pass.item;
+    int error = 0;
+    recovery_begin(&recovery->pass, recovery->stream, from, to);
+    while (error == 0 && recovery_next(&recovery->pass)) {
+        if (item->what == DISK_SCAN_RECORD)
+            error = handle(recovery, item);
+        /* A damaged head loses no batch, since the file's name says the same. */
+        if (item->what != DISK_SCAN_DAMAGED || item->count == 0)
+            continue;
+        recovery->gap = true;
+        if (handle == first_record || item->batch + item->count <= recovery->first)
+            continue;
+        if (handle != look_record)
+            error = -TORC_EIO; /* it was whole in the pass before */
+        if (report->damaged == 0)
+            report->fault = recovery_fault_here(&recovery->pass);
+        report->damaged += item->count;
     }
-}
-
-/* True if the damage hit a batch that is needed. A damaged head loses nothing, since the file's
- * name says the same. */
-static bool is_needed(struct store_recovery *recovery, const struct disk_scan_item *item)
-{
-    recovery->gap |= item->count > 0;
-    return item->count > 0 && item->batch + item->count > recovery->first;
-}
-
-static int pass_items(struct raft_store *store)
-{
-    struct store_recovery *recovery = &store->recovery;
-    struct disk_scan_item item;
-    enum disk_scan_what what;
-    while ((what = disk_scan_next(&recovery->scan, &item)) != DISK_SCAN_END) {
-        if (what == DISK_SCAN_RECORD) {
-            const int error = pass_record(store, &item);
-            if (error != 0) {
-                store->report.segment = item.segment;
-                store->report.offset = item.offset;
-                return error;
-            }
-            recovery->records++;
-        } else if (what == DISK_SCAN_DAMAGED && is_needed(recovery, &item)) {
-            if (recovery->pass > STORE_LOOK)
-                return -TORC_EIO; /* it was whole in the pass before */
-            if (recovery->pass == STORE_LOOK)
-                look_damage(store, &item);
-        }
-    }
-    return 0;
-}
-
-static void pass_begin(struct raft_store *store, enum store_pass pass, uint32_t position)
-{
-    struct store_recovery *recovery = &store->recovery;
-    recovery->pass = pass;
-    recovery->position = position;
-    recovery->records = position < store->segments ? store->segment[position].first_record : 0;
-    disk_scan_begin(&recovery->scan, &store->config.identity, TORC_DISK_STREAM_RAFT);
-}
-
-static int begin_replay(struct raft_store *store)
-{
-    const struct store_recovery *recovery = &store->recovery;
-    const struct raft_store_report *report = &store->report;
-    pass_begin(store, STORE_REPLAY, recovery->from);
-    return recovery->known ? raft_restore_state(recovery->raft, report->term, report->vote) : 0;
-}
-
-/* True if the beginning of the log is missing, and the log did not remove it itself. */
-static bool look_beginning_lost(const struct raft_store *store)
-{
-    const struct store_recovery *recovery = &store->recovery;
-    const uint64_t there = store->segment[recovery->from].listed.first_batch;
-    const uint64_t needed = recovery->first == 0 ? 1 : recovery->first;
-    return there > needed && !MUTANT(store_beginning_unmissed);
-}
-
-static int look_end(struct raft_store *store)
-{
-    struct store_recovery *recovery = &store->recovery;
-    struct raft_store_report *report = &store->report;
-    report->batches = recovery->scan.batches;
-    report->torn = recovery->scan.torn;
-    report->empty = report->batches == 0;
-    recovery->next_batch = disk_scan_next_batch(&recovery->scan);
-    recovery->next_segment = disk_scan_next_segment(&recovery->scan);
-    if (report->damaged == 0 && look_beginning_lost(store)) {
-        report->damaged = 1;
-        report->segment = store->segment[recovery->from].listed.segment;
-    }
-    if (report->damaged != 0)
-        return -TORC_EIO;
-    if (recovery->newest.head.index == 0)
-        return begin_replay(store);
-    if (recovery->newest.head.bytes > recovery->scratch_bytes)
-        return -TORC_ENOMEM;
-    pass_begin(store, STORE_IMAGE, recovery->newest.segment);
-    return 0;
+    return recovery_end(&recovery->pass, error, &report->fault);
 }
 
 /* FIRST reads from the newest segment back to one with a state. If none has one, all count. */
-static void first_go_on(struct raft_store *store)
+static int store_find_first(struct store_recovery *recovery)
 {
-    struct store_recovery *recovery = &store->recovery;
-    if (!recovery->known && recovery->position > 0) {
-        pass_begin(store, STORE_FIRST, recovery->position - 1);
-        return;
-    }
-    while (recovery->from + 1 < store->segments &&
-           store->segment[recovery->from + 1].listed.first_batch <= recovery->first)
+    const struct recovery_stream *stream = recovery->stream;
+    int error = 0;
+    for (uint32_t end = stream->segments; end > 0 && error == 0 && !recovery->known; end--)
+        error = store_pass(recovery, end - 1, end, first_record);
+    while (recovery->from + 1 < stream->segments &&
+           stream->segment[recovery->from + 1].first_batch <= recovery->first)
         recovery->from++;
     recovery->known = false;
-    recovery->pruned = store->segment[recovery->from].listed.first_batch > 1;
-    pass_begin(store, STORE_LOOK, recovery->from);
-}
-
-/* The segment was read to its end. */
-static int pass_go_on(struct raft_store *store)
-{
-    struct store_recovery *recovery = &store->recovery;
-    if (recovery->pass == STORE_FIRST) {
-        first_go_on(store);
-        return 0;
-    }
-    const uint32_t last =
-        recovery->pass == STORE_IMAGE ? recovery->newest.in_segment + 1 : store->segments;
-    if (++recovery->position < last) {
-        if (recovery->pass == STORE_LOOK)
-            store->segment[recovery->position].first_record = recovery->records;
-        return 0;
-    }
-    if (recovery->pass == STORE_LOOK)
-        return look_end(store);
-    if (recovery->pass == STORE_REPLAY)
-        return 0;
-    const int error = image_restore(store);
-    return error != 0 ? error : begin_replay(store);
-}
-
-static int store_feed(struct raft_store *store, const void *data, uint64_t bytes)
-{
-    struct store_recovery *recovery = &store->recovery;
-    const struct store_segment *segment = &store->segment[recovery->position];
-    const uint64_t next_first = recovery->position + 1 < store->segments
-                                    ? store->segment[recovery->position + 1].listed.first_batch
-                                    : 0;
-    const enum disk_head head =
-        disk_scan_feed(&recovery->scan, &segment->listed, data, bytes, next_first);
-    if (head > DISK_HEAD_DAMAGED) {
-        store->report.head = head;
-        store->report.segment = segment->listed.segment;
-        return -TORC_ECONFIG;
-    }
-    const int error = pass_items(store);
-    return error != 0 ? error : pass_go_on(store);
-}
-
-int raft_store_feed(struct raft_store *store, const void *data, uint64_t bytes)
-{
-    TORC_ASSERT(raft_store_wanted(store) != NULL);
-    const int error = store_feed(store, data, bytes);
-    if (error != 0)
-        store->recovery.pass = STORE_READY;
     return error;
 }
 
-void raft_store_recovered(struct raft_store *store)
+static int store_look(struct store_recovery *recovery)
 {
-    struct store_recovery *recovery = &store->recovery;
-    TORC_ASSERT(raft_store_wanted(store) == NULL && recovery->pass != STORE_READY);
-    if (store->segments == 0)
-        recovery->next_batch = recovery->next_segment = 1;
-    store->first = store->first_synced = recovery->first;
-    store->term = store->report.term;
-    store->vote = store->report.vote;
-    recovery->pass = STORE_READY;
-    disk_writer_begin(store->writer, recovery->next_batch, recovery->next_segment);
+    struct raft_store_report *report = &recovery->store->report;
+    const struct torc_disk_segment *oldest = &recovery->stream->segment[recovery->from];
+    const int error = store_pass(recovery, recovery->from, recovery->stream->segments, look_record);
+    if (error != 0)
+        return error;
+    report->batches = recovery->pass.scan.batches;
+    report->torn = recovery->pass.scan.torn;
+    report->empty = report->batches == 0;
+    /* The beginning may be missing although the log did not remove it. */
+    if (report->damaged == 0 &&
+        oldest->first_batch > (recovery->first == 0 ? 1 : recovery->first) &&
+        !MUTANT(store_beginning_unmissed)) {
+        report->damaged = 1;
+        report->fault.segment = oldest->segment;
+    }
+    return report->damaged != 0 ? -TORC_EIO : 0;
+}
+
+static int store_restore_image(struct store_recovery *recovery, uint64_t scratch_bytes)
+{
+    const struct store_image *newest = &recovery->newest;
+    const struct raft_image image = {.index = newest->head.index,
+        .term = newest->head.term,
+        .bytes = newest->head.bytes,
+        .crc = newest->head.crc};
+    if (image.bytes > scratch_bytes)
+        return -TORC_ENOMEM;
+    const int error = store_pass(recovery, newest->segment, newest->in_segment + 1, image_record);
+    if (error != 0)
+        return error;
+    recovery->store->report.snapshot_index = image.index;
+    return raft_restore_snapshot(recovery->raft, &image, recovery->scratch);
+}
+
+int raft_store_recover(struct raft_store *store, struct raft *raft,
+    const struct recovery_stream *stream, void *scratch, uint64_t scratch_bytes)
+{
+    struct store_recovery recovery = {.store = store,
+        .raft = raft,
+        .stream = stream,
+        .truncate = store->truncate,
+        .scratch = scratch};
+    struct raft_store_report *report = &store->report;
+    TORC_ASSERT(store->segments == 0 && store->job_count == 0);
+    if (stream->segments > RAFT_STORE_SEGMENTS_MAX)
+        return -TORC_ENOMEM;
+    *report = (struct raft_store_report){.segments = stream->segments, .empty = true};
+    if (stream->segments == 0)
+        return 0;
+    for (; store->segments < stream->segments; store->segments++)
+        store->segment[store->segments] =
+            (struct store_segment){.listed = stream->segment[store->segments]};
+
+    int error = store_find_first(&recovery);
+    if (error == 0)
+        error = store_look(&recovery);
+    const struct disk_scan looked = recovery.pass.scan;
+    if (error == 0 && recovery.newest.head.index != 0)
+        error = store_restore_image(&recovery, scratch_bytes);
+    if (error == 0 && recovery.known)
+        error = raft_restore_state(raft, report->term, report->vote);
+    if (error == 0)
+        error = store_pass(&recovery, recovery.from, stream->segments, replay_record);
+    if (error != 0)
+        return error;
+    store->first = store->first_synced = recovery.first;
+    store->term = report->term;
+    store->vote = report->vote;
+    disk_writer_begin(
+        store->writer, disk_scan_next_batch(&looked), disk_scan_next_segment(&looked));
+    return 0;
 }

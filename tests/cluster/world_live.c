@@ -7,6 +7,7 @@
 #include <string.h>
 #include <torc/error.h>
 
+#include "drivers/host/stream.h"
 #include "engine/base/prng.h"
 #include "engine/cluster/quota.h"
 #include "engine/node/internal.h"
@@ -15,7 +16,6 @@
 #define LIVE_DISK_DELAY_NS  20000u
 #define LIVE_DISK_JITTER_NS 180000u
 #define LIVE_BATCH_BYTES    (272u * TORC_DISK_BLOCK) /* the largest entry, and what is around it */
-#define LIVE_SEGMENTS       256u
 #define LIVE_DISK_REQUESTS  16u
 
 void world_live_add(struct world *world, unsigned id)
@@ -56,39 +56,26 @@ void world_live_add(struct world *world, unsigned id)
 
 /* ---- the data's log: class.durability is disk ---- */
 
-static void live_feed(struct world_node *node)
-{
-    uint8_t *data = aligned_alloc(TORC_DISK_BLOCK, LIVE_BATCH_BYTES + TORC_DISK_BLOCK);
-    const struct torc_disk_segment *segment;
-    uint32_t stream;
-    while ((segment = node_restore_wanted(node->node, &stream)) != NULL) {
-        const int64_t bytes = node->disk->ops->read(
-            node->disk, stream, segment, data, LIVE_BATCH_BYTES + TORC_DISK_BLOCK);
-        const int error =
-            bytes < 0 ? (int)bytes : node_restore_feed(node->node, data, (uint64_t)bytes);
-        if (error != 0) {
-            (void)fprintf(stderr, "node %u, stream %u, segment %llu: %s\n", node->config.self,
-                stream, (unsigned long long)segment->segment, torc_strerror(error));
-            abort();
-        }
-    }
-    free(data);
-}
-
 void world_live_restore(struct world *world, struct world_node *node)
 {
-    struct torc_disk_segment segment[WORLD_WORKERS_MAX][LIVE_SEGMENTS];
+    struct host_stream host[WORLD_WORKERS_MAX];
+    struct recovery_stream stream[TORC_DISK_STREAMS_MAX] = {0};
     if (!world->logs)
         return;
     for (uint32_t i = 0; i < WORLD_WORKERS_MAX; i++) {
-        const uint32_t stream = TORC_DISK_STREAM_WORKER + i;
-        const int count = node->disk->ops->list(node->disk, stream, segment[i], LIVE_SEGMENTS);
-        if (count < 0 || count > (int)LIVE_SEGMENTS)
+        if (host_stream_open(&host[i], node->disk, TORC_DISK_STREAM_WORKER + i, 0) != 0)
             abort();
-        node_restore_stream(node->node, stream, segment[i], (uint32_t)count);
+        stream[TORC_DISK_STREAM_WORKER + i] = host[i].stream;
     }
-    live_feed(node);
-    node_restore_end(node->node);
+    const int error = node_restore(node->node, stream);
+    if (error != 0) {
+        const struct recovery_fault *fault = &node_restore_report(node->node)->fault;
+        (void)fprintf(stderr, "node %u, stream %u, segment %llu: %s\n", node->config.self,
+            fault->stream, (unsigned long long)fault->segment, torc_strerror(error));
+        abort();
+    }
+    for (uint32_t i = 0; i < WORLD_WORKERS_MAX; i++)
+        host_stream_close(&host[i]);
 }
 
 static void live_room(const struct world *world, const struct world_end *end)

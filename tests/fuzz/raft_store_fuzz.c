@@ -77,19 +77,28 @@ static struct raft_store *make_store(void)
     return raft_store_create(&arena, &config);
 }
 
-static void recover(const uint8_t *image)
+static const void *read_image(
+    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes)
+{
+    *bytes = stream->segment[position].bytes;
+    return stream->context;
+}
+
+static void recover(uint8_t *image)
 {
     const struct torc_disk_segment segment = {
         .segment = 1, .first_batch = place.first_batch, .bytes = ROOM};
     static uint8_t scratch[8192];
     struct raft *raft = make_raft();
     struct raft_store *store = make_store();
-    int error = raft_store_recover(store, raft, &segment, 1, scratch, sizeof scratch);
-    while (error == 0 && raft_store_wanted(store) != NULL)
-        error = raft_store_feed(store, image, ROOM);
-    if (error == 0) {
+    const struct recovery_stream stream = {.identity = place.identity,
+        .number = TORC_DISK_STREAM_RAFT,
+        .segments = 1,
+        .segment = &segment,
+        .read = read_image,
+        .context = image};
+    if (raft_store_recover(store, raft, &stream, scratch, sizeof scratch) == 0) {
         struct raft_update update;
-        raft_store_recovered(store);
         raft_start(raft, 1, &update);
     }
 }

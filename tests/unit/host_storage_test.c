@@ -85,7 +85,7 @@ static void whatever_one_copy_loses_the_other_has(void **state)
     }
     const uint64_t was = kept(1), bytes = written(disk);
     assert_true(was != 0 && bytes > 3 * TORC_DISK_BLOCK);
-    for (uint64_t at = 0; at < bytes; at += 97) { /* disk_twin_test.c has every byte */
+    for (uint64_t at = 0; at < bytes; at += 97) { /* disk_mirror_test.c has every byte */
         const uint32_t stream = at & 1 ? TORC_DISK_STREAM_COPY : TORC_DISK_STREAM_RAFT;
         assert_true(disk_sim_flip(disk, stream, 1, at, 0x20));
         assert_true(kept(1) == was);

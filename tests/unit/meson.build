@@ -36,7 +36,7 @@ unit_groups = [
   'membership_isolated', 'membership_lease_length', 'membership_non_members', 'membership_releases',
   'membership_staged', 'membership_stats', 'membership_status',
   # The log on disk: its format, what writes it and what recovers it.
-  'disk_batch', 'disk_directory', 'disk_scan', 'disk_segment', 'disk_twin', 'disk_writer',
+  'disk_batch', 'disk_directory', 'disk_scan', 'disk_segment', 'disk_mirror', 'disk_writer',
   # Drivers and host.
   'host_clock', 'host_config', 'host_config_wrong', 'host_disk', 'host_keys', 'host_memory', 'host_scrub', 'host_steer',
   'host_text', 'host_trace', 'http_metrics', 'net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_sweep', 'net_frame_build',
@@ -79,7 +79,8 @@ test('unit-kv-portable', executable('test-kv-portable', files('kv_model_test.c')
   c_args: '-U__SSE2__', dependencies: [engine_dep, group_dep]), args: 'kv_model', suite: 'unit')
 # The raft behind the storage is played: its own code is left out.
 test_raft_store = executable('test-raft-store', files('raft_store_test.c', '../../engine/raft/store.c',
-  '../../engine/raft/store_recover.c'), dependencies: [engine_dep, disk_sim_dep, group_dep])
+  '../../engine/raft/store_recover.c', '../../drivers/host/stream.c'),
+  dependencies: [engine_dep, disk_sim_dep, group_dep])
 test('unit-raft-store', test_raft_store, args: 'raft_store', suite: 'unit')
 if get_option('mutants')
   test('raft-mutants', test_unit, args: ['raft_random', 'mutants'], suite: 'mutants', timeout: 300)

@@ -10,6 +10,7 @@
 #include <torc/error.h>
 
 #include "drivers/disk/sim.h"
+#include "drivers/host/stream.h"
 #include "engine/raft/store.h"
 #include "engine/wire/wire.h"
 #include "tests/unit/disk_fixture.h"
@@ -132,27 +133,16 @@ static inline void home_store(struct home *home)
 /* Reads what is there into the played raft, as a host would. */
 static inline int home_recover(struct home *home)
 {
-    static struct torc_disk_segment segment[256];
     static uint8_t scratch[IMAGE_BYTES];
-    uint8_t *data = malloc(262144);
-    int error = 0;
+    struct host_stream host;
     memset(&home->raft, 0, sizeof home->raft);
     home_store(home);
-    const int count = home->disk->ops->list(home->disk, 0, segment, 256);
-    assert_true(count >= 0 && count <= 256);
-    assert_int_equal(raft_store_recover(home->store, &home->raft, segment, (uint32_t)count, scratch,
-                         sizeof scratch),
-        0);
-    for (const struct torc_disk_segment *wanted;
-         error == 0 && (wanted = raft_store_wanted(home->store)) != NULL;) {
-        const int64_t bytes = home->disk->ops->read(home->disk, 0, wanted, data, 262144);
-        assert_true(bytes >= 0);
-        error = raft_store_feed(home->store, data, (uint64_t)bytes);
-    }
-    free(data);
+    assert_int_equal(host_stream_open(&host, home->disk, TORC_DISK_STREAM_RAFT, 0), 0);
+    const int error =
+        raft_store_recover(home->store, &home->raft, &host.stream, scratch, sizeof scratch);
+    host_stream_close(&host);
     if (error != 0)
         return error;
-    raft_store_recovered(home->store);
     home->token = home->image_token = 0;
     home->history[0] = home->raft.now;
     return 0;

@@ -261,7 +261,7 @@ static void every_flipped_byte_is_detected(void **state)
         const bool head = at < TORC_DISK_BLOCK; /* of the segment: nothing is lost with it */
         assert_int_equal(home_recover(home), head ? 0 : -TORC_EIO);
         assert_true(raft_store_report(home->store)->damaged == !head);
-        assert_true(raft_store_report(home->store)->segment == !head);
+        assert_true(raft_store_report(home->store)->fault.segment == !head);
         assert_true(disk_sim_flip(home->disk, 0, 1, at, 0x08));
     }
     assert_int_equal(home_recover(home), 0);
@@ -295,11 +295,11 @@ static void a_stream_of_another_disk_is_refused(void **state)
     struct home *home = small_home();
     home->disk->identity.disk[3]++;
     assert_int_equal(home_recover(home), -TORC_ECONFIG);
-    assert_int_equal(raft_store_report(home->store)->head, DISK_HEAD_FOREIGN_DISK);
+    assert_int_equal(raft_store_report(home->store)->fault.head, DISK_HEAD_FOREIGN_DISK);
     home->disk->identity.disk[3]--;
     home->disk->identity.node++;
     assert_int_equal(home_recover(home), -TORC_ECONFIG);
-    assert_int_equal(raft_store_report(home->store)->head, DISK_HEAD_FOREIGN_NODE);
+    assert_int_equal(raft_store_report(home->store)->fault.head, DISK_HEAD_FOREIGN_NODE);
     home->disk->identity.node--;
     assert_int_equal(home_recover(home), 0);
     home_end(home);

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/host/stream.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <torc/error.h>
+
+int host_stream_open(
+    struct host_stream *host, struct torc_disk *disk, uint32_t number, uint64_t keep_bytes)
+{
+    *host = (struct host_stream){.stream = {.identity = disk->identity,
+                                     .number = number,
+                                     .read = host_stream_read,
+                                     .context = host},
+        .disk = disk,
+        .keep_bytes = keep_bytes};
+    const int count = disk->ops->list(disk, number, NULL, 0);
+    if (count <= 0)
+        return count;
+    struct torc_disk_segment *segment = calloc((size_t)count, sizeof *segment);
+    host->stream.segment = segment;
+    host->kept = calloc((size_t)count, sizeof *host->kept);
+    if (segment == NULL || host->kept == NULL)
+        return -TORC_ENOMEM;
+    if (disk->ops->list(disk, number, segment, (uint32_t)count) != count)
+        return -TORC_EIO;
+    uint64_t largest = TORC_DISK_BLOCK;
+    for (int i = 0; i < count; i++)
+        largest = segment[i].bytes > largest ? segment[i].bytes : largest;
+    host->stream.segments = (uint32_t)count;
+    host->scratch = aligned_alloc(TORC_DISK_BLOCK, disk_blocks(largest)); /* touched only if used */
+    return host->scratch != NULL ? 0 : -TORC_ENOMEM;
+}
+
+void host_stream_close(struct host_stream *host)
+{
+    for (uint32_t i = 0; i < host->stream.segments; i++)
+        free(host->kept[i].data);
+    free(host->kept);
+    free(host->scratch);
+    free((void *)host->stream.segment);
+}
+
+const void *host_stream_read(
+    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes)
+{
+    struct host_stream *host = stream->context;
+    struct host_segment *kept = &host->kept[position];
+    const uint64_t room = disk_blocks(stream->segment[position].bytes);
+    if (kept->data != NULL) {
+        *bytes = kept->bytes;
+        return kept->data;
+    }
+    if (room != 0 && room <= host->keep_bytes &&
+        (kept->data = aligned_alloc(TORC_DISK_BLOCK, room)) != NULL)
+        host->keep_bytes -= room;
+    uint8_t *data = kept->data != NULL ? kept->data : host->scratch;
+    const int64_t read =
+        host->disk->ops->read(host->disk, stream->number, &stream->segment[position], data, room);
+    if (read < 0)
+        memset(data, TORC_DISK_UNREADABLE, room);
+    *bytes = kept->bytes = read < 0 ? room : (uint64_t)read;
+    return data;
+}
