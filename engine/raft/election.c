@@ -12,36 +12,32 @@ void raft_election_timer(struct raft *r)
     r->election_at_ns = r->now_ns + r->config.election_min_ns + more;
 }
 
-static void forget_leadership(struct raft *r)
+static void enter_term(struct raft *r, uint64_t term, uint32_t vote)
 {
-    if (r->role != RAFT_LEADER)
-        return;
-    r->counters.stepped_down++;
-    r->transfer_to = 0;
-    r->confirmed = r->confirmed_sent_ns = 0;
-    r->attend_all = false;
-    r->attend = 0;
-    raft_election_timer(r);
+    raft_set_state(r, term, vote);
+    r->vote_owed = 0;
+    r->leader = 0;
+    r->answer_owed = false;
+    r->answer_round = 0;
+    r->matched = r->commit; /* every later leader's log has all committed entries */
 }
 
-void raft_become_follower(struct raft *r, uint64_t term, uint32_t leader)
+void raft_become_follower(struct raft *r, uint64_t term)
 {
     TORC_ASSERT(term >= r->term && r->role != RAFT_SILENT);
-    forget_leadership(r);
-    if (term > r->term) {
-        raft_set_state(r, term, 0);
-        r->vote_owed = 0;
+    if (r->role == RAFT_LEADER) {
+        r->counters.stepped_down++;
         r->leader = 0;
-        r->answer_owed = false;
-        r->answer_round = 0;
-        /* Every later leader's log has all committed entries. */
-        r->matched = r->commit;
+        r->transfer_to = 0;
+        r->confirmed = r->confirmed_sent_ns = 0;
+        r->attend_all = false;
+        r->attend = 0;
     }
-    if (r->role == RAFT_PRE_CANDIDATE || r->role == RAFT_CANDIDATE)
+    if (r->role != RAFT_FOLLOWER)
         raft_election_timer(r);
+    if (term > r->term)
+        enter_term(r, term, 0);
     r->role = RAFT_FOLLOWER;
-    if (leader != 0)
-        r->leader = leader;
 }
 
 bool raft_up_to_date(const struct raft *r, uint64_t last_index, uint64_t last_term)
@@ -64,81 +60,70 @@ bool raft_hears_leader(const struct raft *r)
                r->now_ns - r->leader_heard_ns < r->config.election_min_ns);
 }
 
-static void ask(struct raft *r, uint32_t position)
-{
-    struct raft_peer *peer = &r->peers[position];
-    const uint32_t id = r->roster.seats[position].id;
-    if (id == r->config.id || peer->granted || peer->refused)
-        return;
-    struct raft_message *message = raft_message_new(r, id, RAFT_VOTE);
-    if (message == NULL)
-        return;
-    message->vote = (struct raft_vote){.last_index = r->log.last,
-        .last_term = raft_log_term(&r->log, r->log.last),
-        .pre = r->role == RAFT_PRE_CANDIDATE,
-        .transfer = r->role == RAFT_CANDIDATE && r->transfer};
-    /* Thesis, 9.6: a pre-vote asks about the term that the election would be in. */
-    if (message->vote.pre)
-        message->term = r->term + 1;
-}
-
+/* Asks the voters that have not answered yet. */
 static void ask_all(struct raft *r)
 {
-    for (uint32_t i = 0; i < r->roster.voters; i++)
-        ask(r, r->voters[i]);
+    const bool pre = r->role == RAFT_PRE_CANDIDATE;
     r->resend_at_ns = r->now_ns + r->config.heartbeat_ns;
+    for (uint32_t i = 0; i < r->voter_count; i++) {
+        const struct raft_member *voter = r->voters[i];
+        if (voter->id == r->config.id || voter->granted || voter->refused)
+            continue;
+        struct raft_message *message = raft_message_new(r, voter->id, RAFT_VOTE);
+        if (message == NULL)
+            return;
+        message->vote = (struct raft_vote){.last_index = r->log.last,
+            .last_term = raft_log_term(&r->log, r->log.last),
+            .pre = pre,
+            .transfer = r->transfer};
+        /* Thesis, 9.6: a pre-vote asks about the term that the election would be in. */
+        if (pre)
+            message->term = r->term + 1;
+    }
 }
 
 static void begin(struct raft *r, enum raft_role role)
 {
     r->role = (uint8_t)role;
     r->leader = 0;
-    r->vote_counted = false;
-    for (uint32_t i = 0; i < r->roster.count; i++)
-        r->peers[i].granted = r->peers[i].refused = false;
+    r->transfer = r->vote_counted = false;
+    for (uint32_t i = 0; i < r->member_count; i++)
+        r->members[i].granted = r->members[i].refused = false;
     raft_election_timer(r);
 }
 
 /* Thesis, 9.6: "a candidate only increments its term if it first learns from a majority of the
  * cluster that they would be willing to grant the candidate their votes". */
-void raft_pre_campaign(struct raft *r)
+static void pre_campaign(struct raft *r)
 {
     r->counters.pre_votes++;
     begin(r, RAFT_PRE_CANDIDATE);
-    r->transfer = false;
     ask_all(r);
     raft_count_votes(r);
 }
 
 /* "To begin an election, a follower increments its current term and transitions to candidate state.
  * It then votes for itself" - and asks the others once its own vote is on disk. */
-void raft_campaign(struct raft *r, bool transfer)
+void raft_campaign(struct raft *r)
 {
     r->counters.elections++;
-    raft_set_state(r, r->term + 1, 0);
-    r->vote = r->config.id;
-    r->vote_owed = 0;
-    r->answer_owed = false;
-    r->answer_round = 0;
-    r->matched = r->commit;
+    enter_term(r, r->term + 1, r->config.id);
     begin(r, RAFT_CANDIDATE);
-    r->transfer = transfer;
 }
 
 void raft_count_votes(struct raft *r)
 {
     uint32_t granted = 0;
-    for (uint32_t i = 0; i < r->roster.voters; i++) {
-        const bool me = r->roster.seats[r->voters[i]].id == r->config.id;
-        granted +=
-            me ? r->role == RAFT_PRE_CANDIDATE || r->vote_counted : r->peers[r->voters[i]].granted;
+    for (uint32_t i = 0; i < r->voter_count; i++) {
+        const bool me = r->voters[i]->id == r->config.id;
+        granted += me ? r->role == RAFT_PRE_CANDIDATE || r->vote_counted : r->voters[i]->granted;
     }
     /* "A candidate wins an election if it receives votes from a majority of the servers in the full
      * cluster for the same term." */
-    if (granted <= r->roster.voters / 2 && !(MUTANT(raft_minority_elects) && granted > 0))
+    if (granted <= r->voter_count / 2 && !(MUTANT(raft_minority_elects) && granted > 0))
         return;
     if (r->role == RAFT_PRE_CANDIDATE)
-        raft_campaign(r, false);
+        raft_campaign(r);
     else if (r->role == RAFT_CANDIDATE && r->vote_counted)
         raft_become_leader(r);
 }
@@ -150,20 +135,11 @@ void raft_election_tick(struct raft *r)
     /* "If a follower receives no communication over a period of time called the election timeout,
      * then it assumes there is no viable leader and begins an election" */
     if (r->now_ns >= r->election_at_ns && raft_may_campaign(r)) {
-        raft_pre_campaign(r);
+        pre_campaign(r);
     } else if (r->role != RAFT_FOLLOWER && r->now_ns >= r->resend_at_ns &&
                (r->role == RAFT_PRE_CANDIDATE || r->vote_counted)) {
         ask_all(r);
     }
-}
-
-static void answer_vote(struct raft *r)
-{
-    struct raft_message *message = raft_message_new(r, r->vote_owed, RAFT_VOTE_RESULT);
-    if (message == NULL)
-        return;
-    message->vote_result = (struct raft_vote_result){.asked_term = r->term, .granted = true};
-    r->vote_owed = 0;
 }
 
 /* Sends the messages that had to wait until the vote was on disk. */
@@ -171,8 +147,14 @@ void raft_election_flush(struct raft *r)
 {
     if (!raft_state_durable(r))
         return;
-    if (r->role != RAFT_LEADER && r->vote_owed != 0)
-        answer_vote(r);
+    if (r->role != RAFT_LEADER && r->vote_owed != 0) {
+        struct raft_message *message = raft_message_new(r, r->vote_owed, RAFT_VOTE_RESULT);
+        if (message != NULL) {
+            message->vote_result =
+                (struct raft_vote_result){.asked_term = r->term, .granted = true};
+            r->vote_owed = 0;
+        }
+    }
     if (r->role == RAFT_CANDIDATE && !r->vote_counted) {
         r->vote_counted = true;
         ask_all(r);

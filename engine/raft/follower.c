@@ -4,13 +4,19 @@
  */
 #include "engine/raft/internal.h"
 
-void raft_follow(struct raft *r, uint32_t leader, uint64_t round)
+bool raft_follow(struct raft *r, uint32_t leader, uint64_t round)
 {
-    raft_become_follower(r, r->term, leader);
+    if (r->role == RAFT_LEADER || (r->leader != 0 && r->leader != leader)) {
+        r->counters.drop_unexpected++;
+        return false;
+    }
+    raft_become_follower(r, r->term);
+    r->leader = leader;
     r->leader_heard_ns = r->now_ns;
     raft_election_timer(r);
     if (round > r->answer_round)
         r->answer_round = round;
+    return true;
 }
 
 void raft_commit_to(struct raft *r, uint64_t commit)
@@ -23,10 +29,9 @@ void raft_commit_to(struct raft *r, uint64_t commit)
 /* Sends one answer to all appends that came, when the term is on disk; another after each sync. */
 void raft_follower_flush(struct raft *r)
 {
-    struct raft_message *message;
     if (!r->answer_owed || r->role != RAFT_FOLLOWER || r->leader == 0 || !raft_state_durable(r))
         return;
-    message = raft_message_new(r, r->leader, RAFT_APPEND_RESULT);
+    struct raft_message *message = raft_message_new(r, r->leader, RAFT_APPEND_RESULT);
     if (message == NULL)
         return;
     const uint64_t durable = MUTANT(raft_ack_undurable) ? r->matched : r->durable;

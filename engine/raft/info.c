@@ -2,7 +2,6 @@
  *
  * Questions about the present state.
  */
-#include "engine/base/mutant.h"
 #include "engine/raft/internal.h"
 
 void raft_hurry(struct raft *r, uint64_t times)
@@ -38,8 +37,8 @@ uint64_t raft_round(const struct raft *r)
 
 uint64_t raft_round_confirmed(const struct raft *r, uint64_t *sent_ns)
 {
-    *sent_ns = r->role == RAFT_LEADER ? r->confirmed_sent_ns : 0;
-    return r->role == RAFT_LEADER ? r->confirmed : 0;
+    *sent_ns = r->confirmed_sent_ns;
+    return r->confirmed;
 }
 
 uint64_t raft_commit(const struct raft *r)
@@ -69,22 +68,23 @@ struct raft_entry raft_entry(const struct raft *r, uint64_t index)
 
 uint64_t raft_snapshot_index(const struct raft *r)
 {
-    return raft_snapshot_at(r);
+    return r->snapshots[r->current].image.index;
 }
 
 struct raft_install raft_snapshot_state(struct raft *r)
 {
-    return raft_snapshot_at(r) != 0 ? raft_image_state(raft_current(r)) : (struct raft_install){0};
+    return raft_snapshot_index(r) != 0 ? raft_image_state(raft_current(r))
+                                       : (struct raft_install){0};
 }
 
 static bool sending_snapshot(const struct raft *r)
 {
     if (r->role != RAFT_LEADER)
         return false;
-    for (uint32_t i = 0; i < r->roster.count; i++) {
-        const struct raft_peer *peer = &r->peers[i];
-        if (peer->state == RAFT_PIECES && peer->piece_base > 0 &&
-            r->now_ns - peer->heard_ns < r->config.election_max_ns)
+    for (uint32_t i = 0; i < r->member_count; i++) {
+        const struct raft_member *member = &r->members[i];
+        if (member->state == RAFT_PIECES && member->piece_base > 0 &&
+            r->now_ns - member->heard_ns < r->config.election_max_ns)
             return true;
     }
     return false;
@@ -93,7 +93,7 @@ static bool sending_snapshot(const struct raft *r)
 /* True if entries after the snapshot use at least so many eighths of the log. */
 static bool filled(const struct raft *r, uint64_t eighths)
 {
-    const uint64_t entries = r->log.last - raft_snapshot_at(r);
+    const uint64_t entries = r->log.last - raft_snapshot_index(r);
     const uint64_t all = raft_log_count(&r->log);
     const uint64_t bytes = all == 0 ? 0 : r->log.used * entries / all; /* about */
     return entries * 8 >= (uint64_t)(r->log.mask + 1) * eighths ||
@@ -104,13 +104,13 @@ void raft_snapshot_renew(struct raft *r)
 {
     r->renew = true;
     /* Without new entries there will be no new snapshot for months: write the present one again. */
-    if (r->applied != 0 && r->applied == raft_snapshot_at(r) && !MUTANT(idle_not_renewed))
+    if (r->applied != 0 && r->applied == raft_snapshot_index(r) && !MUTANT(idle_not_renewed))
         r->snapshot_dirty = true;
 }
 
 bool raft_snapshot_wanted(const struct raft *r)
 {
-    if (r->role == RAFT_SILENT || r->applied <= raft_snapshot_at(r) || !raft_spare_free(r) ||
+    if (r->role == RAFT_SILENT || r->applied <= raft_snapshot_index(r) || !raft_spare_free(r) ||
         raft_snapshot_incoming(r) || !(r->renew || filled(r, 4)))
         return false;
     /* A member that is receiving the present snapshot would have to begin again. */
@@ -119,31 +119,20 @@ bool raft_snapshot_wanted(const struct raft *r)
 
 uint32_t raft_member_count(const struct raft *r)
 {
-    return r->roster.count;
+    return r->member_count;
 }
 
 struct raft_member_info raft_member(const struct raft *r, uint32_t position)
 {
-    TORC_ASSERT(position < r->roster.count);
-    const struct raft_seat *seat = &r->roster.seats[position];
-    const struct raft_peer *peer = &r->peers[position];
-    struct raft_member_info info = {.id = seat->id, .role = seat->role};
-    if (r->role != RAFT_LEADER)
-        return info;
-    const bool me = seat->id == r->config.id;
-    info.durable = me ? r->durable : peer->match;
-    info.heard_ns = me ? r->now_ns : peer->heard_ns;
-    info.snapshot = !me && peer->state == RAFT_PIECES;
-    if (info.snapshot) {
-        info.pieces_sent = peer->piece_base;
-        info.pieces_total = raft_image_pieces(&r->snapshots[r->current].image);
+    TORC_ASSERT(position < r->member_count);
+    const struct raft_member *member = &r->members[position];
+    struct raft_member_info info = {.id = member->id, .role = member->role};
+    if (r->role == RAFT_LEADER) {
+        const bool me = member->id == r->config.id;
+        info.durable = me ? r->durable : member->match;
+        info.heard_ns = me ? r->now_ns : member->heard_ns;
     }
     return info;
-}
-
-enum raft_member_role raft_member_role(const struct raft *r, uint32_t id)
-{
-    return raft_roster_role(&r->roster, id);
 }
 
 const struct raft_counters *raft_counters(const struct raft *r)

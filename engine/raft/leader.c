@@ -4,19 +4,19 @@
  */
 #include "engine/raft/internal.h"
 
-static uint64_t heard_of(const struct raft_peer *peer)
+static uint64_t heard_of(const struct raft_member *member)
 {
-    return peer->heard_ns;
+    return member->heard_ns;
 }
 
-static uint64_t round_of(const struct raft_peer *peer)
+static uint64_t round_of(const struct raft_member *member)
 {
-    return peer->round;
+    return member->round;
 }
 
-static uint64_t match_of(const struct raft_peer *peer)
+static uint64_t match_of(const struct raft_member *member)
 {
-    return MUTANT(raft_commit_received) ? peer->received : peer->match;
+    return MUTANT(raft_commit_received) ? member->received : member->match;
 }
 
 static uint64_t newest_change(const struct raft *r)
@@ -46,39 +46,18 @@ void raft_become_leader(struct raft *r)
     r->counters.won++;
     r->role = RAFT_LEADER;
     r->leader = r->config.id;
-    r->transfer = false;
-    r->transfer_to = 0;
     r->term_index = 0;
     r->change_index = newest_change(r);
     r->round_first = r->round + 1;
-    r->confirmed = r->confirmed_sent_ns = 0;
-    for (uint32_t i = 0; i < r->roster.count; i++)
-        raft_peer_reset(r, &r->peers[i]);
+    for (uint32_t i = 0; i < r->member_count; i++)
+        raft_member_reset(r, &r->members[i]);
     begin_term(r);
     raft_round_start(r);
 }
 
-static bool learners_turn(const struct raft *r, uint32_t position)
-{
-    const uint64_t every = r->config.learner_heartbeat_ns / r->config.heartbeat_ns;
-    return every <= 1 || (position + r->heartbeats) % every == 0;
-}
-
-/* Begins a heartbeat round. Later messages have its number, and the voters get one at once. */
-void raft_round_start(struct raft *r)
-{
-    r->round++;
-    r->round_sent_ns[r->round % RAFT_ROUNDS_KEPT] = r->now_ns;
-    for (uint32_t i = 0; i < r->roster.voters; i++)
-        r->peers[r->voters[i]].due = true;
-    r->heartbeat_at_ns = r->now_ns + r->config.heartbeat_ns / r->hurry;
-    r->attend_all = true;
-    raft_round_count(r);
-}
-
 /* Confirms rounds that a majority has answered. A round counts from its sending: an answer only
  * shows that its sender knew no newer term at some time after that. */
-void raft_round_count(struct raft *r)
+static void confirm_rounds(struct raft *r)
 {
     const uint64_t confirmed = raft_majority(r, round_of, r->round);
     if (confirmed <= r->confirmed || confirmed < r->round_first ||
@@ -89,9 +68,21 @@ void raft_round_count(struct raft *r)
         MUTANT(raft_round_from_now) ? r->now_ns : r->round_sent_ns[confirmed % RAFT_ROUNDS_KEPT];
 }
 
-struct raft_peer *raft_heard(struct raft *r, uint32_t id, uint64_t round)
+/* Begins a heartbeat round. Later messages have its number, and the voters get one at once. */
+void raft_round_start(struct raft *r)
 {
-    struct raft_peer *peer = raft_peer_of(r, id);
+    r->round++;
+    r->round_sent_ns[r->round % RAFT_ROUNDS_KEPT] = r->now_ns;
+    for (uint32_t i = 0; i < r->voter_count; i++)
+        r->voters[i]->due = true;
+    r->heartbeat_at_ns = r->now_ns + r->config.heartbeat_ns / r->hurry;
+    r->attend_all = true;
+    confirm_rounds(r);
+}
+
+struct raft_member *raft_heard(struct raft *r, uint32_t id, uint64_t round)
+{
+    struct raft_member *member = raft_member_find(r, id);
     if (r->role != RAFT_LEADER || round > r->round || round < r->round_first) {
         r->counters.drop_stale++;
         return NULL;
@@ -101,21 +92,23 @@ struct raft_peer *raft_heard(struct raft *r, uint32_t id, uint64_t round)
     const uint64_t lived_ns = MUTANT(raft_heard_now) ? r->now_ns
                               : known                ? r->round_sent_ns[round % RAFT_ROUNDS_KEPT]
                                                      : 0;
-    if (lived_ns > peer->heard_ns)
-        peer->heard_ns = lived_ns;
-    if (round > peer->round)
-        peer->round = round;
-    raft_round_count(r);
+    if (lived_ns > member->heard_ns)
+        member->heard_ns = lived_ns;
+    if (round > member->round)
+        member->round = round;
+    confirm_rounds(r);
     r->attend = id;
-    return peer;
+    return member;
 }
 
 static void heartbeat(struct raft *r)
 {
+    /* Each learner gets one of so many heartbeats, and not all learners the same. */
+    const uint64_t every = r->config.learner_heartbeat_ns / r->config.heartbeat_ns;
     r->heartbeats++;
-    for (uint32_t i = 0; i < r->roster.count; i++) {
-        if (r->roster.seats[i].role == RAFT_LEARNER && learners_turn(r, i))
-            r->peers[i].due = true;
+    for (uint32_t i = 0; i < r->member_count; i++) {
+        if (r->members[i].role == RAFT_LEARNER && (every <= 1 || (i + r->heartbeats) % every == 0))
+            r->members[i].due = true;
     }
     raft_round_start(r);
     raft_transfer_go_on(r);
@@ -128,8 +121,7 @@ void raft_leader_tick(struct raft *r)
     const uint64_t heard_ns = raft_majority(r, heard_of, r->now_ns);
     if (r->now_ns - heard_ns > r->config.election_max_ns && !MUTANT(raft_quorum_unchecked)) {
         r->counters.no_quorum++;
-        raft_become_follower(r, r->term, 0);
-        r->leader = 0;
+        raft_become_follower(r, r->term);
         return;
     }
     if (r->transfer_to != 0 && r->now_ns >= r->transfer_until_ns)
@@ -140,7 +132,7 @@ void raft_leader_tick(struct raft *r)
 
 /* "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and
  * log[N].term == currentTerm: set commitIndex = N" */
-void raft_commit_count(struct raft *r)
+static void advance_commit(struct raft *r)
 {
     const uint64_t index = raft_majority(r, match_of, r->durable);
     if (index <= r->commit || index > r->log.last)
@@ -156,22 +148,16 @@ void raft_commit_count(struct raft *r)
 static uint32_t best_voter(struct raft *r)
 {
     uint32_t best = 0;
-    uint64_t most = 0;
-    for (uint32_t i = 0; i < r->roster.voters; i++) {
-        const uint32_t id = r->roster.seats[r->voters[i]].id;
-        const uint64_t match = r->peers[r->voters[i]].match;
-        if (id != r->config.id && (best == 0 || match > most)) {
+    uint64_t best_match = 0;
+    for (uint32_t i = 0; i < r->voter_count; i++) {
+        const uint32_t id = r->voters[i]->id;
+        const uint64_t match = r->voters[i]->match;
+        if (id != r->config.id && (best == 0 || match > best_match)) {
             best = id;
-            most = match;
+            best_match = match;
         }
     }
     return best;
-}
-
-static void timeout_now(struct raft *r, uint32_t target)
-{
-    if (target != 0)
-        raft_message_new(r, target, RAFT_TIMEOUT_NOW);
 }
 
 /* "the leader steps down (returns to follower state) once it has committed the Cnew log entry" that
@@ -180,16 +166,17 @@ static void leave_when_removed(struct raft *r)
 {
     if (raft_is_voter(r, r->config.id) || r->change_index > r->commit || !raft_may_lead(r))
         return;
-    timeout_now(r, best_voter(r));
-    raft_become_follower(r, r->term, 0);
-    r->leader = 0;
+    const uint32_t successor = best_voter(r);
+    if (successor != 0)
+        raft_message_new(r, successor, RAFT_TIMEOUT_NOW);
+    raft_become_follower(r, r->term);
 }
 
 /* Call at the end of each event. */
 void raft_leader_flush(struct raft *r)
 {
     begin_term(r);
-    raft_commit_count(r);
+    advance_commit(r);
     raft_send_all(r);
     leave_when_removed(r);
 }
@@ -202,7 +189,7 @@ int raft_transfer(struct raft *r, uint32_t target)
         return 0;
     if (target == 0)
         target = best_voter(r);
-    if (target == 0 || !raft_is_voter(r, target))
+    if (!raft_is_voter(r, target))
         return -TORC_ENOTFOUND;
     r->transfer_to = target;
     r->transfer_until_ns = r->now_ns + r->config.election_max_ns;
@@ -215,7 +202,7 @@ int raft_transfer(struct raft *r, uint32_t target)
  * each heartbeat, since it may be lost. */
 void raft_transfer_go_on(struct raft *r)
 {
-    const struct raft_peer *peer = r->transfer_to != 0 ? raft_peer_of(r, r->transfer_to) : NULL;
-    if (peer != NULL && peer->match == r->log.last)
-        timeout_now(r, r->transfer_to);
+    const struct raft_member *member = raft_member_find(r, r->transfer_to);
+    if (member != NULL && member->match == r->log.last)
+        raft_message_new(r, member->id, RAFT_TIMEOUT_NOW);
 }

@@ -33,7 +33,7 @@ struct raft_entry raft_log_entry(const struct raft_log *log, uint64_t index)
  *   head < tail    |.....[head ######## tail].......|   after the tail, else before the head
  *   tail <= head   |#### tail]......[head ##########|   between them
  */
-static uint32_t place(const struct raft_log *log, uint32_t bytes)
+static uint32_t offset_for(const struct raft_log *log, uint32_t bytes)
 {
     if (raft_log_count(log) == 0)
         return bytes <= log->capacity ? 0 : UINT32_MAX;
@@ -45,15 +45,15 @@ static uint32_t place(const struct raft_log *log, uint32_t bytes)
     return head >= bytes ? 0 : UINT32_MAX;
 }
 
-bool raft_log_room(const struct raft_log *log, uint32_t bytes)
+bool raft_log_fits(const struct raft_log *log, uint32_t bytes)
 {
-    return raft_log_count(log) <= log->mask && place(log, padded(bytes)) != UINT32_MAX;
+    return raft_log_count(log) <= log->mask && offset_for(log, padded(bytes)) != UINT32_MAX;
 }
 
 void raft_log_append(
     struct raft_log *log, uint64_t term, uint8_t kind, const uint8_t *data, uint32_t bytes)
 {
-    const uint32_t offset = place(log, padded(bytes));
+    const uint32_t offset = offset_for(log, padded(bytes));
     TORC_ASSERT(offset != UINT32_MAX && raft_log_count(log) <= log->mask);
     TORC_ASSERT(bytes <= RAFT_ENTRY_BYTES_MAX);
     log->last++;

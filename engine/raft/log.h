@@ -26,7 +26,7 @@ struct raft_slot {
 struct raft_log {
     struct raft_slot *slots; /* by index & mask; NULL when the arena only counts */
     uint8_t *bytes;
-    uint64_t base; /* newest entry not held any more; 0: none ever */
+    uint64_t base; /* index of the newest entry that was dropped; 0: none */
     uint64_t base_term;
     uint64_t last;
     uint32_t mask;
@@ -48,7 +48,7 @@ static inline const struct raft_slot *raft_log_slot(const struct raft_log *log, 
     return &log->slots[index & log->mask];
 }
 
-/* Of an entry in base .. last. */
+/* Returns the term of an index in base .. last. */
 static inline uint64_t raft_log_term(const struct raft_log *log, uint64_t index)
 {
     return index == log->base ? log->base_term : raft_log_slot(log, index)->term;
@@ -61,14 +61,14 @@ static inline uint64_t raft_log_count(const struct raft_log *log)
 
 struct raft_entry raft_log_entry(const struct raft_log *log, uint64_t index);
 
-/* Is there room for a payload of so many bytes? */
-bool raft_log_room(const struct raft_log *log, uint32_t bytes);
-/* Appends entry last + 1. Requires room. */
+/* True if an entry with a payload of so many bytes can be appended. */
+bool raft_log_fits(const struct raft_log *log, uint32_t bytes);
+/* Appends entry last + 1. It must fit. */
 void raft_log_append(
     struct raft_log *log, uint64_t term, uint8_t kind, const uint8_t *data, uint32_t bytes);
 /* Drops all from `from` on; `from` in base + 1 .. last + 1. */
 void raft_log_truncate(struct raft_log *log, uint64_t from);
-/* Drops the oldest entry; there is one. */
+/* Drops the oldest entry. The log must not be empty. */
 void raft_log_evict(struct raft_log *log);
 /* Drops all: the log goes on behind (index, term). */
 void raft_log_reset(struct raft_log *log, uint64_t index, uint64_t term);

@@ -20,7 +20,7 @@
 #define RAFT_BATCH_MAX         32u   /* entries in one message */
 #define RAFT_PIECE_BYTES       1024u /* of a snapshot; each piece but the last is this long */
 
-/* Beyond these nobody comes by counting; so sums never wrap. */
+/* Counting never reaches these limits. They keep sums from wrapping. */
 #define RAFT_TERM_MAX  (UINT64_MAX / 2)
 #define RAFT_INDEX_MAX (UINT64_MAX / 2)
 
@@ -70,11 +70,11 @@ struct raft_vote {
     uint64_t last_index;
     uint64_t last_term;
     bool pre;
-    bool transfer; /* the leader asked for this election: who still hears from it may vote */
+    bool transfer; /* the leader asked for this election, so its followers may vote */
 };
 
 struct raft_vote_result {
-    uint64_t asked_term; /* the request's: the term itself may be the answerer's */
+    uint64_t asked_term; /* the request's term; the message has the voter's */
     bool pre;
     bool granted;
 };
@@ -88,11 +88,8 @@ struct raft_append {
     struct raft_entry entries[RAFT_BATCH_MAX]; /* previous_index + 1 on */
 };
 
-/*
- * Taken: the log is the leader's up to `received`, on disk up to `durable`. Refused: `received` is
- * the last index, of `received_term`, at which it can agree with a leader whose entry at
- * `previous_index` is of the term that was named.
- */
+/* Accepted: the log equals the leader's up to `received`, and is on disk up to `durable`. Refused:
+ * `received` is the last index at which both logs may agree, and `received_term` is its term. */
 struct raft_append_result {
     uint64_t round; /* the append's */
     uint64_t durable;
@@ -102,7 +99,7 @@ struct raft_append_result {
     bool refused;
 };
 
-/* What names a snapshot's image and lets a receiver know that it has it whole. */
+/* Identifies a snapshot's image, and lets a receiver check that it is complete. */
 struct raft_image {
     uint64_t index; /* of the last entry it stands for */
     uint64_t term;  /* of that entry */
@@ -160,14 +157,14 @@ static inline uint32_t raft_append_entry_bytes(uint32_t payload)
     return 12u + payload;
 }
 
-/* Writes the message to `room` of RAFT_MESSAGE_BYTES_MAX bytes; its length, a multiple of 8. */
-uint32_t raft_message_encode(const struct raft_message *message, uint8_t *room);
+/* Writes the message to `out` of RAFT_MESSAGE_BYTES_MAX bytes. Returns its length, a multiple of
+ * 8. */
+uint32_t raft_message_encode(const struct raft_message *message, uint8_t *out);
 
 /*
- * Reads `bytes` bytes at `data`, at any alignment, from member `peer`. False, and nothing else
- * done, for whatever raft_message_encode would not have written: nothing outside is read, nothing
- * unchecked is let through. Entries' and pieces' data point into `data`. `message` is undefined
- * when false.
+ * Reads a message of member `peer` from `bytes` bytes at `data`, at any alignment. Returns false,
+ * and leaves `message` undefined, for any bytes that raft_message_encode would not have written.
+ * The data of entries and pieces point into `data`.
  */
 bool raft_message_decode(
     struct raft_message *message, uint32_t peer, const uint8_t *data, size_t bytes);

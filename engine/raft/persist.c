@@ -3,39 +3,22 @@
  * What must be written to the storage, and what it has synced: log, term and vote. store.c
  * makes the records of it, and drivers/host/storage.c writes them.
  */
-#include <string.h>
-
 #include "engine/raft/internal.h"
-
-static struct raft_change change_of(const struct raft_entry *entry)
-{
-    struct raft_change change;
-    TORC_ASSERT(entry->kind == RAFT_CHANGE && entry->bytes == sizeof change);
-    memcpy(&change, entry->data, sizeof change);
-    return change;
-}
-
-/* Frees log space. Entries that the snapshot includes stay until then, for members that lag. */
-bool raft_make_room(struct raft *r, uint32_t bytes)
-{
-    while (!raft_log_room(&r->log, bytes)) {
-        if (r->log.base >= raft_snapshot_at(r))
-            return false;
-        raft_log_evict(&r->log);
-    }
-    return true;
-}
 
 bool raft_append_entry(struct raft *r, const struct raft_entry *entry)
 {
-    if (!raft_make_room(r, entry->bytes))
-        return false;
+    /* Entries that the snapshot includes stay until their space is needed, for members that lag. */
+    while (!raft_log_fits(&r->log, entry->bytes)) {
+        if (r->log.base >= raft_snapshot_index(r))
+            return false;
+        raft_log_evict(&r->log);
+    }
     raft_log_append(&r->log, entry->term, entry->kind, entry->data, entry->bytes);
     /* "a server always uses the latest configuration in its log, regardless of whether the entry is
      * committed" */
     if (entry->kind == RAFT_CHANGE) {
-        const struct raft_change change = change_of(entry);
-        raft_members_set(r, change.member, change.after);
+        const struct raft_change change = raft_change_of(entry);
+        raft_configuration_set(r, change.member, change.after);
     }
     return true;
 }
@@ -60,8 +43,8 @@ void raft_drop_from(struct raft *r, uint64_t from)
     for (uint64_t index = r->log.last; index >= from; index--) {
         const struct raft_entry entry = raft_log_entry(&r->log, index);
         if (entry.kind == RAFT_CHANGE && !MUTANT(raft_truncation_keeps_change)) {
-            const struct raft_change change = change_of(&entry);
-            raft_members_set(r, change.member, change.before);
+            const struct raft_change change = raft_change_of(&entry);
+            raft_configuration_set(r, change.member, change.before);
         }
     }
     r->counters.truncated += r->log.last + 1 - from;
@@ -75,10 +58,7 @@ void raft_drop_from(struct raft *r, uint64_t from)
 
 void raft_log_restart(struct raft *r, uint64_t index, uint64_t term)
 {
-    if (r->issued > index)
-        r->truncate_from = index + 1;
-    else
-        r->truncate_from = 0;
+    r->truncate_from = r->issued > index ? index + 1 : 0;
     forget_issued(r, r->commit + 1);
     raft_log_reset(&r->log, index, term);
     r->issued = index;
@@ -97,11 +77,14 @@ void raft_set_state(struct raft *r, uint64_t term, uint32_t vote)
     r->state_dirty = true;
 }
 
-void raft_persisted(struct raft *r, uint64_t token)
+int raft_persisted(struct raft *r, uint64_t token)
 {
+    const uint64_t before = r->durable;
     uint32_t done = 0;
-    if (token > r->token || token <= r->persisted)
-        return;
+    if (token > r->token)
+        return -TORC_EINVAL;
+    if (token <= r->persisted)
+        return 0;
     r->persisted = token;
     for (; done < r->batch_count && r->batches[done].token <= token; done++) {
         if (r->batches[done].last > r->durable)
@@ -110,12 +93,17 @@ void raft_persisted(struct raft *r, uint64_t token)
     r->batch_count -= done;
     memmove(r->batches, r->batches + done, r->batch_count * sizeof r->batches[0]);
     TORC_ASSERT(r->durable <= r->log.last && r->durable <= r->issued);
+    if (r->durable > before && r->role == RAFT_FOLLOWER && r->leader != 0)
+        r->answer_owed = true;
+    return 0;
 }
 
+/* True if there is something to write, and another batch may begin. */
 bool raft_persist_wanted(const struct raft *r)
 {
-    return r->role != RAFT_SILENT && (r->state_dirty || r->snapshot_dirty ||
-                                         r->truncate_from != 0 || r->issued < r->log.last);
+    return r->batch_count < RAFT_PERSISTS_MAX &&
+           (r->state_dirty || r->snapshot_dirty || r->truncate_from != 0 ||
+               r->issued < r->log.last);
 }
 
 /* Takes as many entries as fit into a batch, at least one. */
@@ -135,7 +123,7 @@ static void take_entries(struct raft *r, struct raft_persist *persist)
 void raft_persist_build(struct raft *r, struct raft_persist *persist)
 {
     struct raft_snapshot *snapshot = raft_current(r);
-    if (!raft_persist_wanted(r) || r->batch_count == RAFT_PERSISTS_MAX)
+    if (!raft_persist_wanted(r))
         return;
     *persist = (struct raft_persist){.token = ++r->token,
         .state = r->state_dirty,

@@ -4,11 +4,9 @@
  */
 #include "engine/raft/raft.h"
 
-#include <string.h>
-
 #include "engine/raft/internal.h"
 
-/* ---- making one ---- */
+/* ---- creation ---- */
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
 {
@@ -61,18 +59,9 @@ int raft_config_check(const struct raft_config *given)
     return config.id != 0 && timers && sizes && initial_sound(&config) ? 0 : -TORC_ECONFIG;
 }
 
-static void take_snapshot_memory(struct raft *r, struct arena *arena)
-{
-    const struct raft_image largest = {.bytes = r->image_room};
-    const uint32_t words = (raft_image_pieces(&largest) + 63) / 64;
-    r->snapshots[0].bytes = arena_take(arena, r->image_room);
-    r->snapshots[1].bytes = arena_take(arena, r->image_room);
-    r->pieces = ARENA_ARRAY(arena, uint64_t, words);
-}
-
 /*
  * The sum: log_entries slots of 24 bytes; log_bytes; twice (snapshot_bytes + 8 a member), and a bit
- * a piece; about 180 bytes a member; messages_max messages of about 1,400 bytes.
+ * a piece; 120 bytes a member; messages_max messages of about 1,400 bytes.
  */
 struct raft *raft_create(struct arena *arena, const struct raft_config *config)
 {
@@ -83,15 +72,17 @@ struct raft *raft_create(struct arena *arena, const struct raft_config *config)
     r->config = completed(config);
     r->hurry = 1;
     r->prng.state = config->seed ^ (uint64_t)config->id << 32;
-    const uint32_t members = r->config.learners_max + RAFT_VOTERS_MAX;
+    r->members_max = r->config.learners_max + RAFT_VOTERS_MAX;
     raft_log_init(&r->log, arena, r->config.log_entries, r->config.log_bytes);
-    raft_roster_init(&r->roster, arena, members);
-    raft_roster_init(&r->scratch, arena, members);
-    r->peers = ARENA_ARRAY(arena, struct raft_peer, members);
+    r->members = ARENA_ARRAY(arena, struct raft_member, r->members_max);
     r->messages = ARENA_ARRAY(arena, struct raft_message, r->config.messages_max);
-    r->image_room = RAFT_IMAGE_HEAD_BYTES + (uint64_t)RAFT_IMAGE_SEAT_BYTES * members +
-                    r->config.snapshot_bytes;
-    take_snapshot_memory(r, arena);
+    r->image_bytes_max = RAFT_IMAGE_HEAD_BYTES +
+                         (uint64_t)RAFT_IMAGE_MEMBER_BYTES * r->members_max +
+                         r->config.snapshot_bytes;
+    r->snapshots[0].bytes = arena_take(arena, r->image_bytes_max);
+    r->snapshots[1].bytes = arena_take(arena, r->image_bytes_max);
+    const struct raft_image largest = {.bytes = r->image_bytes_max};
+    r->pieces = ARENA_ARRAY(arena, uint64_t, (raft_image_pieces(&largest) + 63) / 64);
     return taken;
 }
 
@@ -110,11 +101,7 @@ struct raft_message *raft_message_new(struct raft *r, uint32_t peer, enum raft_m
 
 static uint64_t wake_at(const struct raft *r)
 {
-    const bool more = r->message_count == r->config.messages_max || r->attend_all ||
-                      (raft_persist_wanted(r) && r->batch_count < RAFT_PERSISTS_MAX);
-    if (r->role == RAFT_SILENT)
-        return RAFT_NEVER;
-    if (more)
+    if (r->message_count == r->config.messages_max || r->attend_all || raft_persist_wanted(r))
         return r->now_ns;
     if (r->role == RAFT_LEADER)
         return r->heartbeat_at_ns;
@@ -123,25 +110,6 @@ static uint64_t wake_at(const struct raft *r)
     const bool asks =
         r->role == RAFT_PRE_CANDIDATE || (r->role == RAFT_CANDIDATE && r->vote_counted);
     return asks && r->resend_at_ns < r->election_at_ns ? r->resend_at_ns : r->election_at_ns;
-}
-
-struct standing {
-    uint64_t term;
-    uint32_t leader;
-    uint8_t role;
-    bool may_lead;
-};
-
-static struct standing standing_of(const struct raft *r)
-{
-    return (struct standing){
-        .term = r->term, .leader = r->leader, .role = r->role, .may_lead = raft_may_lead(r)};
-}
-
-static bool same_standing(const struct standing *one, const struct standing *other)
-{
-    return one->term == other->term && one->leader == other->leader && one->role == other->role &&
-           one->may_lead == other->may_lead;
 }
 
 static void hand_out(struct raft *r, struct raft_update *update)
@@ -182,33 +150,6 @@ static void begin(struct raft *r, uint64_t now_ns, struct raft_update *update)
     r->members_changed = false;
 }
 
-static int storage_lost(struct raft *r)
-{
-    r->role = RAFT_SILENT;
-    r->leader = 0;
-    r->confirmed = r->confirmed_sent_ns = 0;
-    return 0;
-}
-
-static int persisted(struct raft *r, uint64_t token)
-{
-    const uint64_t before = r->durable;
-    if (token > r->token)
-        return -TORC_EINVAL;
-    raft_persisted(r, token);
-    if (r->durable > before && r->role == RAFT_FOLLOWER && r->leader != 0)
-        r->answer_owed = true;
-    return 0;
-}
-
-static int start_round(struct raft *r)
-{
-    if (r->role != RAFT_LEADER)
-        return -TORC_EREFUSED;
-    raft_round_start(r);
-    return 0;
-}
-
 static int dispatch(struct raft *r, const struct raft_event *event)
 {
     switch ((enum raft_event_kind)event->kind) {
@@ -218,7 +159,7 @@ static int dispatch(struct raft *r, const struct raft_event *event)
         raft_recv(r, event->message);
         return 0;
     case RAFT_EVENT_PERSISTED:
-        return persisted(r, event->token);
+        return raft_persisted(r, event->token);
     case RAFT_EVENT_PROPOSE:
         return raft_propose(r, event->data, event->bytes);
     case RAFT_EVENT_CHANGE:
@@ -226,18 +167,27 @@ static int dispatch(struct raft *r, const struct raft_event *event)
     case RAFT_EVENT_TRANSFER:
         return raft_transfer(r, event->member);
     case RAFT_EVENT_ROUND:
-        return start_round(r);
+        if (r->role != RAFT_LEADER)
+            return -TORC_EREFUSED;
+        raft_round_start(r);
+        return 0;
     case RAFT_EVENT_SNAPSHOT_MADE:
         return raft_snapshot_made(r, event->index, event->data, event->bytes);
     case RAFT_EVENT_STORAGE_LOST:
-        return storage_lost(r);
+        r->role = RAFT_SILENT;
+        r->leader = 0;
+        r->confirmed = r->confirmed_sent_ns = 0;
+        return 0;
     }
     return -TORC_EINVAL;
 }
 
 int raft_step(struct raft *r, const struct raft_event *event, struct raft_update *update)
 {
-    const struct standing before = standing_of(r);
+    const uint64_t term = r->term;
+    const uint32_t leader = r->leader;
+    const uint8_t role = r->role;
+    const bool may_lead = raft_may_lead(r);
     begin(r, event->now_ns, update);
     if (r->role == RAFT_SILENT)
         return -TORC_ESTOPPED;
@@ -246,8 +196,8 @@ int raft_step(struct raft *r, const struct raft_event *event, struct raft_update
         follow_up(r);
         hand_out(r, update);
     }
-    const struct standing after = standing_of(r);
-    update->changed = !same_standing(&before, &after);
+    update->changed =
+        r->term != term || r->leader != leader || r->role != role || raft_may_lead(r) != may_lead;
     return error;
 }
 
@@ -283,10 +233,10 @@ void raft_start(struct raft *r, uint64_t now_ns, struct raft_update *update)
         bootstrap(r);
     raft_election_timer(r);
     /* A single voter needs no other votes. */
-    if (r->roster.voters == 1 && raft_is_voter(r, r->config.id))
+    if (r->voter_count == 1 && raft_is_voter(r, r->config.id))
         r->election_at_ns = r->now_ns;
     follow_up(r);
-    r->install_index = raft_snapshot_at(r);
+    r->install_index = raft_snapshot_index(r);
     hand_out(r, update);
     update->changed = true;
     update->members_changed = true;

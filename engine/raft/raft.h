@@ -61,25 +61,22 @@ struct raft_config {
     uint32_t initial_count;
 };
 
-/*
- * A raft that has nothing yet; NULL when the arena only counts. The config is copied.
- * raft_config_check: 0, or -TORC_ECONFIG for a config that raft_create would assert on.
- */
+/* raft_config_check returns 0, or -TORC_ECONFIG for a config that raft_create would assert on.
+ * raft_create returns an empty raft, or NULL if the arena only counts. It copies the config. */
 int raft_config_check(const struct raft_config *config);
 struct raft *raft_create(struct arena *arena, const struct raft_config *config);
 
 /* ---- what storage kept, before raft_start ---- */
 
 /*
- * First the newest snapshot that is whole, if any; then, in the order in which they were persisted,
- * the records of raft_persist: a state, a truncation, entries. Entries that the snapshot stands for
- * are ignored. 0; -TORC_EINVAL for what this code did not write (a gap, a term that goes back, an
- * image that does not match): the raft is then unusable; -TORC_ENOMEM where the config has less
- * room than when it was written.
+ * Restore the newest complete snapshot first, if there is one. Then restore states and entries, in
+ * the order in which they were persisted. An entry replaces all from its index on. Entries that the
+ * snapshot includes are ignored. Each call returns 0; -TORC_EINVAL for data that this code did not
+ * write (a gap, a falling term, a damaged image), after which the raft is unusable; or -TORC_ENOMEM
+ * if the config has smaller limits than when the data was written.
  */
 int raft_restore_snapshot(struct raft *raft, const struct raft_image *image, const uint8_t *data);
 int raft_restore_state(struct raft *raft, uint64_t term, uint32_t vote);
-int raft_restore_truncate(struct raft *raft, uint64_t from);
 int raft_restore_entry(struct raft *raft, const struct raft_entry *entry);
 
 /* ---- events ---- */
@@ -90,14 +87,14 @@ enum raft_event_kind {
     RAFT_EVENT_PERSISTED,     /* token: that persist and all before it are durable */
     RAFT_EVENT_PROPOSE,       /* command: data, bytes */
     RAFT_EVENT_CHANGE,        /* member, role: wanted */
-    RAFT_EVENT_TRANSFER,      /* member: to become leader; 0: whoever is best */
+    RAFT_EVENT_TRANSFER,      /* member: the next leader; 0: the voter with the longest log */
     RAFT_EVENT_ROUND,         /* start a heartbeat round now */
     RAFT_EVENT_SNAPSHOT_MADE, /* index, data, bytes: of the state machine, by its owner */
     RAFT_EVENT_STORAGE_LOST,  /* a sync failed: this member is silent from now on, for good */
 };
 
 struct raft_event {
-    uint64_t now_ns; /* steady; one that goes back is taken for the last one */
+    uint64_t now_ns; /* monotonic; a time that goes back counts as the previous one */
     uint8_t kind;    /* enum raft_event_kind */
     uint8_t role;    /* enum raft_member_role */
     uint32_t member;
@@ -149,11 +146,7 @@ struct raft_update {
     uint64_t proposed;    /* PROPOSE, CHANGE: index of the new entry; 0: none was needed */
 };
 
-/*
- * The state machine's state is to be as of `applied`: 0, or the restored snapshot's index, which
- * the first update then does not install; else the first update installs it. Writes what to do
- * first to `update`.
- */
+/* Call once, after restoring. Writes the first update, which installs the restored snapshot. */
 void raft_start(struct raft *raft, uint64_t now_ns, struct raft_update *update);
 
 /*
@@ -172,7 +165,7 @@ void raft_start(struct raft *raft, uint64_t now_ns, struct raft_update *update);
  */
 int raft_step(struct raft *raft, const struct raft_event *event, struct raft_update *update);
 
-/* ---- what is so now; any time ---- */
+/* ---- the present state; at any time ---- */
 
 enum raft_role {
     RAFT_FOLLOWER = 0, /* learners and outsiders too */
@@ -192,17 +185,17 @@ enum raft_role raft_role(const struct raft *raft);
 uint64_t raft_term(const struct raft *raft);
 uint32_t raft_leader(const struct raft *raft); /* of this term; 0: not known */
 
-/* Leader, and an entry of this term is committed: only now what it knows to be committed is all
- * that is (rule 6). */
+/* True for a leader that has committed an entry of its term. Only then does it know all committed
+ * entries (rule 6). */
 bool raft_may_lead(const struct raft *raft);
 
 /* Number of the newest heartbeat round that was started; rising for as long as this raft lives. */
 uint64_t raft_round(const struct raft *raft);
 /*
- * The newest round, of this term, that a majority of the voters answered, and when it was sent; 0
- * with sent_ns 0 where there is none, or this is no leader. What is granted out of it counts from
- * `sent_ns`. A linearizable read at the leader: take raft_commit once raft_may_lead, start a round,
- * wait until it is confirmed.
+ * Returns the newest round of this term that a majority of the voters answered, and sets when it
+ * was sent. Both are 0 if there is none, or this member is no leader. Leases count from `sent_ns`.
+ * For a linearizable read at the leader: take raft_commit once raft_may_lead is true, start a
+ * round, and wait until it is confirmed.
  */
 uint64_t raft_round_confirmed(const struct raft *raft, uint64_t *sent_ns);
 
@@ -215,7 +208,7 @@ struct raft_entry raft_entry(const struct raft *raft, uint64_t index);
 
 /* The log is half full and a snapshot could be taken now (RAFT_EVENT_SNAPSHOT_MADE). */
 bool raft_snapshot_wanted(const struct raft *raft);
-/* The storage wants one soon, so that it can give up what it holds of older ones. */
+/* Asks for a new snapshot soon, so that the storage can free the space of older ones. */
 void raft_snapshot_renew(struct raft *raft);
 uint64_t raft_snapshot_index(const struct raft *raft); /* 0: none */
 /* The state in it; valid until the next event. Index 0: there is none. */
@@ -224,12 +217,9 @@ struct raft_install raft_snapshot_state(struct raft *raft);
 /* The configuration, the newest in the log, committed or not; members by rising id. */
 struct raft_member_info {
     uint32_t id;
-    uint8_t role;          /* enum raft_member_role */
-    bool snapshot;         /* leader: is being sent one */
-    uint64_t durable;      /* leader: log known to be on its disk */
-    uint64_t heard_ns;     /* leader: it lived later than that; at first when leading began */
-    uint32_t pieces_sent;  /* leader, snapshot: pieces that arrived */
-    uint32_t pieces_total; /* leader, snapshot */
+    uint8_t role;      /* enum raft_member_role */
+    uint64_t durable;  /* leader: log known to be on its disk */
+    uint64_t heard_ns; /* leader: the member ran after this time; at first, when leading began */
 };
 uint32_t raft_member_count(const struct raft *raft);
 struct raft_member_info raft_member(const struct raft *raft, uint32_t position);

@@ -4,37 +4,45 @@
  */
 #include "engine/raft/internal.h"
 
-/* True for an answer from a node that is no member, such as a removed one. It is ignored. */
-static bool from_stranger(struct raft *r, const struct raft_message *message)
-{
-    switch (message->type) {
-    case RAFT_VOTE_RESULT:
-    case RAFT_APPEND_RESULT:
-    case RAFT_PIECE_RESULT:
-        return raft_peer_of(r, message->peer) == NULL;
-    default:
-        return false;
-    }
-}
-
 /* "If a server receives a request with a stale term number, it rejects the request", so that a
  * leader of an old term learns of the new one, as does a member that alone has a newer term. */
 static void answer_stale(struct raft *r, const struct raft_message *message)
 {
-    struct raft_message *answer;
     r->counters.drop_stale++;
     if ((message->type != RAFT_APPEND && message->type != RAFT_PIECE) || !raft_state_durable(r))
         return;
-    answer = raft_message_new(r, message->peer, RAFT_APPEND_RESULT);
+    struct raft_message *answer = raft_message_new(r, message->peer, RAFT_APPEND_RESULT);
     if (answer != NULL)
         answer->append_result = (struct raft_append_result){.refused = true};
 }
 
-static void dispatch(struct raft *r, const struct raft_message *message)
+void raft_recv(struct raft *r, const struct raft_message *message)
 {
+    /* Requests may come from non-members, which may be in a newer configuration. Answers may not.
+     */
+    const bool is_answer = message->type == RAFT_VOTE_RESULT ||
+                           message->type == RAFT_APPEND_RESULT ||
+                           message->type == RAFT_PIECE_RESULT;
+    if (message->peer == r->config.id ||
+        (is_answer && raft_member_find(r, message->peer) == NULL)) {
+        r->counters.drop_unexpected++;
+        return;
+    }
+    if (message->type == RAFT_VOTE) {
+        raft_recv_vote(r, message);
+        return;
+    }
+    if (message->term < r->term && message->type != RAFT_VOTE_RESULT) {
+        answer_stale(r, message);
+        return;
+    }
+    /* "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to
+     * follower" */
+    if (message->term > r->term)
+        raft_become_follower(r, message->term);
     switch ((enum raft_message_type)message->type) {
     case RAFT_VOTE:
-        break; /* handled before */
+        break; /* handled above */
     case RAFT_VOTE_RESULT:
         raft_recv_vote_result(r, message);
         break;
@@ -54,25 +62,4 @@ static void dispatch(struct raft *r, const struct raft_message *message)
         raft_recv_timeout_now(r, message);
         break;
     }
-}
-
-void raft_recv(struct raft *r, const struct raft_message *message)
-{
-    if (message->peer == r->config.id || from_stranger(r, message)) {
-        r->counters.drop_unexpected++;
-        return;
-    }
-    if (message->type == RAFT_VOTE) {
-        raft_recv_vote(r, message);
-        return;
-    }
-    if (message->term < r->term && message->type != RAFT_VOTE_RESULT) {
-        answer_stale(r, message);
-        return;
-    }
-    /* "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to
-     * follower" */
-    if (message->term > r->term)
-        raft_become_follower(r, message->term, 0);
-    dispatch(r, message);
 }

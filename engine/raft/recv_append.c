@@ -68,28 +68,12 @@ static bool take(struct raft *r, const struct raft_entry *entry)
     return false;
 }
 
-static void take_all(struct raft *r, const struct raft_append *append)
-{
-    uint64_t matched = append->previous_index;
-    for (uint32_t i = 0; i < append->count && take(r, &append->entries[i]); i++)
-        matched = append->entries[i].index;
-    if (matched > r->matched)
-        r->matched = matched;
-    /* "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
-     * entry)": later entries here may be another leader's. */
-    const uint64_t known = MUTANT(raft_commit_unmatched) ? r->log.last : r->matched;
-    raft_commit_to(r, append->commit < known ? append->commit : known);
-}
-
 void raft_recv_append(struct raft *r, const struct raft_message *message)
 {
     const struct raft_append *append = &message->append;
-    if (r->role == RAFT_LEADER || (r->leader != 0 && r->leader != message->peer)) {
-        r->counters.drop_unexpected++;
-        return;
-    }
     /* "If AppendEntries RPC received from new leader: convert to follower" */
-    raft_follow(r, message->peer, append->round);
+    if (!raft_follow(r, message->peer, append->round))
+        return;
     if (conflicts(r, append->previous_index, append->previous_term)) {
         r->counters.drop_conflict++;
         return;
@@ -100,6 +84,14 @@ void raft_recv_append(struct raft *r, const struct raft_message *message)
         refuse(r, append);
         return;
     }
-    take_all(r, append);
+    uint64_t matched = append->previous_index;
+    for (uint32_t i = 0; i < append->count && take(r, &append->entries[i]); i++)
+        matched = append->entries[i].index;
+    if (matched > r->matched)
+        r->matched = matched;
+    /* "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
+     * entry)": later entries here may be another leader's. */
+    const uint64_t known = MUTANT(raft_commit_unmatched) ? r->log.last : r->matched;
+    raft_commit_to(r, append->commit < known ? append->commit : known);
     r->answer_owed = true;
 }

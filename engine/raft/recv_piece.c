@@ -2,8 +2,6 @@
  *
  * The leader sends a piece of its snapshot, since its log lacks entries that this member needs.
  */
-#include <string.h>
-
 #include "engine/raft/internal.h"
 
 static bool same(const struct raft_image *one, const struct raft_image *other)
@@ -17,7 +15,7 @@ static bool take_in(struct raft *r, const struct raft_image *image)
 {
     if (r->incoming && same(&raft_spare(r)->image, image))
         return true;
-    if (image->bytes > r->image_room) {
+    if (image->bytes > r->image_bytes_max) {
         r->counters.drop_image++;
         return false;
     }
@@ -39,23 +37,12 @@ static bool have(const struct raft *r, uint32_t total, uint32_t number)
     return number < total && (r->pieces[number / 64] >> number % 64 & 1) != 0;
 }
 
-static void keep(struct raft *r, const struct raft_piece *piece)
-{
-    const uint32_t total = raft_image_pieces(&piece->image);
-    memcpy(raft_spare(r)->bytes + (uint64_t)piece->number * RAFT_PIECE_BYTES, piece->data,
-        piece->bytes);
-    r->pieces[piece->number / 64] |= UINT64_C(1) << piece->number % 64;
-    while (have(r, total, r->pieces_base))
-        r->pieces_base++;
-}
-
 static void answer(struct raft *r, const struct raft_piece *piece)
 {
-    struct raft_message *message;
     const uint32_t total = raft_image_pieces(&piece->image);
     if (!raft_state_durable(r))
         return;
-    message = raft_message_new(r, r->leader, RAFT_PIECE_RESULT);
+    struct raft_message *message = raft_message_new(r, r->leader, RAFT_PIECE_RESULT);
     if (message == NULL)
         return;
     message->piece_result = (struct raft_piece_result){
@@ -66,9 +53,26 @@ static void answer(struct raft *r, const struct raft_piece *piece)
     }
 }
 
-/* "when all chunks arrived": the state machine starts over from it. */
-static void complete(struct raft *r)
+void raft_recv_piece(struct raft *r, const struct raft_message *message)
 {
+    const struct raft_piece *piece = &message->piece;
+    if (!raft_follow(r, message->peer, piece->round))
+        return;
+    if (piece->image.index <= r->commit) {
+        r->answer_owed = true; /* the log has all of it already */
+        return;
+    }
+    if (!take_in(r, &piece->image))
+        return;
+    const uint32_t total = raft_image_pieces(&piece->image);
+    memcpy(raft_spare(r)->bytes + (uint64_t)piece->number * RAFT_PIECE_BYTES, piece->data,
+        piece->bytes);
+    r->pieces[piece->number / 64] |= UINT64_C(1) << piece->number % 64;
+    while (have(r, total, r->pieces_base))
+        r->pieces_base++;
+    answer(r, piece);
+    if (r->pieces_base < total)
+        return;
     if (!raft_image_sound(r, raft_spare(r))) {
         r->counters.drop_image++;
         r->incoming = false;
@@ -77,24 +81,4 @@ static void complete(struct raft *r)
     raft_snapshot_install(r);
     r->counters.installed++;
     r->answer_owed = true;
-}
-
-void raft_recv_piece(struct raft *r, const struct raft_message *message)
-{
-    const struct raft_piece *piece = &message->piece;
-    if (r->role == RAFT_LEADER || (r->leader != 0 && r->leader != message->peer)) {
-        r->counters.drop_unexpected++;
-        return;
-    }
-    raft_follow(r, message->peer, piece->round);
-    if (piece->image.index <= r->commit) {
-        r->answer_owed = true; /* the log has all of it already */
-        return;
-    }
-    if (!take_in(r, &piece->image))
-        return;
-    keep(r, piece);
-    answer(r, piece);
-    if (r->pieces_base == raft_image_pieces(&piece->image))
-        complete(r);
 }

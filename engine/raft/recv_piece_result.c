@@ -4,60 +4,49 @@
  */
 #include "engine/raft/internal.h"
 
-static void move_to(struct raft_peer *peer, uint32_t base)
-{
-    const uint32_t by = base - peer->piece_base;
-    peer->resend = by < 64 ? peer->resend >> by : 0;
-    peer->piece_base = base;
-    if (peer->piece_next < base)
-        peer->piece_next = base;
-    if (peer->repaired < base)
-        peer->repaired = base;
-}
-
 /* Sends missing pieces again that are before an arrived one: each once, then after a timeout. */
-static void find_holes(struct raft_peer *peer)
+static void find_holes(struct raft_member *member)
 {
-    if (peer->beyond == 0)
+    if (member->beyond == 0)
         return;
-    const uint32_t highest = peer->piece_base + 64 - (uint32_t)__builtin_clzll(peer->beyond);
-    for (uint32_t number = peer->repaired; number < highest; number++) {
-        const uint32_t bit = number - peer->piece_base;
-        if (bit == 0 || (peer->beyond >> (bit - 1) & 1) == 0)
-            peer->resend |= UINT64_C(1) << bit;
+    const uint32_t highest = member->piece_base + 64 - (uint32_t)__builtin_clzll(member->beyond);
+    for (uint32_t number = member->repaired; number < highest; number++) {
+        const uint32_t bit = number - member->piece_base;
+        if (bit == 0 || (member->beyond >> (bit - 1) & 1) == 0)
+            member->resend |= UINT64_C(1) << bit;
     }
-    if (highest > peer->repaired)
-        peer->repaired = highest;
-}
-
-/* True if more pieces have arrived since the last answer. */
-static bool moved(const struct raft_peer *peer, const struct raft_piece_result *result)
-{
-    return result->base > peer->piece_base ||
-           (result->base == peer->piece_base && (result->beyond & ~peer->beyond) != 0);
+    if (highest > member->repaired)
+        member->repaired = highest;
 }
 
 void raft_recv_piece_result(struct raft *r, const struct raft_message *message)
 {
     const struct raft_piece_result *result = &message->piece_result;
     const struct raft_image *image = &raft_current(r)->image;
-    struct raft_peer *peer = raft_heard(r, message->peer, result->round);
-    if (peer == NULL || peer->state != RAFT_PIECES || peer->image_serial != r->image_serial ||
+    struct raft_member *member = raft_heard(r, message->peer, result->round);
+    if (member == NULL || member->state != RAFT_PIECES || member->image_serial != r->image_serial ||
         result->image.index != image->index || result->image.crc != image->crc ||
         result->image.bytes != image->bytes)
         return;
-    if (result->base < peer->piece_base && result->round > peer->taken_round)
-        raft_pieces_begin(r, peer); /* it began again */
-    if (result->round > peer->taken_round)
-        peer->taken_round = result->round;
+    if (result->base < member->piece_base && result->round > member->taken_round)
+        raft_pieces_begin(r, member); /* it began again */
+    if (result->round > member->taken_round)
+        member->taken_round = result->round;
     if (result->base == raft_image_pieces(image)) {
-        raft_peer_probe(peer, image->index + 1);
+        raft_member_probe(member, image->index + 1);
         return;
     }
-    if (!moved(peer, result))
-        return;
-    move_to(peer, result->base);
-    peer->beyond = result->beyond;
-    peer->moved_ns = r->now_ns;
-    find_holes(peer);
+    if (result->base < member->piece_base ||
+        (result->base == member->piece_base && (result->beyond & ~member->beyond) == 0))
+        return; /* no piece has arrived since the last answer */
+    const uint32_t advance = result->base - member->piece_base;
+    member->resend = advance < 64 ? member->resend >> advance : 0;
+    member->piece_base = result->base;
+    if (member->piece_next < result->base)
+        member->piece_next = result->base;
+    if (member->repaired < result->base)
+        member->repaired = result->base;
+    member->beyond = result->beyond;
+    member->moved_ns = r->now_ns;
+    find_holes(member);
 }

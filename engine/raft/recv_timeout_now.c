@@ -14,5 +14,6 @@ void raft_recv_timeout_now(struct raft *r, const struct raft_message *message)
         r->counters.drop_unexpected++;
         return;
     }
-    raft_campaign(r, true);
+    raft_campaign(r);
+    r->transfer = true;
 }

@@ -4,8 +4,11 @@
  */
 #include "engine/raft/internal.h"
 
+/* Answers a pre-vote, or refuses a vote. A refusal is left out while the term is not on disk. */
 static void answer(struct raft *r, const struct raft_message *message, bool granted)
 {
+    if (!message->vote.pre && !raft_state_durable(r))
+        return;
     struct raft_message *result = raft_message_new(r, message->peer, RAFT_VOTE_RESULT);
     if (result == NULL)
         return;
@@ -66,11 +69,10 @@ static void real_vote(struct raft *r, const struct raft_message *message)
     if (r->role == RAFT_CANDIDATE && !MUTANT(raft_rivals_wait))
         meet_rival(r, message);
     if (!free || !raft_up_to_date(r, vote->last_index, vote->last_term)) {
-        if (raft_state_durable(r))
-            answer(r, message, false);
+        answer(r, message, false);
         return;
     }
-    raft_become_follower(r, r->term, 0);
+    raft_become_follower(r, r->term);
     if (r->vote == 0)
         raft_set_state(r, r->term, message->peer);
     /* "[...] without receiving AppendEntries RPC from current leader or granting vote to
@@ -96,11 +98,10 @@ void raft_recv_vote(struct raft *r, const struct raft_message *message)
     /* "Reply false if term < currentTerm" */
     if (message->term < r->term) {
         r->counters.drop_stale++;
-        if (raft_state_durable(r))
-            answer(r, message, false);
+        answer(r, message, false);
         return;
     }
     if (message->term > r->term)
-        raft_become_follower(r, message->term, 0);
+        raft_become_follower(r, message->term);
     real_vote(r, message);
 }

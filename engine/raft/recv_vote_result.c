@@ -15,16 +15,16 @@ static bool expected(const struct raft *r, const struct raft_message *message)
 
 void raft_recv_vote_result(struct raft *r, const struct raft_message *message)
 {
-    struct raft_peer *peer = raft_peer_of(r, message->peer);
+    struct raft_member *member = raft_member_find(r, message->peer);
     if (!expected(r, message)) {
         r->counters.drop_stale++;
         return;
     }
     if (!message->vote_result.granted) {
         /* A refused pre-vote may soon be granted; a refused vote is final in this term. */
-        peer->refused = r->role == RAFT_CANDIDATE;
+        member->refused = r->role == RAFT_CANDIDATE;
         return;
     }
-    peer->granted = true;
+    member->granted = true;
     raft_count_votes(r);
 }

@@ -2,8 +2,6 @@
  *
  * Restores a member from its storage, before raft_start.
  */
-#include <string.h>
-
 #include "engine/raft/internal.h"
 
 int raft_restore_snapshot(struct raft *r, const struct raft_image *image, const uint8_t *data)
@@ -12,7 +10,7 @@ int raft_restore_snapshot(struct raft *r, const struct raft_image *image, const 
     if (r->log.last != 0 || snapshot->image.index != 0 || image->index == 0 || image->term == 0 ||
         image->index > RAFT_INDEX_MAX || image->term > RAFT_TERM_MAX)
         return -TORC_EINVAL;
-    if (image->bytes > r->image_room)
+    if (image->bytes > r->image_bytes_max)
         return -TORC_ENOMEM;
     memcpy(snapshot->bytes, data, image->bytes);
     snapshot->image = *image;
@@ -38,25 +36,6 @@ int raft_restore_state(struct raft *r, uint64_t term, uint32_t vote)
     return 0;
 }
 
-/* Removes entries as if they had never been written. */
-static void drop_from(struct raft *r, uint64_t from)
-{
-    raft_drop_from(r, from);
-    r->truncate_from = 0;
-    r->counters.truncated = 0;
-}
-
-int raft_restore_truncate(struct raft *r, uint64_t from)
-{
-    if (from == 0)
-        return -TORC_EINVAL;
-    if (from <= r->commit)
-        from = r->commit + 1; /* the snapshot includes earlier ones */
-    if (from <= r->log.last)
-        drop_from(r, from);
-    return 0;
-}
-
 int raft_restore_entry(struct raft *r, const struct raft_entry *entry)
 {
     if (entry->index <= r->commit)
@@ -64,8 +43,11 @@ int raft_restore_entry(struct raft *r, const struct raft_entry *entry)
     if (entry->index > r->log.last + 1 || entry->bytes > RAFT_ENTRY_BYTES_MAX ||
         entry->kind < RAFT_NOOP || entry->kind > RAFT_CHANGE || entry->term > r->term)
         return -TORC_EINVAL;
-    if (entry->index <= r->log.last)
-        drop_from(r, entry->index);
+    if (entry->index <= r->log.last) {
+        raft_drop_from(r, entry->index);
+        r->truncate_from = 0; /* the storage has this truncation already */
+        r->counters.truncated = 0;
+    }
     if (entry->term < raft_log_term(&r->log, r->log.last) || !raft_change_fits(r, entry))
         return -TORC_EINVAL;
     if (!raft_append_entry(r, entry))

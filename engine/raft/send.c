@@ -6,122 +6,91 @@
  */
 #include "engine/raft/internal.h"
 
-void raft_peer_probe(struct raft_peer *peer, uint64_t next)
+void raft_member_probe(struct raft_member *member, uint64_t next)
 {
-    peer->state = RAFT_PROBE;
-    peer->next = next;
-    peer->received = next - 1;
-    peer->due = true;
+    member->state = RAFT_PROBE;
+    member->next = next;
+    member->received = next - 1;
+    member->due = true;
 }
 
-void raft_peer_reset(struct raft *r, struct raft_peer *peer)
+void raft_member_reset(struct raft *r, struct raft_member *member)
 {
-    *peer = (struct raft_peer){.heard_ns = r->now_ns};
-    raft_peer_probe(peer, r->log.last + 1);
+    *member = (struct raft_member){.id = member->id, .role = member->role, .heard_ns = r->now_ns};
+    raft_member_probe(member, r->log.last + 1);
 }
 
-/* Adds as many entries from `next` on as fit. */
-static uint32_t fill(const struct raft *r, struct raft_append *append, uint64_t next)
+/* Makes one append, with as many entries as fit, up to `count_max`. False: the update is full. */
+static bool send_append(struct raft *r, struct raft_member *member, uint32_t count_max)
 {
+    struct raft_message *message = raft_message_new(r, member->id, RAFT_APPEND);
+    if (message == NULL)
+        return false;
+    struct raft_append *append = &message->append;
     uint32_t bytes = RAFT_APPEND_BYTES, count = 0;
-    for (; count < RAFT_BATCH_MAX && next + count <= r->log.last; count++) {
-        append->entries[count] = raft_log_entry(&r->log, next + count);
+    for (; count < count_max && member->next + count <= r->log.last; count++) {
+        append->entries[count] = raft_log_entry(&r->log, member->next + count);
         bytes += raft_append_entry_bytes(append->entries[count].bytes);
         if (bytes > RAFT_MESSAGE_BYTES_MAX)
             break;
     }
-    return count;
-}
-
-/* Makes one append. False: the update is full. */
-static bool append(struct raft *r, uint32_t id, struct raft_peer *peer, bool entries)
-{
-    struct raft_message *message = raft_message_new(r, id, RAFT_APPEND);
-    if (message == NULL)
-        return false;
-    message->append.previous_index = peer->next - 1;
-    message->append.previous_term = raft_log_term(&r->log, peer->next - 1);
-    message->append.commit = r->commit;
-    message->append.round = r->round;
-    message->append.count = entries ? fill(r, &message->append, peer->next) : 0;
+    append->previous_index = member->next - 1;
+    append->previous_term = raft_log_term(&r->log, member->next - 1);
+    append->commit = r->commit;
+    append->round = r->round;
+    append->count = count;
     r->counters.appends_sent++;
-    r->counters.entries_sent += message->append.count;
-    const uint64_t last = peer->next - 1 + message->append.count;
-    peer->commit_sent = r->commit < last ? r->commit : last;
-    peer->due = false;
-    if (peer->state == RAFT_REPLICATE)
-        peer->next = last + 1;
+    r->counters.entries_sent += count;
+    const uint64_t last = member->next - 1 + count;
+    member->commit_sent = r->commit < last ? r->commit : last;
+    member->due = false;
+    if (member->state == RAFT_REPLICATE)
+        member->next = last + 1;
     return true;
 }
 
-static bool window_open(const struct raft *r, const struct raft_peer *peer)
+static void send(struct raft *r, struct raft_member *member)
 {
-    return peer->next <= r->log.last && peer->next - 1 - peer->received < r->config.window_entries;
-}
-
-/* True if the member could commit more than the leader has told it. */
-static bool owes_commit(const struct raft *r, const struct raft_peer *peer)
-{
-    const uint64_t could = r->commit < peer->next - 1 ? r->commit : peer->next - 1;
-    return peer->commit_sent < could;
-}
-
-static void send(struct raft *r, uint32_t id, struct raft_peer *peer)
-{
-    if (peer->state != RAFT_PIECES && peer->next <= r->log.base)
-        raft_pieces_begin(r, peer);
-    if (peer->state == RAFT_PIECES) {
-        raft_pieces_send(r, id, peer);
+    if (member->id == r->config.id)
+        return;
+    if (member->state != RAFT_PIECES && member->next <= r->log.base)
+        raft_pieces_begin(r, member);
+    if (member->state == RAFT_PIECES) {
+        raft_pieces_send(r, member);
         return;
     }
-    if (peer->state == RAFT_PROBE) {
-        if (peer->due)
-            append(r, id, peer, true);
+    if (member->state == RAFT_PROBE) {
+        if (member->due)
+            send_append(r, member, RAFT_BATCH_MAX);
         return;
     }
-    while (window_open(r, peer)) {
-        if (!append(r, id, peer, true))
+    while (member->next <= r->log.last &&
+           member->next - 1 - member->received < r->config.window_entries) {
+        if (!send_append(r, member, RAFT_BATCH_MAX))
             return;
     }
-    if (peer->due || owes_commit(r, peer))
-        append(r, id, peer, false);
-}
-
-static void send_at(struct raft *r, uint32_t position)
-{
-    const uint32_t id = r->roster.seats[position].id;
-    if (id != r->config.id)
-        send(r, id, &r->peers[position]);
-}
-
-static bool full(const struct raft *r)
-{
-    return r->message_count == r->config.messages_max;
-}
-
-/* Begins where the last update was full, so that every member gets its turn. */
-static void send_round(struct raft *r)
-{
-    const uint32_t start = r->cursor;
-    r->attend_all = false;
-    for (uint32_t i = 0; i < r->roster.count; i++) {
-        const uint32_t position = (start + i) % r->roster.count;
-        send_at(r, position);
-        if (full(r)) {
-            r->cursor = position;
-            r->attend_all = true;
-            return;
-        }
-    }
+    /* An empty append is a heartbeat, or lets the member commit more of what was sent. */
+    const uint64_t commit = r->commit < member->next - 1 ? r->commit : member->next - 1;
+    if (member->due || member->commit_sent < commit)
+        send_append(r, member, 0);
 }
 
 void raft_send_all(struct raft *r)
 {
-    uint32_t position;
-    if (r->attend_all)
-        send_round(r);
-    else if (r->attend != 0 && raft_roster_find(&r->roster, r->attend, &position))
-        send_at(r, position);
+    struct raft_member *attended = raft_member_find(r, r->attend);
+    if (r->attend_all) {
+        /* Begin where the last update was full, so that every member gets its turn. */
+        for (uint32_t i = 0; i < r->member_count; i++) {
+            const uint32_t position = (r->cursor + i) % r->member_count;
+            send(r, &r->members[position]);
+            if (r->message_count == r->config.messages_max) {
+                r->cursor = position;
+                break;
+            }
+        }
+    } else if (attended != NULL) {
+        send(r, attended);
+    }
     r->attend = 0;
-    r->attend_all = r->attend_all || full(r);
+    r->attend_all = r->message_count == r->config.messages_max;
 }

@@ -10,33 +10,28 @@
 
 #define STALLED_HEARTBEATS 3u /* without progress, then all missing pieces go again */
 
-static void begin(const struct raft *r, struct raft_peer *peer)
+void raft_pieces_begin(struct raft *r, struct raft_member *member)
 {
-    peer->state = RAFT_PIECES;
-    peer->image_serial = r->image_serial;
-    peer->moved_ns = r->now_ns;
-    peer->beyond = peer->resend = 0;
-    peer->piece_base = peer->piece_next = peer->repaired = 0;
+    TORC_ASSERT(raft_snapshot_index(r) > 0 && raft_snapshot_index(r) >= r->log.base);
+    member->state = RAFT_PIECES;
+    member->image_serial = r->image_serial;
+    member->moved_ns = r->now_ns;
+    member->beyond = member->resend = 0;
+    member->piece_base = member->piece_next = member->repaired = 0;
 }
 
-void raft_pieces_begin(struct raft *r, struct raft_peer *peer)
+static bool arrived(const struct raft_member *member, uint32_t number)
 {
-    TORC_ASSERT(raft_snapshot_at(r) > 0 && raft_snapshot_at(r) >= r->log.base);
-    begin(r, peer);
+    if (number <= member->piece_base)
+        return number < member->piece_base;
+    const uint32_t bit = number - member->piece_base - 1;
+    return bit < 64 && (member->beyond >> bit & 1) != 0;
 }
 
-static bool arrived(const struct raft_peer *peer, uint32_t number)
-{
-    if (number <= peer->piece_base)
-        return number < peer->piece_base;
-    const uint32_t bit = number - peer->piece_base - 1;
-    return bit < 64 && (peer->beyond >> bit & 1) != 0;
-}
-
-static bool piece(struct raft *r, uint32_t id, struct raft_peer *peer, uint32_t number)
+static bool send_piece(struct raft *r, struct raft_member *member, uint32_t number)
 {
     const struct raft_snapshot *snapshot = raft_current(r);
-    struct raft_message *message = raft_message_new(r, id, RAFT_PIECE);
+    struct raft_message *message = raft_message_new(r, member->id, RAFT_PIECE);
     if (message == NULL)
         return false;
     message->piece = (struct raft_piece){.image = snapshot->image,
@@ -45,47 +40,35 @@ static bool piece(struct raft *r, uint32_t id, struct raft_peer *peer, uint32_t 
         .bytes = raft_image_piece_bytes(&snapshot->image, number),
         .data = snapshot->bytes + (uint64_t)number * RAFT_PIECE_BYTES};
     r->counters.pieces_sent++;
-    peer->due = false;
+    member->due = false;
     return true;
 }
 
-static bool again(struct raft *r, uint32_t id, struct raft_peer *peer)
+void raft_pieces_send(struct raft *r, struct raft_member *member)
 {
-    while (peer->resend != 0) {
-        const uint32_t bit = (uint32_t)__builtin_ctzll(peer->resend);
-        if (!arrived(peer, peer->piece_base + bit)) {
-            if (!piece(r, id, peer, peer->piece_base + bit))
-                return false;
-            r->counters.pieces_resent++;
-        }
-        peer->resend &= peer->resend - 1;
+    if (member->image_serial != r->image_serial)
+        raft_pieces_begin(r, member);
+    if (member->due &&
+        r->now_ns - member->moved_ns >= STALLED_HEARTBEATS * r->config.heartbeat_ns) {
+        member->piece_next = member->repaired = member->piece_base;
+        member->resend = 0;
+        member->moved_ns = r->now_ns;
     }
-    return true;
-}
-
-static bool onward(struct raft *r, uint32_t id, struct raft_peer *peer)
-{
+    for (; member->resend != 0; member->resend &= member->resend - 1) {
+        const uint32_t number = member->piece_base + (uint32_t)__builtin_ctzll(member->resend);
+        if (arrived(member, number))
+            continue;
+        if (!send_piece(r, member, number))
+            return;
+        r->counters.pieces_resent++;
+    }
     const uint32_t total = raft_image_pieces(&raft_current(r)->image);
-    const uint32_t end = peer->piece_base + r->config.window_pieces;
-    for (; peer->piece_next < total && peer->piece_next < end; peer->piece_next++) {
-        if (!arrived(peer, peer->piece_next) && !piece(r, id, peer, peer->piece_next))
-            return false;
+    const uint32_t end = member->piece_base + r->config.window_pieces;
+    for (; member->piece_next < total && member->piece_next < end; member->piece_next++) {
+        if (!arrived(member, member->piece_next) && !send_piece(r, member, member->piece_next))
+            return;
     }
-    return true;
-}
-
-void raft_pieces_send(struct raft *r, uint32_t id, struct raft_peer *peer)
-{
-    if (peer->image_serial != r->image_serial)
-        begin(r, peer);
-    if (peer->due && r->now_ns - peer->moved_ns >= STALLED_HEARTBEATS * r->config.heartbeat_ns) {
-        peer->piece_next = peer->repaired = peer->piece_base;
-        peer->resend = 0;
-        peer->moved_ns = r->now_ns;
-    }
-    if (!again(r, id, peer) || !onward(r, id, peer))
-        return;
     /* The heartbeat contains a piece: the one that is most likely missing. */
-    if (peer->due && piece(r, id, peer, peer->piece_base))
+    if (member->due && send_piece(r, member, member->piece_base))
         r->counters.pieces_resent++;
 }

@@ -2,11 +2,10 @@
  *
  * A snapshot: the configuration at its index, then the state machine's bytes.
  *
- *   image   head | seat, seat, ... | state
+ *   image   head | member, member, ... | state
  */
 #include <assert.h>
 #include <isa-l/crc.h>
-#include <string.h>
 
 #include "engine/raft/internal.h"
 
@@ -19,76 +18,66 @@ struct __attribute__((packed)) image_head {
 };
 static_assert(sizeof(struct image_head) == RAFT_IMAGE_HEAD_BYTES, "head");
 
-struct __attribute__((packed)) image_seat {
+struct __attribute__((packed)) image_member {
     uint32_t id;
     uint8_t role;
     uint8_t reserved[3]; /* 0 */
 };
-static_assert(sizeof(struct image_seat) == RAFT_IMAGE_SEAT_BYTES, "seat");
+static_assert(sizeof(struct image_member) == RAFT_IMAGE_MEMBER_BYTES, "member");
 
 static uint32_t crc_of(const struct raft_snapshot *snapshot)
 {
     return crc32_iscsi(snapshot->bytes, (int)snapshot->image.bytes, 0xffffffffu);
 }
 
-static struct image_head head_of(const struct raft_snapshot *snapshot)
+static struct image_head *head_of(const struct raft_snapshot *snapshot)
 {
-    struct image_head head;
-    memcpy(&head, snapshot->bytes, sizeof head);
-    return head;
+    return (struct image_head *)snapshot->bytes;
 }
 
-static struct image_seat seat_of(const struct raft_snapshot *snapshot, uint32_t position)
+static struct image_member *members_of(const struct raft_snapshot *snapshot)
 {
-    struct image_seat seat;
-    memcpy(
-        &seat, snapshot->bytes + sizeof(struct image_head) + position * sizeof seat, sizeof seat);
-    return seat;
-}
-
-static bool seats_sound(const struct raft *r, const struct raft_snapshot *snapshot, uint32_t count)
-{
-    uint32_t last = 0, voters = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct image_seat seat = seat_of(snapshot, i);
-        if (seat.id <= last || (seat.role != RAFT_LEARNER && seat.role != RAFT_VOTER))
-            return false;
-        last = seat.id;
-        voters += seat.role == RAFT_VOTER;
-    }
-    return voters > 0 && voters <= RAFT_VOTERS_MAX && count <= r->roster.limit;
+    return (struct image_member *)(head_of(snapshot) + 1);
 }
 
 bool raft_image_sound(const struct raft *r, const struct raft_snapshot *snapshot)
 {
     const uint64_t bytes = snapshot->image.bytes;
-    if (bytes < sizeof(struct image_head) || bytes > r->image_room ||
+    const struct image_head *head = head_of(snapshot);
+    const struct image_member *members = members_of(snapshot);
+    if (bytes < sizeof *head || bytes > r->image_bytes_max ||
         crc_of(snapshot) != snapshot->image.crc)
         return false;
-    const struct image_head head = head_of(snapshot);
-    const uint64_t seats = (uint64_t)head.members * sizeof(struct image_seat);
-    return head.magic == IMAGE_MAGIC && seats <= bytes - sizeof head &&
-           head.state_bytes == bytes - sizeof head - seats &&
-           seats_sound(r, snapshot, head.members);
+    const uint64_t before_state = sizeof *head + (uint64_t)head->members * sizeof *members;
+    if (head->magic != IMAGE_MAGIC || head->members > r->members_max || before_state > bytes ||
+        head->state_bytes != bytes - before_state)
+        return false;
+    uint32_t last = 0, voters = 0;
+    for (uint32_t i = 0; i < head->members; i++) {
+        if (members[i].id <= last ||
+            (members[i].role != RAFT_LEARNER && members[i].role != RAFT_VOTER))
+            return false;
+        last = members[i].id;
+        voters += members[i].role == RAFT_VOTER;
+    }
+    return voters > 0 && voters <= RAFT_VOTERS_MAX;
 }
 
 void raft_image_members(struct raft *r, const struct raft_snapshot *snapshot)
 {
-    const uint32_t count = head_of(snapshot).members;
-    raft_members_clear(r);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct image_seat seat = seat_of(snapshot, i);
-        raft_members_set(r, seat.id, seat.role);
-    }
+    const struct image_member *members = members_of(snapshot);
+    r->member_count = 0;
+    for (uint32_t i = 0; i < head_of(snapshot)->members; i++)
+        raft_configuration_set(r, members[i].id, members[i].role);
 }
 
 struct raft_install raft_image_state(const struct raft_snapshot *snapshot)
 {
-    const struct image_head head = head_of(snapshot);
+    const uint64_t bytes = head_of(snapshot)->state_bytes;
     return (struct raft_install){.index = snapshot->image.index,
         .term = snapshot->image.term,
-        .data = snapshot->bytes + snapshot->image.bytes - head.state_bytes,
-        .bytes = head.state_bytes};
+        .data = snapshot->bytes + snapshot->image.bytes - bytes,
+        .bytes = bytes};
 }
 
 bool raft_spare_free(const struct raft *r)
@@ -109,48 +98,47 @@ static void make_current(struct raft *r)
     r->image_serial++;
 }
 
-/* Returns the configuration at `index`, by undoing later changes. */
-static const struct raft_roster *roster_at(struct raft *r, uint64_t index)
+/* Writes the configuration at `index`: the present one, with later changes undone. Returns the
+ * number of members. */
+static uint32_t write_members(const struct raft *r, uint64_t index, struct image_member *members)
 {
-    uint32_t position;
-    struct raft_roster *roster = &r->scratch;
-    memcpy(roster->seats, r->roster.seats, r->roster.count * sizeof *roster->seats);
-    roster->count = r->roster.count;
-    roster->voters = r->roster.voters;
-    for (uint64_t i = r->log.last; i > index; i--) {
-        const struct raft_entry entry = raft_log_entry(&r->log, i);
-        struct raft_change change;
+    uint32_t count = r->member_count;
+    for (uint32_t i = 0; i < count; i++)
+        members[i] = (struct image_member){.id = r->members[i].id, .role = r->members[i].role};
+    for (uint64_t later = r->log.last; later > index; later--) {
+        const struct raft_entry entry = raft_log_entry(&r->log, later);
         if (entry.kind != RAFT_CHANGE)
             continue;
-        memcpy(&change, entry.data, sizeof change);
-        raft_roster_set(roster, change.member, change.before, &position);
+        const struct raft_change change = raft_change_of(&entry);
+        uint32_t at = 0;
+        while (at < count && members[at].id < change.member)
+            at++;
+        if (at < count && members[at].id == change.member) {
+            count--;
+            memmove(&members[at], &members[at + 1], (count - at) * sizeof *members);
+        }
+        if (change.before != RAFT_NO_MEMBER) {
+            memmove(&members[at + 1], &members[at], (count - at) * sizeof *members);
+            members[at] = (struct image_member){.id = change.member, .role = change.before};
+            count++;
+        }
     }
-    return roster;
-}
-
-static uint8_t *write_head(uint8_t *at, const struct raft_roster *roster, uint64_t state_bytes)
-{
-    const struct image_head head = {
-        .magic = IMAGE_MAGIC, .members = roster->count, .state_bytes = state_bytes};
-    memcpy(at, &head, sizeof head);
-    at += sizeof head;
-    for (uint32_t i = 0; i < roster->count; i++, at += sizeof(struct image_seat)) {
-        const struct image_seat seat = {.id = roster->seats[i].id, .role = roster->seats[i].role};
-        memcpy(at, &seat, sizeof seat);
-    }
-    return at;
+    return count;
 }
 
 int raft_snapshot_made(struct raft *r, uint64_t index, const uint8_t *data, uint64_t bytes)
 {
     struct raft_snapshot *snapshot = raft_spare(r);
-    if (index <= raft_snapshot_at(r) || index > r->applied)
+    if (index <= raft_snapshot_index(r) || index > r->applied)
         return -TORC_EINVAL;
     if (bytes > r->config.snapshot_bytes)
         return -TORC_ETOOBIG;
     if (!raft_spare_free(r) || raft_snapshot_incoming(r))
         return -TORC_EAGAIN;
-    uint8_t *end = write_head(snapshot->bytes, roster_at(r, index), bytes);
+    const uint32_t count = write_members(r, index, members_of(snapshot));
+    *head_of(snapshot) =
+        (struct image_head){.magic = IMAGE_MAGIC, .members = count, .state_bytes = bytes};
+    uint8_t *end = (uint8_t *)(members_of(snapshot) + count);
     if (bytes > 0)
         memcpy(end, data, bytes);
     snapshot->image = (struct raft_image){.index = index,

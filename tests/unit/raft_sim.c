@@ -23,12 +23,13 @@ void raft_sim_dump(const struct raft_sim *sim)
             " commit %" PRIu64 " durable %" PRIu64 " snapshot %" PRIu64 " used %u batches %u\n   ",
             id, r->role, r->term, r->vote, r->leader, r->log.base + 1, r->log.last, r->commit,
             r->durable, raft_snapshot_index(r), r->log.used, r->batch_count);
-        for (uint32_t i = 0; i < r->roster.count; i++)
-            fprintf(stderr, " %u%s", r->roster.seats[i].id,
-                r->roster.seats[i].role == RAFT_VOTER ? "v" : "l");
-        for (uint32_t i = 0; r->role == RAFT_LEADER && i < r->roster.count; i++)
+        for (uint32_t i = 0; i < r->member_count; i++)
+            fprintf(
+                stderr, " %u%s", r->members[i].id, r->members[i].role == RAFT_VOTER ? "v" : "l");
+        for (uint32_t i = 0; r->role == RAFT_LEADER && i < r->member_count; i++)
             fprintf(stderr, " [state %u next %" PRIu64 " received %" PRIu64 " match %" PRIu64 "]",
-                r->peers[i].state, r->peers[i].next, r->peers[i].received, r->peers[i].match);
+                r->members[i].state, r->members[i].next, r->members[i].received,
+                r->members[i].match);
         fprintf(stderr, "\n");
     }
 }
