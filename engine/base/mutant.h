@@ -219,8 +219,8 @@
     X(removed_asks_as_member, "who was removed tells others the epoch that it knew")               \
     X(last_drained_first, "who was drained first is not safe to stop once another is drained")     \
     X(removal_goes_on, "who is added again while it is removed is removed all the same")           \
-    X(heirs_alike, "the heads of a lost member all go to the same one")                            \
-    X(heirs_turn_for_ever, "chains are turned although that does not make heirs even")             \
+    X(seconds_alike, "the heads of a lost member all go to the same one")                          \
+    X(seconds_turn_for_ever, "chains are turned although that does not make heirs even")           \
     X(later_command_skipped, "a member skips a command that its release does not know")            \
     X(older_refuses, "a leader proposes what members of an older release refuse")                  \
     X(plan_committed_unseen, "a commit carries out another plan than the operator saw")            \

@@ -3,26 +3,14 @@
 
 #include <string.h>
 
+#include "engine/ring/naming.h"
 #include "engine/wire/messages.h"
-
-/* Names are typed in shells and stand in tables. */
-static bool name_is_plain(const char *name)
-{
-    for (; *name != 0; name++) {
-        const char c = *name;
-        const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                           (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-        if (!plain)
-            return false;
-    }
-    return true;
-}
 
 const char *ring_bucket_fault(const struct ring_bucket *bucket)
 {
     if (bucket->name[0] == 0 || memchr(bucket->name, 0, sizeof bucket->name) == NULL)
         return "a bucket's name must have 1 to 31 characters";
-    if (!name_is_plain(bucket->name))
+    if (!ring_name_is_valid(bucket->name))
         return "a bucket's name may have letters, digits, '-', '_' and '.' only";
     if (bucket->part > RING_PART_TAG)
         return "part must be all, delimiter:C or tag";
@@ -54,12 +42,12 @@ const struct ring_bucket *ring_bucket_find(
 }
 
 const uint8_t *ring_bucket_part(
-    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *fragment_bytes)
+    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *part_bytes)
 {
-    *fragment_bytes = bytes;
+    *part_bytes = bytes;
     if (bucket->part == RING_PART_DELIMITER) {
         const uint8_t *end = memchr(key, bucket->delimiter, bytes);
-        *fragment_bytes = end != NULL ? (uint32_t)(end - key) : bytes;
+        *part_bytes = end != NULL ? (uint32_t)(end - key) : bytes;
         return key;
     }
     if (bucket->part != RING_PART_TAG)
@@ -71,6 +59,6 @@ const uint8_t *ring_bucket_part(
     const uint8_t *close = memchr(tag, '}', bytes - (uint32_t)(tag - key));
     if (close == NULL || close == tag)
         return key;
-    *fragment_bytes = (uint32_t)(close - tag);
+    *part_bytes = (uint32_t)(close - tag);
     return tag;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A bucket: keys of their own in the partitions of a class, and what clients are to know of them.
- * The same key in two buckets is two keys. Bucket 0 is there from the beginning, for ever.
+ * A bucket: a named set of keys in the partitions of a class, with the settings that clients need.
+ * The same key in two buckets is two keys. Bucket 0 always exists.
  */
 #ifndef RING_BUCKET_H
 #define RING_BUCKET_H
@@ -15,18 +15,15 @@
 
 #define RING_BUCKET_FIRST_NAME "default"
 
-/* What of a key decides about its partition. */
+/* The part of a key that decides its partition. */
 enum ring_part {
     RING_PART_ALL = 0,
-    RING_PART_DELIMITER =
-        1,                 /* what stands before the first `delimiter`; all of a key without one */
-    RING_PART_TAG = 2,     /* as in Redis: what stands between the first { and the next }, unless
-                              that is nothing; else all */
-    RING_PART_NOTHING = 3, /* kept: the whole bucket lies in one partition */
+    RING_PART_DELIMITER = 1, /* up to the first `delimiter`; all of a key without one */
+    RING_PART_TAG = 2, /* as in Redis: between the first { and the next }, if not empty; else all */
+    RING_PART_NOTHING = 3, /* reserved: the whole bucket is in one partition */
 };
 
-/* What happens to a write that needs more memory than there is. Alike for all buckets of a class.
- */
+/* What happens to a write that exceeds the quota. The same for all buckets of a class. */
 enum ring_eviction {
     RING_EVICTION_NONE = 0,   /* FULL */
     RING_EVICTION_OLDEST = 1, /* other keys go: engine/services/kv_evict.c */
@@ -34,8 +31,7 @@ enum ring_eviction {
 
 enum ring_bucket_state {
     RING_BUCKET_SERVES = 0,
-    RING_BUCKET_GOES =
-        1, /* it was removed, and its keys are being cleared: to clients it is gone */
+    RING_BUCKET_GOES = 1, /* removed, and hidden from clients; its keys are being cleared */
 };
 
 #define BUCKET_PACKED __attribute__((packed))
@@ -70,8 +66,8 @@ const char *ring_bucket_fault(const struct ring_bucket *bucket);
 const struct ring_bucket *ring_bucket_find(
     const struct ring_bucket *bucket, uint32_t count, uint16_t id);
 
-/* What of the key is hashed: bytes at the returned address, *fragment_bytes of them. */
+/* Returns the part of the key that is hashed, and sets its length. */
 const uint8_t *ring_bucket_part(
-    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *fragment_bytes);
+    const struct ring_bucket *bucket, const uint8_t *key, uint32_t bytes, uint32_t *part_bytes);
 
 #endif

@@ -102,13 +102,13 @@ static bool chains_exchange_tails(struct chains *chains)
     return changed;
 }
 
-/* The member with the fewest replicas that may stand at `place` instead; or RING_NO_MEMBER. */
+/* The member with the fewest replicas that may stand at `position` instead; or RING_NO_MEMBER. */
 static uint16_t chains_substitute(
-    const struct chains *chains, const struct ring_replica *row, uint16_t place)
+    const struct chains *chains, const struct ring_replica *row, uint16_t position)
 {
-    uint16_t from = row[place].member;
+    uint16_t from = row[position].member;
     uint16_t best = RING_NO_MEMBER;
-    bool tail = place == chains->replicas - 1;
+    bool tail = position == chains->replicas - 1;
     if (tail && chains->tails[from] <= chains->tails_low)
         return best;
     for (uint16_t to = 0; to < chains->members; to++) {
@@ -121,19 +121,6 @@ static uint16_t chains_substitute(
             best = to;
     }
     return best;
-}
-
-static void chains_replace(
-    struct chains *chains, struct ring_replica *row, uint16_t place, uint16_t to)
-{
-    uint16_t from = row[place].member;
-    row[place].member = to;
-    chains->total[from]--;
-    chains->total[to]++;
-    if (place == chains->replicas - 1) {
-        chains->tails[from]--;
-        chains->tails[to]++;
-    }
 }
 
 /* How many replicas are to move until every member is within [low, high]. */
@@ -161,13 +148,20 @@ static bool chains_move_replicas(struct chains *chains)
     uint32_t left = chains_to_move(chains);
     for (uint32_t partition = chains->partitions; partition-- > 0 && left > 0;) {
         struct ring_replica *row = chains_row(chains, partition);
-        for (uint16_t place = 1; place < chains->replicas; place++) {
-            if (chains->total[row[place].member] <= chains->replicas_low)
+        for (uint16_t position = 1; position < chains->replicas; position++) {
+            uint16_t from = row[position].member;
+            if (chains->total[from] <= chains->replicas_low)
                 continue;
-            uint16_t to = chains_substitute(chains, row, place);
+            uint16_t to = chains_substitute(chains, row, position);
             if (to == RING_NO_MEMBER)
                 continue;
-            chains_replace(chains, row, place, to);
+            row[position].member = to;
+            chains->total[from]--;
+            chains->total[to]++;
+            if (position == chains->replicas - 1) {
+                chains->tails[from]--;
+                chains->tails[to]++;
+            }
             left = chains_to_move(chains);
             changed = true;
         }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a configuration, or an image from the network, may say.
+ * Checks of a ring that comes from a configuration, or as an image from the network.
  */
 #include <string.h>
 
@@ -34,9 +34,18 @@ const char *ring_class_fault(const struct ring_class *class)
     return NULL;
 }
 
-/* Each class by itself, its number, and what all have in common. */
-static const char *classes_fault(const struct ring_shape *shape)
+const char *ring_shape_fault(const struct ring_shape *shape)
 {
+    if (shape->cluster == 0)
+        return "the cluster id must not be 0";
+    if (shape->epoch == 0)
+        return "the epoch must not be 0";
+    if (shape->members < 1 || shape->members > TORC_NODES_MAX)
+        return "there must be 1 to 1024 nodes";
+    if (shape->classes < 1 || shape->classes > RING_CLASSES_MAX)
+        return "there must be 1 to 64 classes";
+    if (shape->claim != TORC_CLAIM_SPREAD && shape->claim != TORC_CLAIM_BLOCKS)
+        return "the claim must be spread or blocks";
     const struct ring_class *first = &shape->class[0];
     uint64_t places = 0;
     for (uint16_t i = 0; i < shape->classes; i++) {
@@ -53,21 +62,6 @@ static const char *classes_fault(const struct ring_shape *shape)
     }
     return places > RING_PLACES_MAX ? "there must be at most 65536 partitions in all classes"
                                     : NULL;
-}
-
-const char *ring_shape_fault(const struct ring_shape *shape)
-{
-    if (shape->cluster == 0)
-        return "the cluster id must not be 0";
-    if (shape->epoch == 0)
-        return "the epoch must not be 0";
-    if (shape->members < 1 || shape->members > TORC_NODES_MAX)
-        return "there must be 1 to 1024 nodes";
-    if (shape->classes < 1 || shape->classes > RING_CLASSES_MAX)
-        return "there must be 1 to 64 classes";
-    if (shape->claim != TORC_CLAIM_SPREAD && shape->claim != TORC_CLAIM_BLOCKS)
-        return "the claim must be spread or blocks";
-    return classes_fault(shape);
 }
 
 static const char *unused_fault(const struct ring_member *member)
@@ -96,38 +90,38 @@ const char *ring_member_fault(const struct ring_member *member)
     return NULL;
 }
 
-static const char *replica_fault(const struct ring_chain_shape *shape, uint8_t place)
+const char *ring_lengths_fault(const struct ring_chain_spec *chain, uint16_t replicas)
 {
-    struct ring_replica replica = shape->chain[place];
-    if (replica.member >= shape->members)
-        return "a chain has a member that does not exist";
-    if (replica.worker >= shape->member[replica.member].workers) /* those of no member have none */
-        return "a chain has a worker that does not exist";
-    for (uint8_t i = 0; i < place; i++)
-        if (shape->chain[i].member == replica.member)
-            return "a chain has a member twice";
-    return NULL;
-}
-
-const char *ring_lengths_fault(const struct ring_chain_shape *shape)
-{
-    if (shape->flags > RING_CHAIN_WAITING)
+    if (chain->flags > RING_CHAIN_WAITING)
         return "a chain has a flag that does not exist";
-    if (shape->length > shape->replicas + 1)
+    if (chain->length > replicas + 1)
         return "a chain must have at most one member more than replicas";
-    if (shape->length == 0 && (shape->flags & RING_CHAIN_WAITING) == 0)
+    if (chain->length == 0 && (chain->flags & RING_CHAIN_WAITING) == 0)
         return "a chain without members must be waiting";
-    if (shape->joined > 1 || (shape->joined != 0 && shape->length == 0))
+    if (chain->joined > 1 || (chain->joined != 0 && chain->length == 0))
         return "a chain must have at most one joiner, behind a tail";
-    if (shape->leaver > shape->length)
+    if (chain->leaver > chain->length)
         return "the one that is to leave must be a full member";
     return NULL;
 }
 
-const char *ring_chain_fault(const struct ring_chain_shape *shape)
+const char *ring_chain_fault(
+    const struct ring_spec *spec, const struct ring_chain_spec *chain, uint16_t replicas)
 {
-    const char *fault = ring_lengths_fault(shape);
-    for (uint8_t i = 0; fault == NULL && i < shape->length + shape->joined; i++)
-        fault = replica_fault(shape, i);
+    if (chain->epoch == 0 || chain->epoch > spec->epoch)
+        return "a chain epoch must be 1 to the ring's epoch";
+    if (chain->begun == 0 || chain->begun > chain->epoch)
+        return "a chain must have begun at an epoch of 1 to its own";
+    const char *fault = ring_lengths_fault(chain, replicas);
+    for (int i = 0; fault == NULL && i < chain->length + chain->joined; i++) {
+        const struct ring_replica replica = chain->replica[i];
+        if (replica.member >= spec->members)
+            return "a chain has a member that does not exist";
+        if (replica.worker >= spec->member[replica.member].workers) /* an unused member has none */
+            return "a chain has a worker that does not exist";
+        for (int before = 0; before < i; before++)
+            if (chain->replica[before].member == replica.member)
+                return "a chain has a member twice";
+    }
     return fault;
 }

@@ -13,29 +13,6 @@ static void claim_blocks(uint32_t partitions, uint16_t members, uint16_t *owner)
 }
 
 /*
- * How far apart a member's partitions can be at best, around the ring, when some members own
- * share + 1 of them: the widest such window, at most `replicas`.
- */
-static uint32_t claim_window(uint32_t partitions, uint32_t rounds, uint16_t replicas)
-{
-    uint32_t window = partitions / rounds;
-    if (window > replicas)
-        return replicas;
-    return window > 0 ? window : 1;
-}
-
-/* One round: every member in order but those from `gap` up to `gap_end`. Returns where it ends. */
-static uint32_t claim_round(
-    uint16_t members, uint32_t gap, uint32_t gap_end, uint16_t *owner, uint32_t at)
-{
-    for (uint16_t member = 0; member < members; member++) {
-        if (member < gap || member >= gap_end)
-            owner[at++] = member;
-    }
-    return at;
-}
-
-/*
  * Round robin. Where the members do not divide Q the last round is short, and members would meet
  * themselves across the seam if it is shorter than the window. So the members that own one
  * partition less (the last ones) sit out one round each, as late as possible, but never so many
@@ -44,7 +21,7 @@ static uint32_t claim_round(
  *   Q 8, 3 members, window 2:   0 1 2 | 0 1 2 | 0 1       plain: distinct around the seam
  *   Q 7, 3 members, window 2:   0 1 2 | 0 1 | 0 2         plain would end in 0, and begin with it
  *
- * A member's place shifts within a round only as those before it sit out, so two of its partitions
+ * A member's turn shifts within a round only as those before it sit out, so two of its partitions
  * in rounds that follow each other are a round's length apart: at least the window.
  */
 static void claim_spread(uint32_t partitions, uint16_t members, uint16_t replicas, uint16_t *owner)
@@ -52,16 +29,21 @@ static void claim_spread(uint32_t partitions, uint16_t members, uint16_t replica
     uint32_t share = partitions / members;
     uint32_t larger = partitions % members;
     uint32_t rounds = share + (larger != 0);
-    uint32_t absent = larger != 0 ? members - larger : 0;                 /* to place in rounds */
-    uint32_t most = members - claim_window(partitions, rounds, replicas); /* absent in one round */
+    uint32_t absent = larger != 0 ? members - larger : 0; /* members that sit out a round */
+    /* How far apart the partitions of a member can be, if it has one in each round. */
+    uint32_t window = partitions / rounds < replicas ? partitions / rounds : replicas;
+    uint32_t absent_max = members - window; /* in one round */
 
     uint32_t at = 0;
     uint32_t gap_end = members;
     for (uint32_t round = 0; round < rounds; round++) {
-        uint32_t later = (rounds - 1 - round) * most; /* room for them in later rounds */
+        uint32_t later = (rounds - 1 - round) * absent_max; /* that later rounds can take */
         uint32_t gap = gap_end - (absent > later ? absent - later : 0);
         absent -= gap_end - gap;
-        at = claim_round(members, gap, gap_end, owner, at);
+        for (uint16_t member = 0; member < members; member++) {
+            if (member < gap || member >= gap_end)
+                owner[at++] = member;
+        }
         gap_end = gap;
     }
     TORC_ASSERT(at == partitions && absent == 0);

@@ -14,16 +14,16 @@ static bool has(const struct ring *ring, uint32_t place, uint16_t member)
     return false;
 }
 
-/* The longest share that begins with a partition, of at most `most`. */
+/* The longest share that begins with a partition, of at most `run_max`. */
 static struct ring_share longest(
-    const struct ring *ring, const struct ring_class *class, uint32_t first, uint32_t most)
+    const struct ring *ring, const struct ring_class *class, uint32_t first, uint32_t run_max)
 {
     const uint32_t place = class->first + first;
     const struct ring_replica *chain = ring_chain(ring, place);
     struct ring_share best = {.member = RING_NO_MEMBER, .first = (uint16_t)first, .partitions = 1};
     for (uint32_t i = 0; i < ring->chain_length[place]; i++) {
         uint32_t run = 1;
-        while (run < most &&
+        while (run < run_max &&
                has(ring, class->first + (first + run) % class->partitions, chain[i].member))
             run++;
         if (best.member != RING_NO_MEMBER && run <= best.partitions)

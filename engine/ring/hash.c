@@ -21,17 +21,11 @@ uint64_t ring_hash_in(uint16_t bucket, const void *key, size_t bytes)
 struct ring_hash ring_hash_part(enum torc_hash hash, const struct ring_bucket *bucket,
     uint64_t quick, const void *key, size_t bytes)
 {
-    uint32_t fragment_bytes;
-    const uint8_t *part = ring_bucket_part(bucket, key, (uint32_t)bytes, &fragment_bytes);
-    if (fragment_bytes != bytes)
-        quick = ring_hash_in(bucket->id, part, fragment_bytes);
-    return ring_hash_known(hash, quick, part, fragment_bytes);
-}
-
-static struct ring_hash hash_xxh3(const void *key, size_t bytes)
-{
-    uint64_t top = XXH3_64bits(key, bytes);
-    return (struct ring_hash){.word = {(uint32_t)(top >> 32), (uint32_t)top, 0, 0, 0}};
+    uint32_t part_bytes;
+    const uint8_t *part = ring_bucket_part(bucket, key, (uint32_t)bytes, &part_bytes);
+    if (part_bytes != bytes)
+        quick = ring_hash_in(bucket->id, part, part_bytes);
+    return ring_hash_known(hash, quick, part, part_bytes);
 }
 
 /* Apart, so that XXH3 does not pay for this one's stack frame. */
@@ -55,7 +49,7 @@ __attribute__((noinline)) static struct ring_hash hash_sha1(const void *key, siz
 struct ring_hash ring_hash_key(enum torc_hash hash, const void *key, size_t bytes)
 {
     if (TORC_LIKELY(hash == TORC_HASH_XXH3))
-        return hash_xxh3(key, bytes);
+        return ring_hash_known(TORC_HASH_XXH3, ring_hash_quick(key, bytes), key, bytes);
     TORC_ASSERT(hash == TORC_HASH_SHA1);
     return hash_sha1(key, bytes);
 }

@@ -10,12 +10,12 @@
 
 /* Where the records of an image are. */
 struct layout {
-    size_t member, class, bucket,
-        partition;                       /* bytes of a record; of a partition without replicas */
+    size_t member, class, bucket;        /* bytes of a record */
+    size_t partition;                    /* the same, without the replicas */
     size_t classes, buckets, partitions; /* where these begin, behind head and members */
 };
 
-/* An image that is read. No member or partition was looked at. */
+/* An image that is being read. */
 struct image {
     const uint8_t *bytes;
     struct ring_image_head head; /* a copy */
@@ -50,7 +50,7 @@ static struct ring_image_head head_start(uint16_t members, uint16_t classes, uin
         .partition_bytes = sizeof(struct ring_image_partition)};
 }
 
-/* Replicas that a partition record has room for. */
+/* The number of replicas in a partition record, used or not. */
 static size_t image_replicas(const struct ring_class *class)
 {
     return (size_t) class->replicas + 2;
@@ -78,19 +78,6 @@ static uint32_t image_crc(const uint8_t *image, size_t bytes)
 }
 
 /* ---- writing ---- */
-
-static void write_head(const struct ring *ring, struct ring_image_head *head, uint8_t *out)
-{
-    head->bytes = (uint32_t)ring_image_bytes(ring);
-    head->cluster = ring->cluster;
-    head->epoch = ring->epoch;
-    head->claim = ring->claim;
-    head->session_window = ring->class[0].session_window;
-    head->sessions = ring->class[0].sessions;
-    head->window = ring->class[0].window;
-    head->session_idle_ms = ring->class[0].session_idle_ms;
-    memcpy(out, head, sizeof *head);
-}
 
 static void write_class(const struct ring_class *class, uint8_t *out)
 {
@@ -161,7 +148,15 @@ void ring_image_write(const struct ring *ring, uint8_t *out)
 {
     struct ring_image_head head = head_start(ring->members, ring->classes, ring->buckets);
     const struct layout layout = layout_of(&head);
-    write_head(ring, &head, out);
+    head.bytes = (uint32_t)image_bytes(&layout, ring->class, ring->classes);
+    head.cluster = ring->cluster;
+    head.epoch = ring->epoch;
+    head.claim = ring->claim;
+    head.session_window = ring->class[0].session_window;
+    head.sessions = ring->class[0].sessions;
+    head.window = ring->class[0].window;
+    head.session_idle_ms = ring->class[0].session_idle_ms;
+    memcpy(out, &head, sizeof head);
     for (uint16_t i = 0; i < ring->members; i++)
         write_member(&ring->member[i], out + sizeof head + layout.member * i);
     memcpy(out + layout.buckets, ring->bucket, layout.bucket * ring->buckets);
@@ -177,12 +172,10 @@ void ring_image_write(const struct ring *ring, uint8_t *out)
     memcpy(out + offsetof(struct ring_image_head, crc), &crc, sizeof crc);
 }
 
-/* ---- reading: nothing is believed before it was compared ---- */
+/* ---- reading: every field is checked before it is used ---- */
 
-/*
- * A value that only members act on, and that a later release may have more of. Who does not know it
- * takes it for the first, 0, and can use the ring all the same.
- */
+/* Returns 0 for a value above `last`. For values that only members act on: a later release may
+ * define more of them, and clients can still use the ring. */
 static uint8_t known(unsigned value, unsigned last)
 {
     return value <= last ? (uint8_t)value : 0;
@@ -235,7 +228,7 @@ static const struct ring_bucket *next_bucket(
     return NULL;
 }
 
-/* Those that can be used, which must stand by rising id, from bucket 0 on. */
+/* Counts the usable buckets. False unless their ids rise, from 0 on. */
 static bool open_buckets(struct image *image)
 {
     struct ring_bucket bucket;
@@ -248,14 +241,6 @@ static bool open_buckets(struct image *image)
     return last >= 0;
 }
 
-static bool lengths_are_known(const struct ring_image_head *head)
-{
-    return head->member_bytes >= sizeof(struct ring_image_member) &&
-           head->class_bytes >= sizeof(struct ring_image_class) &&
-           head->bucket_bytes >= sizeof(struct ring_bucket) &&
-           head->partition_bytes >= sizeof(struct ring_image_partition);
-}
-
 static bool open_head(const uint8_t *bytes, size_t count, struct image *image)
 {
     struct ring_image_head *head = &image->head;
@@ -266,8 +251,12 @@ static bool open_head(const uint8_t *bytes, size_t count, struct image *image)
     image->layout = layout_of(head);
     if (head->magic != RING_IMAGE_MAGIC || head->version != RING_IMAGE_VERSION ||
         head->bytes != count || head->needs != 0 || head->classes > RING_CLASSES_MAX ||
-        head->buckets > RING_BUCKETS_MAX || !lengths_are_known(head) ||
-        count < image->layout.partitions)
+        head->buckets > RING_BUCKETS_MAX || count < image->layout.partitions)
+        return false;
+    if (head->member_bytes < sizeof(struct ring_image_member) ||
+        head->class_bytes < sizeof(struct ring_image_class) ||
+        head->bucket_bytes < sizeof(struct ring_bucket) ||
+        head->partition_bytes < sizeof(struct ring_image_partition))
         return false;
     image->shape = (struct ring_shape){.cluster = head->cluster,
         .epoch = head->epoch,
@@ -279,16 +268,14 @@ static bool open_head(const uint8_t *bytes, size_t count, struct image *image)
            image_crc(bytes, count) == head->crc;
 }
 
-static struct ring_image_member member_record(const struct image *image, uint16_t index)
+static const struct ring_image_member *member_record(const struct image *image, uint16_t index)
 {
-    struct ring_image_member record;
-    memcpy(
-        &record, image->bytes + sizeof image->head + image->layout.member * index, sizeof record);
-    return record;
+    return (const void *)(image->bytes + sizeof image->head + image->layout.member * index);
 }
 
-static struct ring_member member_of(const struct ring_image_member *record)
+static struct ring_member read_member(const struct image *image, uint16_t index)
 {
+    const struct ring_image_member *record = member_record(image, index);
     struct ring_member member = {.id = record->id,
         .workers = record->workers,
         .state = known(record->state, RING_MEMBER_UNUSED),
@@ -299,78 +286,62 @@ static struct ring_member member_of(const struct ring_image_member *record)
     return member;
 }
 
-static bool members_are_sound(const struct image *image)
+/* Reads the partition record at `at`, with its unused replicas, and sets *owner. */
+static struct ring_chain_spec read_chain(
+    const struct image *image, const struct ring_class *class, const uint8_t *at, uint16_t *owner)
 {
-    for (uint16_t i = 0; i < image->head.members; i++) {
-        struct ring_image_member record = member_record(image, i);
-        struct ring_member member = member_of(&record);
-        if (ring_member_fault(&member) != NULL)
-            return false;
-    }
-    return true;
-}
-
-static struct ring_image_replica replica_record(const uint8_t *replicas, size_t index)
-{
-    struct ring_image_replica replica;
-    memcpy(&replica, replicas + sizeof replica * index, sizeof replica);
-    return replica;
-}
-
-static bool replica_is_sound(const struct image *image, const uint8_t *replicas, size_t index)
-{
-    struct ring_image_replica replica = replica_record(replicas, index);
-    if (replica.member >= image->head.members ||
-        replica.worker >= member_record(image, replica.member).workers)
-        return false;
-    for (size_t i = 0; i < index; i++) {
-        if (replica_record(replicas, i).member == replica.member)
-            return false;
-    }
-    return true;
-}
-
-/* The record's own fields. A chain without members belongs to nobody, and says so by a 0. */
-static bool record_is_sound(const struct image *image, const struct ring_class *class,
-    const struct ring_image_partition *record)
-{
-    const struct ring_chain_shape lengths = {.replicas = class->replicas,
+    const struct ring_image_partition *record = (const void *)at;
+    const struct ring_image_replica *replica = (const void *)(at + image->layout.partition);
+    struct ring_chain_spec chain = {.epoch = record->chain_epoch,
         .length = record->length,
         .joined = record->joined,
         .leaver = record->leaver,
         .flags = record->flags & RING_CHAIN_WAITING};
-    if (record->chain_epoch == 0 || record->chain_epoch > image->head.epoch ||
-        ring_lengths_fault(&lengths) != NULL)
-        return false;
-    return record->length == 0 ? record->owner == 0 : record->owner < image->head.members;
+    for (size_t i = 0; i < image_replicas(class); i++)
+        chain.replica[i] = (struct ring_replica){replica[i].member, replica[i].worker};
+    *owner = record->owner;
+    return chain;
 }
 
 static bool partition_is_sound(
-    const struct image *image, const struct ring_class *class, const uint8_t *place)
+    const struct image *image, const struct ring_class *class, const uint8_t *at)
 {
-    struct ring_image_partition record;
-    memcpy(&record, place, sizeof record);
-    if (!record_is_sound(image, class, &record))
+    uint16_t owner;
+    const struct ring_chain_spec chain = read_chain(image, class, at, &owner);
+    const size_t used = (size_t)chain.length + chain.joined;
+    if (chain.epoch == 0 || chain.epoch > image->head.epoch ||
+        ring_lengths_fault(&chain, class->replicas) != NULL ||
+        (chain.length == 0 ? owner != 0 : owner >= image->head.members))
         return false;
-    const uint8_t *replicas = place + image->layout.partition;
-    for (size_t i = 0; i < image_replicas(class); i++) {
-        struct ring_image_replica replica = replica_record(replicas, i);
-        if (i >= record.length + record.joined ? replica.member != 0 || replica.worker != 0
-                                               : !replica_is_sound(image, replicas, i))
+    for (size_t i = 0; i < used; i++) {
+        const struct ring_replica replica = chain.replica[i];
+        if (replica.member >= image->head.members ||
+            replica.worker >= member_record(image, replica.member)->workers)
             return false;
+        for (size_t before = 0; before < i; before++)
+            if (chain.replica[before].member == replica.member)
+                return false;
     }
+    for (size_t i = used; i < image_replicas(class); i++)
+        if (chain.replica[i].member != 0 || chain.replica[i].worker != 0)
+            return false;
     return true;
 }
 
 static bool image_open(const uint8_t *bytes, size_t count, struct image *image)
 {
-    if (!open_head(bytes, count, image) || !members_are_sound(image))
+    if (!open_head(bytes, count, image))
         return false;
+    for (uint16_t i = 0; i < image->head.members; i++) {
+        const struct ring_member member = read_member(image, i);
+        if (ring_member_fault(&member) != NULL)
+            return false;
+    }
     const uint8_t *at = bytes + image->layout.partitions;
     for (uint16_t i = 0; i < image->shape.classes; i++) {
         const struct ring_class *class = &image->shape.class[i];
-        for (uint32_t p = 0; p < class->partitions;
-             p++, at += partition_bytes(&image->layout, class))
+        const size_t step = partition_bytes(&image->layout, class);
+        for (uint32_t p = 0; p < class->partitions; p++, at += step)
             if (!partition_is_sound(image, class, at))
                 return false;
     }
@@ -383,46 +354,27 @@ size_t ring_image_needs(const uint8_t *image, size_t bytes)
     return image_open(image, bytes, &open) ? ring_shape_bytes(&open.shape) : 0;
 }
 
-/* The chain of a place from its record at `at`, and `replicas` behind that. */
-static void read_partition(
-    struct ring *ring, uint32_t place, const uint8_t *at, const uint8_t *replicas)
-{
-    struct ring_replica *chain = &ring->chain[(size_t)place * ring->stride];
-    struct ring_image_partition record;
-    memcpy(&record, at, sizeof record);
-    ring->chain_epoch[place] = record.chain_epoch;
-    ring->chain_length[place] = record.length;
-    ring->joined[place] = record.joined;
-    ring->leaver[place] = record.leaver;
-    ring->chain_flags[place] = record.flags & RING_CHAIN_WAITING;
-    ring->owner[place] = record.length > 0 ? record.owner : RING_NO_MEMBER;
-    for (uint16_t i = 0; i < ring->stride; i++) {
-        chain[i] = (struct ring_replica){RING_NO_MEMBER, 0};
-        if (i >= record.length + record.joined)
-            continue;
-        const struct ring_image_replica replica = replica_record(replicas, i);
-        chain[i] = (struct ring_replica){replica.member, replica.worker};
-    }
-}
-
 struct ring *ring_image_read(const uint8_t *image, size_t bytes, void *memory)
 {
     struct image open;
     if (!image_open(image, bytes, &open))
         return NULL;
     struct ring *ring = ring_shape_lay(&open.shape, memory);
-    for (uint16_t i = 0; i < ring->members; i++) {
-        struct ring_image_member record = member_record(&open, i);
-        ring->member[i] = member_of(&record);
-    }
+    for (uint16_t i = 0; i < ring->members; i++)
+        ring->member[i] = read_member(&open, i);
     for (uint32_t i = 0, at = 0; i < ring->buckets; i++)
         (void)next_bucket(&open, &at, &ring->bucket[i]);
     const uint8_t *at = image + open.layout.partitions;
     for (uint16_t i = 0; i < ring->classes; i++) {
         const struct ring_class *class = &ring->class[i];
         const size_t step = partition_bytes(&open.layout, class);
-        for (uint32_t p = 0; p < class->partitions; p++, at += step)
-            read_partition(ring, class->first + p, at, at + open.layout.partition);
+        for (uint32_t p = 0; p < class->partitions; p++, at += step) {
+            uint16_t owner;
+            const struct ring_chain_spec chain = read_chain(&open, class, at, &owner);
+            ring_chain_set(ring, class->first + p, &chain);
+            if (chain.length > 0)
+                ring->owner[class->first + p] = owner;
+        }
     }
     return ring_index_members(ring) ? ring : NULL;
 }

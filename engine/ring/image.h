@@ -31,7 +31,7 @@ struct RING_PACKED ring_image_head {
     uint16_t classes;        /* 1..64; as many class records follow the members */
     uint16_t buckets;        /* 1..RING_BUCKETS_MAX; as many struct ring_bucket behind them */
     uint8_t claim;           /* enum torc_claim */
-    uint8_t needs;           /* 0; who does not know a bit of it cannot use the ring */
+    uint8_t needs;           /* 0; a reader cannot use a ring with an unknown bit */
     uint16_t session_window; /* a power of 2 */
     uint16_t sessions;       /* not 0 */
     uint16_t window;         /* a power of 2 */
@@ -54,7 +54,7 @@ struct RING_PACKED ring_image_class {
     uint8_t durability;   /* enum ring_durability */
     uint8_t cell_bits;    /* 0; kept: a partition has 1 << cell_bits cells */
     uint16_t min_members; /* to TORC_REPLICAS_MAX */
-    uint16_t needs;       /* 0; who does not know a bit of it cannot use the buckets of the class */
+    uint16_t needs;       /* 0; a reader cannot use the buckets of a class with an unknown bit */
     uint64_t kv_blocks;
     uint64_t reserved;
     char service[32]; /* name of the service that has its keys, with a terminating 0 */
@@ -83,7 +83,7 @@ struct RING_PACKED ring_image_partition {
     uint16_t owner;       /* index of a member; 0 for a chain without members */
     uint8_t length;       /* full members, 0 (waiting) to N + 1 */
     uint8_t joined;       /* 1: a joiner stands behind them */
-    uint8_t leaver;       /* 1 + place of the one that is to leave; 0: none */
+    uint8_t leaver;       /* 1 + position of the leaver; 0: none */
     uint8_t flags;        /* enum ring_chain_flag */
     uint16_t reserved;
     struct ring_image_replica chain[]; /* [N + 2], head first */

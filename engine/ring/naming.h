@@ -1,22 +1,31 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a member may be called, and where it may be: one rule for configurations, for operators and
- * for what packets say.
+ * Valid names and addresses: one rule for configurations, for operators and for packets.
  *
  * Context: pure functions; any thread.
  */
 #ifndef RING_NAMING_H
 #define RING_NAMING_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include <torc/types.h>
+#include "engine/ring/ring.h"
 
 /* Letters, digits, dots, hyphens and underscores: names stand in lines that programs read. */
-bool ring_name_takes(char letter);
+static inline bool ring_name_takes(char letter)
+{
+    return (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') ||
+           (letter >= '0' && letter <= '9') || letter == '.' || letter == '_' || letter == '-';
+}
 
-/* Can a host have it? */
+/* True for 1 to 31 of these characters and a final 0. Reads at most RING_NAME_BYTES. */
+static inline bool ring_name_is_valid(const char *name)
+{
+    unsigned length = 0;
+    while (length < RING_NAME_BYTES && ring_name_takes(name[length]))
+        length++;
+    return length > 0 && length < RING_NAME_BYTES && name[length] == 0;
+}
+
+/* True if a host can have the address: it is below the multicast range, and not 0.x.x.x. */
 bool ring_host_address(uint32_t ip);
 
 /*

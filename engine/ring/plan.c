@@ -56,19 +56,6 @@ static void plan_members(struct plan_work *work)
     }
 }
 
-/* Where a chain's members may all stand in one rack they are taken to: all is simpler then. */
-static void plan_racks(struct plan_work *work)
-{
-    work->racks_there = work->racks;
-    work->goal = work->replicas < work->racks ? work->replicas : work->racks;
-    work->by_rack = work->goal > 1;
-    if (work->by_rack)
-        return;
-    work->racks = work->racks_there > 0;
-    for (uint16_t member = 0; member < work->members; member++)
-        work->tally[member].rack = 0;
-}
-
 static void plan_begin(struct plan_work *work, const struct plan_input *in, void *scratch)
 {
     struct arena arena;
@@ -82,7 +69,14 @@ static void plan_begin(struct plan_work *work, const struct plan_input *in, void
     plan_members(work);
     if (work->replicas > work->usable)
         work->replicas = work->usable;
-    plan_racks(work);
+    work->usable_racks = work->racks;
+    work->goal = work->replicas < work->racks ? work->replicas : work->racks;
+    work->by_rack = work->goal > 1;
+    if (!work->by_rack) { /* all members count as one rack */
+        work->racks = work->usable > 0;
+        for (uint16_t member = 0; member < work->members; member++)
+            work->tally[member].rack = 0;
+    }
     if (work->usable > 0) {
         work->even[0] = work->partitions / work->usable;
         work->even[1] = (work->partitions + work->usable - 1u) / work->usable;
@@ -91,45 +85,19 @@ static void plan_begin(struct plan_work *work, const struct plan_input *in, void
 
 /* ---- the first claim ---- */
 
-/* Usable members by rack: queue[first[rack]..first[rack + 1]). */
-static void plan_by_rack(struct plan_work *work)
-{
-    memset(work->first, 0, sizeof *work->first * (work->members + 1u));
-    for (uint16_t member = 0; member < work->members; member++) {
-        if (work->tally[member].usable)
-            work->first[work->tally[member].rack + 1u]++;
-    }
-    for (uint16_t rack = 0; rack < work->racks; rack++) {
-        work->first[rack + 1u] += work->first[rack];
-        work->level[rack] = work->first[rack];
-    }
-    for (uint16_t member = 0; member < work->members; member++) {
-        if (work->tally[member].usable)
-            work->queue[work->level[work->tally[member].rack]++] = member;
-    }
-}
-
-/* Usable members by index; or one of each rack in turn, so that neighbours differ in theirs. */
-static void plan_order(struct plan_work *work)
-{
-    uint16_t count = 0;
-    for (uint16_t member = 0; member < work->members && !work->by_rack; member++) {
-        if (work->tally[member].usable)
-            work->order[count++] = member;
-    }
-    plan_by_rack(work);
-    for (uint16_t turn = 0; count < work->usable; turn++) {
-        for (uint16_t rack = 0; rack < work->racks; rack++) {
-            if (work->first[rack] + turn < work->first[rack + 1u])
-                work->order[count++] = work->queue[work->first[rack] + turn];
-        }
-    }
-}
-
-/* chain[] becomes what ring_chains gives the usable members. */
+/* Fills work->chain with the chains that ring_chains gives the usable members. */
 static void plan_first(struct plan_work *work)
 {
-    plan_order(work);
+    /* Take one member of each rack in turn, so that neighbours are in different racks. */
+    uint32_t *next = work->level; /* by rack: the member to look at next */
+    memset(next, 0, sizeof *next * work->racks);
+    for (uint16_t count = 0, rack = 0; count < work->usable; rack = (rack + 1u) % work->racks) {
+        while (next[rack] < work->members &&
+               !(work->tally[next[rack]].usable && work->tally[next[rack]].rack == rack))
+            next[rack]++;
+        if (next[rack] < work->members)
+            work->order[count++] = (uint16_t)next[rack]++;
+    }
     ring_claim(work->in->claim, work->partitions, work->usable, work->replicas, work->owner);
     ring_chains(
         work->in->claim, work->owner, work->partitions, work->usable, work->replicas, work->chain);
@@ -137,27 +105,8 @@ static void plan_first(struct plan_work *work)
         work->chain[i].member = work->order[work->chain[i].member];
 }
 
-/* Rows as the first claim has them; what they have to be changed in is as free as they are. */
-static void plan_rows_first(struct plan_work *work)
-{
-    plan_first(work);
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        const struct ring_replica *from = &work->chain[(size_t)i * work->replicas];
-        for (uint16_t place = 0; place < work->replicas; place++)
-            plan_row_add(work, i, from[place].member);
-    }
-}
-
-static bool plan_rows_empty(const struct plan_work *work)
-{
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        if (work->row[i].length > 0)
-            return false;
-    }
-    return true;
-}
-
-/* Blocks are not even, and stay as they are until a member comes or goes. */
+/* True if the chains are those of a first claim by blocks. They are not even, but stay until a
+ * member comes or goes. */
 static bool plan_is_first_blocks(struct plan_work *work)
 {
     if (work->in->claim != TORC_CLAIM_BLOCKS || work->by_rack)
@@ -168,8 +117,8 @@ static bool plan_is_first_blocks(struct plan_work *work)
         const struct plan_chain *chain = &work->in->chain[i];
         if (chain->length != work->replicas || chain->joiner != RING_NO_MEMBER)
             return false;
-        for (uint16_t place = 0; place < work->replicas; place++) {
-            if (chain->member[place] != first[place].member)
+        for (uint16_t position = 0; position < work->replicas; position++) {
+            if (chain->member[position] != first[position].member)
                 return false;
         }
     }
@@ -192,7 +141,8 @@ static void plan_put(struct plan_chain *chain, uint16_t member)
     chain->member[chain->length++] = member;
 }
 
-/* Head; those behind it that stay; those that join; those that are rotated; tail. */
+/* Writes a row in this order: head, members that stay behind it, joining members, rotated members,
+ * tail. */
 static void plan_chain_write(const struct plan_row *row, struct plan_chain *chain)
 {
     int head = row->role[PLAN_HEAD];
@@ -218,63 +168,29 @@ static void plan_chain_write(const struct plan_row *row, struct plan_chain *chai
     TORC_ASSERT(chain->length == row->length);
 }
 
-static void plan_first_write(const struct plan_work *work, struct plan_chain *target)
-{
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        const struct ring_replica *first = &work->chain[(size_t)i * work->replicas];
-        target[i] = (struct plan_chain){.joiner = RING_NO_MEMBER};
-        for (uint16_t place = 0; place < work->replicas; place++)
-            plan_put(&target[i], first[place].member);
-    }
-}
-
-/* The first claim in rows, which were filled from it: heads stay, and whoever is second is even. */
-static void plan_first_even(struct plan_work *work, struct plan_chain *target)
-{
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        work->row[i].role[PLAN_HEAD] = 0;
-        work->row[i].role[PLAN_TAIL] = (uint8_t)(work->row[i].length - 1);
-    }
-    plan_roles_count(work);
-    plan_heirs(work);
-    for (uint32_t i = 0; i < work->partitions; i++)
-        plan_chain_write(&work->row[i], &target[i]);
-}
-
-static void plan_report_chain(const struct plan_work *work, const struct plan_chain *chain,
-    const struct plan_chain *target, struct plan_report *report)
-{
-    int settled = plan_settled(chain, target);
-    for (int i = 0; i < target->length; i++) {
-        int was = plan_chain_place(chain, target->member[i]);
-        report->joins += was < 0;
-        report->rotations += i >= settled && was >= 0 && was < chain->length;
-    }
-    for (int i = 0; i < chain->length; i++)
-        report->leaves += plan_chain_place(target, chain->member[i]) < 0;
-    report->missing += work->replicas - target->length;
-    report->short_chains += target->length < work->replicas;
-}
-
 static void plan_report_write(
     const struct plan_work *work, const struct plan_chain *target, struct plan_report *report)
 {
     *report = (struct plan_report){
-        .usable = work->usable, .racks = work->racks_there, .replicas = work->replicas};
+        .usable = work->usable, .racks = work->usable_racks, .replicas = work->replicas};
     for (uint32_t i = 0; i < work->partitions; i++) {
-        plan_report_chain(work, &work->in->chain[i], &target[i], report);
-        report->rack_faults += plan_chain_rack_fault(work, &target[i]);
+        const struct plan_chain *now = &work->in->chain[i], *wanted = &target[i];
+        int settled = plan_settled(now, wanted);
+        for (int position = 0; position < wanted->length; position++) {
+            int was = plan_chain_position(now, wanted->member[position]);
+            report->joins += was < 0;
+            report->rotations += position >= settled && was >= 0 && was < now->length;
+        }
+        for (int position = 0; position < now->length; position++)
+            report->leaves += plan_chain_position(wanted, now->member[position]) < 0;
+        report->missing += work->replicas - wanted->length;
+        report->short_chains += wanted->length < work->replicas;
+        report->rack_faults += plan_chain_rack_fault(work, wanted);
     }
 }
 
-static void plan_none(const struct plan_work *work, struct plan_chain *target)
-{
-    for (uint32_t i = 0; i < work->partitions; i++)
-        target[i] = (struct plan_chain){.joiner = RING_NO_MEMBER};
-}
-
-/* Rows, of whatever origin, to a target. */
-static void plan_even_out(struct plan_work *work, struct plan_chain *target)
+/* Gives each member its quota of replicas, with few moves, and chooses heads and tails. */
+static void plan_even_out(struct plan_work *work)
 {
     plan_quota(work);
     uint32_t bound = plan_quota_moves(work);
@@ -286,11 +202,33 @@ static void plan_even_out(struct plan_work *work, struct plan_chain *target)
     if (work->goal > 1)
         plan_path_back(work, bound);
     else
-        plan_least(work, bound);
+        plan_mincost(work, bound);
     plan_roles(work);
-    plan_heirs(work);
+    plan_seconds(work);
+}
+
+/* Arranges the rows as the target has them. Requires a usable member. */
+static void plan_rows(struct plan_work *work)
+{
+    bool fresh = true; /* no chain has a usable member */
     for (uint32_t i = 0; i < work->partitions; i++)
-        plan_chain_write(&work->row[i], &target[i]);
+        fresh &= work->row[i].length == 0;
+    if (fresh) {
+        plan_first(work);
+        for (uint32_t i = 0; i < work->partitions * work->replicas; i++)
+            plan_row_add(work, i / work->replicas, work->chain[i].member);
+    }
+    if (fresh ? work->by_rack || !plan_within_capacity(work) : !plan_is_first_blocks(work)) {
+        plan_even_out(work);
+        return;
+    }
+    /* The rows are the first claim, and keep their heads. */
+    for (uint32_t i = 0; i < work->partitions; i++)
+        work->row[i].role[PLAN_TAIL] = (uint8_t)(work->row[i].length - 1);
+    if (work->in->claim == TORC_CLAIM_SPREAD) {
+        plan_roles_count(work);
+        plan_seconds(work);
+    }
 }
 
 void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *target,
@@ -299,25 +237,9 @@ void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *
     struct plan_work work;
     plan_begin(&work, in, scratch);
     plan_rows_read(&work);
-    bool fresh = work.usable > 0 && plan_rows_empty(&work);
-    if (fresh)
-        plan_rows_first(&work);
-    bool as_first = fresh && !work.by_rack && plan_within_capacity(&work);
-    if (work.usable == 0)
-        plan_none(&work, target);
-    else if (as_first && in->claim == TORC_CLAIM_SPREAD)
-        plan_first_even(&work, target);
-    else if (as_first || (!fresh && plan_is_first_blocks(&work)))
-        plan_first_write(&work, target);
-    else
-        plan_even_out(&work, target);
+    if (work.usable > 0)
+        plan_rows(&work);
+    for (uint32_t i = 0; i < work.partitions; i++)
+        plan_chain_write(&work.row[i], &target[i]);
     plan_report_write(&work, target, report);
-}
-
-uint32_t plan_short(
-    const struct plan_chain *target, uint32_t partitions, uint16_t replicas, uint32_t from)
-{
-    while (from < partitions && target[from].length >= replicas)
-        from++;
-    return from;
 }

@@ -10,16 +10,16 @@
  * moment between: both end, and in the same balance.
  *
  * What a target is, in order of weight:
- *   1. every chain has min(N, usable) distinct usable members; where there is not room for all,
- *      what room there is is used, by chains within one of even length;
+ *   1. every chain has min(N, usable) distinct usable members; if capacities do not suffice,
+ *      all capacity is used, and the lengths of chains differ by one at most;
  *   2. they stand in as many racks as there are, up to one each;
  *   3. replicas within one of even over the usable members, as far as 1 and 2 leave it open;
  *   4. of all such, one with the fewest replicas that move;
  *   5. heads and tails within one of even, as far as replicas are, by choice of who joins, who
  *      leaves and, since a chain is reordered only by leaving and joining behind the tail, by
  *      members of a chain that leave it and join it again: rotations, as few as were found;
- *   6. in chains of three, each of two members second about as often as the other behind a head
- * that they share, so that the heads of a lost member spread.
+ *   6. in chains of three, two members behind the same head are second about equally often, so
+ *      that the heads of a lost member spread.
  *
  * Everything here is a pure function of its arguments: no clock, no random source, no allocation.
  * Members are named by their index. Context: control, or any thread of a tool.
@@ -40,7 +40,7 @@ enum plan_state {
 struct plan_member {
     uint8_t state;     /* enum plan_state */
     uint16_t rack;     /* any number; alike for all where racks do not matter */
-    uint32_t capacity; /* vnodes it has room for, joiners included; UINT32_MAX: any number */
+    uint32_t capacity; /* vnodes that it can hold, joiners included; UINT32_MAX: any number */
 };
 
 /* A chain: its full members, head first, and the joiner behind its tail. */
@@ -68,7 +68,8 @@ struct plan_report {
     uint32_t rotations;    /* members that leave a chain to join it again behind its tail */
     uint32_t short_chains; /* partitions with fewer than `replicas`, for want of capacity */
     uint32_t missing;      /* replicas that they lack in all */
-    uint32_t rack_faults;  /* chains in fewer racks than min(replicas, racks), for want of room */
+    uint32_t
+        rack_faults; /* chains in fewer racks than min(replicas, racks), for want of capacity */
 };
 
 /* Bytes of scratch memory for the calls below, 64-byte aligned; about 40 a partition. */
@@ -77,23 +78,17 @@ size_t plan_scratch_bytes(uint32_t partitions, uint16_t members);
 /*
  * The chains as they should be, into target[Q] (no joiners; may not be in->chain). Where no chain
  * has a member yet the target is that of ring_claim and ring_chains over the usable members (but
- * for who is second), as long as racks and capacities agree with it. A target that was reached is
- * its own target. With no usable member all chains are empty.
+ * for the second members), as long as racks and capacities agree with it. A target that was reached
+ * is its own target. With no usable member all chains are empty.
  *
  * Partitions that could not be given all replicas are those whose target is shorter than
- * report->replicas: plan_short finds them.
+ * report->replicas.
  */
 void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *target,
     struct plan_report *report);
 
-/* The first partition from `from` on whose target is too short; Q if there is none. */
-uint32_t plan_short(
-    const struct plan_chain *target, uint32_t partitions, uint16_t replicas, uint32_t from);
-
-/*
- * How many members of the target, from its head on, need not join (again): they are full members
- * already, in this order.
- */
+/* Returns how many members of the target, from its head on, are full members already and in this
+ * order. They need not join again. */
 int plan_settled(const struct plan_chain *chain, const struct plan_chain *target);
 
 enum plan_action {
@@ -123,18 +118,18 @@ static inline uint8_t plan_rotation_minimum(uint8_t min_members)
 
 /* What is between the chains now and the target. All 0: it is reached. */
 struct plan_progress {
-    uint32_t joining; /* chains with a joiner */
-    uint32_t joins;   /* members of target chains that are not full members yet */
-    uint32_t leaves;  /* members of chains that are not in the target chain */
-    uint32_t
-        rotations;  /* members that must leave a chain to join it again; limits.reorders or not */
-    uint32_t below; /* chains with fewer full members, not gone, than their target has */
+    uint32_t joining;    /* chains with a joiner */
+    uint32_t joins;      /* members of target chains that are not full members yet */
+    uint32_t leaves;     /* members of chains that are not in the target chain */
+    uint32_t rotations;  /* members that must leave and join again, whatever the limits */
+    uint32_t below;      /* chains with fewer full members, not gone, than their target has */
     uint32_t sourceless; /* of these, chains without a full member that is not gone: no joins */
 };
 
 /*
- * The steps towards the target that are allowed now, at most one a chain, into step[room]; returns
- * their number. All may be committed at once. Steps that lengthen the shortest chains come first.
+ * The steps towards the target that are allowed now, at most one a chain, into step[steps_max];
+ * returns their number. All may be committed at once. Steps that lengthen the shortest chains come
+ * first.
  *
  *  - A member joins only a chain that has a full member to learn from, one joiner a chain.
  *  - A member leaves a chain only if N full members (or as many as the target has, if no usable
@@ -149,7 +144,7 @@ struct plan_progress {
  * and not committed. `progress` may be NULL.
  */
 uint32_t plan_next(const struct plan_input *in, const struct plan_chain *target,
-    const struct plan_limits *limits, void *scratch, struct plan_step *step, uint32_t room,
+    const struct plan_limits *limits, void *scratch, struct plan_step *step, uint32_t steps_max,
     struct plan_progress *progress);
 
 #endif

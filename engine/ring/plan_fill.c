@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Who joins and who leaves, where one exchange in one row does it. Of many ways to move as little,
- * those are taken first that leave heads and tails even with each row in its order: a member that
- * leaves as head hands that to the next, and one that joins is the tail.
+ * Chooses members that join and leave, where one exchange in one row suffices. Among exchanges with
+ * equally few moves it prefers those that keep heads and tails even without rotations: the
+ * successor of a leaving head becomes the head, and a joining member becomes the tail.
  */
 #include "engine/ring/plan_inside.h"
 
-#define FILL_LOOK 16u /* candidates compared for one place */
+#define FILL_LOOK 16u /* candidates compared for one position */
 
 /* How choosy an exchange is. */
 enum { FILL_HEADS_AND_TAILS, FILL_HEADS, FILL_ANY, FILL_PASSES };
@@ -21,16 +21,7 @@ void plan_needy(struct plan_work *work)
     }
 }
 
-/* Whom the place suits most: one that was in the chain, that needs most, that has fewest tails. */
-static uint64_t fill_score(const struct plan_work *work, uint32_t partition, uint16_t member)
-{
-    const struct plan_tally *tally = &work->tally[member];
-    uint64_t was = plan_chain_place(&work->in->chain[partition], member) >= 0;
-    uint64_t need = tally->quota - tally->count;
-    return was << 63 | need << 32 | (UINT32_MAX - tally->natural[PLAN_TAIL]);
-}
-
-/* The index in needy of one who may take the place `out` (-1: a free one); or needy_count. */
+/* Returns the index in `needy` of a member for position `out` (-1: a free one), or needy_count. */
 static uint16_t fill_pick(
     const struct plan_work *work, uint32_t partition, int out, uint32_t tails_below)
 {
@@ -43,11 +34,13 @@ static uint16_t fill_pick(
         uint16_t index = at;
         uint16_t member = work->needy[index];
         at = at + 1u < work->needy_count ? at + 1u : 0;
-        if (work->tally[member].natural[PLAN_TAIL] >= tails_below)
+        const struct plan_tally *tally = &work->tally[member];
+        if (tally->natural[PLAN_TAIL] >= tails_below || !plan_row_admits(work, row, out, member))
             continue;
-        if (!plan_row_admits(work, row, out, member))
-            continue;
-        uint64_t score = fill_score(work, partition, member);
+        /* Prefer a member that was in the chain, then one that lacks more, then fewer tails. */
+        uint64_t was = plan_chain_position(&work->in->chain[partition], member) >= 0;
+        uint64_t need = tally->quota - tally->count;
+        uint64_t score = was << 63 | need << 32 | (UINT32_MAX - tally->natural[PLAN_TAIL]);
         if (best == work->needy_count || score > best_score) {
             best = index;
             best_score = score;
@@ -71,7 +64,7 @@ static void fill_take(struct plan_work *work, uint32_t partition, uint16_t index
         work->cursor = 0;
 }
 
-/* Free places, those of the shortest rows first: where room runs out, all get their first. */
+/* Fills free positions, in the shortest rows first, in case capacity runs out. */
 static void fill_free(struct plan_work *work)
 {
     for (uint16_t length = 0; length < work->replicas; length++) {
@@ -85,40 +78,34 @@ static void fill_free(struct plan_work *work)
     }
 }
 
-/* Do heads stay even if the member at `place` leaves? */
-static bool fill_suits_heads(const struct plan_work *work, const struct plan_row *row, int place)
-{
-    uint32_t heads = work->tally[row->member[place]].natural[PLAN_HEAD];
-    if (place > 0)
-        return heads <= work->even[1];
-    if (heads <= work->even[0])
-        return false;
-    return row->length == 1 || work->tally[row->member[1]].natural[PLAN_HEAD] < work->even[1];
-}
-
+/* True if the roles that this pass cares for stay even when the member at `position` leaves. */
 static bool fill_suits(
-    const struct plan_work *work, const struct plan_row *row, int place, int pass)
+    const struct plan_work *work, const struct plan_row *row, int position, int pass)
 {
     uint16_t tail = row->member[row->length - 1];
     if (pass == FILL_ANY)
         return true;
     if (pass == FILL_HEADS_AND_TAILS && work->tally[tail].natural[PLAN_TAIL] <= work->even[0])
         return false;
-    return fill_suits_heads(work, row, place);
+    uint32_t heads = work->tally[row->member[position]].natural[PLAN_HEAD];
+    if (position > 0)
+        return heads <= work->even[1];
+    return heads > work->even[0] &&
+           (row->length == 1 || work->tally[row->member[1]].natural[PLAN_HEAD] < work->even[1]);
 }
 
 static void fill_row_exchange(struct plan_work *work, uint32_t partition, int pass)
 {
     struct plan_row *row = &work->row[partition];
     uint32_t tails_below = pass == FILL_HEADS_AND_TAILS ? work->even[1] : UINT32_MAX;
-    for (int place = row->length - 1; place >= 0 && work->needy_count > 0; place--) {
-        const struct plan_tally *tally = &work->tally[row->member[place]];
-        if (tally->count <= tally->quota || !fill_suits(work, row, place, pass))
+    for (int position = row->length - 1; position >= 0 && work->needy_count > 0; position--) {
+        const struct plan_tally *tally = &work->tally[row->member[position]];
+        if (tally->count <= tally->quota || !fill_suits(work, row, position, pass))
             continue;
-        uint16_t index = fill_pick(work, partition, place, tails_below);
+        uint16_t index = fill_pick(work, partition, position, tails_below);
         if (index == work->needy_count)
             continue;
-        plan_row_remove(work, partition, place);
+        plan_row_remove(work, partition, position);
         fill_take(work, partition, index);
     }
 }

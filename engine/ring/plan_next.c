@@ -9,11 +9,11 @@
 #include "engine/base/mutant.h"
 #include "engine/ring/plan_inside.h"
 
-/* What a member has to do with joins. */
+/* Counts of the chains in which a member takes part. */
 struct next_load {
-    uint32_t chains;    /* it is in, as joiner or in full */
-    uint32_t receiving; /* it is the joiner of */
-    uint32_t feeding;   /* it is the tail of, with a joiner behind it */
+    uint32_t chains;    /* as a joiner or a full member */
+    uint32_t receiving; /* as the joiner */
+    uint32_t feeding;   /* as the tail before a joiner */
 };
 
 struct next {
@@ -23,34 +23,27 @@ struct next {
     struct next_load *load; /* [members] */
     uint8_t *present;       /* [partitions] full members that are not gone */
     struct plan_step *step;
-    uint32_t room;
+    uint32_t steps_max;
     uint32_t count;
     uint32_t joining; /* chains with a joiner, those of these steps included */
     uint32_t turning; /* chains in rotation */
     uint32_t turns;   /* of those, seen so far: the first ones go on */
     bool lowered;     /* a chain is below what its target has, or a step makes it so */
-    int whole;        /* members of a chain that no want of room keeps short */
+    int whole;        /* length of a chain if capacities suffice */
     struct plan_progress progress;
 };
 
-/* One chain, looked at. */
+/* What next_look finds out about a chain. */
 struct next_chain {
     const struct plan_chain *now;
     const struct plan_chain *target;
     uint32_t partition;
     int present;
-    int settled;      /* members of the target that need not join */
     uint16_t missing; /* the first member of the target that is not a full one, or none */
-    uint16_t rotated; /* who must leave now to join again, or none */
-    uint16_t leaver;  /* who must leave for good, draining ones first, or none */
+    uint16_t rotated; /* the member that must leave now to join again, or none */
+    uint16_t leaver;  /* a member that must leave, a draining one first, or none */
     uint16_t tail;    /* or none */
 };
-
-static void next_cut(struct next *next, struct arena *arena, uint32_t partitions, uint16_t members)
-{
-    next->load = ARENA_ARRAY(arena, struct next_load, members);
-    next->present = ARENA_ARRAY(arena, uint8_t, partitions);
-}
 
 static enum plan_state next_state(const struct next *next, uint16_t member)
 {
@@ -59,37 +52,14 @@ static enum plan_state next_state(const struct next *next, uint16_t member)
 
 static bool chain_has(const struct plan_chain *chain, uint16_t member)
 {
-    int place = plan_chain_place(chain, member);
-    return place >= 0 && place < chain->length;
+    int position = plan_chain_position(chain, member);
+    return position >= 0 && position < chain->length;
 }
 
-static bool next_has_room(const struct next *next, uint16_t member)
+static bool next_has_capacity(const struct next *next, uint16_t member)
 {
     return next_state(next, member) == PLAN_USABLE &&
            next->load[member].chains < next->in->member[member].capacity;
-}
-
-static void next_look_members(const struct next *next, struct next_chain *chain)
-{
-    const struct plan_chain *now = chain->now;
-    for (int i = 0; i < now->length; i++) {
-        uint16_t member = now->member[i];
-        if (next_state(next, member) == PLAN_GONE)
-            continue;
-        chain->tail = member;
-        if (chain_has(chain->target, member))
-            continue;
-        bool draining = next_state(next, member) == PLAN_DRAINING;
-        if (chain->leaver == RING_NO_MEMBER ||
-            (draining && next_state(next, chain->leaver) != PLAN_DRAINING))
-            chain->leaver = member;
-    }
-}
-
-/* A chain that lacks members keeps its order: a rotation would take memory, or one more member. */
-static bool next_rotates(const struct next *next, const struct plan_chain *target)
-{
-    return next->limits->reorders > 0 && target->length >= next->in->replicas;
 }
 
 static struct next_chain next_look(const struct next *next, uint32_t partition)
@@ -102,23 +72,35 @@ static struct next_chain next_look(const struct next *next, uint32_t partition)
         .rotated = RING_NO_MEMBER,
         .leaver = RING_NO_MEMBER,
         .tail = RING_NO_MEMBER};
-    chain.settled = plan_settled(chain.now, chain.target);
-    for (int i = chain.settled; i < chain.target->length; i++) {
+    /* A chain that lacks members keeps its order: a rotation would take memory, or a member. */
+    const bool rotates = next->limits->reorders > 0 && chain.target->length >= next->in->replicas;
+    for (int i = plan_settled(chain.now, chain.target); i < chain.target->length; i++) {
         uint16_t member = chain.target->member[i];
-        bool here = chain_has(chain.now, member);
-        if (here && chain.rotated == RING_NO_MEMBER && next_rotates(next, chain.target))
+        bool is_present = chain_has(chain.now, member);
+        if (is_present && chain.rotated == RING_NO_MEMBER && rotates)
             chain.rotated = member;
-        if (!here && chain.missing == RING_NO_MEMBER)
+        if (!is_present && chain.missing == RING_NO_MEMBER)
             chain.missing = member;
     }
-    next_look_members(next, &chain);
+    for (int i = 0; i < chain.now->length; i++) {
+        uint16_t member = chain.now->member[i];
+        if (next_state(next, member) == PLAN_GONE)
+            continue;
+        chain.tail = member;
+        if (chain_has(chain.target, member))
+            continue;
+        bool draining = next_state(next, member) == PLAN_DRAINING;
+        if (chain.leaver == RING_NO_MEMBER ||
+            (draining && next_state(next, chain.leaver) != PLAN_DRAINING))
+            chain.leaver = member;
+    }
     return chain;
 }
 
 static void next_emit(
     struct next *next, const struct next_chain *chain, enum plan_action action, uint16_t member)
 {
-    if (next->count == next->room)
+    if (next->count == next->steps_max)
         return;
     next->step[next->count++] = (struct plan_step){
         .partition = chain->partition, .member = member, .action = (uint8_t)action};
@@ -132,17 +114,18 @@ static void next_emit(
 
 static bool next_may_join(const struct next *next, const struct next_chain *chain, uint16_t member)
 {
-    return next->joining < next->limits->joins && next_has_room(next, member) &&
+    return next->joining < next->limits->joins && next_has_capacity(next, member) &&
            next->load[member].receiving < next->limits->joins_member &&
            next->load[chain->tail].feeding < next->limits->joins_member;
 }
 
-/* Who can join for the time being: of those outside with room the one in fewest chains; or none. */
+/* Returns a member that can join temporarily: outside the chain, with free capacity, and in the
+ * fewest chains. RING_NO_MEMBER: there is none. */
 static uint16_t next_outsider(const struct next *next, const struct next_chain *chain)
 {
     uint16_t best = RING_NO_MEMBER;
     for (uint16_t member = 0; member < next->in->members; member++) {
-        if (!next_has_room(next, member) || chain_has(chain->now, member))
+        if (!next_has_capacity(next, member) || chain_has(chain->now, member))
             continue;
         if (best == RING_NO_MEMBER || next->load[member].chains < next->load[best].chains)
             best = member;
@@ -150,7 +133,7 @@ static uint16_t next_outsider(const struct next *next, const struct next_chain *
     return best;
 }
 
-/* Is a member more than N welcome, that one may leave? */
+/* True if the chain needs an additional member, so that another can leave. */
 static bool next_wants_spare(const struct next *next, const struct next_chain *chain)
 {
     if (chain->present > next->in->replicas)
@@ -158,10 +141,10 @@ static bool next_wants_spare(const struct next *next, const struct next_chain *c
     if (chain->rotated != RING_NO_MEMBER)
         return true;
     return chain->leaver != RING_NO_MEMBER && chain->missing != RING_NO_MEMBER &&
-           !next_has_room(next, chain->missing);
+           !next_has_capacity(next, chain->missing);
 }
 
-/* What needs no thought: members that are gone, joiners that nobody wants. Returns whether so. */
+/* Removes an unwanted joiner or a member that is gone. True if there is one. */
 static bool next_clear(struct next *next, const struct next_chain *chain)
 {
     const struct plan_chain *now = chain->now;
@@ -181,7 +164,7 @@ static bool next_clear(struct next *next, const struct next_chain *chain)
     return false;
 }
 
-/* There is a member more than N: who leaves? */
+/* For a chain with more than N members: chooses the one that leaves. */
 static void next_leave(struct next *next, const struct next_chain *chain)
 {
     bool turn = chain->rotated != RING_NO_MEMBER && chain->missing == RING_NO_MEMBER;
@@ -196,21 +179,22 @@ static void next_leave(struct next *next, const struct next_chain *chain)
 }
 
 /*
- * Nobody can help: a chain goes below N, one at a time. Where there is not room for all, one that
- * is longer than its share gives way to those that are shorter: those do not hold it up.
+ * Shortens a chain below N, since no other member can join. Only one chain at a time may be short.
+ * If capacities do not suffice for all, a chain that is longer than its target is exempt: the
+ * shorter chains wait for it.
  */
 static void next_lower(struct next *next, const struct next_chain *chain, uint16_t member)
 {
-    int least = next->limits->min_members > 1 ? next->limits->min_members : 1;
+    int min_members = next->limits->min_members > 1 ? next->limits->min_members : 1;
     int length = chain->target->length;
     bool gives_way = length < next->whole && chain->present > length;
-    if ((next->lowered && !gives_way) || chain->present - 1 < least)
+    if ((next->lowered && !gives_way) || chain->present - 1 < min_members)
         return;
     next_emit(next, chain, PLAN_LEAVE, member);
     next->lowered |= !gives_way;
 }
 
-/* All who should be in the chain are, in the wrong order. */
+/* For a chain that has the members of its target, but in another order. */
 static void next_turn(struct next *next, const struct next_chain *chain)
 {
     if (next->turning >= next->limits->reorders)
@@ -246,7 +230,7 @@ static void next_chain_step(struct next *next, uint32_t partition)
     }
 }
 
-/* Members without room wait for each other: one chain makes room by other means. */
+/* Breaks a deadlock of members without free capacity, by a step in one chain. */
 static void next_unlock(struct next *next)
 {
     for (uint32_t i = 0; i < next->in->partitions && next->count == 0; i++) {
@@ -297,9 +281,9 @@ static void next_measure(struct next *next, uint32_t partition)
     const struct plan_chain *target = &next->target[partition];
     int settled = plan_settled(now, target);
     for (int i = 0; i < target->length; i++) {
-        bool here = chain_has(now, target->member[i]);
-        progress->joins += !here;
-        progress->rotations += here && i >= settled && target->length >= next->in->replicas;
+        bool is_present = chain_has(now, target->member[i]);
+        progress->joins += !is_present;
+        progress->rotations += is_present && i >= settled && target->length >= next->in->replicas;
     }
     for (int i = 0; i < now->length; i++)
         progress->leaves += !chain_has(target, now->member[i]);
@@ -313,7 +297,8 @@ static void next_begin(struct next *next, void *scratch)
     struct arena arena;
     const struct plan_input *in = next->in;
     arena_init(&arena, scratch, plan_scratch_bytes(in->partitions, in->members));
-    next_cut(next, &arena, in->partitions, in->members);
+    next->load = ARENA_ARRAY(&arena, struct next_load, in->members);
+    next->present = ARENA_ARRAY(&arena, uint8_t, in->partitions);
     memset(next->load, 0, sizeof *next->load * in->members);
     for (uint16_t i = 0; i < in->members && next->whole < in->replicas; i++)
         next->whole += in->member[i].state == PLAN_USABLE && in->member[i].capacity > 0;
@@ -330,13 +315,14 @@ static void next_begin(struct next *next, void *scratch)
 }
 
 uint32_t plan_next(const struct plan_input *in, const struct plan_chain *target,
-    const struct plan_limits *limits, void *scratch, struct plan_step *step, uint32_t room,
+    const struct plan_limits *limits, void *scratch, struct plan_step *step, uint32_t steps_max,
     struct plan_progress *progress)
 {
-    struct next next = {.in = in, .target = target, .limits = limits, .step = step, .room = room};
+    struct next next = {
+        .in = in, .target = target, .limits = limits, .step = step, .steps_max = steps_max};
     next_begin(&next, scratch);
     for (uint8_t present = 0; present <= PLAN_LENGTH_MAX; present++) {
-        for (uint32_t i = 0; i < in->partitions && next.count < room; i++) {
+        for (uint32_t i = 0; i < in->partitions && next.count < steps_max; i++) {
             if (next.present[i] == present)
                 next_chain_step(&next, i);
         }

@@ -1,25 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What one exchange cannot do: the members that need a replica are in all the rows that have a free
- * place or a member too much. Then the needy one takes a place in some row from a member that is
- * not needy, that one takes a place in another row, and so on to a free place or to a member with
- * too many. The cheapest such path is searched, where a place costs a replica that moves, unless
- * the one who takes it was in that chain, or the one who gives it was not.
+ * Exchanges through several rows. They are needed if the members below their quota are in all rows
+ * that have a free position or a member above its quota. Then such a member replaces another one
+ * in some row, that one replaces a third in another row, and so on, up to a free position or a
+ * member above its quota. The search finds the cheapest path. A replacement costs one move, unless
+ * the taker was in that chain, or the giver was not.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/ring/plan_inside.h"
 
-#define PATH_ROWS_MAX                                                                              \
-    2000000u /* rows looked at to find replicas that need not move: about 20 ms                    \
-              */
+#define PATH_ROWS_MAX 2000000u /* rows that plan_path_back looks at: about 20 ms */
 
 /* Where a path may end. */
 enum path_end {
-    PATH_ANY,  /* at a free place, or at a member with too many */
-    PATH_FREE, /* at a free place */
-    PATH_BACK, /* with no more replicas moved, where `back` is paid for its one too many */
+    PATH_ANY,  /* at a free position, or at a member with too many */
+    PATH_FREE, /* at a free position */
+    PATH_BACK, /* without further moves, at `back` or a member whose quota can go to it */
 };
 
 struct path {
@@ -33,32 +31,10 @@ struct path {
     uint32_t far_count;
     uint32_t cost; /* of `near` */
     uint16_t end;  /* the last member of the path, RING_NO_MEMBER if none was found */
-    uint32_t free; /* partition where `end` takes a free place; or Q: it has too many */
+    uint32_t free; /* partition where `end` takes a free position; or Q: it has too many */
 };
 
-static void path_source(struct path *path, uint16_t member)
-{
-    path->work->level[member] = 0;
-    path->work->from[member] = RING_NO_MEMBER;
-    path->near[path->near_count++] = member;
-}
-
-static void path_begin(struct path *path)
-{
-    struct plan_work *work = path->work;
-    memset(work->level, 0xff, sizeof *work->level * work->members);
-    path->near = work->queue;
-    path->far = work->queue + 2u * work->members;
-    path->near_count = 0;
-    path->far_count = 0;
-    path->cost = 0;
-    path->end = RING_NO_MEMBER;
-    path->free = work->partitions;
-    for (uint16_t i = 0; i < work->needy_count; i++)
-        path_source(path, work->needy[i]);
-}
-
-/* Is a path that takes one replica from the member at its end? */
+/* True if a path may end by taking a replica from this member. */
 static bool path_ends(const struct path *path, uint16_t giver)
 {
     const struct plan_tally *tally = &path->work->tally[giver];
@@ -67,18 +43,18 @@ static bool path_ends(const struct path *path, uint16_t giver)
     return path->ends == PATH_ANY && tally->count > tally->quota;
 }
 
-/* `taker` takes the place of each member of the row to whom that is a shorter way. */
+/* Lets `taker` replace each member of the row to which this is a shorter way. */
 static void path_row(struct path *path, uint32_t partition, uint16_t taker)
 {
     struct plan_work *work = path->work;
     const struct plan_row *row = &work->row[partition];
-    bool returns = plan_chain_place(&work->in->chain[partition], taker) >= 0;
-    for (int place = 0; place < row->length; place++) {
-        uint16_t giver = row->member[place];
-        uint32_t cost = path->cost + !(returns || place >= row->settled);
+    bool returns = plan_chain_position(&work->in->chain[partition], taker) >= 0;
+    for (int position = 0; position < row->length; position++) {
+        uint16_t giver = row->member[position];
+        uint32_t cost = path->cost + !(returns || position >= row->settled);
         if (path->ends == PATH_BACK && cost > 0)
             continue;
-        if (work->level[giver] <= cost || !plan_row_admits(work, row, place, taker))
+        if (work->level[giver] <= cost || !plan_row_admits(work, row, position, taker))
             continue;
         work->level[giver] = cost;
         work->from[giver] = taker;
@@ -100,9 +76,9 @@ static bool path_member(struct path *path, uint16_t taker)
     for (uint32_t partition = 0; partition < work->partitions; partition++) {
         const struct plan_row *row = &work->row[partition];
         path->rows++;
-        if (plan_row_place(row, taker) >= 0)
+        if (plan_row_position(row, taker) >= 0)
             continue;
-        /* Places that are free at the end have no room anywhere: nobody takes one in exchange. */
+        /* A position that is still free for PATH_BACK stays free: no member has capacity for it. */
         if ((path->ends != PATH_BACK || MUTANT(plan_room_ignored)) &&
             row->length < work->replicas && plan_row_admits(work, row, -1, taker)) {
             path->end = taker;
@@ -118,14 +94,28 @@ static bool path_member(struct path *path, uint16_t taker)
 
 static bool path_search(struct path *path)
 {
-    path_begin(path);
+    struct plan_work *work = path->work;
+    memset(work->level, 0xff, sizeof *work->level * work->members);
+    path->near = work->queue;
+    path->far = work->queue + 2u * work->members;
+    path->near_count = 0;
+    path->far_count = 0;
+    path->cost = 0;
+    path->end = RING_NO_MEMBER;
+    path->free = work->partitions;
+    for (uint16_t i = 0; i < work->needy_count; i++) {
+        const uint16_t member = work->needy[i];
+        work->level[member] = 0;
+        work->from[member] = RING_NO_MEMBER;
+        path->near[path->near_count++] = member;
+    }
     while (path->near_count > 0) {
         for (uint32_t i = 0; i < path->near_count; i++) {
             uint16_t member = path->near[i];
-            if (path->work->level[member] == path->cost && path_member(path, member))
+            if (work->level[member] == path->cost && path_member(path, member))
                 return true;
         }
-        if (path->end != RING_NO_MEMBER && path->work->level[path->end] <= path->cost + 1)
+        if (path->end != RING_NO_MEMBER && work->level[path->end] <= path->cost + 1)
             return true;
         uint16_t *near = path->near;
         path->near = path->far;
@@ -146,7 +136,7 @@ static void path_apply(const struct path *path)
         plan_row_add(work, path->free, member);
     while (work->from[member] != RING_NO_MEMBER) {
         uint32_t partition = work->via[member];
-        plan_row_remove(work, partition, plan_row_place(&work->row[partition], member));
+        plan_row_remove(work, partition, plan_row_position(&work->row[partition], member));
         member = work->from[member];
         plan_row_add(work, partition, member);
     }
@@ -162,7 +152,7 @@ static void path_all(struct plan_work *work, enum path_end ends)
     }
 }
 
-/* Who was in a chain and is needy takes a free place in it. */
+/* Gives free positions to members that were in the chain and are below their quota. */
 static void path_return(struct plan_work *work)
 {
     for (uint32_t partition = 0; partition < work->partitions; partition++) {
@@ -190,17 +180,17 @@ void plan_path(struct plan_work *work)
 /* ---- back ---- */
 
 /*
- * One who was in the chain returns to it in the place of one who was not. Then the one has a
- * replica too many and the other one too few; if that can be mended without another that moves, one
- * less moves. Else all stays as it was.
+ * Lets `back`, which was in the chain, replace the joining member at `position`. Then `back` has a
+ * replica too many, and the other member one too few. True if this can be evened out without
+ * another move. Otherwise nothing changes.
  */
-static bool path_undo(struct path *path, uint32_t partition, int place, uint16_t back)
+static bool path_undo(struct path *path, uint32_t partition, int position, uint16_t back)
 {
     struct plan_work *work = path->work;
-    uint16_t out = work->row[partition].member[place];
-    if (!plan_row_admits(work, &work->row[partition], place, back))
+    uint16_t out = work->row[partition].member[position];
+    if (!plan_row_admits(work, &work->row[partition], position, back))
         return false;
-    plan_row_remove(work, partition, place);
+    plan_row_remove(work, partition, position);
     plan_row_add(work, partition, back);
     path->back = back;
     if (plan_quota_may_shift(work, out, back)) {
@@ -210,7 +200,7 @@ static bool path_undo(struct path *path, uint32_t partition, int place, uint16_t
     work->needy_count = 1;
     work->needy[0] = out;
     if (!path_search(path)) {
-        plan_row_remove(work, partition, plan_row_place(&work->row[partition], back));
+        plan_row_remove(work, partition, plan_row_position(&work->row[partition], back));
         plan_row_add(work, partition, out);
         return false;
     }
@@ -220,7 +210,7 @@ static bool path_undo(struct path *path, uint32_t partition, int place, uint16_t
     return true;
 }
 
-/* Tries all who were in the chain for all who were not. */
+/* Tries each member that leaves the chain in place of each that joins it. */
 static bool path_undo_row(struct path *path, uint32_t partition)
 {
     const struct plan_work *work = path->work;
@@ -228,10 +218,10 @@ static bool path_undo_row(struct path *path, uint32_t partition)
     const struct plan_row *row = &work->row[partition];
     for (int i = 0; i < chain->length; i++) {
         uint16_t back = chain->member[i];
-        if (!work->tally[back].usable || plan_row_place(row, back) >= 0)
+        if (!work->tally[back].usable || plan_row_position(row, back) >= 0)
             continue;
-        for (int place = row->settled; place < row->length; place++) {
-            if (path_undo(path, partition, place, back))
+        for (int position = row->settled; position < row->length; position++) {
+            if (path_undo(path, partition, position, back))
                 return true;
         }
     }

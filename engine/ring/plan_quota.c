@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Quotas: water poured into members, each as high as its capacity, that stand in racks. A rack may
- * get at most so many replicas lest two of a chain meet there, or must get at least so many lest a
- * chain has none there. Where the water does not rise by a whole level any more, the rest goes to
- * members that hold so much already, so that it need not move.
+ * Each member's quota of replicas, by water filling: all members rise to one level, each up to its
+ * capacity. A rack has an upper bound, so that replicas of a chain do not share it, and a lower
+ * one, so that each chain can have a replica in it. The rest below the next level goes to members
+ * that hold so many already, so that it need not move.
  */
 #include "engine/ring/plan_inside.h"
 
@@ -15,8 +15,8 @@ static uint32_t quota_upper(const struct plan_work *work, uint16_t member)
     return capacity < work->partitions ? capacity : work->partitions;
 }
 
-/* What each rack would hold with every member at its level, or at `level` if there are no levels.
- */
+/* Sets each rack's `sum`, with its members at the rack's level, or at `level` if `levels` is
+ * NULL. */
 static void quota_sums(struct plan_work *work, const uint32_t *levels, uint32_t level)
 {
     for (uint16_t rack = 0; rack < work->racks; rack++)
@@ -30,35 +30,33 @@ static void quota_sums(struct plan_work *work, const uint32_t *levels, uint32_t 
     }
 }
 
-/* The same within the racks' bounds; with `keep` that is what they get. Returns the sum. */
-static uint64_t quota_pour(struct plan_work *work, uint32_t level, bool keep)
+/* Sets each rack's `next` to its sum at this level, within its bounds. Returns their total. */
+static uint64_t quota_pour(struct plan_work *work, uint32_t level)
 {
-    uint64_t sum = 0;
+    uint64_t total = 0;
     quota_sums(work, NULL, level);
     for (uint16_t rack = 0; rack < work->racks; rack++) {
         struct plan_pool *pool = &work->pool[rack];
-        uint64_t given = pool->sum > pool->low ? pool->sum : pool->low;
-        given = given < pool->high ? given : pool->high;
-        sum += given;
-        if (keep)
-            pool->given = given;
-        else
-            pool->next = given;
+        pool->next = pool->sum > pool->low ? pool->sum : pool->low;
+        pool->next = pool->next < pool->high ? pool->next : pool->high;
+        total += pool->next;
     }
-    return sum;
+    return total;
 }
 
 /*
- * The rest below one more level, to racks: those first where members hold so much already. Racks
- * that got more than level, because they must, have it for some of their members.
+ * Gives each rack what quota_pour found for `level`, and divides `rest`, first to racks whose
+ * members hold so many already. A rack that its lower bound put above the level uses this excess
+ * first. Returns what is left.
  */
 static uint64_t quota_rest(struct plan_work *work, uint32_t level, uint64_t rest)
 {
     for (uint16_t rack = 0; rack < work->racks; rack++) {
         struct plan_pool *pool = &work->pool[rack];
+        pool->given = pool->next;
         pool->ahead = pool->given > pool->sum ? pool->given - pool->sum : 0;
     }
-    (void)quota_pour(work, level + 1, false);
+    (void)quota_pour(work, level + 1);
     for (int pass = 0; pass < 2; pass++) {
         for (uint16_t member = 0; member < work->members && rest > 0; member++) {
             struct plan_pool *pool = &work->pool[work->tally[member].rack];
@@ -77,19 +75,19 @@ static uint64_t quota_rest(struct plan_work *work, uint32_t level, uint64_t rest
     return rest;
 }
 
-/* Gives `wanted` replicas to racks. Returns how many found no room. */
+/* Gives `wanted` replicas to racks. Returns how many do not fit. */
 static uint64_t quota_racks(struct plan_work *work, uint64_t wanted)
 {
     uint32_t low = 0; /* a level that is not too high */
     uint32_t high = work->partitions + 1;
     while (high - low > 1) {
         uint32_t level = low + (high - low) / 2;
-        if (quota_pour(work, level, false) <= wanted)
+        if (quota_pour(work, level) <= wanted)
             low = level;
         else
             high = level;
     }
-    uint64_t poured = quota_pour(work, low, true);
+    uint64_t poured = quota_pour(work, low);
     TORC_ASSERT(poured <= wanted);
     return quota_rest(work, low, wanted - poured);
 }
@@ -119,17 +117,19 @@ static void quota_members(struct plan_work *work)
     uint32_t *level = work->level;
     quota_levels(work, level);
     quota_sums(work, level, 0);
-    for (int pass = 0; pass < 3; pass++) {
+    for (uint16_t member = 0; member < work->members; member++) {
+        struct plan_tally *tally = &work->tally[member];
+        const uint32_t upper = quota_upper(work, member);
+        tally->base = level[tally->rack];
+        tally->quota = upper < tally->base ? upper : tally->base;
+    }
+    /* The rest of each rack goes first to members that hold more than its level already. */
+    for (int pass = 0; pass < 2; pass++) {
         for (uint16_t member = 0; member < work->members; member++) {
             struct plan_tally *tally = &work->tally[member];
             struct plan_pool *pool = &work->pool[tally->rack];
-            uint32_t upper = quota_upper(work, member);
-            tally->base = level[tally->rack];
-            if (pass == 0)
-                tally->quota = upper < level[tally->rack] ? upper : level[tally->rack];
-            if (pass == 0 || upper <= level[tally->rack] || pool->sum >= pool->given)
-                continue;
-            if ((tally->count > level[tally->rack]) != (pass == 1))
+            if (quota_upper(work, member) <= tally->base || pool->sum >= pool->given ||
+                (tally->count > tally->base) != (pass == 0))
                 continue;
             tally->quota++;
             pool->sum++;
@@ -140,24 +140,15 @@ static void quota_members(struct plan_work *work)
 /* Bounds of what a rack gets, so that chains stand in as many racks as they should. */
 static void quota_bounds(struct plan_work *work)
 {
-    uint64_t most = work->replicas >= work->racks ? work->replicas - work->racks + 1u : 1;
+    uint64_t per_chain = work->replicas >= work->racks ? work->replicas - work->racks + 1u : 1;
     bool every = work->replicas >= work->racks; /* every chain has a member in every rack */
     quota_sums(work, NULL, work->partitions);
     for (uint16_t rack = 0; rack < work->racks; rack++) {
         struct plan_pool *pool = &work->pool[rack];
-        pool->high = pool->sum < most * work->partitions ? pool->sum : most * work->partitions;
+        pool->high =
+            pool->sum < per_chain * work->partitions ? pool->sum : per_chain * work->partitions;
         pool->low = every ? work->partitions : 0;
         pool->low = pool->low < pool->high ? pool->low : pool->high;
-    }
-}
-
-/* Racks do not suffice: what they have is the least, and their members' room the most. */
-static void quota_bounds_relax(struct plan_work *work)
-{
-    quota_sums(work, NULL, work->partitions);
-    for (uint16_t rack = 0; rack < work->racks; rack++) {
-        work->pool[rack].low = work->pool[rack].given;
-        work->pool[rack].high = work->pool[rack].sum;
     }
 }
 
@@ -166,7 +157,12 @@ void plan_quota(struct plan_work *work)
     uint64_t wanted = (uint64_t)work->partitions * work->replicas;
     quota_bounds(work);
     if (quota_racks(work, wanted) > 0) {
-        quota_bounds_relax(work);
+        /* The bounds are too tight. Each rack keeps what it got, and may fill its members. */
+        quota_sums(work, NULL, work->partitions);
+        for (uint16_t rack = 0; rack < work->racks; rack++) {
+            work->pool[rack].low = work->pool[rack].given;
+            work->pool[rack].high = work->pool[rack].sum;
+        }
         (void)quota_racks(work, wanted);
     }
     quota_members(work);

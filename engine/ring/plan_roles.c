@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Heads, then tails. Who is to be head of a row, or its tail, is moved from members that are it too
- * often to others of the same row: first where that takes few rotations and one move helps two
- * members; what remains is a flow through members, from one row's holder to another's, found in
- * layers (Dinic): that always gets there if there is a way.
+ * Evens out heads, then tails. A role moves from a member that holds it too often to another member
+ * of the same row. First come moves that need few rotations and help both members. The rest is a
+ * flow from one row's holder to another's, found in layers (Dinic), which finds a solution if there
+ * is one.
  *
  * Heads and tails within one of even exist whenever replicas are within one: a bipartite graph of
  * rows of n members can be split into n parts, one for each place in a chain, in which a member of
@@ -22,11 +22,6 @@ struct roles {
     int role;
     bool to_low; /* to members below `low`, from any above it; else from those above `high` */
 };
-
-static uint32_t *roles_held(const struct roles *roles, uint16_t member)
-{
-    return &roles->work->tally[member].held[roles->role];
-}
 
 static bool roles_may_give(const struct roles *roles, uint16_t member)
 {
@@ -53,76 +48,72 @@ static bool roles_under(const struct roles *roles, uint16_t member)
 }
 
 /*
- * Rotations that the member at `place` in that role takes. Who is rotated anyway is tail for
- * nothing; so is who joins, where nobody is rotated after it.
+ * Returns how many rotations it takes to give the role to the member at `position`. A member that
+ * is rotated anyway becomes the tail without one. So does a joining member, if nobody is rotated
+ * after it.
  */
-static int roles_cost(const struct plan_row *row, int role, int place)
+static int roles_cost(const struct plan_row *row, int role, int position)
 {
     int head = row->role[PLAN_HEAD];
-    bool joins = place >= row->settled;
+    bool joins = position >= row->settled;
     if (role == PLAN_HEAD)
-        return joins ? row->settled : place;
-    if (place < head && !joins)
+        return joins ? row->settled : position;
+    if (position < head && !joins)
         return 0;
     if (head > 0 && row->settled > 0)
         return 1;
-    return joins ? 0 : row->settled < row->length || place != row->length - 1;
+    return joins ? 0 : row->settled < row->length || position != row->length - 1;
 }
 
-/* The tail cannot be who is head, but in a row of one. */
-static bool roles_open(const struct plan_row *row, int role, int place)
+/* True if the role may move to this position. The head cannot become the tail. */
+static bool roles_open(const struct plan_row *row, int role, int position)
 {
-    return place != row->role[role] &&
-           (role == PLAN_HEAD || (row->length > 1 && place != row->role[PLAN_HEAD]));
+    return position != row->role[role] &&
+           (role == PLAN_HEAD || (row->length > 1 && position != row->role[PLAN_HEAD]));
 }
 
-static void roles_move(const struct roles *roles, struct plan_row *row, int place)
+static void roles_move(const struct roles *roles, struct plan_row *row, int position)
 {
-    --*roles_held(roles, row->member[row->role[roles->role]]);
-    row->role[roles->role] = (uint8_t)place;
-    ++*roles_held(roles, row->member[place]);
+    struct plan_tally *tally = roles->work->tally;
+    tally[plan_row_holder(row, roles->role)].held[roles->role]--;
+    row->role[roles->role] = (uint8_t)position;
+    tally[row->member[position]].held[roles->role]++;
 }
 
 /* One move in the row that helps, if there is one that costs at most `cost`. */
 static void roles_row(const struct roles *roles, struct plan_row *row, int cost)
 {
-    uint16_t holder = row->member[row->role[roles->role]];
+    uint16_t holder = plan_row_holder(row, roles->role);
     if (!roles_may_give(roles, holder))
         return;
-    for (int place = row->length - 1; place >= 0; place--) {
-        uint16_t taker = row->member[place];
-        if (!roles_open(row, roles->role, place) || !roles_may_take(roles, taker))
+    for (int position = row->length - 1; position >= 0; position--) {
+        uint16_t taker = row->member[position];
+        if (!roles_open(row, roles->role, position) || !roles_may_take(roles, taker))
             continue;
         if (!roles_over(roles, holder) && !roles_under(roles, taker))
             continue;
-        if (roles_cost(row, roles->role, place) > cost)
+        if (roles_cost(row, roles->role, position) > cost)
             continue;
-        roles_move(roles, row, place);
+        roles_move(roles, row, position);
         return;
     }
 }
 
 /* ---- the flow ---- */
 
-/* Rows by who holds the role: holding[first[m]..first[m + 1]). */
-static void roles_index(const struct roles *roles)
+void plan_roles_index(struct plan_work *work, int role, unsigned length)
 {
-    struct plan_work *work = roles->work;
     memset(work->first, 0, sizeof *work->first * (work->members + 1u));
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        const struct plan_row *row = &work->row[i];
-        if (row->length > 0)
-            work->first[row->member[row->role[roles->role]] + 1u]++;
-    }
+    for (uint32_t i = 0; i < work->partitions; i++)
+        if (work->row[i].length >= length)
+            work->first[plan_row_holder(&work->row[i], role) + 1u]++;
     for (uint16_t member = 0; member < work->members; member++) {
         work->first[member + 1u] += work->first[member];
         work->via[member] = work->first[member];
     }
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        const struct plan_row *row = &work->row[i];
-        if (row->length > 0)
-            work->holding[work->via[row->member[row->role[roles->role]]]++] = i;
-    }
+    for (uint32_t i = 0; i < work->partitions; i++)
+        if (work->row[i].length >= length)
+            work->holding[work->via[plan_row_holder(&work->row[i], role)]++] = i;
 }
 
 static bool roles_is_source(const struct roles *roles, uint16_t member)
@@ -154,9 +145,9 @@ static bool roles_layers(const struct roles *roles)
             break;
         for (uint32_t i = work->first[holder]; i < work->first[holder + 1u]; i++) {
             const struct plan_row *row = &work->row[work->holding[i]];
-            for (int place = 0; place < row->length; place++) {
-                uint16_t taker = row->member[place];
-                if (work->level[taker] != ROLES_UNSEEN || !roles_open(row, roles->role, place))
+            for (int position = 0; position < row->length; position++) {
+                uint16_t taker = row->member[position];
+                if (work->level[taker] != ROLES_UNSEEN || !roles_open(row, roles->role, position))
                     continue;
                 work->level[taker] = work->level[holder] + 1;
                 work->queue[count++] = taker;
@@ -169,22 +160,23 @@ static bool roles_layers(const struct roles *roles)
 }
 
 /*
- * Lets the member give the role in one row to one a layer further, who is a sink or gives one on.
- * As deep as there are layers, at most TORC_NODES_MAX. Rows that lead nowhere are not tried again.
+ * Moves one of the member's roles to a member of the next layer, which is a sink or passes one on.
+ * Recurses once for each layer, at most TORC_NODES_MAX times. Rows that lead nowhere are not tried
+ * again.
  */
 static bool roles_push(const struct roles *roles, uint16_t member)
 {
     struct plan_work *work = roles->work;
     for (; work->via[member] < work->first[member + 1u]; work->via[member]++) {
         struct plan_row *row = &work->row[work->holding[work->via[member]]];
-        for (int place = 0; place < row->length; place++) {
-            uint16_t taker = row->member[place];
+        for (int position = 0; position < row->length; position++) {
+            uint16_t taker = row->member[position];
             if (work->level[taker] != work->level[member] + 1 ||
-                !roles_open(row, roles->role, place))
+                !roles_open(row, roles->role, position))
                 continue;
             if (!roles_is_sink(roles, taker) && !roles_push(roles, taker))
                 continue;
-            roles_move(roles, row, place);
+            roles_move(roles, row, position);
             work->via[member]++;
             return true;
         }
@@ -192,14 +184,13 @@ static bool roles_push(const struct roles *roles, uint16_t member)
     return false;
 }
 
-static void roles_flow(struct roles *roles, bool to_low)
+static void roles_flow(const struct roles *roles)
 {
     struct plan_work *work = roles->work;
     bool pushed = true;
-    roles->to_low = to_low;
     while (pushed) {
         pushed = false;
-        roles_index(roles);
+        plan_roles_index(work, roles->role, 1);
         if (!roles_layers(roles))
             return;
         for (uint16_t member = 0; member < work->members; member++) {
@@ -208,6 +199,12 @@ static void roles_flow(struct roles *roles, bool to_low)
                 pushed = true;
         }
     }
+}
+
+void plan_roles_balance(struct plan_work *work, int role)
+{
+    roles_flow(&(struct roles){.work = work, .role = role});
+    roles_flow(&(struct roles){.work = work, .role = role, .to_low = true});
 }
 
 /* ---- both roles ---- */
@@ -222,7 +219,7 @@ static bool roles_even(const struct roles *roles)
     return true;
 }
 
-/* Where each row's head, or tail, is without rotations that only it needs. */
+/* Returns the position that gets the role without rotations of its own. */
 static uint8_t roles_natural(const struct plan_row *row, int role)
 {
     int head = row->role[PLAN_HEAD];
@@ -244,7 +241,7 @@ static bool roles_run(struct plan_work *work, int role)
         if (row->length == 0)
             continue;
         row->role[role] = roles_natural(row, role);
-        work->tally[row->member[row->role[role]]].held[role]++;
+        work->tally[plan_row_holder(row, role)].held[role]++;
     }
     for (int cost = 0; cost <= work->replicas && !roles_even(&roles); cost++) {
         for (uint32_t i = 0; i < work->partitions; i++) {
@@ -252,66 +249,52 @@ static bool roles_run(struct plan_work *work, int role)
                 roles_row(&roles, &work->row[i], cost);
         }
     }
-    roles_flow(&roles, false);
-    roles_flow(&roles, true);
+    plan_roles_balance(work, role);
     return roles_even(&roles);
 }
 
-/* Each member's share of the roles: floor and ceil of it, widened to what is even among all. */
-static void roles_bounds(struct plan_work *work, bool widened)
-{
-    for (uint16_t member = 0; member < work->members; member++) {
-        struct plan_tally *tally = &work->tally[member];
-        uint32_t low = tally->share / PLAN_SHARE;
-        uint32_t high = (tally->share + PLAN_SHARE - 1) / PLAN_SHARE;
-        for (int role = 0; role < PLAN_ROLES; role++) {
-            bool wide = widened || role == PLAN_TAIL;
-            tally->low[role] = wide && work->even[0] < low ? work->even[0] : low;
-            tally->high[role] = wide && work->even[1] > high ? work->even[1] : high;
-        }
-    }
-}
-
-static void roles_shares(struct plan_work *work)
+/* Sets each member's bounds to floor and ceiling of its share of the roles. Those of the roles from
+ * `first_wide` on are widened to what is even among all members. */
+static void roles_bounds(struct plan_work *work, int first_wide)
 {
     for (uint16_t member = 0; member < work->members; member++)
         work->tally[member].share = 0;
     for (uint32_t i = 0; i < work->partitions; i++) {
         const struct plan_row *row = &work->row[i];
-        for (int place = 0; place < row->length; place++)
-            work->tally[row->member[place]].share += PLAN_SHARE / row->length;
+        for (int position = 0; position < row->length; position++)
+            work->tally[row->member[position]].share += PLAN_SHARE / row->length;
+    }
+    for (uint16_t member = 0; member < work->members; member++) {
+        struct plan_tally *tally = &work->tally[member];
+        uint32_t low = tally->share / PLAN_SHARE;
+        uint32_t high = (tally->share + PLAN_SHARE - 1) / PLAN_SHARE;
+        for (int role = 0; role < PLAN_ROLES; role++) {
+            tally->low[role] = role >= first_wide && work->even[0] < low ? work->even[0] : low;
+            tally->high[role] = role >= first_wide && work->even[1] > high ? work->even[1] : high;
+        }
     }
 }
 
 void plan_roles(struct plan_work *work)
 {
-    roles_shares(work);
-    roles_bounds(work, true);
+    roles_bounds(work, PLAN_HEAD);
     bool even = roles_run(work, PLAN_HEAD);
     even = roles_run(work, PLAN_TAIL) && even;
     if (even)
         return;
-    roles_bounds(work, false);
+    roles_bounds(work, PLAN_TAIL);
     (void)roles_run(work, PLAN_HEAD);
     (void)roles_run(work, PLAN_TAIL);
 }
 
-void plan_tails(struct plan_work *work)
-{
-    struct roles roles = {.work = work, .role = PLAN_TAIL};
-    roles_flow(&roles, false);
-    roles_flow(&roles, true);
-}
-
 void plan_roles_count(struct plan_work *work)
 {
-    roles_shares(work);
-    roles_bounds(work, true);
+    roles_bounds(work, PLAN_HEAD);
     for (uint16_t member = 0; member < work->members; member++)
         work->tally[member].held[PLAN_HEAD] = work->tally[member].held[PLAN_TAIL] = 0;
     for (uint32_t i = 0; i < work->partitions; i++) {
         const struct plan_row *row = &work->row[i];
         for (int role = 0; role < PLAN_ROLES && row->length > 0; role++)
-            work->tally[row->member[row->role[role]]].held[role]++;
+            work->tally[plan_row_holder(row, role)].held[role]++;
     }
 }

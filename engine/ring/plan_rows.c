@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/ring/plan_inside.h"
 
-int plan_chain_place(const struct plan_chain *chain, uint16_t member)
+int plan_chain_position(const struct plan_chain *chain, uint16_t member)
 {
     for (int i = 0; i < chain->length; i++) {
         if (chain->member[i] == member)
@@ -26,44 +26,35 @@ static void row_tally(struct plan_work *work, const struct plan_row *row, uint32
     work->tally[row->member[row->length - 1]].natural[PLAN_TAIL] += by;
 }
 
-/* A member that was in the chain returns to its place there; another comes last. */
-static int row_place_for(const struct plan_work *work, uint32_t partition, uint16_t member)
-{
-    const struct plan_chain *chain = &work->in->chain[partition];
-    const struct plan_row *row = &work->row[partition];
-    int was = plan_chain_place(chain, member);
-    if (was < 0)
-        return row->length;
-    int place = row->settled;
-    while (place > 0 && plan_chain_place(chain, row->member[place - 1]) > was)
-        place--;
-    return place;
-}
-
 void plan_row_add(struct plan_work *work, uint32_t partition, uint16_t member)
 {
     struct plan_row *row = &work->row[partition];
-    int place = row_place_for(work, partition, member);
+    const struct plan_chain *chain = &work->in->chain[partition];
+    const int was = plan_chain_position(chain, member);
+    /* A member of the chain returns to its position among the others. A new member comes last. */
+    int position = was >= 0 ? row->settled : row->length;
+    while (was >= 0 && position > 0 && plan_chain_position(chain, row->member[position - 1]) > was)
+        position--;
     TORC_ASSERT(row->length < PLAN_LENGTH_MAX + 1u);
     row_tally(work, row, (uint32_t)-1);
-    for (int i = row->length; i > place; i--)
+    for (int i = row->length; i > position; i--)
         row->member[i] = row->member[i - 1];
-    row->member[place] = member;
+    row->member[position] = member;
     row->length++;
-    row->settled += plan_chain_place(&work->in->chain[partition], member) >= 0;
+    row->settled += was >= 0;
     row_tally(work, row, 1);
     work->tally[member].count++;
 }
 
-void plan_row_remove(struct plan_work *work, uint32_t partition, int place)
+void plan_row_remove(struct plan_work *work, uint32_t partition, int position)
 {
     struct plan_row *row = &work->row[partition];
-    TORC_ASSERT(place >= 0 && place < row->length);
+    TORC_ASSERT(position >= 0 && position < row->length);
     row_tally(work, row, (uint32_t)-1);
-    work->tally[row->member[place]].count--;
+    work->tally[row->member[position]].count--;
     row->length--;
-    row->settled -= place < row->settled;
-    for (int i = place; i < row->length; i++)
+    row->settled -= position < row->settled;
+    for (int i = position; i < row->length; i++)
         row->member[i] = row->member[i + 1];
     row_tally(work, row, 1);
 }
@@ -95,7 +86,7 @@ static bool row_in_rack(
 bool plan_row_admits(
     const struct plan_work *work, const struct plan_row *row, int out, uint16_t member)
 {
-    if (plan_row_place(row, member) >= 0)
+    if (plan_row_position(row, member) >= 0)
         return false;
     if (!work->by_rack || !row_in_rack(work, row, out, work->tally[member].rack))
         return true;
@@ -103,39 +94,34 @@ bool plan_row_admits(
     return row_racks(work, row, out) + left >= work->goal;
 }
 
-uint32_t plan_row_rack_faults(const struct plan_work *work, const struct plan_row *row)
-{
-    if (work->goal <= 1)
-        return 0;
-    int left = work->replicas - row->length;
-    int racks = row_racks(work, row, -1) + (left > 0 ? left : 0);
-    return racks < work->goal ? (uint32_t)(work->goal - racks) : 0;
-}
-
 bool plan_chain_rack_fault(const struct plan_work *work, const struct plan_chain *chain)
 {
     struct plan_row row = {.length = chain->length};
-    uint16_t most = chain->length < work->goal ? chain->length : work->goal;
+    uint16_t goal = chain->length < work->goal ? chain->length : work->goal;
     for (int i = 0; i < chain->length; i++)
         row.member[i] = chain->member[i];
-    return row_racks(work, &row, -1) < most;
+    return row_racks(work, &row, -1) < goal;
 }
 
-/* Of those that may go: the one with most replicas past its quota, the last of several; or -1. */
+/*
+ * Returns the position of the member that is furthest above its quota, the last of several. With
+ * `keep_racks`, only members count without which the row stays in as many racks; -1 if there is
+ * none.
+ */
 static int row_victim(const struct plan_work *work, const struct plan_row *row, bool keep_racks)
 {
     int victim = -1;
-    int64_t most = 0;
+    int64_t past_max = 0;
     uint16_t racks = keep_racks ? row_racks(work, row, -1) : 0;
     for (int i = row->length - 1; i >= 0; i--) {
         const struct plan_tally *tally = &work->tally[row->member[i]];
         int64_t past = (int64_t)tally->count - tally->quota;
-        if (victim >= 0 && past <= most)
+        if (victim >= 0 && past <= past_max)
             continue;
         if (keep_racks && row_racks(work, row, i) < racks)
             continue;
         victim = i;
-        most = past;
+        past_max = past;
     }
     return victim;
 }
@@ -149,7 +135,8 @@ void plan_rows_trim(struct plan_work *work)
             int victim = racks ? row_victim(work, row, true) : -1;
             plan_row_remove(work, partition, victim >= 0 ? victim : row_victim(work, row, false));
         }
-        while (racks && plan_row_rack_faults(work, row) > 0)
+        /* Free positions until they suffice for the racks that the row lacks. */
+        while (racks && row_racks(work, row, -1) + work->replicas - row->length < work->goal)
             plan_row_remove(work, partition, row_victim(work, row, true));
     }
 }
@@ -174,22 +161,22 @@ void plan_rows_shed(struct plan_work *work)
     }
 }
 
-/* One replica from the longer row to the shorter one: of a member that was in that chain, if there
- * is one, and better into another rack. */
+/* Moves one replica from the longer row to the shorter. Prefers a member of another rack, then one
+ * that was in the shorter chain. */
 static void rows_hand_on(struct plan_work *work, uint32_t longer, uint32_t shorter)
 {
     const struct plan_row *from = &work->row[longer], *to = &work->row[shorter];
-    int best = -1, most = -1;
-    for (int place = 0; place < from->length; place++) {
-        uint16_t member = from->member[place];
-        if (plan_row_place(to, member) >= 0)
+    int best = -1, best_worth = -1;
+    for (int position = 0; position < from->length; position++) {
+        uint16_t member = from->member[position];
+        if (plan_row_position(to, member) >= 0)
             continue;
         int worth = 4 * plan_row_admits(work, to, -1, member) +
-                    2 * (plan_chain_place(&work->in->chain[shorter], member) >= 0) +
-                    (place >= from->settled);
-        if (worth > most) {
-            best = place;
-            most = worth;
+                    2 * (plan_chain_position(&work->in->chain[shorter], member) >= 0) +
+                    (position >= from->settled);
+        if (worth > best_worth) {
+            best = position;
+            best_worth = worth;
         }
     }
     TORC_ASSERT(best >= 0); /* the longer row has members that the shorter one has not */
@@ -198,30 +185,25 @@ static void rows_hand_on(struct plan_work *work, uint32_t longer, uint32_t short
     plan_row_add(work, shorter, member);
 }
 
-/* From the longest rows to the shortest. False: all are within one. */
-static bool rows_level_some(struct plan_work *work)
-{
-    int longest = 0, shortest = work->replicas;
-    for (uint32_t i = 0; i < work->partitions; i++) {
-        longest = work->row[i].length > longest ? work->row[i].length : longest;
-        shortest = work->row[i].length < shortest ? work->row[i].length : shortest;
-    }
-    if (longest - shortest < 2)
-        return false;
-    for (uint32_t longer = 0, shorter = 0;; longer++, shorter++) {
-        while (longer < work->partitions && work->row[longer].length < longest)
-            longer++;
-        while (shorter < work->partitions && work->row[shorter].length > shortest)
-            shorter++;
-        if (longer >= work->partitions || shorter >= work->partitions)
-            return true;
-        rows_hand_on(work, longer, shorter);
-    }
-}
-
 void plan_rows_level(struct plan_work *work)
 {
-    while (rows_level_some(work)) {
+    for (;;) {
+        int longest = 0, shortest = work->replicas;
+        for (uint32_t i = 0; i < work->partitions; i++) {
+            longest = work->row[i].length > longest ? work->row[i].length : longest;
+            shortest = work->row[i].length < shortest ? work->row[i].length : shortest;
+        }
+        if (longest - shortest < 2)
+            return;
+        for (uint32_t longer = 0, shorter = 0;; longer++, shorter++) {
+            while (longer < work->partitions && work->row[longer].length < longest)
+                longer++;
+            while (shorter < work->partitions && work->row[shorter].length > shortest)
+                shorter++;
+            if (longer >= work->partitions || shorter >= work->partitions)
+                break;
+            rows_hand_on(work, longer, shorter);
+        }
     }
 }
 

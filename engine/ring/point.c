@@ -1,18 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "engine/ring/ring.h"
-
 #include <assert.h>
 #include <string.h>
 
-#include "engine/ring/wide.h"
+#include "engine/ring/table.h"
 
-static_assert(sizeof(struct ring_wide) == sizeof(((struct ring_class *)0)->step), "one step");
+#define WIDE_WORDS 6u
+
+/* A number wider than a hash, most significant word first. If Q is a power of two, the last point
+ * is 2^160, which needs 161 bits. */
+struct wide {
+    uint32_t word[WIDE_WORDS];
+};
+static_assert(sizeof(struct wide) == sizeof(((struct ring_class *)0)->step), "one step");
 
 /* Divides in place, returns the remainder. */
-static uint32_t wide_divide(struct ring_wide *value, uint32_t divisor)
+static uint32_t wide_divide(struct wide *value, uint32_t divisor)
 {
     uint64_t rest = 0;
-    for (unsigned i = 0; i < RING_WIDE_WORDS; i++) {
+    for (unsigned i = 0; i < WIDE_WORDS; i++) {
         uint64_t part = rest << 32 | value->word[i];
         value->word[i] = (uint32_t)(part / divisor);
         rest = part % divisor;
@@ -20,28 +25,28 @@ static uint32_t wide_divide(struct ring_wide *value, uint32_t divisor)
     return (uint32_t)rest;
 }
 
-static bool wide_is_zero(const struct ring_wide *value)
+static bool wide_is_zero(const struct wide *value)
 {
     uint32_t any = 0;
-    for (unsigned i = 0; i < RING_WIDE_WORDS; i++)
+    for (unsigned i = 0; i < WIDE_WORDS; i++)
         any |= value->word[i];
     return any == 0;
 }
 
-struct ring_wide ring_wide_step(uint32_t partitions)
+void ring_step(uint32_t partitions, uint32_t step[WIDE_WORDS])
 {
-    struct ring_wide step = {.word = {1}};
+    struct wide quotient = {.word = {1}};
     TORC_ASSERT(partitions >= 1 && partitions <= TORC_PARTITIONS_MAX);
-    (void)wide_divide(&step, partitions);
-    return step;
+    (void)wide_divide(&quotient, partitions);
+    memcpy(step, quotient.word, sizeof quotient.word);
 }
 
-struct ring_wide ring_wide_times(const struct ring_wide *step, uint32_t number)
+static struct wide wide_times(const uint32_t step[WIDE_WORDS], uint32_t number)
 {
-    struct ring_wide product;
+    struct wide product;
     uint64_t carry = 0;
-    for (unsigned i = RING_WIDE_WORDS; i-- > 0;) {
-        carry += (uint64_t)step->word[i] * number;
+    for (unsigned i = WIDE_WORDS; i-- > 0;) {
+        carry += (uint64_t)step[i] * number;
         product.word[i] = (uint32_t)carry;
         carry >>= 32;
     }
@@ -49,14 +54,15 @@ struct ring_wide ring_wide_times(const struct ring_wide *step, uint32_t number)
     return product;
 }
 
-static struct ring_wide wide_point(uint32_t partitions, uint32_t number)
+static struct wide wide_point(uint32_t partitions, uint32_t number)
 {
+    uint32_t step[WIDE_WORDS];
     TORC_ASSERT(number <= partitions);
-    struct ring_wide step = ring_wide_step(partitions);
-    return ring_wide_times(&step, number);
+    ring_step(partitions, step);
+    return wide_times(step, number);
 }
 
-static char *wide_decimal(struct ring_wide value, char out[RING_DECIMAL_BYTES])
+static char *wide_decimal(struct wide value, char out[RING_DECIMAL_BYTES])
 {
     char digits[RING_DECIMAL_BYTES];
     char *first = digits + sizeof digits - 1;
@@ -71,7 +77,7 @@ static char *wide_decimal(struct ring_wide value, char out[RING_DECIMAL_BYTES])
 
 struct ring_hash ring_point(uint32_t partitions, uint32_t number)
 {
-    struct ring_wide point = wide_point(partitions, number);
+    struct wide point = wide_point(partitions, number);
     struct ring_hash hash;
     memcpy(hash.word, point.word + 1, sizeof hash.word);
     return hash;
@@ -84,7 +90,7 @@ char *ring_point_decimal(uint32_t partitions, uint32_t number, char out[RING_DEC
 
 char *ring_decimal(const struct ring_hash *value, char out[RING_DECIMAL_BYTES])
 {
-    struct ring_wide wide = {.word = {0}};
+    struct wide wide = {.word = {0}};
     memcpy(wide.word + 1, value->word, sizeof value->word);
     return wide_decimal(wide, out);
 }
@@ -93,9 +99,7 @@ char *ring_decimal(const struct ring_hash *value, char out[RING_DECIMAL_BYTES])
 static bool hash_reaches(
     const struct ring_class *class, const struct ring_hash *hash, uint32_t number)
 {
-    struct ring_wide step;
-    memcpy(&step, class->step, sizeof step);
-    struct ring_wide point = ring_wide_times(&step, number);
+    struct wide point = wide_times(class->step, number);
     if (point.word[0] != 0) /* 2^160: past every hash */
         return false;
     for (unsigned i = 0; i < 5; i++) {

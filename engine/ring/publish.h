@@ -16,7 +16,7 @@
 
 struct ring;
 
-/* The one pointer at which control and workers meet. */
+/* The pointer that control writes and workers read. */
 struct ring_slot {
     struct ring *current;
 };

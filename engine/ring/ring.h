@@ -41,7 +41,7 @@ enum ring_member_state {
     RING_MEMBER_UNUSED = 4,   /* no member has this index now: id 0, and all else too */
 };
 
-/* Does a node of that state run and count as the member that the ring names? */
+/* True if a node in this state runs, as the incarnation that the ring names. */
 static inline bool ring_member_serves(uint16_t state)
 {
     return state == RING_MEMBER_OK || state == RING_MEMBER_DRAINING;
@@ -49,8 +49,8 @@ static inline bool ring_member_serves(uint16_t state)
 
 /* Of a chain: bits. */
 enum ring_chain_flag {
-    RING_CHAIN_WAITING = 1, /* all its full members went down: it waits for one that kept its log,
-                               or for the operator's word */
+    RING_CHAIN_WAITING =
+        1, /* all full members are down; it waits for one that kept its log, or for an operator */
 };
 
 /* What becomes of a chain all of whose full members lost their memory. */
@@ -58,8 +58,7 @@ enum ring_on_loss { RING_ON_LOSS_WAIT = 0, RING_ON_LOSS_EMPTY = 1 };
 enum ring_durability { RING_DURABILITY_MEMORY = 0, RING_DURABILITY_DISK = 1 };
 
 struct ring_member {
-    uint32_t id;      /* 1.. as the operator knows it; 0 is a client on the wire, or an unused
-                         place */
+    uint32_t id;      /* from 1, as operators know it; 0: unused, or on the wire a client */
     uint16_t workers; /* worker i listens on address.port + i */
     uint16_t state;   /* enum ring_member_state */
     struct torc_addr address;
@@ -74,19 +73,15 @@ struct ring_replica {
     uint16_t worker; /* the core of that member that owns this vnode */
 };
 
-/*
- * What makes a class what it is, alike on every node and known to clients (design section 1: a
- * distinct service, replica count, hash, durability). Limits of sessions and logs are the
- * cluster's: all classes have those of class 0, which every cluster has.
- */
+/* The settings of a class, equal on every node and known to clients. All classes have the limits of
+ * sessions and logs of class 0, which every cluster has. */
 struct ring_class {
-    uint16_t number; /* its row in ring.class */
-    uint16_t
-        session_window; /* requests of one session that may await an answer at once; a power of 2 */
-    uint16_t sessions;  /* open sessions of one vnode */
-    uint16_t window;    /* entries of one vnode that may be uncommitted; a power of 2 */
-    uint32_t kv_blocks; /* memory quota of one vnode, in blocks of the kv service */
-    uint32_t kv_first;  /* the one with which the cluster was formed; 0: not known, as to clients */
+    uint16_t number;          /* its row in ring.class */
+    uint16_t session_window;  /* unanswered requests of one session; a power of 2 */
+    uint16_t sessions;        /* open sessions of one vnode */
+    uint16_t window;          /* entries of one vnode that may be uncommitted; a power of 2 */
+    uint32_t kv_blocks;       /* memory quota of one vnode, in blocks of the kv service */
+    uint32_t kv_first;        /* the quota when the cluster formed; 0: unknown, as to clients */
     uint32_t session_idle_ms; /* a session unused for this long is ended by the head */
     uint16_t min_members;     /* shorter chains refuse writes; 0 counts as 1 */
     uint8_t on_loss;          /* enum ring_on_loss */
@@ -98,7 +93,7 @@ struct ring_class {
     uint32_t partitions;      /* Q, 1..TORC_PARTITIONS_MAX */
     uint32_t first;           /* place of partition 0; ring_build and ring_build_chains set it */
     uint32_t step[6];         /* likewise: floor(2^160 / Q), most significant word first */
-    char service[32];         /* name of the one that has the keys; "": the key-value store, "kv" */
+    char service[32];         /* name of its service; "": the key-value store, "kv" */
 };
 
 /*
@@ -138,18 +133,17 @@ struct ring {
     uint16_t members;
     uint8_t classes;            /* rows of `class` */
     uint8_t claim;              /* enum torc_claim */
-    uint8_t by_id_bits;         /* by_id has 1 << by_id_bits places */
+    uint8_t by_id_bits;         /* by_id has 1 << by_id_bits slots */
     uint8_t stride;             /* replicas of a partition in `chain`: the largest N, and 2 */
     struct ring_replica *chain; /* [partitions * stride], head first, the joiner behind the tail;
                                    past its end NO_MEMBER */
     uint64_t *chain_epoch;      /* [partitions] epoch at which the chain last changed */
     uint8_t *chain_length;      /* [partitions] full members: 0 (waiting) to replicas + 1 */
-    uint8_t *joined;            /* [partitions] 1: a joiner stands at place chain_length */
-    uint8_t *leaver;            /* [partitions] 1 + place of the one that is to leave; 0: none */
+    uint8_t *joined;            /* [partitions] 1: a joiner is at position chain_length */
+    uint8_t *leaver;            /* [partitions] 1 + position of the leaver; 0: none */
     uint8_t *chain_flags;       /* [partitions] enum ring_chain_flag */
-    uint64_t *chain_begun;      /* [partitions] epoch at which the chain began empty: what a member
-                                   holds of a time before is nothing to it. 0 in a ring read from
-                                   an image */
+    uint64_t *chain_begun; /* [partitions] epoch at which the chain began empty; older data of a
+                              member does not count. 0 in a ring read from an image */
     struct ring_member *member; /* [members] */
     uint16_t *by_id;            /* hash table of ids: index into member, or RING_NO_MEMBER */
     uint16_t *owner;            /* [partitions] member that the claim gave the partition to */
@@ -207,7 +201,7 @@ static inline struct ring_name ring_name_of(const struct ring *ring, uint32_t pl
     return (struct ring_name){row->number, (uint16_t)(place - row->first)};
 }
 
-/* A place in the 160-bit hash space: five 32-bit words, most significant first. */
+/* A value of the 160-bit hash space: five 32-bit words, most significant first. */
 struct ring_hash {
     uint32_t word[5];
 };
@@ -226,16 +220,14 @@ static inline uint64_t ring_hash_top(const struct ring_hash *hash)
     return (uint64_t)hash->word[0] << 32 | hash->word[1];
 }
 
-/* The same of a key's XXH3, by which services index keys whatever the ring's hash is. */
+/* Returns a key's XXH3. Services index keys by it, whatever the ring's hash is. */
 uint64_t ring_hash_quick(const void *key, size_t bytes);
 
-/* The same of a key of a bucket: other places for the same key in each. ring_hash_quick for 0. */
+/* The same for a key of a bucket, whose id is the seed. Equals ring_hash_quick for bucket 0. */
 uint64_t ring_hash_in(uint16_t bucket, const void *key, size_t bytes);
 
-/*
- * Where a key of the bucket lies: the hash of that part of it which counts. `quick` is ring_hash_in
- * of the whole key.
- */
+/* Returns the hash that decides a key's partition: that of the part which the bucket names. `quick`
+ * is ring_hash_in of the whole key. */
 struct ring_hash ring_hash_part(enum torc_hash hash, const struct ring_bucket *bucket,
     uint64_t quick, const void *key, size_t bytes);
 
@@ -264,10 +256,8 @@ static inline bool ring_partition_near(const struct ring_class *class, uint64_t 
     return (uint64_t)product < 0 - count;
 }
 
-/*
- * Where in its partition a hash lies, in 1/65,536 of it, by the upper 64 bits of the hash. One so
- * near the end of a partition that ring_partition_near says the one before has 0.
- */
+/* Returns a hash's position in its partition, in 1/65,536, from the upper 64 bits of the hash.
+ * Returns 0 if these bits alone name the partition before. */
 static inline uint16_t ring_position(uint32_t partitions, uint64_t top, uint32_t partition)
 {
     const unsigned __int128 product = (unsigned __int128)top * partitions;
@@ -329,7 +319,7 @@ struct ring_chain_spec {
     uint64_t begun; /* epoch at which it began empty: 1 to `epoch` */
     uint8_t length; /* full members: to N + 1 of its class; 0 only if it is waiting */
     uint8_t joined; /* 1: replica[length] is a joiner */
-    uint8_t leaver; /* 1 + place of the full member that is to leave; 0: none */
+    uint8_t leaver; /* 1 + position of the leaver, a full member; 0: none */
     uint8_t flags;  /* enum ring_chain_flag */
     struct ring_replica replica[TORC_REPLICAS_MAX + 2];
 };
@@ -342,8 +332,8 @@ struct ring_chain_spec {
 struct ring *ring_build_chains(const struct ring_spec *spec, const struct ring_chain_spec *chain,
     void *memory, const char **why);
 
-/* Where the search for an id starts in a table of 1 << bits places; bits is 1..31. */
-static inline uint32_t ring_id_place(uint32_t id, uint8_t bits)
+/* Where the search for an id starts in a table of 1 << bits slots; bits is 1..31. */
+static inline uint32_t ring_id_slot(uint32_t id, uint8_t bits)
 {
     return (id * 0x9e3779b1u) >> (32 - bits);
 }
@@ -352,10 +342,10 @@ static inline uint32_t ring_id_place(uint32_t id, uint8_t bits)
 static inline uint16_t ring_member_by_id(const struct ring *ring, uint32_t id)
 {
     uint32_t last = (1u << ring->by_id_bits) - 1;
-    uint32_t place = ring_id_place(id, ring->by_id_bits);
-    while (ring->by_id[place] != RING_NO_MEMBER && ring->member[ring->by_id[place]].id != id)
-        place = (place + 1) & last;
-    return ring->by_id[place];
+    uint32_t slot = ring_id_slot(id, ring->by_id_bits);
+    while (ring->by_id[slot] != RING_NO_MEMBER && ring->member[ring->by_id[slot]].id != id)
+        slot = (slot + 1) & last;
+    return ring->by_id[slot];
 }
 
 /* The chain of a place. */
@@ -411,7 +401,7 @@ size_t ring_image_bytes(const struct ring *ring);
  * that has most. */
 size_t ring_image_bytes_max(uint16_t members, uint32_t places, uint8_t replicas);
 
-/* Writes the image; `out` has ring_image_bytes(ring) of room. */
+/* Writes the image; `out` has ring_image_bytes(ring) bytes. */
 void ring_image_write(const struct ring *ring, uint8_t *out);
 
 /*

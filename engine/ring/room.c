@@ -64,22 +64,24 @@ static bool room_suffices(const struct room_input *in, const struct room_racks *
     for (uint16_t rack = 0; rack < racks->count; rack++)
         count += racks->size[rack] > 0;
     const bool every = replicas >= count;
-    const uint64_t most = partitions * (every ? replicas - count + 1u : 1u);
+    const uint64_t rack_max = partitions * (every ? replicas - count + 1u : 1u);
     for (uint16_t rack = 0; rack < racks->count; rack++) {
         if (every && racks->size[rack] > 0 && racks->holds[rack] < partitions)
             return false;
-        sum += racks->holds[rack] < most ? racks->holds[rack] : most;
+        sum += racks->holds[rack] < rack_max ? racks->holds[rack] : rack_max;
     }
     return sum >= partitions * replicas;
 }
 
-static bool room_fits_in(const struct room_input *in, struct room_racks *racks, uint32_t quota)
+/* True if all replicas fit with `blocks` each, and no member holds more than `share` of them. */
+static bool room_fits(
+    const struct room_input *in, struct room_racks *racks, uint32_t blocks, uint32_t share)
 {
     for (uint16_t rack = 0; rack < racks->count; rack++)
         racks->holds[rack] = 0;
     for (uint16_t i = 0; i < in->members; i++)
         if (in->member[i].workers > 0)
-            racks->holds[racks->of[i]] += room_capacity(&in->member[i], in->partitions, quota);
+            racks->holds[racks->of[i]] += room_capacity(&in->member[i], share, blocks);
     return room_suffices(in, racks);
 }
 
@@ -95,7 +97,7 @@ static uint32_t room_search(const struct room_input *in, enum room_heed heed)
             too_large = (uint64_t)in->member[i].blocks + 1;
     while (too_large - fits > 1) {
         const uint64_t quota = fits + (too_large - fits) / 2;
-        if (room_fits_in(in, &racks, (uint32_t)quota))
+        if (room_fits(in, &racks, (uint32_t)quota, in->partitions))
             fits = quota;
         else
             too_large = quota;
@@ -109,35 +111,17 @@ uint32_t room_quota(const struct room_input *in)
     return quota > 0 ? quota : room_search(in, ROOM_RACKS_IGNORED);
 }
 
-static uint32_t room_up_to(uint32_t vnodes, uint32_t share)
-{
-    return vnodes < share ? vnodes : share;
-}
-
-/* Do all replicas fit if no member holds more than `share`? */
-static bool room_share_fits(
-    const struct room_input *in, struct room_racks *racks, uint32_t blocks, uint32_t share)
-{
-    for (uint16_t rack = 0; rack < racks->count; rack++)
-        racks->holds[rack] = 0;
-    for (uint16_t i = 0; i < in->members; i++)
-        if (in->member[i].workers > 0)
-            racks->holds[racks->of[i]] +=
-                room_up_to(room_capacity(&in->member[i], in->partitions, blocks), share);
-    return room_suffices(in, racks);
-}
-
-/* The least share that fits if a vnode has `blocks`; 0 if none does. */
-static uint32_t room_least_share(const struct room_input *in, enum room_heed heed, uint32_t blocks)
+/* Returns the smallest share that fits if a vnode has `blocks`; 0 if none does. */
+static uint32_t room_min_share(const struct room_input *in, enum room_heed heed, uint32_t blocks)
 {
     struct room_racks racks;
     room_find_racks(in, heed, &racks);
-    if (racks.usable == 0 || !room_share_fits(in, &racks, blocks, in->partitions))
+    if (racks.usable == 0 || !room_fits(in, &racks, blocks, in->partitions))
         return 0;
     uint32_t too_few = 0, enough = in->partitions;
     while (enough - too_few > 1) {
         const uint32_t share = too_few + (enough - too_few) / 2;
-        if (room_share_fits(in, &racks, blocks, share))
+        if (room_fits(in, &racks, blocks, share))
             enough = share;
         else
             too_few = share;
@@ -156,20 +140,18 @@ bool room_divide(const struct room_input *in, uint32_t blocks, uint32_t *vnodes)
     uint32_t share = 0, each = blocks;
     for (unsigned i = 0; i < sizeof attempt / sizeof *attempt && share == 0; i++) {
         each = attempt[i].blocks;
-        share = room_least_share(in, attempt[i].heed, each);
+        share = room_min_share(in, attempt[i].heed, each);
     }
     for (uint16_t i = 0; i < in->members; i++) {
-        const uint32_t holds =
-            in->member[i].workers > 0 ? room_capacity(&in->member[i], in->partitions, each) : 0;
-        vnodes[i] = room_up_to(holds, share > 0 ? share : in->partitions);
-        if (holds > 0 && MUTANT(class_divided_evenly))
+        vnodes[i] = room_capacity(&in->member[i], share > 0 ? share : in->partitions, each);
+        if (vnodes[i] > 0 && MUTANT(class_divided_evenly))
             vnodes[i] = share;
     }
     return share > 0;
 }
 
-/* The least that each member must hold. */
-static uint32_t room_least(const struct room_input *in, struct room_racks *racks)
+/* Returns how many vnodes each member must be able to hold, if all can hold equally many. */
+static uint32_t room_min_equal_share(const struct room_input *in, struct room_racks *racks)
 {
     uint32_t too_few = 0, enough = in->partitions;
     while (enough - too_few > 1) {
@@ -188,11 +170,11 @@ uint32_t room_share(const struct room_input *in)
 {
     struct room_racks racks;
     room_find_racks(in, ROOM_RACKS_COUNT, &racks);
-    uint32_t share = room_least(in, &racks);
+    uint32_t share = room_min_equal_share(in, &racks);
     for (uint16_t rack = 0; rack < racks.count && racks.usable > 1; rack++) {
         racks.size[rack]--;
         racks.usable--;
-        const uint32_t without = room_least(in, &racks);
+        const uint32_t without = room_min_equal_share(in, &racks);
         share = without > share ? without : share;
         racks.size[rack]++;
         racks.usable++;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Where workers and control meet, and the only place: the published ring, mailboxes, and
- * numbers that one side writes and the other reads. Neither includes the other's code.
+ * All state that workers and control share: the published ring, mailboxes, and numbers that one
+ * side writes and the other reads. Neither includes the other's code.
  */
 #ifndef RING_SHARED_H
 #define RING_SHARED_H
@@ -18,7 +18,7 @@
 /*
  * The lease of this node, written by control under a sequence lock: `serial` is odd while it
  * writes. In force at a worker whose ring's epoch is at least `epoch`, until `until_ns` of the
- * host's clock as it is handed to the steps (before the engine makes it steady).
+ * host's clock as it is handed to the steps (before the engine makes it monotonic).
  */
 struct shared_lease {
     uint64_t serial;
@@ -105,8 +105,9 @@ struct shared_digest {
     uint64_t number, sum, keys;
 };
 
-/* What a worker says of a member on the data path: 0: it has nothing to do with it; */
-#define SHARED_ANSWERS 1u /* or it answers; or this and for how many ms it has not */
+/* Values of `silent`: 0 if the worker shares no chain with a member, SHARED_ANSWERS if the member
+ * answers, and otherwise SHARED_ANSWERS plus the ms of its silence. */
+#define SHARED_ANSWERS 1u
 
 /* One worker's side. Written by the worker but for the mailboxes' other ends. */
 struct shared_worker {

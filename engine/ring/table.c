@@ -4,40 +4,23 @@
 #include <string.h>
 
 #include "engine/base/arena.h"
-#include "engine/ring/wide.h"
 
-/* At most half full, so that a search ends soon. */
-static uint8_t by_id_bits(uint16_t members)
-{
-    uint8_t bits = 1;
-    while ((1u << bits) < 2u * members)
-        bits++;
-    return bits;
-}
-
-uint32_t ring_shape_places(const struct ring_shape *shape)
-{
-    uint32_t places = 0;
-    for (uint16_t i = 0; i < shape->classes; i++)
-        places += shape->class[i].partitions;
-    return places;
-}
-
-uint8_t ring_shape_stride(const struct ring_shape *shape)
-{
-    uint8_t replicas = 0;
-    for (uint16_t i = 0; i < shape->classes; i++)
-        replicas = shape->class[i].replicas > replicas ? shape->class[i].replicas : replicas;
-    return (uint8_t)(replicas + 2);
-}
-
-/* Cuts a ring's tables; with a counting arena only counts. `ring` then is scratch. */
+/* Sets the sizes of a ring's tables, and takes them from the arena, which may only count. */
 static void shape_cut(const struct ring_shape *shape, struct arena *arena, struct ring *ring)
 {
-    const uint32_t partitions = ring_shape_places(shape);
-    ring->by_id_bits = by_id_bits(shape->members);
-    ring->chain =
-        ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * ring_shape_stride(shape));
+    uint32_t partitions = 0;
+    uint8_t replicas = 0;
+    for (uint16_t i = 0; i < shape->classes; i++) {
+        partitions += shape->class[i].partitions;
+        replicas = shape->class[i].replicas > replicas ? shape->class[i].replicas : replicas;
+    }
+    ring->partitions = partitions;
+    /* A move joins before it leaves, so a chain may have N + 1 full members, and a joiner. */
+    ring->stride = (uint8_t)(replicas + 2);
+    ring->by_id_bits = 1;
+    while ((1u << ring->by_id_bits) < 2u * shape->members) /* at most half full */
+        ring->by_id_bits++;
+    ring->chain = ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * ring->stride);
     ring->chain_epoch = ARENA_ARRAY(arena, uint64_t, partitions);
     ring->chain_length = ARENA_ARRAY(arena, uint8_t, partitions);
     ring->joined = ARENA_ARRAY(arena, uint8_t, partitions);
@@ -61,22 +44,6 @@ size_t ring_shape_bytes(const struct ring_shape *shape)
     return count.used;
 }
 
-/* The classes of a shape, each with the places behind those of the class before. */
-static void shape_lay_classes(const struct ring_shape *shape, struct ring *ring)
-{
-    uint32_t first = 0;
-    for (uint16_t i = 0; i < shape->classes; i++) {
-        struct ring_class *class = &ring->class[i];
-        const struct ring_wide step = ring_wide_step(shape->class[i].partitions);
-        *class = shape->class[i];
-        class->first = first;
-        memcpy(class->step, step.word, sizeof class->step);
-        first += class->partitions;
-    }
-    ring->classes = (uint8_t)shape->classes;
-    ring->partitions = first;
-}
-
 struct ring *ring_shape_lay(const struct ring_shape *shape, void *memory)
 {
     struct arena arena;
@@ -90,43 +57,49 @@ struct ring *ring_shape_lay(const struct ring_shape *shape, void *memory)
     TORC_ASSERT(arena.used == bytes);
     ring->cluster = shape->cluster;
     ring->epoch = shape->epoch;
-    ring->stride = ring_shape_stride(shape);
     ring->members = shape->members;
     ring->claim = shape->claim;
     ring->bytes = bytes;
     ring->buckets = shape->buckets;
     ring->bucket[0] = (struct ring_bucket){.name = RING_BUCKET_FIRST_NAME};
-    shape_lay_classes(shape, ring);
+    ring->classes = (uint8_t)shape->classes;
+    for (uint32_t i = 0, first = 0; i < shape->classes; i++) {
+        struct ring_class *class = &ring->class[i];
+        *class = shape->class[i];
+        class->first = first;
+        ring_step(class->partitions, class->step);
+        first += class->partitions;
+    }
     return ring;
 }
 
 bool ring_index_members(struct ring *ring)
 {
-    uint32_t places = 1u << ring->by_id_bits;
-    for (uint32_t place = 0; place < places; place++)
-        ring->by_id[place] = RING_NO_MEMBER;
+    uint32_t slots = 1u << ring->by_id_bits;
+    for (uint32_t slot = 0; slot < slots; slot++)
+        ring->by_id[slot] = RING_NO_MEMBER;
     for (uint16_t i = 0; i < ring->members; i++) {
         uint32_t id = ring->member[i].id;
         if (ring->member[i].state == RING_MEMBER_UNUSED)
             continue;
         if (ring_member_by_id(ring, id) != RING_NO_MEMBER)
             return false;
-        uint32_t place = ring_id_place(id, ring->by_id_bits);
-        while (ring->by_id[place] != RING_NO_MEMBER)
-            place = (place + 1) & (places - 1);
-        ring->by_id[place] = i;
+        uint32_t slot = ring_id_slot(id, ring->by_id_bits);
+        while (ring->by_id[slot] != RING_NO_MEMBER)
+            slot = (slot + 1) & (slots - 1);
+        ring->by_id[slot] = i;
     }
     return true;
 }
 
-/* Deals replicas at places [first, end) of every chain to their members' workers, in turn. */
-static void pin_places(struct ring *ring, uint16_t first, uint16_t end, uint16_t *next)
+/* Deals replicas at positions [first, end) of every chain to their members' workers, in turn. */
+static void pin_positions(struct ring *ring, uint16_t first, uint16_t end, uint16_t *next)
 {
     for (uint32_t partition = 0; partition < ring->partitions; partition++) {
         struct ring_replica *row = &ring->chain[(size_t)partition * ring->stride];
-        for (uint16_t place = first; place < end; place++) {
-            uint16_t member = row[place].member;
-            row[place].worker = next[member]++;
+        for (uint16_t position = first; position < end; position++) {
+            uint16_t member = row[position].member;
+            row[position].worker = next[member]++;
             if (next[member] == ring->member[member].workers)
                 next[member] = 0;
         }
@@ -141,10 +114,10 @@ static void pin_workers(struct ring *ring, uint16_t replicas)
 {
     uint16_t next[TORC_NODES_MAX] = {0}; /* each member's next worker */
     const uint16_t last = replicas - 1;
-    pin_places(ring, 0, 1, next);
+    pin_positions(ring, 0, 1, next);
     if (last > 0)
-        pin_places(ring, last, last + 1, next);
-    pin_places(ring, 1, last, next);
+        pin_positions(ring, last, last + 1, next);
+    pin_positions(ring, 1, last, next);
 }
 
 static struct ring_shape shape_of(const struct ring_spec *spec)
@@ -201,36 +174,15 @@ static struct ring *begin(
     return NULL;
 }
 
-/* Chains of N replicas, one behind the other, to where they belong; from the last one on. */
-static void spread(struct ring *ring, uint16_t replicas)
-{
-    for (uint32_t partition = ring->partitions; partition-- > 0;) {
-        struct ring_replica packed[TORC_REPLICAS_MAX];
-        struct ring_replica *row = &ring->chain[(size_t)partition * ring->stride];
-        memcpy(packed, &ring->chain[(size_t)partition * replicas], sizeof *packed * replicas);
-        memcpy(row, packed, sizeof *packed * replicas);
-        for (uint16_t place = replicas; place < ring->stride; place++)
-            row[place] = (struct ring_replica){RING_NO_MEMBER, 0};
-    }
-}
-
-/* In ring_build there is one class, and nobody is gone. */
-static const char *build_fault(const struct ring_spec *spec)
-{
-    if (spec->more != 0)
-        return "a cluster is configured with one class";
-    for (uint16_t i = 0; i < spec->members; i++)
-        if (spec->member[i].state == RING_MEMBER_UNUSED)
-            return "a node's id must not be 0";
-    return NULL;
-}
-
 struct ring *ring_build(const struct ring_spec *spec, void *memory, const char **why)
 {
     struct ring_shape shape = shape_of(spec);
     *why = spec_fault(spec, &shape);
-    if (*why == NULL)
-        *why = build_fault(spec);
+    if (*why == NULL && spec->more != 0)
+        *why = "a cluster is configured with one class";
+    for (uint16_t i = 0; *why == NULL && i < spec->members; i++)
+        if (spec->member[i].state == RING_MEMBER_UNUSED)
+            *why = "a node's id must not be 0";
     if (*why != NULL)
         return NULL;
 
@@ -240,63 +192,33 @@ struct ring *ring_build(const struct ring_spec *spec, void *memory, const char *
     const uint16_t replicas = spec->replicas < spec->members ? spec->replicas : spec->members;
     ring_claim(spec->claim, spec->partitions, spec->members, replicas, ring->owner);
     ring_chains(spec->claim, ring->owner, spec->partitions, spec->members, replicas, ring->chain);
-    spread(ring, replicas);
-    pin_workers(ring, replicas);
-    for (uint32_t partition = 0; partition < spec->partitions; partition++) {
-        ring->chain_epoch[partition] = spec->epoch;
-        ring->chain_begun[partition] = spec->epoch;
-        ring->chain_length[partition] = (uint8_t)replicas;
+    /* ring_chains left no gaps between chains. Move each to its row, the last one first. */
+    for (uint32_t place = spec->partitions; place-- > 0;) {
+        struct ring_chain_spec chain = {
+            .epoch = spec->epoch, .begun = spec->epoch, .length = (uint8_t)replicas};
+        memcpy(chain.replica, &ring->chain[(size_t)place * replicas],
+            sizeof *chain.replica * replicas);
+        ring_chain_set(ring, place, &chain);
     }
+    pin_workers(ring, replicas);
     return ring;
 }
 
 /* ---- given chains ---- */
 
-static const char *chain_fault(
-    const struct ring_spec *spec, uint16_t replicas, const struct ring_chain_spec *chain)
+void ring_chain_set(struct ring *ring, uint32_t place, const struct ring_chain_spec *chain)
 {
-    if (chain->epoch == 0 || chain->epoch > spec->epoch)
-        return "a chain epoch must be 1 to the ring's epoch";
-    if (chain->begun == 0 || chain->begun > chain->epoch)
-        return "a chain must have begun at an epoch of 1 to its own";
-    return ring_chain_fault(&(struct ring_chain_shape){.replicas = replicas,
-        .members = spec->members,
-        .length = chain->length,
-        .joined = chain->joined,
-        .leaver = chain->leaver,
-        .flags = chain->flags,
-        .chain = chain->replica,
-        .member = spec->member});
-}
-
-static const char *chains_fault(const struct ring_spec *spec, const struct ring_shape *shape,
-    const struct ring_chain_spec *chain)
-{
-    for (uint16_t i = 0; i < shape->classes; i++) {
-        const struct ring_class *class = &shape->class[i];
-        for (uint32_t p = 0; p < class->partitions; p++, chain++) {
-            const char *fault = chain_fault(spec, class->replicas, chain);
-            if (fault != NULL)
-                return fault;
-        }
-    }
-    return NULL;
-}
-
-static void chain_take(struct ring *ring, uint32_t partition, const struct ring_chain_spec *chain)
-{
-    struct ring_replica *row = &ring->chain[(size_t)partition * ring->stride];
-    uint8_t places = (uint8_t)(chain->length + chain->joined);
-    ring->chain_epoch[partition] = chain->epoch;
-    ring->chain_begun[partition] = chain->begun;
-    ring->chain_length[partition] = chain->length;
-    ring->joined[partition] = chain->joined;
-    ring->leaver[partition] = chain->leaver;
-    ring->chain_flags[partition] = chain->flags;
-    for (uint16_t place = 0; place < ring->stride; place++)
-        row[place] =
-            place < places ? chain->replica[place] : (struct ring_replica){RING_NO_MEMBER, 0};
-    ring->owner[partition] = places > 0 ? row[0].member : RING_NO_MEMBER;
+    struct ring_replica *row = &ring->chain[(size_t)place * ring->stride];
+    ring->chain_epoch[place] = chain->epoch;
+    ring->chain_begun[place] = chain->begun;
+    ring->chain_length[place] = chain->length;
+    ring->joined[place] = chain->joined;
+    ring->leaver[place] = chain->leaver;
+    ring->chain_flags[place] = chain->flags;
+    for (int i = 0; i < ring->stride; i++)
+        row[i] = i < chain->length + chain->joined ? chain->replica[i]
+                                                   : (struct ring_replica){RING_NO_MEMBER, 0};
+    ring->owner[place] = row[0].member;
 }
 
 struct ring *ring_build_chains(const struct ring_spec *spec, const struct ring_chain_spec *chain,
@@ -304,12 +226,13 @@ struct ring *ring_build_chains(const struct ring_spec *spec, const struct ring_c
 {
     struct ring_shape shape = shape_of(spec);
     *why = spec_fault(spec, &shape);
-    if (*why == NULL)
-        *why = chains_fault(spec, &shape, chain);
+    for (uint32_t i = 0, place = 0; *why == NULL && i < shape.classes; i++)
+        for (uint32_t p = 0; *why == NULL && p < shape.class[i].partitions; p++)
+            *why = ring_chain_fault(spec, &chain[place++], shape.class[i].replicas);
     if (*why != NULL)
         return NULL;
     struct ring *ring = begin(spec, &shape, memory, why);
     for (uint32_t i = 0; ring != NULL && i < ring->partitions; i++)
-        chain_take(ring, i, &chain[i]);
+        ring_chain_set(ring, i, &chain[i]);
     return ring;
 }

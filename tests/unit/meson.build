@@ -15,7 +15,7 @@ unit_groups = [
   'log_record', 'service_type', 'session_edges', 'session_model', 'session_snapshot',
   # The ring. Big integers and digests to compare with come from libcrypto.
   'ring_bucket', 'ring_chains', 'ring_claim', 'ring_cover', 'ring_hash', 'ring_image', 'ring_partition', 'ring_plan_flow',
-  'ring_plan_heirs', 'ring_plan_reference', 'ring_plan_walk', 'ring_reference', 'ring_room', 'ring_table',
+  'ring_plan_seconds', 'ring_plan_reference', 'ring_plan_walk', 'ring_reference', 'ring_room', 'ring_table',
   # Packets, links between workers, and a worker's pieces fed by hand.
   'chain_append', 'chain_assembly', 'chain_park', 'chain_receive', 'chain_send', 'link_model', 'link_receive',
   'link_send', 'vnode_outbox', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames',
@@ -44,7 +44,7 @@ unit_groups = [
 ]
 unit_disk_groups = ['disk_answers', 'disk_driver', 'disk_unreadable'] # run with each driver
 # These compute so much themselves that optimising them takes less time than it saves.
-unit_busy_groups = ['kv_limit', 'link_model', 'ring_chains', 'ring_plan_flow', 'ring_plan_heirs', 'ring_plan_walk']
+unit_busy_groups = ['kv_limit', 'link_model', 'ring_chains', 'ring_plan_flow', 'ring_plan_seconds', 'ring_plan_walk']
 unit_sources = files('host_names.c')
 unit_busy_sources = []
 foreach name : unit_groups + unit_disk_groups + ['host_storage', 'net_socket']

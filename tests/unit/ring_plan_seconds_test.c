@@ -107,7 +107,7 @@ static void where_heads_cannot_spread_chains_come_to_rest(void **state)
     }
 }
 
-TEST_GROUP(ring_plan_heirs)
+TEST_GROUP(ring_plan_seconds)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(whoever_is_lost_its_heads_are_spread),
