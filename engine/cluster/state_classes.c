@@ -89,7 +89,7 @@ static void claim_place(
 
 /*
  * Of the two behind a head the one that is last less often is last, or else each in turn: so both
- * are heads of as many once that head is lost. The plan keeps it so (ring/plan_heirs.c).
+ * are heads of as many once that head is lost. The plan keeps it so (ring/plan_seconds.c).
  */
 static void claim_spread(struct state *state, uint32_t partitions, uint16_t replicas)
 {

@@ -105,7 +105,7 @@ struct shared_digest {
     uint64_t number, sum, keys;
 };
 
-/* Values of `silent`: 0 if the worker shares no chain with a member, SHARED_ANSWERS if the member
+/* Values of `silent`: 0 if the worker has no traffic with a member, SHARED_ANSWERS if the member
  * answers, and otherwise SHARED_ANSWERS plus the ms of its silence. */
 #define SHARED_ANSWERS 1u
 
