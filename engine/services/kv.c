@@ -45,13 +45,12 @@ uint64_t kv_blocks_kept(const struct kv_store *kv)
 #define KV_ENDS_COMMAND 4u   /* keys whose memory each command gives back, if their time is over */
 #define KV_ENDS_TIME    256u /* the same of a command that does nothing else */
 
-/* Takes an item out of the index: the entry `sequence` removes it. */
-void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_place place,
+void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
     uint64_t sequence)
 {
     struct kv_vnode *owner = &kv->vnode[vnode];
     const uint32_t home_number = (uint32_t)((size_t)(home - kv->home) % kv->homes);
-    const uint32_t number = place.bucket->block[place.slot];
+    const uint32_t number = slot.bucket->block[slot.index];
     const struct kv_item *item = kv_item_at(kv, number);
     const uint64_t version = item->version;
     const bool expires = kv_item_expires(item);
@@ -61,7 +60,7 @@ void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, st
     owner->blocks_used -= kv_item_blocks(item);
     if (TORC_LIKELY(owner->frozen == 0) || !kv_frozen_keep(kv, vnode, home_number, number))
         kv_item_destroy(kv, number);
-    kv_index_remove(kv, home, place);
+    kv_index_remove(kv, home, slot);
     if (TORC_UNLIKELY(expires))
         kv_due_drop(kv, vnode, home, version);
 }
@@ -73,22 +72,21 @@ static bool kv_end_one(struct kv_store *kv, uint32_t vnode, const struct torc_co
     const struct kv_due due = kv_due_next(kv, vnode, &home);
     if (due.expiry == 0 || due.expiry > command->time_ms)
         return false;
-    kv_take_out(kv, vnode, home, kv_place_of(kv, home, due.version), command->sequence);
+    kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), command->sequence);
     return true;
 }
 
 static __attribute__((noinline)) void kv_end_some(
     struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
 {
-    const uint32_t most =
-        command->operation == TORC_OPERATION_TIME ? KV_ENDS_TIME : KV_ENDS_COMMAND;
-    for (uint32_t i = 0; i < most && kv_end_one(kv, vnode, command); i++)
+    const uint32_t max = command->operation == TORC_OPERATION_TIME ? KV_ENDS_TIME : KV_ENDS_COMMAND;
+    for (uint32_t i = 0; i < max && kv_end_one(kv, vnode, command); i++)
         ;
 }
 
-/* Makes room for `blocks` at the cost of a key: one whose time is over, or any but `item`, which is
- * to be replaced and may be NULL. */
-static bool kv_make_room(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
+/* Removes a key so that `blocks` may fit: an expired one, or by eviction any but `item`, which is
+ * to be replaced and may be NULL. False: there is none. */
+static bool kv_free_one(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
     uint32_t blocks, const struct torc_command *command)
 {
     if (kv->expiring[vnode] != 0 && kv_end_one(kv, vnode, command))
@@ -98,13 +96,13 @@ static bool kv_make_room(struct kv_store *kv, uint32_t vnode, const struct kv_it
 }
 
 /* As kv_quota, for the item of a command instead of `item`, which may be NULL. */
-static bool kv_room(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
+static bool kv_reserve(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
     const struct torc_command *command)
 {
     const uint32_t before = item != NULL ? kv_item_blocks(item) : 0;
     const uint32_t after = kv_command_blocks(command);
     while (!kv_quota(&kv->vnode[vnode], before, after))
-        if (!kv_make_room(kv, vnode, item, after, command))
+        if (!kv_free_one(kv, vnode, item, after, command))
             return false;
     return true;
 }
@@ -116,19 +114,19 @@ static bool kv_is_over(const struct kv_item *item, uint64_t time_ms)
 
 /* The item of a write's key; NULL: there is none any more. */
 static struct kv_item *kv_find(
-    struct kv_store *kv, uint32_t vnode, const struct torc_command *command, struct kv_place *place)
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command, struct kv_slot *slot)
 {
-    struct kv_item *item = kv_index_find(kv, vnode, command, place);
+    struct kv_item *item = kv_index_find(kv, vnode, command, slot);
     if (item == NULL || TORC_LIKELY(!kv_is_over(item, command->time_ms)))
         return item;
-    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), *place, command->sequence);
+    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), *slot, command->sequence);
     return NULL;
 }
 
 static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer)
 {
-    if (!kv_room(kv, vnode, NULL, command)) {
+    if (!kv_reserve(kv, vnode, NULL, command)) {
         kv_answer(answer, TORC_STATUS_FULL, 0);
         return;
     }
@@ -141,7 +139,7 @@ static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_com
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
 }
 
-/* An item has, or had, an expiry: which ends next may be another now. */
+/* Call when a replaced item had or has an expiry: another item may expire next now. */
 static __attribute__((noinline)) void kv_replaced(struct kv_store *kv, uint32_t vnode,
     const struct torc_command *command, bool expired, uint64_t version)
 {
@@ -157,7 +155,7 @@ static void kv_replace(struct kv_store *kv, uint32_t vnode, struct kv_item *item
 {
     const bool expired = kv_item_expires(item);
     const uint64_t version = item->version;
-    if (!kv_room(kv, vnode, item, command)) {
+    if (!kv_reserve(kv, vnode, item, command)) {
         kv_answer(answer, TORC_STATUS_FULL, version);
         return;
     }
@@ -188,18 +186,11 @@ static void kv_write(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
         kv_replace(kv, vnode, item, command, answer);
 }
 
-static void kv_put(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
-    struct torc_answer *answer)
-{
-    struct kv_place place;
-    kv_write(kv, vnode, kv_find(kv, vnode, command, &place), command, answer);
-}
-
 static void kv_cas(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer)
 {
-    struct kv_place place;
-    struct kv_item *item = kv_find(kv, vnode, command, &place);
+    struct kv_slot slot;
+    struct kv_item *item = kv_find(kv, vnode, command, &slot);
     uint64_t version = item == NULL ? 0 : item->version;
     if (version != command->argument && !MUTANT(kv_cas_blind))
         kv_answer(answer, TORC_STATUS_MISMATCH, version);
@@ -224,22 +215,21 @@ static bool kv_has_version(
 static void kv_delete(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer)
 {
-    struct kv_place place;
-    if (!kv_has_version(kv_find(kv, vnode, command, &place), command, answer))
+    struct kv_slot slot;
+    if (!kv_has_version(kv_find(kv, vnode, command, &slot), command, answer))
         return;
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
     if (MUTANT(kv_delete_keeps))
         return;
-    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), place, command->sequence);
+    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), slot, command->sequence);
 }
 
-/* The same value with another expiry. It is written anew, since an expiry takes its bytes' place.
- */
+/* Writes the value again with another expiry, since an expiry shifts the bytes of the value. */
 static void kv_expire(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer)
 {
-    struct kv_place place;
-    struct kv_item *item = kv_find(kv, vnode, command, &place);
+    struct kv_slot slot;
+    struct kv_item *item = kv_find(kv, vnode, command, &slot);
     if (!kv_has_version(item, command, answer))
         return;
     struct torc_command put = *command;
@@ -252,8 +242,8 @@ static void kv_expire(struct kv_store *kv, uint32_t vnode, const struct torc_com
 static void kv_add(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer)
 {
-    struct kv_place place;
-    struct kv_item *item = kv_find(kv, vnode, command, &place);
+    struct kv_slot slot;
+    struct kv_item *item = kv_find(kv, vnode, command, &slot);
     const uint64_t version = item == NULL ? 0 : item->version;
     uint8_t text[KV_NUMBER_BYTES];
     int64_t number = 0, sum;
@@ -281,21 +271,17 @@ static void kv_add(struct kv_store *kv, uint32_t vnode, const struct torc_comman
 
 /* ---- the service ---- */
 
-static bool kv_within_limits(const struct torc_command *command)
-{
-    return command->key_bytes != 0 && command->key_bytes <= TORC_KEY_BYTES_MAX &&
-           command->value_bytes <= TORC_VALUE_BYTES_MAX;
-}
-
 static void kv_apply_any(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer)
 {
+    struct kv_slot slot;
     if (command->operation == TORC_OPERATION_TIME)
         kv_answer(answer, TORC_STATUS_OK, 0);
-    else if (!kv_within_limits(command))
+    else if (command->key_bytes == 0 || command->key_bytes > TORC_KEY_BYTES_MAX ||
+             command->value_bytes > TORC_VALUE_BYTES_MAX)
         kv_answer(answer, TORC_STATUS_INVALID, 0);
     else if (command->operation == KV_PUT)
-        kv_put(kv, vnode, command, answer);
+        kv_write(kv, vnode, kv_find(kv, vnode, command, &slot), command, answer);
     else if (command->operation == KV_DELETE)
         kv_delete(kv, vnode, command, answer);
     else if (command->operation == KV_CAS)
@@ -333,12 +319,12 @@ static uint16_t kv_accepts(uint16_t operation, uint64_t argument)
 static void kv_look(
     const struct kv_item *item, uint8_t *out, uint32_t out_bytes, struct torc_answer *answer)
 {
-    const uint64_t told[2] = {kv_item_expiry(item), item->value_bytes};
+    const uint64_t found[2] = {kv_item_expiry(item), item->value_bytes};
     answer->status = TORC_STATUS_OK;
     answer->version = item->version;
-    answer->total = sizeof told;
-    answer->bytes = out_bytes < sizeof told ? out_bytes : sizeof told;
-    memcpy(out, told, answer->bytes);
+    answer->total = sizeof found;
+    answer->bytes = out_bytes < sizeof found ? out_bytes : sizeof found;
+    memcpy(out, found, answer->bytes);
 }
 
 static void kv_read(struct torc_service *service, uint32_t vnode,
@@ -437,78 +423,54 @@ const struct torc_service_ops kv_ops = {
 
 /* ---- memory ---- */
 
-static void kv_take_index(
-    struct kv_store *kv, struct arena *arena, uint32_t vnodes, uint32_t blocks)
-{
-    /* a home bucket of n keys has (n - 1) / KV_BUCKET_SLOTS of them, rounded down */
-    const uint64_t overflows = (uint64_t)vnodes * blocks / KV_BUCKET_SLOTS;
-    kv->homes = blocks / KV_BUCKET_LOAD + 1;
-    kv->overflows.count = (uint32_t)overflows;
-    kv->home = ARENA_ARRAY(arena, struct kv_bucket, (uint64_t)vnodes * kv->homes);
-    kv->overflow = ARENA_ARRAY(arena, struct kv_bucket, overflows + 1);
-    kv->removed = ARENA_ARRAY(arena, uint64_t, (uint64_t)vnodes * kv->homes);
-    kv->due = ARENA_ARRAY(arena, struct kv_due, (uint64_t)vnodes * kv->homes);
-    kv->due_first = ARENA_ARRAY(arena, uint32_t, (uint64_t)vnodes * kv->homes);
-    kv->expiring = ARENA_ARRAY(arena, uint32_t, vnodes);
-    kv->value = ARENA_ARRAY(arena, uint8_t, TORC_VALUE_BYTES_MAX);
-}
-
-static void kv_take_blocks(struct kv_store *kv, struct arena *arena, uint64_t blocks)
-{
-    TORC_ASSERT(blocks < UINT32_MAX);
-    /* Arenas align to 64: one block more than is used, to begin at a multiple of 128. */
-    uint8_t *block = ARENA_ARRAY(arena, uint8_t, (blocks + 2) * KV_BLOCK_BYTES);
-    if (block != NULL)
-        block += -(uintptr_t)block % KV_BLOCK_BYTES;
-    kv->block = (struct kv_block *)block;
-    kv->blocks.count = (uint32_t)blocks;
-}
-
-/* What remembers kept items: as many as there are blocks to keep. */
-static void kv_take_kept(struct kv_store *kv, struct arena *arena, uint32_t frozen_blocks)
-{
-    uint32_t places = 16;
-    while (places < frozen_blocks && places < UINT32_C(1) << 31)
-        places *= 2;
-    kv->kept_max = frozen_blocks;
-    kv->keeps.count = frozen_blocks;
-    kv->kept_mask = places - 1;
-    kv->kept = ARENA_ARRAY(arena, struct kv_kept, (uint64_t)frozen_blocks + 1);
-    kv->kept_first = ARENA_ARRAY(arena, uint32_t, places);
-}
-
-/* Every vnode is in use, and has its own segment. */
-static void kv_init_vnodes(struct kv_store *kv)
-{
-    for (uint32_t i = 0; i < kv->vnodes; i++) {
-        kv->vnode[i].quota = kv->quota;
-        kv->segments[i] =
-            (struct kv_segments){.count = 1, .user = (uint16_t)i, .segment = {(uint16_t)i}};
-    }
-}
-
 struct kv_store *kv_create(
     struct arena *arena, uint32_t vnodes, uint32_t blocks, uint32_t frozen_blocks)
 {
+    const uint64_t quotas = (uint64_t)vnodes * blocks;
     TORC_ASSERT(vnodes <= UINT16_MAX + 1u); /* no more than partitions: segments' numbers fit */
+    TORC_ASSERT(quotas + frozen_blocks < UINT32_MAX);
+    uint32_t kept_lists = 16;
+    while (kept_lists < frozen_blocks && kept_lists < UINT32_C(1) << 31)
+        kept_lists *= 2;
     struct kv_store made = {
         .service = {.ops = &kv_ops, .hash = ring_hash_in},
         .vnodes = vnodes,
+        .homes = blocks / KV_BUCKET_LOAD + 1,
         .quota = blocks,
-        .quotas = (uint64_t)vnodes * blocks,
-        .quotas_max = (uint64_t)vnodes * blocks,
+        .quotas = quotas,
+        .quotas_max = quotas,
+        .blocks.count = (uint32_t)(quotas + frozen_blocks),
+        /* a home bucket of n keys has (n - 1) / KV_BUCKET_SLOTS of them, rounded down */
+        .overflows.count = (uint32_t)(quotas / KV_BUCKET_SLOTS),
+        .kept_mask = kept_lists - 1,
+        .kept_max = frozen_blocks,
+        .keeps.count = frozen_blocks, /* each kept item has at least one block */
     };
+    const uint64_t homes = (uint64_t)vnodes * made.homes;
     struct kv_store *kv = ARENA_ARRAY(arena, struct kv_store, 1);
-    kv_take_index(&made, arena, vnodes, blocks);
+    made.home = ARENA_ARRAY(arena, struct kv_bucket, homes);
+    made.overflow = ARENA_ARRAY(arena, struct kv_bucket, made.overflows.count + 1);
+    made.removed = ARENA_ARRAY(arena, uint64_t, homes);
+    made.due = ARENA_ARRAY(arena, struct kv_due, homes);
+    made.due_first = ARENA_ARRAY(arena, uint32_t, homes);
+    made.expiring = ARENA_ARRAY(arena, uint32_t, vnodes);
+    made.value = ARENA_ARRAY(arena, uint8_t, TORC_VALUE_BYTES_MAX);
     made.vnode = ARENA_ARRAY(arena, struct kv_vnode, vnodes);
-    made.moving = ARENA_ARRAY(arena, struct kv_moving, vnodes);
+    made.restoring = ARENA_ARRAY(arena, struct kv_restoring, vnodes);
     made.segments = ARENA_ARRAY(arena, struct kv_segments, vnodes);
     made.evictions = ARENA_ARRAY(arena, struct kv_evictions, vnodes);
-    kv_take_blocks(&made, arena, (uint64_t)vnodes * blocks + frozen_blocks);
-    kv_take_kept(&made, arena, frozen_blocks);
-    if (kv != NULL) {
-        *kv = made;
-        kv_init_vnodes(kv);
+    /* Arenas align to 64: one block more than is used, to begin at a multiple of 128. */
+    uint8_t *block = ARENA_ARRAY(arena, uint8_t, (quotas + frozen_blocks + 2) * KV_BLOCK_BYTES);
+    made.kept = ARENA_ARRAY(arena, struct kv_kept, (uint64_t)frozen_blocks + 1);
+    made.kept_first = ARENA_ARRAY(arena, uint32_t, kept_lists);
+    if (kv == NULL)
+        return NULL;
+    *kv = made;
+    kv->block = (struct kv_block *)(block + -(uintptr_t)block % KV_BLOCK_BYTES);
+    for (uint32_t i = 0; i < vnodes; i++) { /* every vnode is in use, with its own segment */
+        kv->vnode[i].quota = blocks;
+        kv->segments[i] =
+            (struct kv_segments){.count = 1, .user = (uint16_t)i, .segment = {(uint16_t)i}};
     }
     return kv;
 }

@@ -3,7 +3,7 @@
  * The key-value store: put, delete, compare-and-set, add, get; a version and an expiry per key.
  *
  * Memory is blocks of KV_BLOCK_BYTES from one pool per worker. An item is a chain of blocks; a
- * vnode may hold `blocks` of them (its quota, alike on every member), and its index has room for
+ * vnode may hold `blocks` of them (its quota, alike on every member), and its index can hold
  * as many keys, so that neither runs out before the quota does: FULL is a function of the
  * commands alone. A key's version is the number of the entry that last wrote it: never reused,
  * not even after a delete, which answers with its own number; 0 where there is no key.

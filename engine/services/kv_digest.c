@@ -40,49 +40,41 @@ static uint32_t kv_fragment_add(
 
 /* ---- the present state ---- */
 
-static void kv_part_add(const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t *sum)
-{
-    for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
-        for (uint32_t slot = 0; slot < KV_BUCKET_SLOTS && bucket->tag[slot] != 0; slot++) {
-            const struct kv_item *item = kv_item_at(kv, bucket->block[slot]);
-            for (uint32_t from = 0; from < kv_item_bytes(item);)
-                from += kv_fragment_add(kv, item, from, sum);
-        }
-    }
-}
-
 bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
 {
     const struct kv_store *kv = kv_of(service);
-    struct kv_mark mark;
-    memcpy(&mark, at, sizeof mark);
-    for (uint32_t i = 0; i < KV_DIGEST_HOMES && mark.home < kv->homes; i++, mark.home++) {
-        const uint32_t parts = kv_home_parts(kv, vnode, mark.home);
-        for (uint32_t part = 0; part < parts; part++)
-            kv_part_add(kv, kv_home_part(kv, vnode, mark.home, part), sum);
-        i += parts - 1;
+    struct kv_position position;
+    memcpy(&position, at, sizeof position);
+    for (uint32_t i = 0; i < KV_DIGEST_HOMES && position.home < kv->homes; i++, position.home++) {
+        struct kv_walk walk = {.vnode = vnode, .home = position.home};
+        for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;) {
+            const struct kv_item *item = kv_item_at(kv, number);
+            for (uint32_t from = 0; from < kv_item_bytes(item);)
+                from += kv_fragment_add(kv, item, from, sum);
+        }
+        i += kv_home_parts(kv, vnode, position.home) - 1;
     }
-    memcpy(at, &mark, sizeof mark);
-    return mark.home == kv->homes;
+    memcpy(at, &position, sizeof position);
+    return position.home == kv->homes;
 }
 
 /* ---- a snapshot ---- */
 
-/* Adds the items that were found, and moves the mark behind them. False if the step ends before. */
+/* Adds the items that were found, and moves the position. False if the step ends first. */
 static bool kv_found_digest(const struct kv_store *kv, const struct kv_found *found,
-    struct kv_mark *mark, uint32_t *looks, uint64_t *sum)
+    struct kv_position *position, uint32_t *looks, uint64_t *sum)
 {
     for (uint32_t i = 0; i < found->count; i++) {
         const struct kv_item *item = kv_item_at(kv, found->item[i]);
-        mark->version = found->version[i];
-        while (mark->from < kv_item_bytes(item)) {
+        position->version = found->version[i];
+        while (position->from < kv_item_bytes(item)) {
             if (*looks >= KV_DIGEST_LOOKS)
                 return false;
-            const uint32_t bytes = kv_fragment_add(kv, item, mark->from, sum);
-            mark->from += bytes;
+            const uint32_t bytes = kv_fragment_add(kv, item, position->from, sum);
+            position->from += bytes;
             *looks += kv_blocks_of(bytes);
         }
-        *mark = (struct kv_mark){.home = mark->home, .version = mark->version + 1};
+        *position = (struct kv_position){.home = position->home, .version = position->version + 1};
     }
     return true;
 }
@@ -91,18 +83,18 @@ int kv_frozen_digest(
     struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
 {
     struct kv_store *kv = kv_of(service);
-    struct kv_mark mark;
+    struct kv_position position;
     struct kv_found found;
-    memcpy(&mark, at, sizeof mark);
-    for (uint32_t looks = 0; looks < KV_DIGEST_LOOKS && mark.home < kv->homes;) {
-        const int result = kv_frozen_find(kv, vnode, mark, &found);
+    memcpy(&position, at, sizeof position);
+    for (uint32_t looks = 0; looks < KV_DIGEST_LOOKS && position.home < kv->homes;) {
+        const int result = kv_frozen_find(kv, vnode, position, &found);
         if (result != 0)
             return result;
-        const uint32_t parts = kv_home_parts(kv, vnode, mark.home);
-        if (kv_found_digest(kv, &found, &mark, &looks, sum) && found.count < KV_FROZEN_FOUND)
-            mark = (struct kv_mark){.home = mark.home + 1};
+        const uint32_t parts = kv_home_parts(kv, vnode, position.home);
+        if (kv_found_digest(kv, &found, &position, &looks, sum) && found.count < KV_FROZEN_FOUND)
+            position = (struct kv_position){.home = position.home + 1};
         looks += parts;
     }
-    memcpy(at, &mark, sizeof mark);
-    return mark.home >= kv->homes;
+    memcpy(at, &position, sizeof position);
+    return position.home >= kv->homes;
 }

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Which key ends next. Each home bucket knows the first of its items to end; those of a segment are
- * compared in pairs, the winners of these in pairs again, and so on:
+ * Finds the key that expires next. Each home bucket knows which of its items expires first. The
+ * home buckets of a segment play a tournament:
  *
  *   due_first[1]            winner of all
  *   due_first[2], [3]       of the lower and the upper ones
  *   ...
- *   home buckets            number h plays at place homes + h; place p below place p / 2
+ *   home buckets            number h wins match homes + h; the winner of m plays in m / 2
  *
  * So a change costs as many comparisons as there are rounds, and nothing is moved. Keys end in the
  * order of (expiry, version), whatever a member's index looks like: the space that they had is free
@@ -22,36 +22,26 @@ static bool kv_due_before(const struct kv_due *one, const struct kv_due *other)
     return one->version < other->version;
 }
 
-/* 1 + the home bucket of a segment that wins at a place, 0: nobody played there; `first` is the
- * segment's. */
-static uint32_t kv_due_winner(const struct kv_store *kv, const uint32_t *first, uint32_t place)
+/* Returns 1 + the home bucket that won a match, or 0 if none played. `first` is the segment's. */
+static uint32_t kv_due_winner(const struct kv_store *kv, const uint32_t *first, uint32_t match)
 {
-    return place >= kv->homes ? 1 + place - kv->homes : first[place];
-}
-
-/* The better of two winners. */
-static uint32_t kv_due_better(const struct kv_due *due, uint32_t one, uint32_t other)
-{
-    if (one == 0 || other == 0)
-        return one + other;
-    return kv_due_before(&due[other - 1], &due[one - 1]) ? other : one;
-}
-
-static uint32_t kv_due_number(const struct kv_store *kv, const struct kv_bucket *home)
-{
-    return (uint32_t)(home - kv->home);
+    return match >= kv->homes ? 1 + match - kv->homes : first[match];
 }
 
 static void kv_due_set(struct kv_store *kv, const struct kv_bucket *bucket, struct kv_due next)
 {
-    const uint32_t number = kv_due_number(kv, bucket);
+    const uint32_t number = (uint32_t)(bucket - kv->home);
     const uint32_t segment = number / kv->homes;
     const struct kv_due *due = &kv->due[(size_t)segment * kv->homes];
     uint32_t *first = &kv->due_first[(size_t)segment * kv->homes];
     kv->due[number] = next;
-    for (uint32_t place = (number % kv->homes + kv->homes) / 2; place > 0; place /= 2)
-        first[place] = kv_due_better(
-            due, kv_due_winner(kv, first, 2 * place), kv_due_winner(kv, first, 2 * place + 1));
+    for (uint32_t match = (number % kv->homes + kv->homes) / 2; match > 0; match /= 2) {
+        const uint32_t one = kv_due_winner(kv, first, 2 * match);
+        const uint32_t other = kv_due_winner(kv, first, 2 * match + 1);
+        const bool other_wins =
+            one == 0 || (other != 0 && kv_due_before(&due[other - 1], &due[one - 1]));
+        first[match] = other_wins ? other : one;
+    }
 }
 
 void kv_due_look(struct kv_store *kv, const struct kv_bucket *home)
@@ -72,14 +62,14 @@ void kv_due_add(
 {
     const struct kv_due due = {.expiry = kv_item_expiry(item), .version = item->version};
     kv->special += kv->expiring[vnode]++ == 0;
-    if (kv_due_before(&due, &kv->due[kv_due_number(kv, home)]))
+    if (kv_due_before(&due, &kv->due[home - kv->home]))
         kv_due_set(kv, home, due);
 }
 
 void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t version)
 {
     kv->special -= --kv->expiring[vnode] == 0;
-    if (kv->due[kv_due_number(kv, home)].version == version)
+    if (kv->due[home - kv->home].version == version)
         kv_due_look(kv, home);
 }
 

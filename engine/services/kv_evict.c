@@ -31,10 +31,10 @@ struct kv_sample {
     uint64_t except;      /* version of an item that stays */
 };
 
-/* Where an item of a sample may be; `inside`: its home bucket has no others. */
+/* An item that may be in the sample; `inside`: its whole home bucket is in the range. */
 struct kv_spot {
     struct kv_bucket *home;
-    struct kv_place place;
+    struct kv_slot slot;
     bool inside;
 };
 
@@ -69,7 +69,7 @@ static void kv_search_judge(struct kv_search *search)
     const struct kv_store *kv = search->kv;
     for (uint32_t i = 0; i < search->count; i++) {
         const struct kv_spot *spot = &search->spot[i];
-        const struct kv_item *item = kv_item_at(kv, spot->place.bucket->block[spot->place.slot]);
+        const struct kv_item *item = kv_item_at(kv, spot->slot.bucket->block[spot->slot.index]);
         if (item->version >= search->version || item->version == search->sample.except ||
             (!spot->inside && !kv_sample_has(kv, &search->sample, item)) ||
             (search->version != UINT64_MAX && MUTANT(evicts_the_first)))
@@ -95,12 +95,12 @@ static void kv_search_home(struct kv_search *search, struct kv_bucket *home, boo
     for (struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
         uint32_t match = kv_bucket_of_segment(bucket, search->sample.segment);
         for (; match != 0; match &= match - 1) {
-            const uint32_t slot = (uint32_t)__builtin_ctz(match);
-            __builtin_prefetch(&kv_item_at(kv, bucket->block[slot])->version);
+            const uint32_t index = (uint32_t)__builtin_ctz(match);
+            __builtin_prefetch(&kv_item_at(kv, bucket->block[index])->version);
             if (search->count == KV_SPOTS)
                 kv_search_judge(search);
             search->spot[search->count++] = (struct kv_spot){
-                .home = home, .place = {.bucket = bucket, .slot = slot}, .inside = inside};
+                .home = home, .slot = {.bucket = bucket, .index = index}, .inside = inside};
         }
     }
 }
@@ -116,29 +116,11 @@ static void kv_search_run(struct kv_search *search, uint32_t vnode)
     for (uint32_t home = first; home <= last; home++) {
         const uint32_t parts = kv_home_parts(kv, vnode, home);
         const bool inside = home != first && home != last;
-        const uint32_t part = segment & (parts - 1);
-        if (segment != KV_ANY_SEGMENT)
-            kv_search_home(search, kv_home_part(kv, vnode, home, part), inside);
-        for (uint32_t i = 0; i < parts && segment == KV_ANY_SEGMENT; i++)
-            kv_search_home(search, kv_home_part(kv, vnode, home, i), inside);
+        for (uint32_t part = 0; part < parts; part++)
+            if (segment == KV_ANY_SEGMENT || part == (segment & (parts - 1)))
+                kv_search_home(search, kv_home_part(kv, vnode, home, part), inside);
     }
     kv_search_judge(search);
-}
-
-/* How many ranges there are, as a power of 2, so that a sample has KV_SAMPLE_KEYS or more. */
-static uint32_t kv_sample_bits(uint64_t keys)
-{
-    const uint64_t samples = keys / (KV_SAMPLE_KEYS * KV_SEGMENTS_MAX);
-    return samples == 0 ? 0 : 63 - (uint32_t)__builtin_clzll(samples);
-}
-
-static struct kv_sample kv_sample_of(
-    uint64_t draw, uint32_t bits, uint32_t segment, uint64_t except)
-{
-    const uint64_t range = bits != 0 ? (UINT64_C(1) << (64 - bits)) - 1 : UINT64_MAX;
-    const uint64_t first = draw & ~range;
-    return (struct kv_sample){
-        .first = first, .last = first + range, .segment = segment, .except = except};
 }
 
 /* Finds one that was written long ago. False: the vnode has no item but `except`. */
@@ -147,11 +129,14 @@ static bool kv_search_old(
 {
     const uint64_t keys = search->kv->vnode[vnode].keys;
     const uint64_t draw = kv_draw(sequence, keys);
-    const bool is_small = keys < KV_SAMPLE_KEYS * KV_SEGMENTS_MAX;
-    uint32_t bits = kv_sample_bits(keys);
-    uint32_t segment = is_small ? KV_ANY_SEGMENT : (uint32_t)draw % KV_SEGMENTS_MAX;
+    /* There are 2^bits ranges, so that a sample has KV_SAMPLE_KEYS or more. */
+    const uint64_t samples = keys / (KV_SAMPLE_KEYS * KV_SEGMENTS_MAX);
+    uint32_t bits = samples == 0 ? 0 : 63 - (uint32_t)__builtin_clzll(samples);
+    uint32_t segment = samples == 0 ? KV_ANY_SEGMENT : (uint32_t)draw % KV_SEGMENTS_MAX;
     for (;;) {
-        search->sample = kv_sample_of(draw, bits, segment, except);
+        const uint64_t range = UINT64_MAX >> bits;
+        search->sample = (struct kv_sample){
+            .first = draw & ~range, .last = draw | range, .segment = segment, .except = except};
         kv_search_run(search, vnode);
         if (search->version != UINT64_MAX)
             return true;
@@ -175,9 +160,9 @@ bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64
         except = 0;
     const struct kv_due due = kv_due_next(kv, vnode, &home);
     if (due.expiry != 0 && due.version != except)
-        kv_take_out(kv, vnode, home, kv_place_of(kv, home, due.version), sequence);
+        kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), sequence);
     else if (kv_search_old(&search, vnode, sequence, except))
-        kv_take_out(kv, vnode, search.oldest.home, search.oldest.place, sequence);
+        kv_take_out(kv, vnode, search.oldest.home, search.oldest.slot, sequence);
     else
         return false;
     kv->evictions[vnode].keys++;

@@ -8,21 +8,21 @@
 static void kv_forget_home(
     struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct torc_forget *forget)
 {
-    struct kv_place place = {.bucket = home};
-    while (place.bucket != NULL) {
-        if (place.slot == KV_BUCKET_SLOTS || place.bucket->tag[place.slot] == 0) {
-            place = (struct kv_place){.bucket = kv_bucket_next(kv, place.bucket)};
+    struct kv_slot slot = {.bucket = home};
+    while (slot.bucket != NULL) {
+        if (slot.index == KV_BUCKET_SLOTS || slot.bucket->tag[slot.index] == 0) {
+            slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
             continue;
         }
-        const struct kv_item *item = kv_item_at(kv, place.bucket->block[place.slot]);
+        const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
         const uint64_t hash = item->bucket == forget->bucket ? kv_item_hash(kv, item) : 0;
         const uint64_t spread = hash * TORC_HASH_SPREAD;
         if (item->bucket == forget->bucket && spread >= forget->first && spread <= forget->last) {
-            kv_take_out(kv, vnode, home, place, forget->sequence);
-            /* the last one of the home bucket came here, and what it was in may be gone */
-            place = (struct kv_place){.bucket = home};
+            kv_take_out(kv, vnode, home, slot, forget->sequence);
+            /* Begin again: the last item moved to this slot, and its bucket may be gone. */
+            slot = (struct kv_slot){.bucket = home};
         } else {
-            place.slot++;
+            slot.index++;
         }
     }
 }

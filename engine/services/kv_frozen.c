@@ -28,20 +28,20 @@
 #define KV_SWEEP_DONE        128u /* steps of one frozen_done */
 static_assert(TORC_FROZEN_BYTES_MIN >= sizeof(struct kv_record) + KV_EXPIRY_BYTES +
                                            TORC_KEY_BYTES_MAX + KV_PART_BYTES_MIN,
-    "there is always room for a record");
+    "a record always fits");
 
-/* ---- places ---- */
+/* ---- positions ---- */
 
-static bool kv_mark_before(const struct kv_mark *a, uint32_t home, uint64_t version)
+static bool kv_position_before(const struct kv_position *a, uint32_t home, uint64_t version)
 {
     return a->home != home ? a->home < home : a->version < version;
 }
 
-static struct kv_mark kv_mark_of(const struct torc_cursor *cursor)
+static struct kv_position kv_position_of(const struct torc_cursor *cursor)
 {
-    struct kv_mark mark;
-    memcpy(&mark, cursor, sizeof mark);
-    return mark;
+    struct kv_position position;
+    memcpy(&position, cursor, sizeof position);
+    return position;
 }
 
 /* ---- kept items ---- */
@@ -145,17 +145,17 @@ static void kv_frozen_fail(struct kv_store *kv, struct kv_frozen *frozen)
 /* Returns how many blocks this snapshot may keep now. Blocks that older snapshots may still need do
  * not count. Otherwise two snapshots could make each other fail again and again. A snapshot that
  * yields to others may keep all that are free. */
-static uint64_t kv_frozen_room(const struct kv_store *kv, const struct kv_frozen *frozen)
+static uint64_t kv_frozen_free(const struct kv_store *kv, const struct kv_frozen *frozen)
 {
-    uint64_t room = kv->kept_max - kv->kept_blocks;
+    uint64_t blocks = kv->kept_max - kv->kept_blocks;
     for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields; i++) {
         const struct kv_frozen *other = &kv->frozen[i];
         if (!other->used || other->broken || other->thawing || other->yields ||
             other->age >= frozen->age)
             continue;
-        room -= other->may_keep < room ? other->may_keep : room;
+        blocks -= other->may_keep < blocks ? other->may_keep : blocks;
     }
-    return room;
+    return blocks;
 }
 
 /* Takes memory back from snapshots that yield until this one may keep so many blocks. False: they
@@ -168,11 +168,11 @@ static bool kv_frozen_take(struct kv_store *kv, const struct kv_frozen *frozen, 
             continue;
         if (!other->broken)
             kv_frozen_fail(kv, other);
-        other->done = (struct kv_mark){.home = kv->homes};
-        while (kv_frozen_room(kv, frozen) < blocks && kv_sweep_step(kv, other) != 0)
+        other->done = (struct kv_position){.home = kv->homes};
+        while (kv_frozen_free(kv, frozen) < blocks && kv_sweep_step(kv, other) != 0)
             ;
     }
-    return kv_frozen_room(kv, frozen) >= blocks;
+    return kv_frozen_free(kv, frozen) >= blocks;
 }
 
 bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item)
@@ -184,7 +184,7 @@ bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t
         return false;
     if (home < frozen->done.home || (home == frozen->done.home && version < frozen->done.version))
         return false;
-    if (blocks > kv_frozen_room(kv, frozen) && !kv_frozen_take(kv, frozen, blocks)) {
+    if (blocks > kv_frozen_free(kv, frozen) && !kv_frozen_take(kv, frozen, blocks)) {
         kv_frozen_fail(kv, frozen);
         return false;
     }
@@ -197,13 +197,13 @@ bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t
 
 bool kv_frozen_replace(struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
 {
-    struct kv_place place;
-    const struct kv_item *item = kv_index_find(kv, vnode, command, &place);
+    struct kv_slot slot;
+    const struct kv_item *item = kv_index_find(kv, vnode, command, &slot);
     TORC_ASSERT(item != NULL);
     if (!kv_frozen_keep(
-            kv, vnode, kv_home_number(kv, command->hash), place.bucket->block[place.slot]))
+            kv, vnode, kv_home_number(kv, command->hash), slot.bucket->block[slot.index]))
         return false;
-    place.bucket->block[place.slot] = kv_item_create(kv, command);
+    slot.bucket->block[slot.index] = kv_item_create(kv, command);
     return true;
 }
 
@@ -282,7 +282,7 @@ bool kv_thaw(struct torc_service *service, uint32_t vnode, uint32_t budget)
         return true;
     kv_frozen_stop(kv, frozen);
     frozen->thawing = true;
-    frozen->done = (struct kv_mark){.home = kv->homes};
+    frozen->done = (struct kv_position){.home = kv->homes};
     if (!kv_sweep(kv, frozen, budget))
         return false;
     TORC_ASSERT(frozen->kept == 0);
@@ -294,12 +294,12 @@ int kv_frozen_done(struct torc_service *service, uint32_t vnode, const struct to
 {
     struct kv_store *kv = kv_of(service);
     struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
-    struct kv_mark mark = kv_mark_of(before);
-    if (frozen == NULL || frozen->thawing || mark.home > kv->homes)
+    struct kv_position position = kv_position_of(before);
+    if (frozen == NULL || frozen->thawing || position.home > kv->homes)
         return -TORC_EINVAL;
-    mark.from = 0;
-    if (kv_mark_before(&frozen->done, mark.home, mark.version))
-        frozen->done = mark;
+    position.from = 0;
+    if (kv_position_before(&frozen->done, position.home, position.version))
+        frozen->done = position;
     kv_sweep(kv, frozen, KV_SWEEP_DONE);
     return 0;
 }
@@ -309,10 +309,10 @@ int kv_frozen_done(struct torc_service *service, uint32_t vnode, const struct to
 struct kv_reader {
     const struct kv_store *kv;
     const struct kv_frozen *frozen;
-    struct kv_mark mark; /* what comes next */
-    uint64_t has;        /* the reader has the items of this home bucket up to that version */
+    struct kv_position position; /* what comes next */
+    uint64_t has; /* the reader has the items of this home bucket up to that version */
     uint8_t *out;
-    uint32_t room;
+    uint32_t free_bytes;
     uint32_t looks;
     const struct torc_command *scan; /* NULL: all is read, to restore it elsewhere */
     uint32_t keys;                   /* that a scan found */
@@ -326,7 +326,7 @@ static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint3
         return;
     }
     const bool later = version > reader->frozen->sequence;
-    if (version < reader->mark.version ||
+    if (version < reader->position.version ||
         (later && (reader->scan == NULL || !MUTANT(frozen_scan_of_now))))
         return;
     uint32_t at = found->count;
@@ -341,140 +341,99 @@ static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint3
     found->count += found->count < KV_FROZEN_FOUND;
 }
 
-/* Finds the snapshot's items of a home bucket from the mark on. */
+/* Finds the snapshot's items of a home bucket from the position on. */
 static void kv_reader_find(struct kv_reader *reader, struct kv_found *found)
 {
     const struct kv_store *kv = reader->kv;
-    uint32_t home = reader->mark.home;
-    const uint32_t vnode = reader->frozen->vnode;
-    const uint32_t parts = kv_home_parts(kv, vnode, home);
+    uint32_t home = reader->position.home;
+    struct kv_walk walk = {.vnode = reader->frozen->vnode, .home = home};
     found->count = 0;
-    for (uint32_t part = 0; part < parts; part++) {
-        const struct kv_bucket *bucket = kv_home_part(kv, vnode, home, part);
-        for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket))
-            for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++)
-                kv_found_add(found, reader, bucket->block[i]);
-    }
-    reader->looks += parts - 1;
+    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
+        kv_found_add(found, reader, number);
+    reader->looks += kv_home_parts(kv, walk.vnode, home) - 1;
     uint32_t kept = *kv_kept_first(kv, reader->frozen, home);
     for (; kept != 0; kept = kv->kept[kept].next)
         if (kv_kept_is(kv, &kv->kept[kept], reader->frozen, home))
             kv_found_add(found, reader, kv->kept[kept].item);
 }
 
-/* Prefetches the items of the next home bucket. */
-static void kv_reader_prefetch(const struct kv_reader *reader)
+int kv_frozen_find(
+    struct kv_store *kv, uint32_t vnode, struct kv_position position, struct kv_found *found)
 {
-    const struct kv_store *kv = reader->kv;
-    uint32_t home = reader->mark.home + 1;
-    if (home >= kv->homes)
-        return;
-    const uint32_t vnode = reader->frozen->vnode;
-    const uint32_t parts = kv_home_parts(kv, vnode, home);
-    for (uint32_t part = 0; part < parts; part++) {
-        const struct kv_bucket *bucket = kv_home_part(kv, vnode, home, part);
-        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
-            __builtin_prefetch(kv_item_at(kv, bucket->block[i]));
-            __builtin_prefetch((const uint8_t *)kv_item_at(kv, bucket->block[i]) + 64);
-        }
-    }
-}
-
-int kv_frozen_find(struct kv_store *kv, uint32_t vnode, struct kv_mark mark, struct kv_found *found)
-{
-    struct kv_reader reader = {.kv = kv, .frozen = kv_frozen_of(kv, vnode), .mark = mark};
+    struct kv_reader reader = {.kv = kv, .frozen = kv_frozen_of(kv, vnode), .position = position};
     if (reader.frozen == NULL || reader.frozen->thawing)
         return -TORC_EINVAL;
     if (reader.frozen->broken)
         return -TORC_ENOMEM;
-    kv_reader_prefetch(&reader);
+    kv_home_prefetch(kv, vnode, position.home + 1);
     kv_reader_find(&reader, found);
     return 0;
 }
 
-/* Writes the item that the mark names, or as much of it as there is room for. True: to its end. */
+/* Takes bytes of the output, which the caller has checked are free. Returns where they begin. */
+static uint8_t *kv_reader_take(struct kv_reader *reader, uint32_t bytes)
+{
+    reader->free_bytes -= bytes;
+    reader->out += bytes;
+    return reader->out - bytes;
+}
+
+/* Writes the item at the position, or as much of it as fits. True if it is written to its end. */
 static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item)
 {
-    struct kv_mark *mark = &reader->mark;
-    uint32_t left = item->value_bytes - mark->from;
+    struct kv_position *position = &reader->position;
+    uint32_t left = item->value_bytes - position->from;
     const uint64_t expiry = kv_item_expiry(item);
-    uint32_t key_bytes = mark->from == 0 ? kv_item_key_bytes(item) : 0;
-    uint32_t expiry_bytes = mark->from == 0 && expiry != 0 ? KV_EXPIRY_BYTES : 0;
+    uint32_t key_bytes = position->from == 0 ? kv_item_key_bytes(item) : 0;
+    uint32_t expiry_bytes = position->from == 0 && expiry != 0 ? KV_EXPIRY_BYTES : 0;
     uint32_t head = (uint32_t)sizeof(struct kv_record) + expiry_bytes + key_bytes;
-    if (reader->room < head + (left < KV_PART_BYTES_MIN ? left : KV_PART_BYTES_MIN))
+    if (reader->free_bytes < head + (left < KV_PART_BYTES_MIN ? left : KV_PART_BYTES_MIN))
         return false;
-    uint32_t part = left < reader->room - head ? left : reader->room - head;
+    uint32_t part = left < reader->free_bytes - head ? left : reader->free_bytes - head;
     struct kv_record record = {.version = item->version,
         .value_bytes = item->value_bytes,
-        .from = mark->from,
+        .from = position->from,
         .key_bytes = item->key_bytes,
         .bytes = (uint16_t)part,
         .bucket = item->bucket};
-    memcpy(reader->out, &record, sizeof record);
-    memcpy(reader->out + sizeof record, &expiry, expiry_bytes);
-    kv_item_copy(reader->kv, item, kv_item_key_bytes(item) - key_bytes + mark->from,
-        reader->out + sizeof record + expiry_bytes, key_bytes + part);
-    reader->out += head + part;
-    reader->room -= head + part;
-    mark->from += part;
-    return mark->from == item->value_bytes;
+    memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
+    memcpy(kv_reader_take(reader, expiry_bytes), &expiry, expiry_bytes);
+    kv_item_copy(reader->kv, item, kv_item_key_bytes(item) - key_bytes + position->from,
+        kv_reader_take(reader, key_bytes + part), key_bytes + part);
+    position->from += part;
+    return position->from == item->value_bytes;
 }
 
-/* True if the mark is within an item that does not exist. */
+/* True if the position is within an item that does not exist. */
 static bool kv_reader_astray(const struct kv_reader *reader, const struct kv_found *found)
 {
-    const struct kv_mark *mark = &reader->mark;
-    if (mark->from == 0)
+    const struct kv_position *position = &reader->position;
+    if (position->from == 0)
         return false;
-    return found->count == 0 || found->version[0] != mark->version ||
-           mark->from >= kv_item_at(reader->kv, found->item[0])->value_bytes;
+    return found->count == 0 || found->version[0] != position->version ||
+           position->from >= kv_item_at(reader->kv, found->item[0])->value_bytes;
 }
 
-/* Writes an item as a scan wants it. True: to its end. */
+/* Writes an item as the scan wants it, or skips it. False if not all of it fits. */
 static bool kv_reader_give(struct kv_reader *reader, const struct kv_item *item)
 {
     const uint8_t wanted = reader->scan->key[0]; /* the first field */
     const uint16_t key_bytes = (uint16_t)kv_item_key_bytes(item);
-    const bool first = reader->mark.from == 0;
+    const bool first = reader->position.from == 0;
     bool whole = true;
+    reader->looks++;
+    if (!kv_scan_asks_for(reader->kv, reader->scan, item))
+        return true;
     if (wanted == TORC_SCAN_RECORDS) {
         whole = kv_reader_write(reader, item);
     } else if (wanted == TORC_SCAN_KEYS) {
-        if (reader->room < sizeof key_bytes + key_bytes)
+        if (reader->free_bytes < sizeof key_bytes + key_bytes)
             return false;
-        memcpy(reader->out, &key_bytes, sizeof key_bytes);
-        kv_item_copy(reader->kv, item, 0, reader->out + sizeof key_bytes, key_bytes);
-        reader->out += sizeof key_bytes + key_bytes;
-        reader->room -= (uint32_t)sizeof key_bytes + key_bytes;
+        memcpy(kv_reader_take(reader, sizeof key_bytes), &key_bytes, sizeof key_bytes);
+        kv_item_copy(reader->kv, item, 0, kv_reader_take(reader, key_bytes), key_bytes);
     }
-    reader->keys += first && (whole || reader->mark.from != 0);
+    reader->keys += first && (whole || reader->position.from != 0);
     return whole;
-}
-
-/* The next item: skipped, or written. False: there was no room for all of it. */
-static bool kv_reader_item(struct kv_reader *reader, const struct kv_item *item)
-{
-    if (reader->scan == NULL)
-        return kv_reader_write(reader, item);
-    reader->looks++;
-    return !kv_scan_asks_for(reader->kv, reader->scan, item) || kv_reader_give(reader, item);
-}
-
-/* Writes which entry last removed a key from the home bucket, and moves the mark to version 1.
- * False if there is no space. */
-static bool kv_reader_removed(struct kv_reader *reader, uint64_t removed)
-{
-    const uint64_t sequence = reader->frozen->sequence;
-    const struct kv_record record = {.version = removed < sequence ? removed : sequence,
-        .value_bytes = reader->kv->homes,
-        .from = reader->mark.home};
-    if (reader->room < sizeof record)
-        return false;
-    memcpy(reader->out, &record, sizeof record);
-    reader->out += sizeof record;
-    reader->room -= (uint32_t)sizeof record;
-    reader->mark.version = 1;
-    return true;
 }
 
 /*
@@ -485,23 +444,31 @@ static bool kv_reader_removed(struct kv_reader *reader, uint64_t removed)
 static bool kv_reader_begin(struct kv_reader *reader)
 {
     const struct kv_frozen *frozen = reader->frozen;
-    const struct kv_mark *mark = &reader->mark;
-    const uint64_t removed = kv_removed(reader->kv, frozen->vnode, mark->home);
-    const bool first =
-        frozen->since == 0 && mark->home == 0; /* tells the reader that removals are included */
+    struct kv_position *position = &reader->position;
+    const uint64_t removed = kv_removed(reader->kv, frozen->vnode, position->home);
+    /* The first home bucket of a whole state always has a record: removals are included. */
+    const bool first = frozen->since == 0 && position->home == 0;
     reader->has = removed > frozen->since ? 0 : frozen->since;
-    if (mark->version != 0 || (removed <= frozen->since && !first))
+    if (position->version != 0 || (removed <= frozen->since && !first))
         return true;
-    return kv_reader_removed(reader, removed);
+    const struct kv_record record = {
+        .version = removed < frozen->sequence ? removed : frozen->sequence,
+        .value_bytes = reader->kv->homes,
+        .from = position->home};
+    if (reader->free_bytes < sizeof record)
+        return false;
+    memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
+    position->version = 1; /* behind this record */
+    return true;
 }
 
 /* Writes the items of a home bucket. Returns 1 after the last one, 0 if there is no space left, and
- * -TORC_EINVAL if the mark is wrong. */
+ * -TORC_EINVAL if the position is wrong. */
 static int kv_reader_home(struct kv_reader *reader)
 {
-    struct kv_mark *mark = &reader->mark;
+    struct kv_position *position = &reader->position;
     struct kv_found found;
-    kv_reader_prefetch(reader);
+    kv_home_prefetch(reader->kv, reader->frozen->vnode, position->home + 1);
     if (reader->scan == NULL && !kv_reader_begin(reader))
         return 0;
     do {
@@ -509,26 +476,17 @@ static int kv_reader_home(struct kv_reader *reader)
         if (kv_reader_astray(reader, &found))
             return -TORC_EINVAL;
         for (uint32_t i = 0; i < found.count; i++) {
-            mark->version = found.version[i];
-            if (!kv_reader_item(reader, kv_item_at(reader->kv, found.item[i])))
+            position->version = found.version[i];
+            const struct kv_item *item = kv_item_at(reader->kv, found.item[i]);
+            if (reader->scan != NULL ? !kv_reader_give(reader, item)
+                                     : !kv_reader_write(reader, item))
                 return 0;
-            mark->version++;
-            mark->from = 0;
+            position->version++;
+            position->from = 0;
         }
     } while (found.count == KV_FROZEN_FOUND);
-    *mark = (struct kv_mark){.home = mark->home + 1};
+    *position = (struct kv_position){.home = position->home + 1};
     return 1;
-}
-
-static int kv_reader_run(struct kv_reader *reader)
-{
-    int result = 1;
-    for (; reader->looks < KV_FROZEN_LOOKS && result == 1; reader->looks++) {
-        if (reader->mark.home == reader->kv->homes)
-            return 0;
-        result = kv_reader_home(reader);
-    }
-    return result < 0 ? result : 0;
 }
 
 /* Reads from *from on, and says where it ended. 0, or an error as of frozen_read. */
@@ -536,23 +494,26 @@ static int kv_reader_start(struct kv_reader *reader, struct kv_store *kv, uint32
     const struct torc_cursor *from, struct torc_frozen_piece *piece)
 {
     const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
-    const uint32_t room = reader->room;
+    const uint32_t free_bytes = reader->free_bytes;
     reader->kv = kv;
     reader->frozen = frozen;
-    reader->mark = kv_mark_of(from);
+    reader->position = kv_position_of(from);
     if (frozen == NULL || frozen->thawing)
         return -TORC_EINVAL;
     if (frozen->broken)
         return -TORC_ENOMEM;
-    if (reader->mark.home > kv->homes ||
-        kv_mark_before(&reader->mark, frozen->done.home, frozen->done.version))
+    if (reader->position.home > kv->homes ||
+        kv_position_before(&reader->position, frozen->done.home, frozen->done.version))
         return -TORC_EINVAL;
-    const int result = kv_reader_run(reader);
-    if (result != 0)
+    int result = 1;
+    for (; result == 1 && reader->looks < KV_FROZEN_LOOKS && reader->position.home < kv->homes;
+         reader->looks++)
+        result = kv_reader_home(reader);
+    if (result < 0)
         return result;
-    memcpy(&piece->next, &reader->mark, sizeof piece->next);
-    piece->bytes = room - reader->room;
-    piece->ended = reader->mark.home == kv->homes;
+    memcpy(&piece->next, &reader->position, sizeof piece->next);
+    piece->bytes = free_bytes - reader->free_bytes;
+    piece->ended = reader->position.home == kv->homes;
     return 0;
 }
 
@@ -560,7 +521,8 @@ int kv_frozen_read(struct torc_service *service, uint32_t vnode, const struct to
     uint8_t *out, uint32_t out_bytes, struct torc_frozen_piece *piece)
 {
     /* a record's length is 16 bits */
-    struct kv_reader reader = {.out = out, .room = out_bytes < UINT16_MAX ? out_bytes : UINT16_MAX};
+    struct kv_reader reader = {
+        .out = out, .free_bytes = out_bytes < UINT16_MAX ? out_bytes : UINT16_MAX};
     if (out_bytes < TORC_FROZEN_BYTES_MIN)
         return -TORC_EINVAL;
     return kv_reader_start(&reader, kv_of(service), vnode, from, piece);
@@ -572,7 +534,7 @@ int kv_frozen_scan(struct kv_store *kv, uint32_t vnode, const struct torc_comman
     struct torc_scan_frozen frozen;
     memcpy(&frozen, scan->key, sizeof frozen);
     struct kv_reader reader = {.out = out,
-        .room = out_bytes,
+        .free_bytes = out_bytes,
         .scan = scan,
         .looks = KV_FROZEN_LOOKS - KV_FROZEN_SCAN_LOOKS};
     struct torc_frozen_piece piece = {0};

@@ -5,20 +5,20 @@
 #include "engine/services/kv_store.h"
 
 struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
-    const struct torc_command *command, struct kv_place *place)
+    const struct torc_command *command, struct kv_slot *slot)
 {
     uint16_t tag = kv_tag(command->hash);
     struct kv_bucket *bucket = kv_home(kv, vnode, command->hash);
     do {
         for (uint32_t match = kv_bucket_match(bucket, tag); match != 0; match &= match - 1) {
-            uint32_t slot = (uint32_t)__builtin_ctz(match);
-            struct kv_item *item = kv_item_at(kv, bucket->block[slot]);
-            if (bucket->tag[slot] != tag ||
+            uint32_t index = (uint32_t)__builtin_ctz(match);
+            struct kv_item *item = kv_item_at(kv, bucket->block[index]);
+            if (bucket->tag[index] != tag ||
                 (item->bucket != command->bucket && !MUTANT(buckets_share_keys)) ||
                 !kv_item_is(kv, item, command->key, command->key_bytes))
                 continue;
-            if (place != NULL)
-                *place = (struct kv_place){.bucket = bucket, .slot = slot};
+            if (slot != NULL)
+                *slot = (struct kv_slot){.bucket = bucket, .index = index};
             return item;
         }
         bucket = kv_bucket_next(kv, bucket);
@@ -34,15 +34,15 @@ uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item)
     return kv->service.hash(item->bucket, key, key_bytes);
 }
 
-struct kv_place kv_place_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version)
+struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version)
 {
-    struct kv_place place = {.bucket = home};
+    struct kv_slot slot = {.bucket = home};
     while (
-        place.bucket != NULL && kv_item_at(kv, place.bucket->block[place.slot])->version != version)
-        if (++place.slot == KV_BUCKET_SLOTS)
-            place = (struct kv_place){.bucket = kv_bucket_next(kv, place.bucket)};
-    TORC_ASSERT(place.bucket != NULL);
-    return place;
+        slot.bucket != NULL && kv_item_at(kv, slot.bucket->block[slot.index])->version != version)
+        if (++slot.index == KV_BUCKET_SLOTS)
+            slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
+    TORC_ASSERT(slot.bucket != NULL);
+    return slot;
 }
 
 static uint32_t kv_bucket_used(const struct kv_bucket *bucket)
@@ -124,7 +124,7 @@ void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket
     }
 }
 
-void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_place place)
+void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot slot)
 {
     struct kv_bucket *before = NULL;
     struct kv_bucket *last = home;
@@ -132,33 +132,54 @@ void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_plac
         before = last;
         last = kv_bucket_next(kv, last);
     }
-    uint32_t slot = kv_bucket_used(last) - 1;
-    place.bucket->tag[place.slot] = last->tag[slot];
-    place.bucket->block[place.slot] = last->block[slot];
-    last->tag[slot] = 0;
-    if (slot == 0 && before != NULL)
+    uint32_t index = kv_bucket_used(last) - 1;
+    slot.bucket->tag[slot.index] = last->tag[index];
+    slot.bucket->block[slot.index] = last->block[index];
+    last->tag[index] = 0;
+    if (index == 0 && before != NULL)
         kv_overflow_give(kv, before);
-}
-
-static uint32_t kv_bucket_pop(struct kv_store *kv, struct kv_bucket *home)
-{
-    /* the second bucket goes before the first, so that nobody walks to the last one */
-    struct kv_bucket *bucket = home->next != 0 ? kv_bucket_next(kv, home) : home;
-    uint32_t used = kv_bucket_used(bucket);
-    if (used == 0)
-        return 0;
-    uint32_t item = bucket->block[used - 1];
-    bucket->tag[used - 1] = 0;
-    if (used == 1 && bucket != home)
-        kv_overflow_give(kv, home);
-    return item;
 }
 
 uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home)
 {
-    const uint32_t parts = kv_home_parts(kv, vnode, home);
-    uint32_t item = 0;
-    for (uint32_t part = 0; part < parts && item == 0; part++)
-        item = kv_bucket_pop(kv, kv_home_part(kv, vnode, home, part));
-    return item;
+    for (uint32_t part = 0; part < kv_home_parts(kv, vnode, home); part++) {
+        struct kv_bucket *first = kv_home_part(kv, vnode, home, part);
+        /* Empty the second bucket before the first, which saves the walk to the last one. */
+        struct kv_bucket *bucket = first->next != 0 ? kv_bucket_next(kv, first) : first;
+        const uint32_t used = kv_bucket_used(bucket);
+        if (used == 0)
+            continue;
+        bucket->tag[used - 1] = 0;
+        if (used == 1 && bucket != first)
+            kv_overflow_give(kv, first);
+        return bucket->block[used - 1];
+    }
+    return 0;
+}
+
+uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk)
+{
+    while (walk->bucket == NULL || walk->index == KV_BUCKET_SLOTS ||
+           walk->bucket->tag[walk->index] == 0) {
+        walk->index = 0;
+        if (walk->bucket != NULL && walk->bucket->next != 0)
+            walk->bucket = kv_bucket_next(kv, walk->bucket);
+        else if (walk->part < kv_home_parts(kv, walk->vnode, walk->home))
+            walk->bucket = kv_home_part(kv, walk->vnode, walk->home, walk->part++);
+        else
+            return 0;
+    }
+    return walk->bucket->block[walk->index++];
+}
+
+void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    const uint32_t parts = home < kv->homes ? kv_home_parts(kv, vnode, home) : 0;
+    for (uint32_t part = 0; part < parts; part++) {
+        const struct kv_bucket *bucket = kv_home_part(kv, vnode, home, part);
+        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
+            __builtin_prefetch(kv_item_at(kv, bucket->block[i]));
+            __builtin_prefetch((const uint8_t *)kv_item_at(kv, bucket->block[i]) + 64);
+        }
+    }
 }

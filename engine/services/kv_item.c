@@ -30,10 +30,13 @@ static uint32_t kv_block_take(struct kv_store *kv)
     return number;
 }
 
-static void kv_block_give(struct kv_store *kv, uint32_t number)
+uint32_t kv_chain_shorten(struct kv_store *kv, uint32_t first)
 {
-    kv_block_at(kv, number)->next = kv->blocks.unused;
-    kv->blocks.unused = number;
+    struct kv_block *block = kv_block_at(kv, first);
+    const uint32_t next = block->next;
+    block->next = kv->blocks.unused;
+    kv->blocks.unused = first;
+    return next;
 }
 
 /* ---- chains ---- */
@@ -78,16 +81,13 @@ static void kv_chain_make(struct kv_store *kv, struct kv_item *item, uint32_t de
 
 static void kv_chain_free(struct kv_store *kv, uint32_t first)
 {
-    while (first != 0) {
-        uint32_t next = kv_block_at(kv, first)->next;
-        kv_block_give(kv, first);
-        first = next;
-    }
+    while (first != 0)
+        first = kv_chain_shorten(kv, first);
 }
 
 /* ---- bytes ---- */
 
-/* A place among the bytes of an item, key and value as one. */
+/* A position among the bytes of an item, key and value as one. */
 struct kv_cursor {
     uint8_t *at;
     uint32_t left; /* in this block */
@@ -211,19 +211,6 @@ void kv_item_fill(const struct kv_store *kv, struct kv_item *item, uint32_t firs
     kv_cursor_write(kv, &cursor, from, bytes);
 }
 
-/* Writes a value into blocks that are there. */
-static void kv_item_overwrite(
-    const struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
-{
-    const uint32_t key_bytes = kv_item_key_bytes(item);
-    if (TORC_LIKELY(key_bytes + command->value_bytes <= kv_item_payload(item))) {
-        memcpy(item->bytes + key_bytes, command->value, command->value_bytes);
-    } else if (command->value_bytes != 0) {
-        struct kv_cursor cursor = kv_item_seek(kv, item, key_bytes);
-        kv_cursor_write(kv, &cursor, command->value, command->value_bytes);
-    }
-}
-
 void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
 {
     uint32_t before = kv_item_blocks(item);
@@ -233,7 +220,12 @@ void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_co
     if (keeps_bytes > item->value_bytes && kv_item_blocks(item) == before)
         item->value_bytes = keeps_bytes;
     if (TORC_LIKELY(kv_item_blocks(item) == before && kv_item_expires(item) == expired)) {
-        kv_item_overwrite(kv, item, command);
+        /* The key and the blocks stay. */
+        const uint32_t key_bytes = kv_item_key_bytes(item);
+        if (TORC_LIKELY(key_bytes + command->value_bytes <= kv_item_payload(item)))
+            memcpy(item->bytes + key_bytes, command->value, command->value_bytes);
+        else
+            kv_item_fill(kv, item, key_bytes, command->value, command->value_bytes);
         return;
     }
     kv_chain_free(kv, item->next);
@@ -246,14 +238,7 @@ void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_co
 void kv_item_destroy(struct kv_store *kv, uint32_t number)
 {
     kv_chain_free(kv, kv_item_at(kv, number)->next);
-    kv_block_give(kv, number);
-}
-
-uint32_t kv_chain_shorten(struct kv_store *kv, uint32_t first)
-{
-    uint32_t next = kv_block_at(kv, first)->next;
-    kv_block_give(kv, first);
-    return next;
+    kv_chain_shorten(kv, number);
 }
 
 void kv_item_read(const struct kv_store *kv, const struct kv_item *item, uint32_t from,

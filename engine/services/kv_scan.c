@@ -44,9 +44,9 @@ struct kv_scan {
     bool long_answer;          /* `first` alone, and all of it */
     struct kv_scan_item taken; /* the last one */
 
-    uint8_t *out;    /* gets bytes `offset` to `offset` + `room` of the answer */
+    uint8_t *out;    /* gets bytes `offset` to `offset` + `out_bytes` of the answer */
     uint32_t offset; /* 0 unless it is long */
-    uint32_t room;
+    uint32_t out_bytes;
     uint32_t bytes; /* of the answer so far */
     uint32_t keys;
     uint64_t sum; /* of the keys */
@@ -68,14 +68,14 @@ static uint32_t kv_place_of_home(const struct kv_store *kv, uint32_t home)
 
 /* ---- items ---- */
 
-/* The item's key; in `room` if it does not lie in one piece. */
+/* The item's key; in `buffer` if it does not lie in one piece. */
 static const uint8_t *kv_scan_key(
-    const struct kv_store *kv, const struct kv_item *item, uint8_t room[TORC_KEY_BYTES_MAX])
+    const struct kv_store *kv, const struct kv_item *item, uint8_t buffer[TORC_KEY_BYTES_MAX])
 {
     if (kv_item_key_bytes(item) <= kv_item_payload(item))
         return item->bytes;
-    kv_item_copy(kv, item, 0, room, kv_item_key_bytes(item));
-    return room;
+    kv_item_copy(kv, item, 0, buffer, kv_item_key_bytes(item));
+    return buffer;
 }
 
 static bool kv_scan_is_frozen(const struct torc_command *command)
@@ -83,35 +83,19 @@ static bool kv_scan_is_frozen(const struct torc_command *command)
     return command->key_bytes == sizeof(struct torc_scan_frozen);
 }
 
-/* Does a scan ask for keys of all buckets? */
-static bool kv_scan_is_of_all(const struct torc_command *command)
-{
-    return kv_scan_is_frozen(command) &&
-           command->key[offsetof(struct torc_scan_frozen, all_buckets)] != 0;
-}
-
 bool kv_scan_asks_for(
     const struct kv_store *kv, const struct torc_command *scan, const struct kv_item *item)
 {
-    uint8_t room[TORC_KEY_BYTES_MAX];
-    if ((item->bucket != scan->bucket && !kv_scan_is_of_all(scan)) ||
+    uint8_t buffer[TORC_KEY_BYTES_MAX];
+    const bool all_buckets =
+        kv_scan_is_frozen(scan) && scan->key[offsetof(struct torc_scan_frozen, all_buckets)] != 0;
+    if ((item->bucket != scan->bucket && !all_buckets) ||
         kv_item_key_bytes(item) < scan->value_bytes)
         return false;
     if (kv_item_expires(item) && kv_item_expiry(item) <= scan->time_ms && !MUTANT(scan_of_ended))
         return false;
     return scan->value_bytes == 0 ||
-           memcmp(kv_scan_key(kv, item, room), scan->value, scan->value_bytes) == 0;
-}
-
-/* Is the item's key asked for? If so, *spread says where it stands. */
-static bool kv_scan_wants(const struct kv_scan *scan, const struct kv_item *item, uint64_t *spread)
-{
-    uint8_t room[TORC_KEY_BYTES_MAX];
-    if (!kv_scan_asks_for(scan->kv, scan->command, item))
-        return false;
-    const uint8_t *key = kv_scan_key(scan->kv, item, room);
-    *spread = scan->kv->service.hash(item->bucket, key, kv_item_key_bytes(item)) * TORC_HASH_SPREAD;
-    return true;
+           memcmp(kv_scan_key(kv, item, buffer), scan->value, scan->value_bytes) == 0;
 }
 
 static bool kv_scan_before(const struct kv_scan_item *one, const struct kv_scan_item *other)
@@ -122,11 +106,11 @@ static bool kv_scan_before(const struct kv_scan_item *one, const struct kv_scan_
 
 /* ---- the answer ---- */
 
-/* Adds bytes, and copies those that the reader wants and has room for. */
+/* Adds bytes, and copies those that the reader wants, as far as they fit. */
 static void kv_scan_append(struct kv_scan *scan, const void *from, uint32_t bytes)
 {
     const uint64_t at = scan->bytes;
-    const uint64_t end = (uint64_t)scan->offset + scan->room;
+    const uint64_t end = (uint64_t)scan->offset + scan->out_bytes;
     const uint64_t first = at > scan->offset ? at : scan->offset;
     const uint64_t last = at + bytes < end ? at + bytes : end;
     if (first < last)
@@ -141,7 +125,7 @@ static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
     const struct kv_item *item = kv_item_at(scan->kv, found->item);
     const uint16_t key_bytes = (uint16_t)kv_item_key_bytes(item);
     const uint32_t place = kv_place(found->spread);
-    uint8_t room[TORC_KEY_BYTES_MAX];
+    uint8_t buffer[TORC_KEY_BYTES_MAX];
     if (scan->long_answer && place != scan->first)
         return false;
     if (scan->keys == 0 || place != kv_place(scan->taken.spread)) {
@@ -155,10 +139,10 @@ static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
         scan->sum = 0;
     scan->taken = *found;
     if (scan->command->key[0] == TORC_SCAN_KEYS) {
-        if (!scan->long_answer && scan->bytes + sizeof key_bytes + key_bytes > scan->room)
+        if (!scan->long_answer && scan->bytes + sizeof key_bytes + key_bytes > scan->out_bytes)
             return false;
         kv_scan_append(scan, &key_bytes, sizeof key_bytes);
-        kv_scan_append(scan, kv_scan_key(scan->kv, item, room), key_bytes);
+        kv_scan_append(scan, kv_scan_key(scan->kv, item, buffer), key_bytes);
     }
     scan->keys++;
     return true;
@@ -186,8 +170,14 @@ static void kv_scan_look(struct kv_scan *scan, struct kv_scan_found *found, uint
 {
     const struct kv_item *item = kv_item_at(scan->kv, number);
     struct kv_scan_item new = {.version = item->version, .item = number};
+    uint8_t buffer[TORC_KEY_BYTES_MAX];
     scan->work++;
-    if (!kv_scan_wants(scan, item, &new.spread) || !kv_scan_before(&scan->taken, &new))
+    if (!kv_scan_asks_for(scan->kv, scan->command, item))
+        return;
+    const uint8_t *key = kv_scan_key(scan->kv, item, buffer);
+    new.spread =
+        scan->kv->service.hash(item->bucket, key, kv_item_key_bytes(item)) * TORC_HASH_SPREAD;
+    if (!kv_scan_before(&scan->taken, &new))
         return;
     uint32_t at = found->count;
     if (at == KV_SCAN_FOUND && !kv_scan_before(&new, &found->item[--at]))
@@ -198,39 +188,17 @@ static void kv_scan_look(struct kv_scan *scan, struct kv_scan_found *found, uint
     found->count += found->count < KV_SCAN_FOUND;
 }
 
-static void kv_scan_find(struct kv_scan *scan, uint32_t home, struct kv_scan_found *found)
-{
-    const struct kv_store *kv = scan->kv;
-    const uint32_t parts = kv_home_parts(kv, scan->vnode, home);
-    found->count = 0;
-    for (uint32_t part = 0; part < parts; part++) {
-        const struct kv_bucket *bucket = kv_home_part(kv, scan->vnode, home, part);
-        for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket))
-            for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++)
-                kv_scan_look(scan, found, bucket->block[i]);
-    }
-    scan->work += parts;
-}
-
-/* Starts loading what a home bucket leads to. */
-static void kv_scan_prefetch(const struct kv_scan *scan, uint32_t home)
-{
-    const struct kv_store *kv = scan->kv;
-    const uint32_t parts = home < kv->homes ? kv_home_parts(kv, scan->vnode, home) : 0;
-    for (uint32_t part = 0; part < parts; part++) {
-        const struct kv_bucket *bucket = kv_home_part(kv, scan->vnode, home, part);
-        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++)
-            __builtin_prefetch(kv_item_at(kv, bucket->block[i]));
-    }
-}
-
-/* Adds what a home bucket has; false: kv_scan_add took one no more. */
+/* Adds the keys of a home bucket. False if kv_scan_add refused one. */
 static bool kv_scan_home(struct kv_scan *scan, uint32_t home)
 {
     struct kv_scan_found found;
-    kv_scan_prefetch(scan, home + 1);
+    kv_home_prefetch(scan->kv, scan->vnode, home + 1);
     do {
-        kv_scan_find(scan, home, &found);
+        struct kv_walk walk = {.vnode = scan->vnode, .home = home};
+        found.count = 0;
+        for (uint32_t number; (number = kv_walk_next(scan->kv, &walk)) != 0;)
+            kv_scan_look(scan, &found, number);
+        scan->work += kv_home_parts(scan->kv, scan->vnode, home);
         for (uint32_t i = 0; i < found.count; i++)
             if (!kv_scan_add(scan, &found.item[i]))
                 return false;
@@ -241,7 +209,7 @@ static bool kv_scan_home(struct kv_scan *scan, uint32_t home)
 /* ---- pieces ---- */
 
 static struct kv_scan kv_scan_begin(const struct kv_store *kv, uint32_t vnode,
-    const struct torc_command *command, uint8_t *out, uint32_t room)
+    const struct torc_command *command, uint8_t *out, uint32_t out_bytes)
 {
     const uint32_t first = (uint32_t)(command->argument >> 32);
     return (struct kv_scan){.kv = kv,
@@ -250,11 +218,12 @@ static struct kv_scan kv_scan_begin(const struct kv_store *kv, uint32_t vnode,
         .first = first,
         .taken.spread = (uint64_t)first << KV_PLACE_SHIFT,
         .out = out,
-        .room = room,
+        .out_bytes = out_bytes,
         .bytes = sizeof(struct torc_scan_head)};
 }
 
-/* As many places as there are room and time for; returns the next. `first`: not even that. */
+/* Adds as many places as space and time allow. Returns the next place; `first` if none was
+ * added. */
 static uint32_t kv_scan_places(struct kv_scan *scan)
 {
     const struct kv_store *kv = scan->kv;
@@ -284,14 +253,7 @@ static void kv_scan_place(struct kv_scan *scan, uint32_t offset)
             return;
 }
 
-static bool kv_scan_is_sound(const struct torc_command *command)
-{
-    return command->key_bytes == 1 &&
-           (command->key[0] == TORC_SCAN_KEYS || command->key[0] == TORC_SCAN_COUNT) &&
-           command->argument >> 32 < TORC_SCAN_PLACES;
-}
-
-/* The vnode is frozen: the engine saw to that. */
+/* Reads a piece of a frozen scan. The engine has frozen the vnode. */
 static void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     uint8_t *out, uint32_t out_bytes, struct torc_answer *answer)
 {
@@ -322,7 +284,9 @@ void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
         return;
     }
     answer->status = TORC_STATUS_INVALID;
-    if (!kv_scan_is_sound(command))
+    if (command->key_bytes != 1 ||
+        (command->key[0] != TORC_SCAN_KEYS && command->key[0] != TORC_SCAN_COUNT) ||
+        command->argument >> 32 >= TORC_SCAN_PLACES)
         return;
     struct kv_scan scan = kv_scan_begin(kv, vnode, command, out, out_bytes);
     head.next = scan.first;
@@ -335,7 +299,7 @@ void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
         answer->version = scan.sum | 1;
     }
     if (scan.bytes > TORC_VALUE_BYTES_MAX)
-        return; /* whoever made so many keys of one place wanted just that */
+        return; /* only keys chosen to collide can be so many */
     head.keys = scan.keys;
     answer->status = TORC_STATUS_OK;
     answer->total = scan.bytes;

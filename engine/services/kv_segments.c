@@ -148,12 +148,12 @@ bool kv_limit(struct torc_service *service, uint32_t vnode, uint64_t limit)
     }
     kv->quotas += (uint64_t)quota - owner->quota;
     owner->quota = quota;
-    kv->restore_room = 0;
+    kv->restore_free = 0;
     return true;
 }
 
 /* Blocks that are left for a vnode if all others use up their quotas. */
-static uint64_t kv_room_for(const struct kv_store *kv, const struct kv_vnode *owner)
+static uint64_t kv_free_for(const struct kv_store *kv, const struct kv_vnode *owner)
 {
     uint64_t taken = owner->blocks_used;
     for (uint32_t i = 0; i < kv->vnodes; i++) {
@@ -169,12 +169,12 @@ bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t bloc
     const uint64_t used = owner->blocks_used + blocks;
     if (used > owner->quota || kv->quotas > kv->quotas_max) {
         /* Until quotas change, others take no more than was counted. */
-        if (kv->restored != owner || kv->restore_room < blocks)
-            kv->restore_room = kv_room_for(kv, owner);
+        if (kv->restored != owner || kv->restore_free < blocks)
+            kv->restore_free = kv_free_for(kv, owner);
         kv->restored = owner;
-        if (kv->restore_room < blocks)
+        if (kv->restore_free < blocks)
             return false;
-        kv->restore_room -= blocks;
+        kv->restore_free -= blocks;
     }
     owner->blocks_used = used;
     return true;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What the files of the key-value store share: its memory, items (kv_item.c), index (kv_index.c),
- * quotas and how the index grows with them (kv_segments.c), which key ends next (kv_due.c), which
- * goes if there is no room (kv_evict.c), frozen snapshots (kv_frozen.c), what takes and drops
- * whole states (kv_restore.c), and their digests (kv_digest.c).
+ * Shared by the files of the key-value store: commands (kv.c), items (kv_item.c), the index
+ * (kv_index.c), quotas and the growth of the index (kv_segments.c), expiry (kv_due.c), eviction
+ * (kv_evict.c), frozen snapshots (kv_frozen.c), restoring and clearing a vnode (kv_restore.c),
+ * scans (kv_scan.c) and digests (kv_digest.c).
  *
  *   index   home buckets, chosen by hash ──► overflow bucket ──► ...     per vnode
  *             slot: 16-bit tag, block ─┐
@@ -46,7 +46,7 @@ struct kv_item {
     uint32_t value_bytes;
     uint16_t key_bytes; /* and KV_EXPIRES */
     uint16_t bucket;
-    uint8_t bytes[104]; /* with KV_EXPIRES the last 8 are the expiry: the others go on behind it */
+    uint8_t bytes[104]; /* with KV_EXPIRES, the last 8 hold the expiry instead */
 } __attribute__((aligned(128)));
 static_assert(sizeof(struct kv_item) == KV_BLOCK_BYTES, "item");
 #define KV_ITEM_PAYLOAD 104u
@@ -67,16 +67,17 @@ struct kv_bucket {
 static_assert(sizeof(struct kv_bucket) == 64, "one cache line");
 #define KV_BUCKET_LOAD 7u /* slots used of a home bucket, on average, at most */
 
-/* A pool of things numbered from 1: used again last in first out, before any that is fresh. */
+/* A pool of objects numbered from 1. Freed ones are used again, last in first out, before fresh
+ * ones. */
 struct kv_pool {
     uint32_t unused; /* the first; each names the next */
     uint32_t fresh;  /* highest number ever taken */
     uint32_t count;
 };
 
-/* The item of a home bucket that ends first. */
+/* The item of a home bucket that expires first. */
 struct kv_due {
-    uint64_t expiry; /* 0: none ends */
+    uint64_t expiry; /* 0: none expires */
     uint64_t version;
 };
 
@@ -85,7 +86,7 @@ struct kv_vnode {
     uint64_t blocks_used;
     uint32_t frozen;   /* 1 + number of the snapshot that items are kept for; 0: none */
     uint32_t quota;    /* blocks it may use; 0: it is not in use */
-    uint64_t restored; /* of removals up to this entry nothing is known; 0: of all */
+    uint64_t restored; /* removals up to this entry are unknown; 0: all are known */
 };
 static_assert(sizeof(struct kv_vnode) == 32, "two in a cache line");
 
@@ -103,47 +104,47 @@ struct kv_segments {
     uint16_t segment[KV_SEGMENTS_MAX]; /* vnodes whose own segments they are, the first: this one */
 };
 
-/* Of a vnode whose keys go instead of FULL being answered. */
+/* Eviction in a vnode. */
 struct kv_evictions {
-    uint64_t keys; /* that went, ever */
+    uint64_t keys; /* evicted in total */
     bool on;
 };
 
-/* Of a vnode that comes or goes. */
-struct kv_moving {
-    uint64_t since; /* what comes is a delta, for the state after this entry; 0: a whole state */
+/* Progress of a vnode that is being restored or cleared. */
+struct kv_restoring {
+    uint64_t since; /* the records are a delta to the state after this entry; 0: a whole state */
     uint64_t filling_hash;
     uint32_t filling;  /* item that lacks its end, not in the index yet; 0: none */
     uint32_t filled;   /* bytes of its key and value that are there */
-    uint32_t dropping; /* chain of blocks of no item any more, but counted as used */
-    uint32_t cleared;  /* home buckets that are empty, of those that clear goes through */
+    uint32_t dropping; /* chain of blocks still to free, counted as used */
+    uint32_t cleared;  /* home buckets that kv_clear has emptied */
     uint32_t anew;     /* 1 + the last home bucket that a delta gave anew; 0: none */
-    bool told;         /* the whole state that comes tells of removals */
+    bool has_removals; /* the whole state includes records of removals */
 };
 
-/* A place in a frozen snapshot: home buckets in order, in each the items by version. As a struct
- * torc_cursor has it. */
-struct kv_mark {
+/* A position in a frozen snapshot, which is ordered by home bucket, then by version. This is what a
+ * struct torc_cursor contains. */
+struct kv_position {
     uint64_t version; /* the item with this version, or the next; 0: the first */
     uint32_t home;
     uint32_t from; /* byte of that item's value */
 };
-static_assert(sizeof(struct kv_mark) == sizeof(struct torc_cursor), "mark");
+static_assert(sizeof(struct kv_position) == sizeof(struct torc_cursor), "position");
 
 /* An item as it was at the freeze, that is in the index no more. */
 struct kv_kept {
     uint32_t item;
     uint32_t home;
     uint32_t frozen; /* of which snapshot */
-    uint32_t next;   /* of those that share a place in kept_first; or unused; 0: none */
+    uint32_t next;   /* in its list of kept_first, or of unused ones; 0: none */
 };
 
 struct kv_frozen {
-    struct kv_mark done; /* nothing before it is asked for, or kept, any more */
-    uint64_t sequence;   /* items with a later version are not of the snapshot */
-    uint64_t since;      /* the reader has the state after this entry; 0: none */
-    uint64_t may_keep;   /* blocks that it may still come to need, at most */
-    uint64_t age;        /* the lower, the older */
+    struct kv_position done; /* nothing before it is asked for, or kept, any more */
+    uint64_t sequence;       /* items with a later version are not of the snapshot */
+    uint64_t since;          /* the reader has the state after this entry; 0: none */
+    uint64_t may_keep;       /* blocks that it may still come to need, at most */
+    uint64_t age;            /* the lower, the older */
     uint32_t vnode;
     uint32_t kept;     /* items */
     uint32_t swept;    /* nothing is kept of home buckets before it */
@@ -151,7 +152,7 @@ struct kv_frozen {
     bool used;
     bool broken;
     bool thawing;
-    bool yields; /* to others, where there is too little memory for all */
+    bool yields; /* it breaks if other snapshots need its blocks */
 };
 
 struct kv_store {
@@ -170,19 +171,19 @@ struct kv_store {
     uint64_t quotas_max; /* and how much of it there are blocks for */
     /* The vnode that was restored last, and the blocks that were left for it. */
     const struct kv_vnode *restored;
-    uint64_t restore_room;
-    uint32_t special;    /* vnodes that are frozen, those that have more than their own segment, and
-                            those with keys that end: what a command looks at first */
-    uint32_t *expiring;  /* per vnode: items with an expiry */
-    struct kv_due *due;  /* per home bucket, of all segments */
-    uint32_t *due_first; /* per segment: homes; who wins (kv_due.c) */
+    uint64_t restore_free;
+    uint32_t special;   /* counts vnodes that are frozen, borrow segments, or have keys that expire;
+                           while it is 0, commands skip these cases */
+    uint32_t *expiring; /* per vnode: items with an expiry */
+    struct kv_due *due; /* per home bucket, of all segments */
+    uint32_t *due_first;            /* per segment: homes; the tournament of kv_due.c */
     struct kv_evictions *evictions; /* per vnode */
-    uint8_t *value;                 /* room for one, as it is written anew */
+    uint8_t *value;                 /* buffer for one value, for kv_expire */
     struct kv_pool blocks;
     struct kv_pool overflows;
-    struct kv_moving *moving; /* per vnode */
-    struct kv_kept *kept;     /* numbered from 1 */
-    uint32_t *kept_first;     /* by home bucket and snapshot, as kv_kept_first says */
+    struct kv_restoring *restoring; /* per vnode */
+    struct kv_kept *kept;           /* numbered from 1 */
+    uint32_t *kept_first;           /* by home bucket and snapshot, as kv_kept_first says */
     uint32_t kept_mask;
     uint32_t kept_blocks; /* in use, of kept_max */
     uint32_t kept_max;
@@ -223,7 +224,7 @@ static inline bool kv_item_expires(const struct kv_item *item)
     return (item->key_bytes & KV_EXPIRES) != 0;
 }
 
-/* When it ends, in ms since 1970; 0: never. */
+/* Returns the expiry in ms since 1970; 0: never. */
 static inline uint64_t kv_item_expiry(const struct kv_item *item)
 {
     uint64_t expiry = 0;
@@ -272,14 +273,14 @@ static inline bool kv_item_is(
     return memcmp(item->bytes, key, key_bytes) == 0;
 }
 
-/* A new item with a key and value, and its number. The quota has room. */
+/* A new item with a key and value, and its number. The caller has counted its blocks. */
 uint32_t kv_item_create(struct kv_store *kv, const struct torc_command *command);
 /* The same, but its value is still to be filled in. */
 uint32_t kv_item_begin(struct kv_store *kv, const struct torc_command *command);
 /* Fills in bytes of key and value as one, from byte `first` on: the item is that long. */
 void kv_item_fill(const struct kv_store *kv, struct kv_item *item, uint32_t first,
     const uint8_t *from, uint32_t bytes);
-/* Gives an item the command's value and number. The quota has room. */
+/* Gives an item the command's value and number. The caller has counted its blocks. */
 void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command);
 void kv_item_destroy(struct kv_store *kv, uint32_t number);
 /* Gives one block back, the first of a chain, and tells which comes next. */
@@ -303,9 +304,9 @@ uint32_t kv_number_write(int64_t number, uint8_t text[KV_NUMBER_BYTES]);
 /* ---- index ---- */
 
 /* A slot of the index. */
-struct kv_place {
+struct kv_slot {
     struct kv_bucket *bucket;
-    uint32_t slot;
+    uint32_t index;
 };
 
 /* Number of a hash's home bucket among those of a vnode. */
@@ -427,34 +428,46 @@ static inline struct kv_item *kv_bucket_guess(
 
 /* The hash that commands on an item's key carry. */
 uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item);
-/* Where the item with a version is, which the home bucket has. */
-struct kv_place kv_place_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version);
-/* The item of a command's key, and its place if `place` is not NULL; NULL if there is none. */
+/* Returns the slot of the item with this version. The home bucket must have it. */
+struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version);
+/* Returns the item of a command's key, or NULL. Sets *slot, unless `slot` is NULL. */
 struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
-    const struct torc_command *command, struct kv_place *place);
+    const struct torc_command *command, struct kv_slot *slot);
 void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number);
-/* `home`: the bucket in which the place was looked for. */
-void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_place place);
-/* Takes any item out of a home bucket, from all segments; 0: it is empty. Until then no key of it
- * may be looked for. */
+/* `home` is the slot's home bucket. */
+void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot slot);
+/* Removes and returns any item of a home bucket, in any segment; 0: it is empty. Until it is empty,
+ * no key may be looked up in it. */
 uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home);
-/* Moves what is in a home bucket of one segment behind what others have: to `high` the keys whose
- * number of a segment has the bit, to `low` the rest. Any of the two may be `from`. */
+/* Moves the items of `from` to the ends of two home buckets: to `high` those whose segment number
+ * has `bit`, to `low` the others. Either may be `from`. */
 void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket *low,
     struct kv_bucket *high, uint32_t bit);
 
-/* ---- keys that end: kv_due.c ---- */
+/* Visits the items of a home bucket in all its segments. The index must not change meanwhile. */
+struct kv_walk {
+    uint32_t vnode, home; /* the caller sets these, and leaves the others 0 */
+    uint32_t part;        /* the next one */
+    uint32_t index;
+    const struct kv_bucket *bucket;
+};
+/* Returns the number of the next item; 0: there is none. */
+uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk);
+/* Starts loading the items of a home bucket. Does nothing behind the last one. */
+void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home);
 
-/* An item with an expiry is in the index now, below that home bucket; or one is there no more, or
- * has another expiry or version. */
+/* ---- expiry: kv_due.c ---- */
+
+/* Call the first when an item with an expiry has entered this home bucket, the second when one has
+ * left it or has changed. */
 void kv_due_add(
     struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct kv_item *item);
 void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t version);
-/* The home bucket has other items. */
+/* Call when the items of the home bucket have changed in another way. */
 void kv_due_look(struct kv_store *kv, const struct kv_bucket *home);
-/* The vnode has no items any more, and each of its home buckets was looked at. */
+/* Call when the vnode is empty, after kv_due_look on each of its home buckets. */
 void kv_due_clear(struct kv_store *kv, uint32_t vnode);
-/* What ends next; expiry 0: nothing does. `home`: where it is; may be NULL. */
+/* Returns the item that expires next (expiry 0: none), and sets *home unless `home` is NULL. */
 struct kv_due kv_due_next(const struct kv_store *kv, uint32_t vnode, struct kv_bucket **home);
 
 /* ---- quotas, and segments of the index ---- */
@@ -466,17 +479,15 @@ void kv_segments_grow(struct kv_store *kv, uint32_t vnode);
 /* A vnode that has no keys any more gives back what it borrowed. */
 void kv_segments_clear(struct kv_store *kv, uint32_t vnode);
 
-/* A key is to come: the index grows a little, if it lags behind the quota. */
+/* Call before adding a key. The index grows by a step, if it lags behind the quota. */
 static inline void kv_segments_look(struct kv_store *kv, uint32_t vnode)
 {
     if (TORC_UNLIKELY(kv->vnode[vnode].quota > kv->quota))
         kv_segments_grow(kv, vnode);
 }
 
-/*
- * May a vnode that gives back `before` blocks use `after`? Counted, if so. One that has more than
- * its quota, since that was lowered, may only keep what it has.
- */
+/* Counts that an item of `before` blocks gets `after`. False if that exceeds the quota. A vnode
+ * above a lowered quota may keep what it has. */
 static inline bool kv_quota(struct kv_vnode *owner, uint32_t before, uint32_t after)
 {
     uint64_t used = owner->blocks_used - before + after;
@@ -486,18 +497,16 @@ static inline bool kv_quota(struct kv_vnode *owner, uint32_t before, uint32_t af
     return true;
 }
 
-/*
- * The same for an item of a whole state, which may be of a vnode that has more than its quota:
- * counted, unless other vnodes could need the blocks.
- */
+/* The same for a restored item, which may exceed the quota. False if other vnodes could need the
+ * blocks. */
 bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t blocks);
 
 /* ---- frozen snapshots: the calls of include/torc/service.h, and what commands do ---- */
 
 /*
- * An item of a frozen vnode leaves the index, or is about to change; `home` is the number of its
- * home bucket. True: it is kept, and belongs to the snapshot. False: it is not needed, or there is
- * no room and the snapshot broke.
+ * Call before an item of a frozen vnode changes or leaves the index; `home` is the number of its
+ * home bucket. True: the item now belongs to the snapshot. False: the snapshot does not need it, or
+ * broke for lack of blocks.
  */
 bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item);
 /* Instead of kv_item_set, on a frozen vnode: gives the key another item, if the one it has is to be
@@ -516,9 +525,10 @@ struct kv_found {
     uint64_t version[KV_FROZEN_FOUND];
 };
 
-/* Finds the snapshot's items in a home bucket, from the mark on. 0, or an error of frozen_read. */
+/* Finds the snapshot's items in a home bucket, from the position on. 0, or an error of frozen_read.
+ */
 int kv_frozen_find(
-    struct kv_store *kv, uint32_t vnode, struct kv_mark mark, struct kv_found *found);
+    struct kv_store *kv, uint32_t vnode, struct kv_position position, struct kv_found *found);
 
 int kv_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence);
 int kv_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since);
@@ -552,13 +562,13 @@ bool kv_scan_asks_for(
 int kv_frozen_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *scan,
     uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head);
 
-/* ---- keys that go ---- */
+/* ---- removing keys ---- */
 
 /* Takes an item out of the index: the entry `sequence` removes it. */
-void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_place place,
+void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
     uint64_t sequence);
 void kv_forget(struct torc_service *service, uint32_t vnode, const struct torc_forget *forget);
-/* kv_evict.c: removes a key so that others find room, but not the item with the version `except`.
+/* kv_evict.c: removes a key to free blocks, but not the item with the version `except`.
  * `sequence`: of the entry that removes it. False: there is no other. */
 bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t except);
 void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_t sequence);

@@ -11,7 +11,7 @@
 #include "engine/services/kv_store.h"
 #include "engine/services/user.h"
 
-/* May a committed command of a service end so? Others would make its client ask again. */
+/* True if a user's function may return this status. Others would make the client ask again. */
 static bool is_final(uint16_t status)
 {
     switch (status) {
@@ -105,16 +105,6 @@ static void records_apply(struct torc_service *service, uint32_t vnode,
     }
 }
 
-/* The part of an answer that the client asked for. */
-static void give(const struct torc_record *reply, uint32_t from, uint8_t *out, uint32_t out_bytes,
-    struct torc_answer *answer)
-{
-    const uint32_t rest = from < reply->bytes ? reply->bytes - from : 0;
-    answer->total = reply->bytes;
-    answer->bytes = rest < out_bytes ? rest : out_bytes;
-    memcpy(out, reply->value + from, answer->bytes);
-}
-
 static void records_read(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
     struct torc_answer *answer)
@@ -134,11 +124,15 @@ static void records_read(struct torc_service *service, uint32_t vnode,
     user_enter(user->type, "read", command->operation);
     const uint16_t status = user->type->read(&asked, &record, &reply);
     user_leave();
-    reply.value = user->answer;
     answer->status = checked(status, &reply);
     answer->version = record.version;
-    if (answer->status == TORC_STATUS_OK)
-        give(&reply, (uint32_t)command->argument, out, out_bytes, answer);
+    if (answer->status != TORC_STATUS_OK)
+        return;
+    const uint32_t from = (uint32_t)command->argument; /* the first byte that the client wants */
+    const uint32_t rest = from < reply.bytes ? reply.bytes - from : 0;
+    answer->total = reply.bytes;
+    answer->bytes = rest < out_bytes ? rest : out_bytes;
+    memcpy(out, user->answer + from, answer->bytes);
 }
 
 bool records_are_of(const struct torc_service_ops *ops)

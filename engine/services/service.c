@@ -9,17 +9,11 @@
 #include "engine/services/kv.h"
 #include "engine/services/user.h"
 
+static_assert(TORC_SERVICE_NAME_BYTES == RING_NAME_BYTES, "one rule for names");
+
 _Thread_local struct service_call service_under_way;
 
 /* ---- what is wrong ---- */
-
-static bool is_name(const char *name)
-{
-    size_t length = 0;
-    while (name != NULL && length < TORC_SERVICE_NAME_BYTES && ring_name_takes(name[length]))
-        length++;
-    return length > 0 && length < TORC_SERVICE_NAME_BYTES && name[length] == 0;
-}
 
 /* A joiner needs all of these calls. */
 static bool has_snapshots(const struct torc_service_ops *ops)
@@ -37,7 +31,8 @@ const char *service_wrong(const struct torc_service_type *type)
     if (type->size != sizeof *type)
         return "has a struct torc_service_type of another size: set its `size` to sizeof(struct "
                "torc_service_type), or define it with TORC_SERVICE";
-    if (!is_name(type->name) || (strcmp(type->name, "kv") == 0 && type != &kv_type))
+    if (type->name == NULL || !ring_name_is_valid(type->name) ||
+        (strcmp(type->name, "kv") == 0 && type != &kv_type))
         return "has no valid name: set `name` to 1 to 31 letters, digits and . _ -, other than kv";
     if ((type->reserved[0] | type->reserved[1] | type->reserved[2]) != 0)
         return "sets `reserved`, which must be 0";

@@ -17,24 +17,34 @@ struct several {
     uint8_t *of;                 /* [vnodes] 0: the store itself serves it; else 1 + its user */
 };
 
-static struct several *several_of(const struct torc_service *store)
+/* Marks an instance of several services. The engine asks service_accepts, which names the vnode. */
+static uint16_t several_accepts(uint16_t operation, uint64_t argument)
 {
-    return (struct several *)store->ops; /* its first member */
+    (void)operation;
+    (void)argument;
+    return TORC_STATUS_NO_SERVICE;
 }
 
-static struct torc_service *service_of(struct torc_service *store, uint32_t vnode)
+/* Returns NULL if the instance has only one service. */
+static struct several *several_of(const struct torc_service *service)
 {
-    const struct several *several = several_of(store);
+    return service->ops->accepts == several_accepts ? (struct several *)service->ops : NULL;
+}
+
+/* Returns the user's service of a vnode; NULL if the store serves it. */
+static struct user_service *user_of(const struct torc_service *store, uint32_t vnode)
+{
+    const struct several *several = (const struct several *)store->ops;
     const uint8_t of = several->of[vnode];
-    return of != 0 ? &several->user[of - 1].service : NULL;
+    return of != 0 ? &several->user[of - 1] : NULL;
 }
 
 static void several_apply(struct torc_service *store, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
-    struct torc_service *user = service_of(store, vnode);
+    struct user_service *user = user_of(store, vnode);
     if (user != NULL && !MUTANT(service_mistaken))
-        user->ops->apply(user, vnode, command, answer);
+        user->ops.apply(&user->service, vnode, command, answer);
     else
         kv_ops.apply(store, vnode, command, answer);
 }
@@ -43,59 +53,48 @@ static void several_read(struct torc_service *store, uint32_t vnode,
     const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
     struct torc_answer *answer)
 {
-    struct torc_service *user = service_of(store, vnode);
+    struct user_service *user = user_of(store, vnode);
     if (user != NULL)
-        user->ops->read(user, vnode, command, out, out_bytes, answer);
+        user->ops.read(&user->service, vnode, command, out, out_bytes, answer);
     else
         kv_ops.read(store, vnode, command, out, out_bytes, answer);
 }
 
-/* Says that a vnode has to be named: service_accepts. */
-static uint16_t several_accepts(uint16_t operation, uint64_t argument)
+static uint16_t accepts(const struct torc_service_ops *ops, uint16_t operation, uint64_t argument)
 {
-    (void)operation;
-    (void)argument;
-    return TORC_STATUS_NO_SERVICE;
+    return ops->accepts != NULL ? ops->accepts(operation, argument) : TORC_STATUS_OK;
 }
 
 uint16_t service_accepts(
     const struct torc_service *service, uint32_t vnode, uint16_t operation, uint64_t argument)
 {
-    const struct torc_service_ops *ops = service->ops;
-    if (ops->accepts == several_accepts) {
-        const struct several *several = several_of(service);
-        ops = several->of[vnode] != 0 ? &several->user[several->of[vnode] - 1].ops : &kv_ops;
-    }
-    return ops->accepts != NULL ? ops->accepts(operation, argument) : TORC_STATUS_OK;
+    if (several_of(service) == NULL)
+        return accepts(service->ops, operation, argument);
+    const struct user_service *user = user_of(service, vnode);
+    return accepts(user != NULL ? &user->ops : &kv_ops, operation, argument);
 }
 
 bool service_has_records(const struct torc_service *service)
 {
-    return service->ops == &kv_ops || service->ops->accepts == several_accepts ||
-           records_are_of(service->ops);
+    return service->ops == &kv_ops || several_of(service) != NULL || records_are_of(service->ops);
 }
 
 bool service_accepts_everywhere(const struct torc_service *service, uint16_t operation)
 {
-    const struct torc_service_ops *ops = service->ops;
-    if (ops->accepts != several_accepts)
-        return ops->accepts == NULL || ops->accepts(operation, 0) == TORC_STATUS_OK;
     const struct several *several = several_of(service);
-    bool all = kv_ops.accepts == NULL || kv_ops.accepts(operation, 0) == TORC_STATUS_OK;
-    for (uint32_t i = 0; i < several->count; i++) {
-        ops = &several->user[i].ops;
-        all &= ops->accepts == NULL || ops->accepts(operation, 0) == TORC_STATUS_OK;
-    }
+    bool all = accepts(several != NULL ? &kv_ops : service->ops, operation, 0) == TORC_STATUS_OK;
+    for (uint32_t i = 0; several != NULL && i < several->count; i++)
+        all &= accepts(&several->user[i].ops, operation, 0) == TORC_STATUS_OK;
     return all;
 }
 
 uint8_t service_number(const struct torc_service *service, const char *name)
 {
-    if (service->ops->accepts != several_accepts)
+    const struct several *several = several_of(service);
+    if (several == NULL)
         return name[0] == 0 || strcmp(name, service->ops->name) == 0 ? SERVICE_ONLY : SERVICE_NONE;
     if (name[0] == 0 || strcmp(name, kv_type.name) == 0)
         return 0;
-    const struct several *several = several_of(service);
     for (uint32_t i = 0; i < several->count; i++)
         if (strcmp(several->user[i].type->name, name) == 0)
             return (uint8_t)(i + 1);
@@ -104,17 +103,17 @@ uint8_t service_number(const struct torc_service *service, const char *name)
 
 const char *service_name(const struct torc_service *service, uint32_t vnode)
 {
-    if (service->ops->accepts != several_accepts || several_of(service)->of[vnode] == 0)
-        return "";
-    return several_of(service)->user[several_of(service)->of[vnode] - 1].type->name;
+    const struct user_service *user = several_of(service) != NULL ? user_of(service, vnode) : NULL;
+    return user != NULL ? user->type->name : "";
 }
 
 void service_serve(struct torc_service *service, uint32_t vnode, uint8_t number)
 {
-    if (service->ops->accepts != several_accepts)
-        return; /* it serves them all */
-    TORC_ASSERT(number <= several_of(service)->count);
-    several_of(service)->of[vnode] = number;
+    struct several *several = several_of(service);
+    if (several == NULL)
+        return; /* one service has all vnodes */
+    TORC_ASSERT(number <= several->count);
+    several->of[vnode] = number;
 }
 
 struct torc_service *service_create_several(struct arena *arena,

@@ -1,25 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The operations of a user's service as the engine calls them: each notes where the thread is, and
- * passes on.
+ * The operations of a user's service as the engine calls them. Each notes its name for the crash
+ * handler, and calls the same operation of the inner service.
  */
 #include "engine/services/user.h"
 
-/* A store of records is not the user's code. */
+/* Returns the inner service. Notes the call, unless it goes to a store of records: that is our
+ * code. */
 static struct torc_service *enter(struct torc_service *service, const char *function)
 {
     const struct user_service *user = user_service_of(service);
     if (user->type->write == NULL)
         user_enter(user->type, function, 0);
     return user->inner;
-}
-
-static void user_prefetch(
-    struct torc_service *service, const struct torc_ahead *ahead, uint32_t count)
-{
-    struct torc_service *inner = enter(service, "prefetch");
-    inner->ops->prefetch(inner, ahead, count);
-    user_leave();
 }
 
 static void user_apply(struct torc_service *service, uint32_t vnode,
@@ -41,154 +34,49 @@ static void user_read(struct torc_service *service, uint32_t vnode,
     user_leave();
 }
 
-static int user_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence)
-{
-    struct torc_service *inner = enter(service, "freeze");
-    const int result = inner->ops->freeze(inner, vnode, sequence);
-    user_leave();
-    return result;
-}
+/* These define user_OPERATION, from its further arguments and their declarations. */
+#define ARGUMENTS(...) __VA_ARGS__
+#define FORWARD(type, operation, arguments, ...)                                                   \
+    static type user_##operation(struct torc_service *service, __VA_ARGS__)                        \
+    {                                                                                              \
+        struct torc_service *inner = enter(service, #operation);                                   \
+        const type result = inner->ops->operation(inner, ARGUMENTS arguments);                     \
+        user_leave();                                                                              \
+        return result;                                                                             \
+    }
+#define FORWARD_VOID(operation, arguments, ...)                                                    \
+    static void user_##operation(struct torc_service *service, __VA_ARGS__)                        \
+    {                                                                                              \
+        struct torc_service *inner = enter(service, #operation);                                   \
+        inner->ops->operation(inner, ARGUMENTS arguments);                                         \
+        user_leave();                                                                              \
+    }
 
-static int user_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since)
-{
-    struct torc_service *inner = enter(service, "frozen_since");
-    const int result = inner->ops->frozen_since(inner, vnode, since);
-    user_leave();
-    return result;
-}
-
-static int user_frozen_read(struct torc_service *service, uint32_t vnode,
+FORWARD_VOID(prefetch, (ahead, count), const struct torc_ahead *ahead, uint32_t count)
+FORWARD(int, freeze, (vnode, sequence), uint32_t vnode, uint64_t sequence)
+FORWARD(int, frozen_since, (vnode, since), uint32_t vnode, uint64_t since)
+FORWARD(int, frozen_read, (vnode, from, out, out_bytes, piece), uint32_t vnode,
     const struct torc_cursor *from, uint8_t *out, uint32_t out_bytes,
     struct torc_frozen_piece *piece)
-{
-    struct torc_service *inner = enter(service, "frozen_read");
-    const int result = inner->ops->frozen_read(inner, vnode, from, out, out_bytes, piece);
-    user_leave();
-    return result;
-}
-
-static int user_frozen_done(
-    struct torc_service *service, uint32_t vnode, const struct torc_cursor *before)
-{
-    struct torc_service *inner = enter(service, "frozen_done");
-    const int result = inner->ops->frozen_done(inner, vnode, before);
-    user_leave();
-    return result;
-}
-
-static bool user_thaw(struct torc_service *service, uint32_t vnode, uint32_t budget)
-{
-    struct torc_service *inner = enter(service, "thaw");
-    const bool result = inner->ops->thaw(inner, vnode, budget);
-    user_leave();
-    return result;
-}
-
-static void user_restore_since(struct torc_service *service, uint32_t vnode, uint64_t since)
-{
-    struct torc_service *inner = enter(service, "restore_since");
-    inner->ops->restore_since(inner, vnode, since);
-    user_leave();
-}
-
-static int user_restore(struct torc_service *service, uint32_t vnode, uint64_t sequence,
+FORWARD(int, frozen_done, (vnode, before), uint32_t vnode, const struct torc_cursor *before)
+FORWARD_VOID(frozen_yields, (vnode), uint32_t vnode)
+FORWARD(int, frozen_digest, (vnode, at, sum), uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
+FORWARD(bool, thaw, (vnode, budget), uint32_t vnode, uint32_t budget)
+FORWARD_VOID(restore_since, (vnode, since), uint32_t vnode, uint64_t since)
+FORWARD(int, restore, (vnode, sequence, records, bytes), uint32_t vnode, uint64_t sequence,
     const uint8_t *records, uint32_t bytes)
-{
-    struct torc_service *inner = enter(service, "restore");
-    const int result = inner->ops->restore(inner, vnode, sequence, records, bytes);
-    user_leave();
-    return result;
-}
-
-static int user_restore_former(struct torc_service *service, uint32_t vnode, uint64_t sequence,
+FORWARD(int, restore_former, (vnode, sequence, records, bytes), uint32_t vnode, uint64_t sequence,
     const uint8_t *records, uint32_t bytes)
-{
-    struct torc_service *inner = enter(service, "restore_former");
-    const int result = inner->ops->restore_former(inner, vnode, sequence, records, bytes);
-    user_leave();
-    return result;
-}
+FORWARD(int, restore_end, (vnode), uint32_t vnode)
+FORWARD(bool, clear, (vnode, budget), uint32_t vnode, uint32_t budget)
+FORWARD(bool, digest, (vnode, at, sum), uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
+FORWARD_VOID(usage, (vnode, usage), uint32_t vnode, struct torc_usage *usage)
+FORWARD(bool, limit, (vnode, blocks), uint32_t vnode, uint64_t blocks)
+FORWARD_VOID(forget, (vnode, forget), uint32_t vnode, const struct torc_forget *forget)
+FORWARD_VOID(evict, (vnode, evicts, sequence), uint32_t vnode, bool evicts, uint64_t sequence)
+FORWARD(uint64_t, due, (vnode), uint32_t vnode)
 
-static int user_restore_end(struct torc_service *service, uint32_t vnode)
-{
-    struct torc_service *inner = enter(service, "restore_end");
-    const int result = inner->ops->restore_end(inner, vnode);
-    user_leave();
-    return result;
-}
-
-static bool user_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)
-{
-    struct torc_service *inner = enter(service, "clear");
-    const bool result = inner->ops->clear(inner, vnode, budget);
-    user_leave();
-    return result;
-}
-
-static bool user_digest(
-    struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
-{
-    struct torc_service *inner = enter(service, "digest");
-    const bool result = inner->ops->digest(inner, vnode, at, sum);
-    user_leave();
-    return result;
-}
-
-static void user_usage(struct torc_service *service, uint32_t vnode, struct torc_usage *usage)
-{
-    struct torc_service *inner = enter(service, "usage");
-    inner->ops->usage(inner, vnode, usage);
-    user_leave();
-}
-
-static bool user_limit(struct torc_service *service, uint32_t vnode, uint64_t blocks)
-{
-    struct torc_service *inner = enter(service, "limit");
-    const bool result = inner->ops->limit(inner, vnode, blocks);
-    user_leave();
-    return result;
-}
-
-static void user_forget(
-    struct torc_service *service, uint32_t vnode, const struct torc_forget *forget)
-{
-    struct torc_service *inner = enter(service, "forget");
-    inner->ops->forget(inner, vnode, forget);
-    user_leave();
-}
-
-static void user_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_t sequence)
-{
-    struct torc_service *inner = enter(service, "evict");
-    inner->ops->evict(inner, vnode, evicts, sequence);
-    user_leave();
-}
-
-static uint64_t user_due(struct torc_service *service, uint32_t vnode)
-{
-    struct torc_service *inner = enter(service, "due");
-    const uint64_t result = inner->ops->due(inner, vnode);
-    user_leave();
-    return result;
-}
-
-static void user_frozen_yields(struct torc_service *service, uint32_t vnode)
-{
-    struct torc_service *inner = enter(service, "frozen_yields");
-    inner->ops->frozen_yields(inner, vnode);
-    user_leave();
-}
-
-static int user_frozen_digest(
-    struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
-{
-    struct torc_service *inner = enter(service, "frozen_digest");
-    const int result = inner->ops->frozen_digest(inner, vnode, at, sum);
-    user_leave();
-    return result;
-}
-
-/* What the service lacks the engine must not find here. */
+/* An operation that the inner service lacks must be NULL here, too. */
 #define PASS(operation) .operation = inner->ops->operation != NULL ? user_##operation : NULL
 
 void user_init(

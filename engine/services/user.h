@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What stands in front of a user's service: an object of its own, whose operations note which
- * function of the user's a thread is in, and pass on to the service that does the work.
+ * The wrapper of a user's service. Its operations note which of the user's functions a thread is
+ * in, and call the service that does the work.
  *
  *   a service with memory of its own   user_service --> the service
  *   a service of records               user_service --> a key-value store, which others may share
