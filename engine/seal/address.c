@@ -48,9 +48,9 @@ uint32_t seal_peer(const struct seal *seal, struct torc_addr from)
     const uint64_t word = address_word(from);
     const uint64_t *way = address_ways(seal, word);
     for (unsigned i = 0; i < ADDRESS_WAYS; i++) {
-        const uint64_t there = __atomic_load_n(&way[i], __ATOMIC_RELAXED);
-        if (there >> 16 == word >> 16)
-            return (uint32_t)(there & UINT16_MAX);
+        const uint64_t known = __atomic_load_n(&way[i], __ATOMIC_RELAXED);
+        if (known >> 16 == word >> 16)
+            return (uint32_t)(known & UINT16_MAX);
     }
     return SEAL_PEER_UNKNOWN;
 }

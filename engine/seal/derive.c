@@ -11,14 +11,13 @@ struct seal_derived seal_derive(const struct seal *seal, const struct seal_key *
     enum seal_use use, uint64_t life, uint16_t core)
 {
     struct seal_derived derived;
-    uint8_t bytes[sizeof derived.key + sizeof derived.salt];
+    static_assert(sizeof derived == sizeof derived.key + sizeof derived.salt, "no padding");
     uint8_t info[16];
     memcpy(info, use == SEAL_FOR_ANSWERS ? "answer" : "packet", sizeof "packet");
     memcpy(info + 6, &life, sizeof life);
     memcpy(info + 14, &core, sizeof core);
-    hkdf_expand(seal->config.crypt, key->prk, info, sizeof info, bytes, sizeof bytes);
-    memcpy(derived.key, bytes, sizeof derived.key);
-    memcpy(&derived.salt, bytes + sizeof derived.key, sizeof derived.salt);
+    hkdf_expand(
+        seal->config.crypt, key->prk, info, sizeof info, (uint8_t *)&derived, sizeof derived);
     return derived;
 }
 

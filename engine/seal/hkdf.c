@@ -18,8 +18,8 @@ void hkdf_extract(const struct torc_crypt *crypt, const void *salt, uint32_t sal
 void hkdf_expand(const struct torc_crypt *crypt, const uint8_t prk[TORC_CRYPT_HASH_BYTES],
     const void *info, uint32_t info_bytes, uint8_t *key, uint32_t bytes)
 {
-    uint8_t
-        text[TORC_CRYPT_HASH_BYTES + HKDF_INFO_BYTES_MAX + 1]; /* last block, info, its number */
+    /* The last block, the info, and the number of the next block. */
+    uint8_t text[TORC_CRYPT_HASH_BYTES + HKDF_INFO_BYTES_MAX + 1];
     uint8_t block[TORC_CRYPT_HASH_BYTES];
     uint32_t last = 0; /* bytes of the last block in `text` */
     TORC_ASSERT(info_bytes <= HKDF_INFO_BYTES_MAX && bytes <= 255 * sizeof block);

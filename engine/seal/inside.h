@@ -6,10 +6,9 @@
 #define SEAL_INSIDE_H
 
 #include "engine/base/assert.h"
+#include "engine/base/counters.h"
 #include "engine/base/mutant.h"
 #include "engine/seal/seal.h"
-
-#define SEAL_COUNT_UP(counter) __atomic_store_n(&(counter), (counter) + 1, __ATOMIC_RELAXED)
 
 /* Places for keys. */
 enum {

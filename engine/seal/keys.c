@@ -31,12 +31,7 @@ bool seal_keys_read(const struct seal_keys *keys, uint64_t *serial, struct seal_
     return true;
 }
 
-static const struct seal_secret *newest_of(const struct seal_policy *policy)
-{
-    return &policy->secret[policy->secret[1].number > policy->secret[0].number];
-}
-
-/* The running policy's secret of that number, or NULL. */
+/* Returns the policy's secret of that number, or NULL. */
 static const struct seal_secret *find_secret(const struct seal_policy *policy, uint32_t number)
 {
     for (unsigned i = 0; i < SEAL_SECRETS; i++)
@@ -49,7 +44,8 @@ struct seal_policy seal_policy_next(const struct seal_policy *wanted,
     const struct seal_policy *running, const struct seal_others *others)
 {
     struct seal_policy next = *wanted;
-    const struct seal_secret newest = *newest_of(wanted);
+    const struct seal_secret newest =
+        wanted->secret[wanted->secret[1].number > wanted->secret[0].number];
     const bool signs = wanted->mode >= SEAL_SIGN && running->mode < SEAL_SIGN;
     const bool stops = wanted->mode == SEAL_NONE && running->mode != SEAL_NONE;
     if ((signs && !(others->heard && others->signs)) ||

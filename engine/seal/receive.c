@@ -18,8 +18,30 @@ struct received {
     struct seal_derived derived; /* the key, if the sender has no place */
 };
 
-/* True for what any node carries out, so that it must be meant for this one: words of operators,
- * and the question that makes a node write snapshots of all its data. */
+/* Counts a dropped packet. Returns false, for the caller to return. */
+static bool drop(uint64_t *counter)
+{
+    COUNT(*counter);
+    return false;
+}
+
+static uint32_t key_place(const struct seal *seal, const struct seal_sender *sender, uint32_t odd)
+{
+    return SEAL_PLACE_SENDERS + 2 * (uint32_t)(sender - seal->sender) + odd;
+}
+
+/* Stores the derived key as that of the packet's sender. */
+static void keep_key(const struct seal *seal, const struct received *packet)
+{
+    const struct torc_crypt *crypt = seal->config.crypt;
+    const uint32_t odd = packet->key->number & 1;
+    packet->sender->key[odd] = packet->key->id;
+    packet->sender->salt[odd] = packet->derived.salt;
+    crypt->set_key(crypt->context, key_place(seal, packet->sender, odd), packet->derived.key);
+}
+
+/* True for packets that any node would carry out, and that must therefore name this one: commands
+ * of operators, and the request to write snapshots of all data. */
 static bool is_command(const uint8_t *data, uint32_t bytes)
 {
     const struct wire_packet *header = (const struct wire_packet *)data;
@@ -40,62 +62,34 @@ static bool is_question(const struct received *packet)
     return (type == WIRE_INFO && !packet->commands) || type == WIRE_PRESENT;
 }
 
-/* Finds or derives the packet's key, and sets its place and salt. False, and counted, if too many
- * keys of unknown senders were derived in this step. */
-static bool find_key(struct seal *seal, struct received *packet, uint32_t *place, uint32_t *salt)
+/* Derives the packet's key, into its sender's place or the one for trials. False, and counted, if
+ * too many keys of unknown senders were derived in this step. */
+static __attribute__((noinline)) bool derive_key(struct seal *seal, struct received *packet)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
-    struct seal_sender *sender = packet->sender;
-    const uint32_t odd = packet->key->number & 1;
-    if (TORC_LIKELY(sender != NULL)) {
-        *place = SEAL_PLACE_SENDERS + 2 * (uint32_t)(sender - seal->sender) + odd;
-        if (TORC_LIKELY(sender->key[odd] == packet->key->id)) {
-            *salt = sender->salt[odd];
-            return true;
-        }
-    } else {
-        *place = SEAL_PLACE_TRIAL;
-        if (seal->trials++ >= SEAL_TRIALS) {
-            SEAL_COUNT_UP(seal->counters.drop_unplaced);
-            return false;
-        }
-    }
+    if (packet->sender == NULL && seal->trials++ >= SEAL_TRIALS)
+        return drop(&seal->counters.drop_unplaced);
     packet->derived =
         seal_derive(seal, packet->key, seal->account != 0 ? SEAL_FOR_ANSWERS : SEAL_FOR_PACKETS,
             packet->name.life, packet->name.core);
-    crypt->set_key(crypt->context, *place, packet->derived.key);
-    *salt = packet->derived.salt;
-    if (sender != NULL) {
-        sender->key[odd] = packet->key->id;
-        sender->salt[odd] = *salt;
-    }
+    if (packet->sender != NULL)
+        keep_key(seal, packet);
+    else
+        crypt->set_key(crypt->context, SEAL_PLACE_TRIAL, packet->derived.key);
     return true;
 }
 
-/* Gives a place to the sender of a packet with a correct tag. False if the packet must be dropped.
- */
-static bool settle(struct seal *seal, struct received *packet)
+/* Gives a place to the sender of a packet with a correct tag. False: drop the packet. */
+static __attribute__((noinline)) bool add_sender(struct seal *seal, struct received *packet)
 {
-    const struct torc_crypt *crypt = seal->config.crypt;
     const uint64_t floor = packet->name.account != 0 ? seal->account_floor : seal->floor;
     const uint64_t time = (packet->word & SEAL_COUNT) >> SEAL_TIME_BITS;
-    const uint32_t odd = packet->key->number & 1;
-    if (time <= floor && floor != 0) {
-        if (!is_question(packet))
-            SEAL_COUNT_UP(seal->counters.drop_repeated);
-        return is_question(packet);
-    }
-    struct seal_sender *sender = seal_sender_add(seal, &packet->name);
-    if (sender == NULL) {
-        if (!is_question(packet))
-            SEAL_COUNT_UP(seal->counters.drop_unplaced);
-        return is_question(packet);
-    }
-    sender->key[odd] = packet->key->id;
-    sender->salt[odd] = packet->derived.salt;
-    crypt->set_key(crypt->context, SEAL_PLACE_SENDERS + 2 * (uint32_t)(sender - seal->sender) + odd,
-        packet->derived.key);
-    packet->sender = sender;
+    if (time <= floor && floor != 0)
+        return is_question(packet) || drop(&seal->counters.drop_repeated);
+    packet->sender = seal_sender_add(seal, &packet->name);
+    if (packet->sender == NULL)
+        return is_question(packet) || drop(&seal->counters.drop_unplaced);
+    keep_key(seal, packet);
     return true;
 }
 
@@ -140,25 +134,21 @@ static bool check_tag(struct seal *seal, const struct received *packet, uint32_t
 }
 
 /*
- * False, and counted, if control must not hear a packet. Each worker has windows of its own, and
- * all of them pass on what is for control, so only the worker that a packet names may do so. Any
- * member carries out a command: it must be meant for this one, and be new, as one that was held
- * back may have been revoked since. The engine checks the receiver of all other packets.
+ * False, and counted, if a packet must not reach control. Each worker has its own windows, so only
+ * the worker that the packet names may pass it on. A command must also name this node and be
+ * recent, since a delayed one may have been revoked. The engine checks the receiver of all other
+ * packets.
  */
-static bool control_may_hear(struct seal *seal, const struct received *packet)
+static bool control_may_receive(struct seal *seal, const struct received *packet)
 {
     const struct wire_packet *header = &packet->header;
     const uint64_t time = (packet->word & SEAL_COUNT) >> SEAL_TIME_BITS;
     if ((header->receiver_worker != seal->config.core && !MUTANT(control_by_all_workers)) ||
         (packet->commands && header->receiver_incarnation != seal->config.life &&
-            !MUTANT(command_to_anybody))) {
-        SEAL_COUNT_UP(seal->counters.drop_for_another);
-        return false;
-    }
-    if (packet->commands && time + SEAL_FRESH < seal_time(seal) && !MUTANT(old_command_taken)) {
-        SEAL_COUNT_UP(seal->counters.drop_repeated);
-        return false;
-    }
+            !MUTANT(command_to_anybody)))
+        return drop(&seal->counters.drop_for_another);
+    if (packet->commands && time + SEAL_FRESH < seal_time(seal) && !MUTANT(old_command_taken))
+        return drop(&seal->counters.drop_repeated);
     return true;
 }
 
@@ -169,13 +159,11 @@ static bool take_proven(struct seal *seal, struct received *packet, struct torc_
     const bool is_trusted = packet->name.account == 0;
     if (is_trusted || MUTANT(account_sets_time))
         learn_time(seal, count);
-    if (TORC_UNLIKELY(packet->sender == NULL) && !settle(seal, packet))
+    if (TORC_UNLIKELY(packet->sender == NULL) && !add_sender(seal, packet))
         return false;
     if (!is_trusted && packet->sender != NULL &&
-        !seal_sender_may_reach(seal, packet->sender, count)) {
-        SEAL_COUNT_UP(seal->counters.drop_unplaced);
-        return false;
-    }
+        !seal_sender_may_reach(seal, packet->sender, count))
+        return drop(&seal->counters.drop_unplaced);
     if (TORC_LIKELY(packet->sender != NULL))
         seal_sender_heard(packet->sender, count);
     /* A question without a place may be old, and come from anywhere. */
@@ -186,7 +174,7 @@ static bool take_proven(struct seal *seal, struct received *packet, struct torc_
             (packet->key->number + ((packet->word & SEAL_NEWER) != 0)) |
                 ((packet->word & SEAL_STRICT) != 0 ? SEAL_PEER_STRICT : 0));
     return (!packet->commands && packet->header.type != WIRE_CONTROL) ||
-           control_may_hear(seal, packet);
+           control_may_receive(seal, packet);
 }
 
 /* Returns the account that a packet claims to be from; 0 if it claims the cluster's key. */
@@ -214,36 +202,9 @@ static bool find_account(struct seal *seal, struct received *packet, const struc
     return true;
 }
 
-static void refuse_tag(struct seal *seal, const struct received *packet, const struct torc_rx *rx)
-{
-    if (packet->name.account != 0) {
-        seal_refuse_account(seal, rx, ACCOUNT_REFUSED_secret);
-        return;
-    }
-    SEAL_COUNT_UP(seal->counters.drop_bad_tag);
-    seal_refuse(seal, rx, SEAL_REFUSED_OTHER_KEY);
-}
-
-/* A client of an account has no policy of its own. It encrypts once a node has done so. */
-static void follow_encryption(struct seal *seal, uint64_t word)
-{
-    if ((word & SEAL_ENCRYPTED) == 0 || MUTANT(account_never_encrypts))
-        return;
-    seal->hears_encrypted = true;
-    seal->mode = SEAL_ENCRYPT;
-}
-
-/* Other packets keep their CRC, which also tells two clusters with one key file apart. */
-static bool is_of_data_path(const struct wire_packet *header)
-{
-    return header->version == WIRE_VERSION && header->type >= WIRE_DATA &&
-           header->type <= WIRE_REPLY;
-}
-
 static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
 {
     struct received packet;
-    uint32_t place, salt;
     memcpy(&packet.header, out->data, sizeof packet.header);
     memcpy(&packet.word, out->data + packet.header.length, sizeof packet.word);
     packet.key = &seal->key[(packet.word & SEAL_KEY_ODD) != 0];
@@ -252,31 +213,41 @@ static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
     if (account_claimed(&packet.header) != 0 && !find_account(seal, &packet, out))
         return false;
     if (TORC_UNLIKELY(packet.key->number == 0)) {
-        SEAL_COUNT_UP(seal->counters.drop_other_key);
         seal_refuse(seal, out, SEAL_REFUSED_OTHER_KEY);
-        return false;
+        return drop(&seal->counters.drop_other_key);
     }
-    if (packet.header.sender_incarnation == seal->config.life && !MUTANT(reflection_taken)) {
-        SEAL_COUNT_UP(seal->counters.drop_reflected);
-        return false;
-    }
+    if (packet.header.sender_incarnation == seal->config.life && !MUTANT(reflection_taken))
+        return drop(&seal->counters.drop_reflected);
     packet.sender = seal_sender_find(seal, &packet.name);
-    if (packet.sender != NULL && !seal_sender_awaits(packet.sender, packet.word & SEAL_COUNT)) {
-        SEAL_COUNT_UP(seal->counters.drop_repeated);
+    if (packet.sender != NULL && !seal_sender_awaits(packet.sender, packet.word & SEAL_COUNT))
+        return drop(&seal->counters.drop_repeated);
+    const struct seal_sender *sender = packet.sender;
+    const uint32_t odd = packet.key->number & 1;
+    if (TORC_UNLIKELY(sender == NULL || sender->key[odd] != packet.key->id) &&
+        !derive_key(seal, &packet))
         return false;
-    }
-    if (!find_key(seal, &packet, &place, &salt))
-        return false;
+    const uint32_t place = sender != NULL ? key_place(seal, sender, odd) : SEAL_PLACE_TRIAL;
+    const uint32_t salt = sender != NULL ? sender->salt[odd] : packet.derived.salt;
     if (TORC_UNLIKELY(!check_tag(seal, &packet, place, salt, at, out)) && !MUTANT(tag_unchecked)) {
-        refuse_tag(seal, &packet, out);
-        return false;
+        if (packet.name.account != 0) {
+            seal_refuse_account(seal, out, ACCOUNT_REFUSED_secret);
+            return false;
+        }
+        seal_refuse(seal, out, SEAL_REFUSED_OTHER_KEY);
+        return drop(&seal->counters.drop_bad_tag);
     }
-    if (seal->account != 0)
-        follow_encryption(seal, packet.word);
-    SEAL_COUNT_UP(seal->counters.received);
+    /* A client of an account has no policy of its own. It encrypts once a node has done so. */
+    if ((packet.word & SEAL_ENCRYPTED) != 0 && seal->account != 0 &&
+        !MUTANT(account_never_encrypts)) {
+        seal->hears_encrypted = true;
+        seal->mode = SEAL_ENCRYPT;
+    }
+    COUNT(seal->counters.received);
     out->bytes = packet.header.length;
     packet.commands = is_command(out->data, out->bytes);
-    if (is_of_data_path(&packet.header))
+    /* Other packets keep their CRC, which also tells two clusters with one key file apart. */
+    if (packet.header.version == WIRE_VERSION && packet.header.type >= WIRE_DATA &&
+        packet.header.type <= WIRE_REPLY)
         out->bytes |= WIRE_SIGNED;
     return take_proven(seal, &packet, out->from);
 }
@@ -295,7 +266,7 @@ static bool take_plain(struct seal *seal, const struct torc_rx *rx)
     const bool claims_account =
         rx->bytes >= WIRE_PACKET_MIN && account_claimed((const struct wire_packet *)rx->data) != 0;
     if (seal->mode <= SEAL_OFFER && !claims_account) {
-        SEAL_COUNT_UP(seal->counters.received_unsigned);
+        COUNT(seal->counters.received_unsigned);
         if (seal->several)
             seal_address_note(seal, rx->from, 0);
         return true;
@@ -305,9 +276,8 @@ static bool take_plain(struct seal *seal, const struct torc_rx *rx)
         seal_address_note(seal, rx->from, 0);
     if (is_refusal(rx) || MUTANT(unsigned_taken))
         return true;
-    SEAL_COUNT_UP(seal->counters.drop_unsigned);
     seal_refuse(seal, rx, SEAL_REFUSED_UNSIGNED);
-    return false;
+    return drop(&seal->counters.drop_unsigned);
 }
 
 /* True if a word and a tag follow the packet. */

@@ -44,7 +44,7 @@ void seal_refuse_account(struct seal *seal, const struct torc_rx *rx, enum accou
 {
     const struct wire_packet *header = (const struct wire_packet *)rx->data;
     if (seal->accounts == NULL) { /* a starting node cannot judge */
-        SEAL_COUNT_UP(seal->counters.drop_account_early);
+        COUNT(seal->counters.drop_account_early);
         return;
     }
     account_refuse(&seal->refusals, why, header->sender, rx->from, seal->now_ns);

@@ -17,7 +17,7 @@ static uint64_t next_count(struct seal *seal)
 }
 
 /* Encrypts the frames, and the CRC, from which short values could be guessed. Signs all. */
-static void close_encrypted(
+static void encrypt_and_sign(
     struct seal *seal, struct torc_tx *tx, uint32_t place, const seal_nonce *nonce, uint8_t *tag)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
@@ -32,7 +32,7 @@ static void close_encrypted(
 }
 
 /* Signs a packet with the key in `place`. */
-static void close_in(
+static void sign_with(
     struct seal *seal, struct torc_tx *tx, const struct seal_key *key, uint32_t place)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
@@ -49,19 +49,19 @@ static void close_in(
                 header->sender_worker == seal->config.core);
     TORC_ASSERT(tx->bytes + WIRE_AUTH_BYTES <= tx->capacity && tx->bytes == header->length);
     if (TORC_UNLIKELY(seal->mode == SEAL_ENCRYPT))
-        close_encrypted(seal, tx, place, &nonce, tag);
+        encrypt_and_sign(seal, tx, place, &nonce, tag);
     else
         crypt->seal(
             crypt->context, place, (const uint8_t *)&nonce, tx->data, tx->bytes, NULL, 0, tag);
     memcpy(tx->data + tx->bytes, &word, sizeof word);
     memcpy(tx->data + tx->bytes + sizeof word, tag, sizeof tag);
     tx->bytes += WIRE_AUTH_BYTES;
-    SEAL_COUNT_UP(seal->counters.sent);
+    COUNT(seal->counters.sent);
 }
 
-static void close_packet(struct seal *seal, struct torc_tx *tx, const struct seal_key *key)
+static void sign_own(struct seal *seal, struct torc_tx *tx, const struct seal_key *key)
 {
-    close_in(seal, tx, key, SEAL_PLACE_OWN + (key->number & 1));
+    sign_with(seal, tx, key, SEAL_PLACE_OWN + (key->number & 1));
 }
 
 /* Returns a copy to send in another form. NULL if no buffer is free: the packet counts as lost. */
@@ -74,7 +74,7 @@ static struct torc_tx *copy_packet(
     memcpy(tx->data, packet->data, packet->bytes);
     tx->bytes = packet->bytes;
     tx->to = packet->to;
-    SEAL_COUNT_UP(seal->counters.doubled);
+    COUNT(seal->counters.doubled);
     return tx;
 }
 
@@ -90,17 +90,16 @@ static const struct seal_key *common_key(const struct seal *seal, struct torc_ad
 }
 
 /* Sends a packet unsigned (OFFER), and signed with each secret. */
-static void send_each_form(struct seal *seal, struct torc_burst *burst, uint32_t number)
+static void send_each_form(struct seal *seal, struct torc_burst *burst, struct torc_tx *packet)
 {
-    struct torc_tx *packet = &burst->tx[number];
     const struct seal_key *newest = &seal->key[seal->newest & 1];
     const struct seal_key *older = &seal->key[~seal->newest & 1];
     struct torc_tx *copy = older->number != 0 ? copy_packet(seal, burst, packet) : NULL;
     if (copy != NULL)
-        close_packet(seal, copy, older);
+        sign_own(seal, copy, older);
     copy = seal->mode == SEAL_OFFER ? copy_packet(seal, burst, packet) : packet;
     if (copy != NULL)
-        close_packet(seal, copy, newest);
+        sign_own(seal, copy, newest);
 }
 
 /*
@@ -115,35 +114,28 @@ static bool is_answer(const struct torc_tx *tx)
            (header->type == WIRE_PRESENT && header->number == 0);
 }
 
-/*
- * True now and then for a packet to one who had only the older secret. He may have dropped it
- * since, and then hears nothing that he could answer with the newest.
- */
-static bool tries_newest(const struct seal *seal, const struct torc_tx *tx)
-{
-    return seal->count % SEAL_TRY_OF == 0 && !is_answer(tx) && !MUTANT(older_key_for_ever);
-}
-
 /* Signs a packet for an end that has the cluster's key, or a packet of a client. */
-static void send_own(struct seal *seal, struct torc_burst *burst, uint32_t number)
+static void send_own(struct seal *seal, struct torc_burst *burst, struct torc_tx *tx)
 {
-    struct torc_tx *tx = &burst->tx[number];
     const struct seal_key *key = &seal->key[seal->newest & 1];
     if (TORC_UNLIKELY(seal->several)) {
         key = common_key(seal, tx->to);
-        if (key != NULL && key->number != seal->newest && tries_newest(seal, tx))
+        /* A receiver may have dropped the older secret since its last packet. So now and then it
+         * gets the newest as well, and can answer. */
+        if (key != NULL && key->number != seal->newest && seal->count % SEAL_TRY_OF == 0 &&
+            !is_answer(tx) && !MUTANT(older_key_for_ever))
             key = NULL;
     }
     if (TORC_LIKELY(key != NULL))
-        close_packet(seal, tx, key);
+        sign_own(seal, tx, key);
     else if (seal->mode != SEAL_OFFER || !is_answer(tx) || seal_peer(seal, tx->to) != 0)
-        send_each_form(seal, burst, number);
+        send_each_form(seal, burst, tx);
 }
 
-static void close_answer(struct seal *seal, struct torc_tx *tx, const struct account *account,
+static void sign_answer(struct seal *seal, struct torc_tx *tx, const struct account *account,
     const struct seal_key *from)
 {
-    close_in(seal, tx, seal_account_key(seal, account, from),
+    sign_with(seal, tx, seal_account_key(seal, account, from),
         seal_answer_place(account->id, from->number & 1));
 }
 
@@ -158,8 +150,8 @@ static bool send_to_account(
         return false;
     struct torc_tx *copy = older->number != 0 ? copy_packet(seal, burst, tx) : NULL;
     if (copy != NULL)
-        close_answer(seal, copy, account, older);
-    close_answer(seal, tx, account, &seal->key[seal->newest & 1]);
+        sign_answer(seal, copy, account, older);
+    sign_answer(seal, tx, account, &seal->key[seal->newest & 1]);
     return true;
 }
 
@@ -179,22 +171,22 @@ static void remove_empty(struct torc_burst *burst)
 }
 
 /* Signs a packet, and those that are split from it. */
-static void send_packet(struct seal *seal, struct torc_burst *burst, uint32_t number)
+static void send_packet(struct seal *seal, struct torc_burst *burst, struct torc_tx *tx)
 {
     for (;;) {
         const uint32_t rest = burst->tx_used;
-        const uint16_t account = seal_answer_account(seal, burst, &burst->tx[number]);
+        const uint16_t account = seal_answer_account(seal, burst, tx);
         const bool has_rest = burst->tx_used != rest;
         if (account == 0 || MUTANT(answer_by_cluster_key)) {
             if (seal->mode != SEAL_NONE)
-                send_own(seal, burst, number);
-        } else if (TORC_UNLIKELY(!send_to_account(seal, burst, &burst->tx[number], account))) {
-            SEAL_COUNT_UP(seal->counters.unsent_no_account);
-            burst->tx[number].bytes = 0;
+                send_own(seal, burst, tx);
+        } else if (TORC_UNLIKELY(!send_to_account(seal, burst, tx, account))) {
+            COUNT(seal->counters.unsent_no_account);
+            tx->bytes = 0;
         }
         if (TORC_LIKELY(!has_rest))
             return;
-        number = rest;
+        tx = &burst->tx[rest];
     }
 }
 
@@ -203,7 +195,7 @@ void seal_send(struct seal *seal, struct torc_burst *burst)
     const uint64_t unsent = seal->counters.unsent_no_account;
     const uint32_t count = burst->tx_used;
     for (uint32_t i = 0; i < count; i++)
-        send_packet(seal, burst, i);
+        send_packet(seal, burst, &burst->tx[i]);
     if (TORC_UNLIKELY(seal->counters.unsent_no_account != unsent))
         remove_empty(burst);
     seal_refusal_send(seal, burst);

@@ -6,7 +6,7 @@
 
 /*
  * A sender may have a place in two sets of SEAL_WAYS. With one, some sets would be full when a
- * third of all places is taken, and who belongs there would be locked out. Returns the first place
+ * third of all places is taken, and their senders would be locked out. Returns the first place
  * of the first or second set.
  */
 static struct seal_sender *sender_ways(
@@ -37,7 +37,7 @@ struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *
 
 /* Frees the places of a set whose account was renewed or removed. Their packets cannot count again,
  * so the floor stays. */
-static void free_dead(const struct seal *seal, struct seal_sender *way)
+static void free_revoked(const struct seal *seal, struct seal_sender *way)
 {
     for (unsigned i = 0; i < SEAL_WAYS && !MUTANT(dead_account_keeps_places); i++) {
         const struct account *account = seal_account(seal, way[i].account);
@@ -69,7 +69,7 @@ struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *n
     struct seal_sender *oldest = NULL;
     for (unsigned second = 0; second < (MUTANT(one_set_of_places) ? 1 : 2); second++) {
         struct seal_sender *way = sender_ways(seal, name, second);
-        free_dead(seal, way);
+        free_revoked(seal, way);
         struct seal_sender *found = oldest_of(way, name);
         if (oldest == NULL || found->highest < oldest->highest) /* a free one has the count 0 */
             oldest = found;
