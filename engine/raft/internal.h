@@ -177,8 +177,7 @@ static inline struct raft_change raft_change_of(const struct raft_entry *entry)
     return change;
 }
 
-/* Adds a message of this term to the update, for the caller to fill in. NULL: the update is full.
- */
+/* Adds a message of this term to the update, for the caller to fill in. NULL: it is full. */
 struct raft_message *raft_message_new(struct raft *r, uint32_t peer, enum raft_message_type type);
 
 /* configuration.c */

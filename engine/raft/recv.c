@@ -18,8 +18,7 @@ static void answer_stale(struct raft *r, const struct raft_message *message)
 
 void raft_recv(struct raft *r, const struct raft_message *message)
 {
-    /* Requests may come from non-members, which may be in a newer configuration. Answers may not.
-     */
+    /* A request may come from a member of a newer configuration. An answer may not. */
     const bool is_answer = message->type == RAFT_VOTE_RESULT ||
                            message->type == RAFT_APPEND_RESULT ||
                            message->type == RAFT_PIECE_RESULT;

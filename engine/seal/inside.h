@@ -75,8 +75,7 @@ struct seal_name {
 
 /* Returns the place of a sender, or NULL. */
 struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name);
-/* Gives a place to a sender that has none. Returns NULL if no place is free and none may be taken.
- */
+/* Gives a place to a sender that has none. Returns NULL if none is free or may be taken. */
 struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *name);
 /*
  * False if a sender with an account must not go on to that count. A sender whose time is ahead of

@@ -525,8 +525,8 @@ struct kv_found {
     uint64_t version[KV_FROZEN_FOUND];
 };
 
-/* Finds the snapshot's items in a home bucket, from the position on. 0, or an error of frozen_read.
- */
+/* Finds the snapshot's items in a home bucket, from `position` on. Returns 0, or an error of
+ * frozen_read. */
 int kv_frozen_find(
     struct kv_store *kv, uint32_t vnode, struct kv_position position, struct kv_found *found);
 
