@@ -9,9 +9,8 @@
 #include <stdint.h>
 
 struct notify {
-    int fd; /* -1: nobody wants to know */
-    uint64_t
-        watchdog_ns; /* the service manager ends a process that is silent for longer; 0: never */
+    int fd;               /* -1: there is no service manager */
+    uint64_t watchdog_ns; /* the manager ends a process that is silent for longer; 0: never */
 };
 
 /*

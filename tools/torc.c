@@ -15,9 +15,8 @@ static const struct cli_verb *const families[] = {cli_verbs_kv, cli_verbs_scan, 
     cli_verbs_bucket, cli_verbs_ring, cli_verbs_stats, cli_verbs_load, cli_verbs_bench,
     cli_verbs_check, cli_verbs_log, cli_verbs_snapshot, cli_verbs_compare, cli_verbs_key,
     cli_verbs_account};
-#define FAMILIES (sizeof families / sizeof families[0])
 
-/* Is the word among those, which have spaces between them? */
+/* True if `word` is one of `words`, which are separated by spaces. */
 static bool is_among(const char *words, const char *word)
 {
     const size_t length = strlen(word);
@@ -35,7 +34,7 @@ static const struct cli_verb *find(const char *name)
 {
     struct nearest nearest = {.typed = name};
     const char *meant = NULL;
-    for (unsigned i = 0; i < FAMILIES; i++) {
+    for (unsigned i = 0; i < CLI_COUNT(families); i++) {
         for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++) {
             if (strcmp(verb->name, name) == 0)
                 return verb;
@@ -61,7 +60,7 @@ static void usage(FILE *to)
           "replica of each partition: the first, its head, accepts writes, and the last, its\n"
           "tail, answers them. The ring is the table of all partitions and their nodes.\n\n",
         to);
-    for (unsigned i = 0; i < FAMILIES; i++)
+    for (unsigned i = 0; i < CLI_COUNT(families); i++)
         for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++)
             fprintf(to, "  %-10s %s\n", verb->name, verb->what);
     fputs(
@@ -93,35 +92,31 @@ static int no_verb(int count, char **values)
     return CLI_USAGE;
 }
 
-/* Runs the verb at values[at]; the options before it are taken as if they stood behind it. */
+/* Runs the verb at values[at]. The options before it count as if they stood behind it. */
 static int run(int count, char **values, int at)
 {
     struct cli cli = {0};
     const struct cli_verb *verb = find(values[at]);
-    char **ordered = calloc((size_t)count, sizeof *ordered);
-    int status = CLI_USAGE;
-    if (verb != NULL && ordered != NULL) {
-        memcpy(ordered, values, (size_t)at * sizeof *ordered);
-        memcpy(ordered + at, values + at + 1, (size_t)(count - at - 1) * sizeof *ordered);
-        status = cli_run(&cli, verb, count - 1, ordered);
-    }
-    free(ordered);
-    return status;
+    if (verb == NULL)
+        return CLI_USAGE;
+    memmove(values + 1, values, (size_t)at * sizeof *values);
+    return cli_run(&cli, verb, count - 1, values + 1);
 }
 
 /* "help", "help put", "help --json" */
 static int help(const char *name)
 {
-    if (name != NULL && strcmp(name, "--json") == 0) {
-        cli_describe(families, FAMILIES);
-        return CLI_DONE;
-    }
-    const struct cli_verb *verb = name != NULL ? find(name) : NULL;
-    if (name == NULL)
+    if (name == NULL) {
         usage(stdout);
-    else if (verb != NULL)
+    } else if (strcmp(name, "--json") == 0) {
+        cli_describe(families, CLI_COUNT(families));
+    } else {
+        const struct cli_verb *verb = find(name);
+        if (verb == NULL)
+            return CLI_USAGE;
         cli_help(verb);
-    return name == NULL || verb != NULL ? CLI_DONE : CLI_USAGE;
+    }
+    return CLI_DONE;
 }
 
 int main(int count, char **values)

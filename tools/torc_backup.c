@@ -45,13 +45,6 @@ static void say_unwritten(const struct backup_writer *writer)
                         : "");
 }
 
-/* A device, a pipe or a folder has that name: a file must not take its place. */
-static bool is_taken(const char *path)
-{
-    struct stat status;
-    return stat(path, &status) == 0 && !S_ISREG(status.st_mode);
-}
-
 bool backup_create(struct backup_writer *writer, const struct cli *cli, const char *path)
 {
     *writer = (struct backup_writer){.cli = cli, .path = path, .file = STDOUT_FILENO};
@@ -62,7 +55,8 @@ bool backup_create(struct backup_writer *writer, const struct cli *cli, const ch
                      "to a program");
         return false;
     }
-    if (is_taken(path)) {
+    struct stat status;
+    if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
         cli_say(cli, "%s exists and is not a regular file; name a file, or - for standard output",
             path);
         return false;
@@ -107,7 +101,7 @@ bool backup_write(struct backup_writer *writer, enum backup_kind kind, const voi
     return false;
 }
 
-/* A new name is on disk once its folder is. */
+/* Syncs the folder of a file, which makes the file's new name durable. */
 static bool sync_folder(const char *path)
 {
     char *copy = strdup(path);
@@ -148,7 +142,8 @@ void backup_abandon(struct backup_writer *writer)
 
 /* ---- reading ---- */
 
-/* Standard input, in a file that nobody sees: all of it is checked before anything is restored. */
+/* Copies the standard input to an unlinked file, because a restore reads it twice. Returns the
+ * descriptor, or -1 after a line on stderr. */
 static int copy_input(const struct cli *cli)
 {
     const char *chosen = getenv("TMPDIR");
@@ -212,29 +207,20 @@ static bool read_at(const struct backup_reader *reader, void *out, size_t count,
     return true;
 }
 
-/* What is wrong with the block's head, of which all bytes are there; NULL: nothing. */
-static const char *wrong_head(const struct backup_reader *reader)
-{
-    const struct backup_block *block = &reader->block;
-    const bool is_block = memcmp(block->magic, BACKUP_MAGIC, sizeof block->magic) == 0;
-    if (!is_block)
-        return reader->at == 0 ? "it is not a torc backup" : "it is damaged";
-    if (block->version != BACKUP_VERSION)
-        return "a newer release of torc wrote it; use that release";
-    return block->bytes <= BACKUP_BODY_MAX && block->number == reader->blocks ? NULL
-                                                                              : "it is damaged";
-}
-
+/* Reads the next block. Returns what is wrong with it, or NULL. */
 static const char *wrong_block(struct backup_reader *reader)
 {
     struct backup_block *block = &reader->block;
-    if (reader->at == reader->bytes || reader->bytes - reader->at < sizeof *block)
+    if (reader->bytes - reader->at < sizeof *block)
         return reader->at == 0 ? "it is not a torc backup" : "it is truncated";
     if (!read_at(reader, block, sizeof *block, reader->at))
         return strerror(errno);
-    const char *wrong = wrong_head(reader);
-    if (wrong != NULL)
-        return wrong;
+    if (memcmp(block->magic, BACKUP_MAGIC, sizeof block->magic) != 0)
+        return reader->at == 0 ? "it is not a torc backup" : "it is damaged";
+    if (block->version != BACKUP_VERSION)
+        return "a newer release of torc wrote it; use that release";
+    if (block->bytes > BACKUP_BODY_MAX || block->number != reader->blocks)
+        return "it is damaged";
     if (reader->bytes - reader->at - sizeof *block < block->bytes)
         return "it is truncated";
     if (!read_at(reader, reader->body, block->bytes, reader->at + sizeof *block))
@@ -269,7 +255,7 @@ bool backup_read(struct backup_reader *reader)
     return true;
 }
 
-/* Does the block have what its kind needs? Adds its records to *found. */
+/* True if the block is valid for its kind. Adds its records to *found. */
 static bool check_block(
     const struct backup_reader *reader, struct backup_summary *summary, struct backup_end *found)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Backup files, as docs/STORAGE.md describes them: written block by block, and read by whoever
- * checks or restores one.
+ * Backup files, as docs/STORAGE.md describes them: written block by block, and read to verify or
+ * restore them.
  *
  *   head | bucket ... | records ... | end
  */
@@ -42,7 +42,8 @@ struct WIRE_PACKED backup_head {
     uint8_t reserved[16];
 };
 
-/* In what a bucket is not as the first one: where it is restored, the rest is as the cluster's. */
+/* Settings in which a bucket differs from the first one. A restore takes all others from the
+ * cluster. */
 enum backup_differs {
     BACKUP_REPLICAS = 1,
     BACKUP_HASH = 2,
@@ -89,7 +90,7 @@ struct WIRE_PACKED backup_end {
 struct backup_writer {
     const struct cli *cli;
     const char *path; /* as the user named it; "-": standard output */
-    char *part;       /* that is written until it is whole; NULL: standard output */
+    char *part;       /* FILE.part, until the file is complete; NULL: standard output */
     int file;
     uint64_t blocks, bytes;
 };
@@ -100,7 +101,7 @@ bool backup_write(struct backup_writer *writer, enum backup_kind kind, const voi
     uint32_t head_bytes, const void *rest, uint32_t rest_bytes);
 /* The file is whole: it is synced and gets its name. False after a line on stderr. */
 bool backup_finish(struct backup_writer *writer);
-/* Removes what there is. */
+/* Removes the file, unless it was finished. */
 void backup_abandon(struct backup_writer *writer);
 
 /* ---- reading ---- */
@@ -134,9 +135,12 @@ struct backup_summary {
 /* Reads all of it. False after a line on stderr. Leaves the reader at the beginning. */
 bool backup_check(struct backup_reader *reader, struct backup_summary *summary);
 
-/* ---- people ---- */
+/* torc_restore.c: the verb restore. */
+int run_restore(struct cli *cli);
 
-/* A bar on the terminal, at most ten times a second; `done` == `all`: it goes. */
+/* ---- progress and times, for people ---- */
+
+/* A progress bar on the terminal, drawn at most ten times a second. `done` == `all` erases it. */
 struct backup_bar {
     uint64_t begun_ns, drawn_ns;
     bool shown;

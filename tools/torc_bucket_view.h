@@ -7,8 +7,8 @@
 
 #include "tools/torc_cli.h"
 
-/* [enum torc_read_level] */
-extern const char *const bucket_level_names[];
+/* Indexed by enum torc_eviction, and by enum torc_durability. */
+extern const char *const bucket_eviction_names[2], *const bucket_durability_names[3];
 
 void bucket_print_head(void);
 void bucket_print_row(const struct torc_bucket_info *bucket);
@@ -17,7 +17,7 @@ json_t *bucket_json(const struct torc_bucket_info *bucket);
 
 /* Asks all nodes how full the bucket's partitions are. Prints it, or, if `json` is not NULL, adds
  * it there. */
-void bucket_print_held(const struct cli *cli, struct torc_client *client,
+void bucket_print_usage(const struct cli *cli, struct torc_client *client,
     const struct torc_bucket_info *bucket, json_t *json);
 
 #endif

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/torc_change.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "engine/ring/naming.h"
 
 json_t *change_json(
     const struct torc_change *change, const struct torc_changed *result, const char *why)
@@ -11,10 +9,10 @@ json_t *change_json(
     json_t *json = json_object(), *lost = json_array();
     for (uint32_t i = 0; i < result->lost_count && i < TORC_LOST_MAX; i++)
         json_array_append_new(lost, cli_json_u64(result->lost[i]));
-    json_object_set_new(json, "node", cli_json_u64(change->node));
-    json_object_set_new(json, "status", json_string(torc_status_name((int)result->status)));
-    json_object_set_new(json, "text", json_string(*why != 0 ? why : result->text));
-    json_object_set_new(json, "lost_count", cli_json_u64(result->lost_count));
+    cli_set_number(json, "node", change->node);
+    cli_set_text(json, "status", torc_status_name((int)result->status));
+    cli_set_text(json, "text", *why != 0 ? why : result->text);
+    cli_set_number(json, "lost_count", result->lost_count);
     json_object_set_new(json, "lost", lost);
     return json;
 }
@@ -41,13 +39,11 @@ int change_exit(const struct cli *cli, int code, const struct torc_changed *resu
             printf("%s\n", text);
         return CLI_DONE;
     }
-    if (code == -TORC_ETIMEDOUT) {
-        cli_say(cli,
+    if (code == -TORC_ETIMEDOUT)
+        return CLI_FAIL(cli, CLI_UNKNOWN,
             "%s; the change may have taken effect: torc status shows it, and the command can be "
             "repeated safely",
             *why != 0 ? why : "no leader answered in time");
-        return CLI_UNKNOWN;
-    }
     cli_say(cli, "%s", *text != 0 ? text : torc_strerror(code));
     return code == -TORC_EINVAL ? CLI_USAGE : CLI_NO;
 }
@@ -58,21 +54,29 @@ struct torc_client *change_connect(const struct cli *cli, int *exit)
     if (client == NULL)
         return NULL;
     struct status status = status_ask(client, cli->timeout_ns);
-    const bool live = status_check(cli, &status, exit);
+    const bool is_answered = status_check(cli, &status, exit);
     status_free(&status);
-    if (live)
+    if (is_answered)
         return client;
     torc_client_close(client);
     return NULL;
 }
 
-bool change_node(const struct cli *cli, const char *text, uint32_t *node)
+bool change_new_member(
+    const struct cli *cli, enum torc_verb verb, uint32_t node, struct torc_change *what)
 {
-    char *end = NULL;
-    const unsigned long number = strtoul(text, &end, 10);
-    *node = (uint32_t)number;
-    if (*text >= '0' && *text <= '9' && *end == 0 && number >= 1 && number <= UINT32_MAX)
+    *what = (struct torc_change){.verb = verb,
+        .node = node,
+        .address = cli->address,
+        .workers = (uint16_t)cli->workers,
+        .rack = (uint16_t)cli->rack,
+        .capacity = (uint32_t)cli->capacity,
+        .name = cli->name}; /* NULL: the leader knows which name it has, or had */
+    if (cli->address.port == 0)
         return true;
-    cli_say(cli, "%s: expected the number of a node, from 1", text);
-    return false;
+    const char *fault =
+        ring_naming_fault(cli->name != NULL ? cli->name : "n", what->address, what->workers);
+    if (fault != NULL)
+        cli_say(cli, "%s %u: %s", cli->argument[0], node, fault);
+    return fault == NULL;
 }

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What verbs share that ask the leader for a change of the cluster.
+ * Shared by the verbs that ask the leader to change the cluster.
  */
 #ifndef TOOLS_TORC_CHANGE_H
 #define TOOLS_TORC_CHANGE_H
 
 #include "tools/torc_status.h"
 
-/* A client, if a member answers. NULL after a line on stderr, with what to exit with in *exit. */
+/* A client, if a member answers. NULL after a line on stderr, with the exit status in *exit. */
 struct torc_client *change_connect(const struct cli *cli, int *exit);
 
-/* Reads the number of a node. False after a line on stderr: it is none. */
-bool change_node(const struct cli *cli, const char *text, uint32_t *node);
+/* Describes a node that is to be added, from the options. False after a line on stderr. */
+bool change_new_member(
+    const struct cli *cli, enum torc_verb verb, uint32_t node, struct torc_change *what);
 
 /* Asks for a change, as torc_client_change. `why`: the reason if no leader answered, else "". */
 int change_ask(const struct cli *cli, struct torc_client *client, const struct torc_change *what,
@@ -21,7 +22,7 @@ int change_ask(const struct cli *cli, struct torc_client *client, const struct t
 json_t *change_json(
     const struct torc_change *change, const struct torc_changed *result, const char *why);
 
-/* Prints the answer for people, and returns what to exit with. `code`: of change_ask. */
+/* Prints the answer for people, and returns the exit status. `code`: of change_ask. */
 int change_exit(
     const struct cli *cli, int code, const struct torc_changed *result, const char *why);
 

@@ -34,10 +34,10 @@ static bool any_entry(const struct check *check, const char *path)
 enum card_memory {
     CARD_IOMMU,
     CARD_SHARED,   /* through the kernel's own driver */
-    CARD_UIO,      /* without */
-    CARD_UNSAFE,   /* by vfio-pci, without */
-    CARD_MAY_BE,   /* vfio-pci could do without, if told to */
-    CARD_NOT_VFIO, /* this kernel's vfio-pci cannot */
+    CARD_UIO,      /* a UIO driver, which uses no IOMMU */
+    CARD_UNSAFE,   /* vfio-pci in its mode without an IOMMU */
+    CARD_MAY_BE,   /* no IOMMU; vfio-pci has that mode, but it is off */
+    CARD_NOT_VFIO, /* no IOMMU; this kernel's vfio-pci lacks that mode */
 };
 
 static enum card_memory card_memory(const struct check *check, const char *driver)
@@ -165,7 +165,7 @@ static void check_rights(struct check *check)
 
 /* ---- NUMA nodes, hugepages ---- */
 
-/* -1: it has none, or nobody says. */
+/* Returns the NUMA node of the port; -1 if it has none, or the kernel does not report it. */
 static int64_t numa_of_port(const struct check *check)
 {
     if (check->pci[0] != 0)
@@ -187,8 +187,8 @@ static void check_numa(struct check *check)
         return;
     }
     check_cpus_read(&near, list);
-    const unsigned here = check_cpus_both(&near, &check->allowed, &both);
-    if (here >= workers && here == check->cpus) {
+    const unsigned local = check_cpus_both(&near, &check->allowed, &both);
+    if (local >= workers && local == check->cpus) {
         check_say(check, "numa", CHECK_OK, "the port and all processors belong to NUMA node %lld",
             (long long)node);
         return;
@@ -196,7 +196,7 @@ static void check_numa(struct check *check)
     check_say(check, "numa", check->dpdk ? CHECK_MISSING : CHECK_ADVICE,
         "the port belongs to NUMA node %lld, but %u of the %u processors that torcd may run on do "
         "not",
-        (long long)node, check->cpus - here, check->cpus);
+        (long long)node, check->cpus - local, check->cpus);
     check_mend(check, "taskset -c %s torcd --config FILE", list);
 }
 
@@ -213,7 +213,7 @@ static uint64_t huge_free(const struct check *check, const char *folder)
     return total;
 }
 
-/* Does the card take physical addresses, so that DPDK cannot do without hugepages? */
+/* True if the card takes physical addresses, for which DPDK needs hugepages. */
 static bool needs_hugepages(const struct check *check)
 {
     char driver[64] = "";

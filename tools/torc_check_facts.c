@@ -13,9 +13,7 @@ static void path_of(
     const int used = snprintf(full, CHECK_PATH, "%s", check->root);
     if (used < 0 || used >= (int)CHECK_PATH)
         return;
-    /* The analyser of clang 14 does not see va_start. */
-    vsnprintf(full + used, CHECK_PATH - (size_t)used, path,
-        arguments); /* NOLINT(clang-analyzer-valist.Uninitialized) */
+    vsnprintf(full + used, CHECK_PATH - (size_t)used, path, arguments);
 }
 
 static bool first_line(const char *path, char *text, size_t bytes)

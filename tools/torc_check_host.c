@@ -115,17 +115,17 @@ static void check_clock(struct check *check)
 
 /* The terms that are more than a fiftieth of the sum: "key-value store 2.1 GiB, sessions ...". */
 static void terms_text(
-    const struct node_memory_term terms[HOST_TERMS], uint64_t sum, char *text, size_t room)
+    const struct node_memory_term terms[HOST_TERMS], uint64_t sum, char *text, size_t capacity)
 {
     size_t used = 0;
     text[0] = 0;
-    for (unsigned i = 0; i < HOST_TERMS && used < room; i++) {
+    for (unsigned i = 0; i < HOST_TERMS && used < capacity; i++) {
         char bytes[32];
         if (terms[i].name == NULL || terms[i].bytes < sum / 50)
             continue;
         host_bytes_text(terms[i].bytes, bytes, sizeof bytes);
         used += (size_t)snprintf(
-            text + used, room - used, "%s%s %s", used > 0 ? ", " : "", terms[i].name, bytes);
+            text + used, capacity - used, "%s%s %s", used > 0 ? ", " : "", terms[i].name, bytes);
     }
 }
 
@@ -185,7 +185,7 @@ static void check_files(struct check *check)
     check_mend(check, "ulimit -n %llu", (unsigned long long)wanted);
 }
 
-/* Where a member keeps its part in the cluster. */
+/* The folder in which a member keeps its logs. */
 static void check_data(struct check *check)
 {
     const char *folder = check->config->data_dir;

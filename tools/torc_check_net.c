@@ -16,13 +16,6 @@
 #define IP_UDP_BYTES  28u
 #define PCI_BYTES     12u /* 0000:03:00.0 */
 
-static const char *ip_text(uint32_t ip)
-{
-    static char text[16];
-    snprintf(text, sizeof text, "%u.%u.%u.%u", ip >> 24, ip >> 16 & 255, ip >> 8 & 255, ip & 255);
-    return text;
-}
-
 /* ---- sockets ---- */
 
 /* Finds the interface that carries the node's address, and one that could. */
@@ -52,8 +45,8 @@ static bool find_interface(struct check *check, char *other, size_t bytes)
 
 static void check_address(struct check *check)
 {
-    char other[64];
-    const char *ip = ip_text(check->self->address.ip);
+    char other[64], ip[INET_ADDRSTRLEN];
+    inet_ntop(AF_INET, &(struct in_addr){htonl(check->self->address.ip)}, ip, sizeof ip);
     if (check->dpdk) {
         check_say(check, "address", CHECK_SKIPPED, "DPDK answers for %s itself", ip);
     } else if (find_interface(check, other, sizeof other)) {
@@ -67,17 +60,17 @@ static void check_address(struct check *check)
 
 static void check_mtu(struct check *check)
 {
-    const int64_t least = (int64_t)WIRE_PACKET_BYTES + IP_UDP_BYTES;
+    const int64_t min_mtu = (int64_t)WIRE_PACKET_BYTES + IP_UDP_BYTES;
     const int64_t mtu = check->interface[0] == 0
                             ? -1
                             : check_number(check, -1, "/sys/class/net/%s/mtu", check->interface);
     if (mtu < 0) {
         check_say(check, "mtu", CHECK_SKIPPED, "the port is not an interface of the kernel");
-    } else if (mtu >= least) {
+    } else if (mtu >= min_mtu) {
         check_say(check, "mtu", CHECK_OK, "%lld on %s", (long long)mtu, check->interface);
     } else {
         check_say(check, "mtu", CHECK_MISSING, "%lld on %s, but packets have up to %lld bytes",
-            (long long)mtu, check->interface, (long long)least);
+            (long long)mtu, check->interface, (long long)min_mtu);
         check_mend(check, "ip link set dev %s mtu 1500", check->interface);
     }
 }
@@ -102,16 +95,6 @@ static void check_buffer(struct check *check, const char *name, const char *key)
 
 /* ---- the port ---- */
 
-/* "03:00.0" or "0000:03:00.0", as EAL takes both. */
-static void find_pci(struct check *check)
-{
-    const char *name = check->device.name;
-    const size_t length = strlen(name);
-    if (check->device.driver[0] != 0 || length + 5 < PCI_BYTES || name[length - 2] != '.')
-        return;
-    snprintf(check->pci, sizeof check->pci, "%s%.40s", length < PCI_BYTES ? "0000:" : "", name);
-}
-
 void check_net(struct check *check)
 {
     check_address(check);
@@ -127,5 +110,9 @@ void check_port(struct check *check)
     if (!check->dpdk || dpdk_device_parse(&check->device, check->config->dpdk.device) != NULL)
         return;
     snprintf(check->interface, sizeof check->interface, "%s", check->device.iface);
-    find_pci(check);
+    /* A PCI address is "03:00.0" or "0000:03:00.0": the EAL takes both. */
+    const char *name = check->device.name;
+    const size_t length = strlen(name);
+    if (check->device.driver[0] == 0 && length + 5 >= PCI_BYTES && name[length - 2] == '.')
+        snprintf(check->pci, sizeof check->pci, "%s%.40s", length < PCI_BYTES ? "0000:" : "", name);
 }

@@ -2,10 +2,10 @@
  *
  * The command line: its verbs, and what they share.
  *
- *   torc.c            which verb           torc_ring_view.c   a ring, from a cluster or computed
- *   torc_options.c    what was asked       torc_cmd_*.c       one file for each family of verbs
- *   torc_values.c     values of options    torc_help.c        --help, of the tables of all verbs
- *                                          torc_describe.c    the same tables as JSON
+ *   torc.c            finds the verb          torc_cmd_*.c       one file for each family of verbs
+ *   torc_options.c    parses its arguments    torc_ring_view.c   a ring, from a cluster or computed
+ *   torc_values.c     shared options          torc_help.c        --help, from the verbs' tables
+ *   torc_common.c     clients, errors, JSON   torc_describe.c    the same tables as JSON
  */
 #ifndef TOOLS_TORC_CLI_H
 #define TOOLS_TORC_CLI_H
@@ -30,6 +30,8 @@ enum cli_exit {
 #define CLI_SEED_DEFAULT "127.0.0.1:7400"
 #define CLI_KEYS_DEFAULT "/etc/torc/keys"
 
+#define CLI_COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
 /* Options, as bits: which ones a verb takes. */
 enum cli_option {
     CLI_JSON = 1 << 0,
@@ -52,10 +54,10 @@ enum cli_option {
     CLI_CLUSTER = CLI_JSON | CLI_SEED | CLI_TIMEOUT,
 };
 
-struct cli_row;
-
+/* The parsed command line. */
 struct cli {
     const char *verb;
+    int variant; /* as in struct cli_verb */
     bool json, help, verify, clean, progress, raw, check, no_fill;
     const char *seed;
     const char *keys_file; /* that packets are signed with; "": none */
@@ -87,15 +89,44 @@ struct cli {
     const char **literal; /* the first argument behind "--", or one past the last */
 };
 
-/* An option: a row of a table, which ends with a row of zeros where it is a program's own. */
+/* An option. A table of options ends with a row of zeros. */
 struct cli_row {
     const char *name;
     const char *value; /* what it is called in --help; NULL: none follows */
     const char *what;
-    unsigned bit; /* enum cli_option: the verbs that take it */
-    /* NULL, or what is wrong with the value. */
+    unsigned bit; /* enum cli_option: the verbs that take it; 0 in a verb's own table */
+    /* Stores the value. Returns what is wrong with it, or NULL. */
     const char *(*take)(struct cli *cli, const char *value);
 };
+
+/* Defines the `take` of an option that is one assignment, which may name `cli` and `value`. */
+#define CLI_TAKE(name, assignment)                                                                 \
+    static const char *name(struct cli *cli, const char *value)                                    \
+    {                                                                                              \
+        (void)cli, (void)value;                                                                    \
+        assignment;                                                                                \
+        return NULL;                                                                               \
+    }
+/* Defines the `take` of an option that stores a number from `low` to `high` in `field`. */
+#define CLI_TAKE_NUMBER(name, field, low, high)                                                    \
+    static const char *name(struct cli *cli, const char *value)                                    \
+    {                                                                                              \
+        uint64_t number = 0;                                                                       \
+        const char *fault = cli_take_number(value, low, high, &number);                            \
+        (void)cli;                                                                                 \
+        (field) = (__typeof__(field))number;                                                       \
+        return fault;                                                                              \
+    }
+/* Defines the `take` of an option that stores the index of its value in the array `words`. */
+#define CLI_TAKE_WORD(name, field, words)                                                          \
+    static const char *name(struct cli *cli, const char *value)                                    \
+    {                                                                                              \
+        size_t index = 0;                                                                          \
+        const char *fault = cli_take_word(value, words, CLI_COUNT(words), &index);                 \
+        (void)cli;                                                                                 \
+        (field) = (__typeof__(field))index;                                                        \
+        return fault;                                                                              \
+    }
 
 /* A word of --help and what it means. Lists end with a row of zeros. */
 struct cli_item {
@@ -111,9 +142,8 @@ struct cli_item {
     }
 
 /*
- * All there is to say of a verb: --help prints it, and whatever else describes the command line is
- * to be made of it. Texts are in paragraphs, with an empty line between two, and are wrapped when
- * they are printed.
+ * A verb. Its help, its section of the manual and its completion are made from this table. Texts
+ * are paragraphs with an empty line between two, and are wrapped when they are printed.
  */
 struct cli_verb {
     const char *name;
@@ -129,6 +159,7 @@ struct cli_verb {
     const struct cli_row *own;       /* options that no other verb has; NULL: none */
     int arguments_min, arguments_max;
     int (*run)(struct cli *cli);
+    int variant; /* tells apart the verbs that share one `run` */
 };
 
 extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[],
@@ -139,19 +170,25 @@ extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[
 
 /* ---- torc_options.c ---- */
 
-/* Options of the verbs of torc; a row of zeros ends them. */
-extern const struct cli_row cli_rows[];
+/* Returns option number `index` of a verb, its own options first; NULL after the last. */
+const struct cli_row *cli_option_at(const struct cli_verb *verb, size_t index);
 
-/* Reads the arguments of a verb into *cli, and runs it or prints its help. Returns the exit status.
- */
+/* Parses arguments into *cli, and runs the verb or prints its help. Returns the exit status. */
 int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **values);
 
-/* How many of the values are options, with what belongs to them, before the first that is none. */
+/* Returns how many of the values are leading options and their values. */
 int cli_options_before(int count, char **values);
 
 /* ---- torc_values.c ---- */
 
-/* What options take: NULL, or what is wrong with the text. */
+/* Options that several verbs take. */
+extern const struct cli_row cli_rows[];
+
+/* Indexed by enum torc_read_level, and by enum torc_hash. */
+extern const char *const cli_level_names[3], *const cli_hash_names[3];
+
+/* Parsers. Each returns what is wrong with the text, or NULL. `words` may have NULL entries. */
+const char *cli_take_word(const char *text, const char *const *words, size_t count, size_t *index);
 const char *cli_take_number(const char *text, uint64_t low, uint64_t high, uint64_t *out);
 const char *cli_take_signed(const char *text, int64_t *out);
 const char *cli_take_bytes(const char *text, uint64_t high, uint64_t *out);
@@ -168,17 +205,17 @@ void cli_print_items(FILE *to, const struct cli_item *item);
 
 /* ---- torc_describe.c ---- */
 
-/* Prints all that --help says of all verbs, as one JSON object. */
+/* Prints the help of all verbs as one JSON object. */
 void cli_describe(const struct cli_verb *const *families, size_t count);
 
 /* ---- torc_common.c ---- */
 
-/* One line on stderr, "torc VERB: ...". */
+/* Prints one line on stderr, "torc VERB: ...". */
 __attribute__((format(printf, 2, 3))) void cli_say(const struct cli *cli, const char *format, ...);
+/* Prints such a line, and evaluates to the exit status `status`. */
+#define CLI_FAIL(cli, status, ...) (cli_say(cli, __VA_ARGS__), (status))
 
-/*
- * A client that has the ring, or NULL after one line on stderr, with what to exit with in *status.
- */
+/* Returns a client that has the ring. NULL after a line on stderr; *status is the exit status. */
 struct torc_client *cli_connect(const struct cli *cli, int *status);
 /* The same for verbs that an account may use only with the right admin. */
 struct torc_client *cli_connect_admin(const struct cli *cli, int *status);
@@ -187,17 +224,34 @@ struct client_extras;
 struct torc_client *cli_connect_with(
     const struct cli *cli, const struct client_extras *extras, int *status);
 
-/*
- * For people: what a call waited for until its time was over, where the status is about one attempt
- * and not about the cause. NULL: the text of the status says it.
- */
+/* Looks up a bucket's id. False after a line on stderr. */
+bool cli_find_bucket(
+    const struct cli *cli, struct torc_client *client, const char *name, uint16_t *id);
+/* Parses the number of a node. False after a line on stderr. */
+bool cli_node(const struct cli *cli, const char *text, uint32_t *node);
+
+/* torc_client_status, torc_client_stats, and the other questions that a node answers with text. */
+typedef int cli_question(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);
+/* Returns the node's answer, which is valid until the next call. NULL: *code is the error. */
+char *cli_ask(cli_question *question, struct torc_client *client, uint32_t node,
+    uint64_t timeout_ns, int *code);
+
+/* Returns what a call waited for until its deadline, if the status only asks for a retry; else
+ * NULL. */
 const char *cli_waited_for(enum torc_status status);
+/* Returns that text, or else the text of the status. */
+const char *cli_reason(enum torc_status status);
+/* Returns "done", "refused" or "unknown". */
+const char *cli_outcome_name(enum torc_outcome outcome);
+/* Returns the exit status for the result of a call on one key. */
+int cli_exit_of(const struct torc_result *result);
 
 /* Prints and frees. */
 void cli_print_json(json_t *json);
 /* The same on one line and at once, for programs that read a line at a time. */
 void cli_print_json_line(json_t *json);
-/* With --json something is always printed: this, where a verb that failed has printed nothing. */
+/* Prints the last error as JSON, if the verb failed and has printed no JSON. */
 void cli_print_json_error(const struct cli *cli, int status);
 
 /* The key of the call: --hex, or the first argument (taken off). NULL after a line on stderr. */
@@ -209,15 +263,21 @@ bool cli_file_open(const struct cli *cli, const char *path, FILE **file);
 /* False after a line on stderr: something could not be written. */
 bool cli_file_close(const struct cli *cli, const char *path, FILE *file);
 
-/* The monotonic clock; a pause that a signal may end early. */
-uint64_t cli_now_ns(void);
-void cli_sleep_ns(uint64_t ns);
+uint64_t cli_now_ns(void);      /* monotonic */
+uint64_t cli_wall_ms(void);     /* since 1970 */
+void cli_sleep_ns(uint64_t ns); /* a signal may end it early */
 
 json_t *cli_json_hex(const void *bytes, size_t count);
 /* The bytes as a string where they are UTF-8 without a zero, else null. */
 json_t *cli_json_text(const void *bytes, size_t count);
-/* A number; past 2^63 - 1, which jansson and many a reader do not hold, its decimal digits. */
+/* A number, or a decimal string if it is above 2^63 - 1, the limit of jansson and many parsers. */
 json_t *cli_json_u64(uint64_t value);
+
+/* Each sets a field of an object. NULL gives null. */
+void cli_set_number(json_t *json, const char *name, uint64_t value);
+void cli_set_text(json_t *json, const char *name, const char *text);
+/* Sets two fields: NAME as cli_json_text, and NAME_hex. */
+void cli_set_bytes(json_t *json, const char *name, const void *bytes, size_t count);
 
 /* ---- torc_cmd_key.c ---- */
 
@@ -237,7 +297,7 @@ struct cli_ring {
     void *memory;
     struct torc_client *client;
 };
-/* CLI_DONE, or what to exit with after one line on stderr. */
+/* CLI_DONE, or the exit status after one line on stderr. */
 int cli_ring_open(const struct cli *cli, struct cli_ring *view);
 void cli_ring_close(struct cli_ring *view);
 

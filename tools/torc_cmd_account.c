@@ -23,20 +23,14 @@ static const struct {
     enum torc_right right;
     const char *name;
 } rights[] = {{TORC_RIGHT_READ, "read"}, {TORC_RIGHT_WRITE, "write"}, {TORC_RIGHT_ADMIN, "admin"}};
-#define RIGHTS (sizeof rights / sizeof rights[0])
 
 /* ---- options ---- */
 
-#define TAKE_RIGHT(name, right)                                                                    \
-    static const char *name(struct cli *cli, const char *value)                                    \
-    {                                                                                              \
-        (void)cli, (void)value;                                                                    \
-        wanted.account.rights |= (right);                                                          \
-        return NULL;                                                                               \
-    }
-TAKE_RIGHT(take_read, TORC_RIGHT_READ)
-TAKE_RIGHT(take_write, TORC_RIGHT_WRITE)
-TAKE_RIGHT(take_admin, TORC_RIGHT_ADMIN)
+CLI_TAKE(take_read, wanted.account.rights |= TORC_RIGHT_READ)
+CLI_TAKE(take_write, wanted.account.rights |= TORC_RIGHT_WRITE)
+CLI_TAKE(take_admin, wanted.account.rights |= TORC_RIGHT_ADMIN)
+CLI_TAKE(take_file, wanted.file = value)
+CLI_TAKE_NUMBER(take_rate, wanted.account.rate, 1, ACCOUNT_RATE_MAX)
 
 static const char *take_prefix(struct cli *cli, const char *value)
 {
@@ -61,22 +55,6 @@ static const char *take_bucket(struct cli *cli, const char *value)
         if (strcmp(wanted.bucket[i], value) == 0)
             return "is named twice";
     wanted.bucket[wanted.account.buckets++] = value;
-    return NULL;
-}
-
-static const char *take_rate(struct cli *cli, const char *value)
-{
-    uint64_t rate = 0;
-    const char *fault = cli_take_number(value, 1, ACCOUNT_RATE_MAX, &rate);
-    (void)cli;
-    wanted.account.rate = (uint32_t)rate;
-    return fault;
-}
-
-static const char *take_file(struct cli *cli, const char *value)
-{
-    (void)cli;
-    wanted.file = value;
     return NULL;
 }
 
@@ -107,7 +85,7 @@ static json_t *bucket_json(const struct torc_client *client, uint16_t id)
 static json_t *account_json(const struct torc_client *client, const struct torc_account *account)
 {
     json_t *names = json_array(), *prefixes = json_array(), *buckets = json_array();
-    for (size_t i = 0; i < RIGHTS; i++)
+    for (size_t i = 0; i < CLI_COUNT(rights); i++)
         if ((account->rights & rights[i].right) != 0)
             json_array_append_new(names, json_string(rights[i].name));
     for (uint32_t i = 0; i < account->prefixes; i++)
@@ -208,33 +186,20 @@ static int hand_out(const struct cli *cli, const char *secret)
     return written ? CLI_DONE : CLI_NO;
 }
 
-static int find_buckets(const struct cli *cli, struct torc_client *client)
-{
-    for (uint32_t i = 0; i < wanted.account.buckets; i++) {
-        if (torc_client_bucket(
-                client, wanted.bucket[i], cli->timeout_ns, &wanted.account.bucket[i]) == 0)
-            continue;
-        cli_say(cli, "there is no bucket %s: torc bucket list shows those that exist",
-            wanted.bucket[i]);
-        return CLI_NO;
-    }
-    return CLI_DONE;
-}
-
 static int change(const struct cli *cli, struct torc_client *client, enum torc_account_verb verb)
 {
     char secret[TORC_ACCOUNT_SECRET_BYTES] = "";
     struct torc_changed result = {0};
-    int status = find_buckets(cli, client);
-    if (status != CLI_DONE)
-        return status;
+    int status = CLI_DONE;
+    for (uint32_t i = 0; i < wanted.account.buckets; i++)
+        if (!cli_find_bucket(cli, client, wanted.bucket[i], &wanted.account.bucket[i]))
+            return CLI_NO;
     const int code =
         torc_client_account_change(client, verb, &wanted.account, cli->timeout_ns, secret, &result);
-    if (code == -TORC_ETIMEDOUT) {
-        cli_say(cli, "no leader answered in time; the change may have taken effect: torc account "
-                     "list shows it, and torc account secret prints the account's file");
-        return CLI_UNKNOWN;
-    }
+    if (code == -TORC_ETIMEDOUT)
+        return CLI_FAIL(cli, CLI_UNKNOWN,
+            "no leader answered in time; the change may have taken effect: torc account "
+            "list shows it, and torc account secret prints the account's file");
     if (code != 0)
         return change_exit(cli, code, &result, "");
     if (result.text[0] != 0)
@@ -289,10 +254,8 @@ static int run_account(struct cli *cli)
     const enum torc_account_verb verb = verb_of(cli->argument[0]);
     const char *fault = usage_fault(cli, verb);
     int status;
-    if (fault != NULL) {
-        cli_say(cli, "%s", fault);
-        return CLI_USAGE;
-    }
+    if (fault != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", fault);
     if (verb != 0)
         snprintf(wanted.account.name, sizeof wanted.account.name, "%s", cli->argument[1]);
     struct torc_client *client = cli_connect(cli, &status);

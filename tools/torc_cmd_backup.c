@@ -5,14 +5,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include <torc/account.h>
 
 #include "drivers/host/client_host.h"
 #include "tools/torc_backup.h"
 #include "tools/torc_frozen.h"
-#include "tools/torc_restore.h"
 
 struct backup {
     struct cli *cli;
@@ -29,23 +27,16 @@ struct backup {
     uint8_t known[(UINT16_MAX + 1) / 8]; /* bits: buckets that the file describes */
 };
 
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 /* ---- keys ---- */
 
-/* Does the file describe the bucket? */
+/* True if the file describes the bucket. */
 static bool is_known(const struct backup *backup, uint16_t bucket)
 {
     return (backup->known[bucket / 8] >> bucket % 8 & 1) != 0;
 }
 
-/* Counts the records of a chunk that are of buckets in the file, and drops the others: keys of a
- * bucket that was removed, or made since. What is left lies at the chunk's beginning. */
+/* Counts the records of a chunk, and moves them to its beginning. Drops the records of buckets that
+ * the file does not describe, which were removed or created during the backup. */
 static void sift(struct backup *backup, struct frozen_chunk *chunk)
 {
     const struct torc_scanned piece = {
@@ -118,17 +109,6 @@ static bool choose_scan(struct backup *backup, uint16_t i)
     return choose_bucket(backup);
 }
 
-static int read_scan(struct backup *backup, uint16_t i)
-{
-    struct frozen_scan scan = {.cli = backup->cli,
-        .client = backup->client,
-        .scan = {.records = true, .all_buckets = backup->account.buckets == 0},
-        .take = take_partition,
-        .removed = choose_bucket,
-        .context = backup};
-    return choose_scan(backup, i) ? frozen_run(&scan) : CLI_DONE;
-}
-
 /* ---- buckets ---- */
 
 /* enum backup_differs */
@@ -186,23 +166,20 @@ static bool write_buckets(struct backup *backup)
 
 /* ---- the whole ---- */
 
-/* Finds out what the client's account may read, if it has one. Returns what to exit with. */
+/* Finds out what the client's account may read, if it has one. Returns the exit status. */
 static int learn_account(struct backup *backup)
 {
     const struct torc_account *account = &backup->account;
     const int code = torc_client_account(backup->client, backup->cli->timeout_ns, &backup->account);
     if (code == -TORC_ENOTFOUND)
         return CLI_DONE;
-    if (code != 0) {
-        cli_say(backup->cli, "the account cannot be looked up: %s", torc_strerror(code));
-        return CLI_UNREACHABLE;
-    }
-    if ((account->rights & TORC_RIGHT_READ) == 0 || account->prefixes > 1) {
-        cli_say(backup->cli,
+    if (code != 0)
+        return CLI_FAIL(backup->cli, CLI_UNREACHABLE, "the account cannot be looked up: %s",
+            torc_strerror(code));
+    if ((account->rights & TORC_RIGHT_READ) == 0 || account->prefixes > 1)
+        return CLI_FAIL(backup->cli, CLI_NO,
             "account %s cannot make a backup: that needs the right read, and at most one prefix",
             account->name);
-        return CLI_NO;
-    }
     if (account->prefixes != 0 || account->buckets != 0)
         cli_say(
             backup->cli, "the backup has only the keys that account %s may read", account->name);
@@ -215,7 +192,7 @@ static int write_file(struct backup *backup)
     if (status != CLI_DONE)
         return status;
     const struct ring *ring = client_ring_table(backup->client);
-    const struct backup_head head = {.cluster = ring->cluster, .begun_ms = now_ms()};
+    const struct backup_head head = {.cluster = ring->cluster, .begun_ms = cli_wall_ms()};
     const uint32_t scans = backup->account.buckets != 0 ? backup->account.buckets : ring->classes;
     if (!backup_write(&backup->writer, BACKUP_HEAD, &head, sizeof head, NULL, 0) ||
         !write_buckets(backup))
@@ -223,9 +200,16 @@ static int write_file(struct backup *backup)
     for (uint32_t i = 0; i < scans; i++)
         if (choose_scan(backup, (uint16_t)i))
             backup->partitions += ring->class[backup->class].partitions;
+    struct frozen_scan scan = {.cli = backup->cli,
+        .client = backup->client,
+        .scan = {.records = true, .all_buckets = backup->account.buckets == 0},
+        .take = take_partition,
+        .removed = choose_bucket,
+        .context = backup};
     for (uint32_t i = 0; i < scans && status == CLI_DONE; i++)
-        status = read_scan(backup, (uint16_t)i);
-    backup->end.ended_ms = now_ms();
+        if (choose_scan(backup, (uint16_t)i))
+            status = frozen_run(&scan);
+    backup->end.ended_ms = cli_wall_ms();
     if (status == CLI_DONE &&
         (!backup_write(&backup->writer, BACKUP_END, &backup->end, sizeof backup->end, NULL, 0) ||
             !backup_finish(&backup->writer)))
@@ -251,14 +235,14 @@ static void report(const struct cli *cli, const char *path, const char *what, ui
         return;
     }
     json_t *json = json_object();
-    json_object_set_new(json, "file", json_string(path));
-    json_object_set_new(json, "keys", cli_json_u64(end->keys));
-    json_object_set_new(json, "buckets", cli_json_u64(summary->buckets));
-    json_object_set_new(json, "bytes", cli_json_u64(bytes));
-    json_object_set_new(json, "cluster", cli_json_u64(summary->head.cluster));
-    json_object_set_new(json, "begun_ms", cli_json_u64(summary->head.begun_ms));
-    json_object_set_new(json, "ended_ms", cli_json_u64(end->ended_ms));
-    json_object_set_new(json, "highest_version", cli_json_u64(end->highest));
+    cli_set_text(json, "file", path);
+    cli_set_number(json, "keys", end->keys);
+    cli_set_number(json, "buckets", summary->buckets);
+    cli_set_number(json, "bytes", bytes);
+    cli_set_number(json, "cluster", summary->head.cluster);
+    cli_set_number(json, "begun_ms", summary->head.begun_ms);
+    cli_set_number(json, "ended_ms", end->ended_ms);
+    cli_set_number(json, "highest_version", end->highest);
     if (to == stdout)
         cli_print_json(json);
     else
@@ -292,7 +276,7 @@ static int run_backup(struct cli *cli)
         backup->client = client;
         backup->bar = backup_bar_begin(cli);
         summary.head.cluster = client_ring_table(client)->cluster;
-        summary.head.begun_ms = now_ms();
+        summary.head.begun_ms = cli_wall_ms();
         status = write_file(backup);
         backup_bar_draw(&backup->bar, 1, 1, 0);
         backup_abandon(&backup->writer);
@@ -308,21 +292,10 @@ static int run_backup(struct cli *cli)
     return status;
 }
 
-/* ---- what they are ---- */
+/* ---- options and help ---- */
 
-static const char *take_verify(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->verify = true;
-    return NULL;
-}
-
-static const char *take_overwrite(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->overwrite = true;
-    return NULL;
-}
+CLI_TAKE(take_verify, cli->verify = true)
+CLI_TAKE(take_overwrite, cli->overwrite = true)
 
 static const struct cli_row backup_rows[] = {
     {"--verify", NULL, "check an existing backup instead of writing one; no cluster is needed", 0,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * bucket: keys of their own in the same cluster.
+ * bucket: lists, creates, changes and removes buckets.
  */
 #include <stdio.h>
 #include <string.h>
@@ -32,16 +32,23 @@ static const char *take_part(struct cli *cli, const char *value)
     return NULL;
 }
 
+CLI_TAKE_WORD(take_level, wanted.read, cli_level_names)
+CLI_TAKE_WORD(take_eviction, wanted.eviction, bucket_eviction_names)
+CLI_TAKE_WORD(take_hash, wanted.hash, cli_hash_names)
+CLI_TAKE_WORD(take_durability, wanted.durability, bucket_durability_names)
+CLI_TAKE_NUMBER(take_replicas, wanted.replicas, 1, TORC_REPLICAS_MAX)
+CLI_TAKE_NUMBER(take_partitions, wanted.partitions, 1, TORC_PARTITIONS_MAX)
+
 static const char *take_read(struct cli *cli, const char *value)
 {
-    (void)cli;
-    for (int i = 0; i < 3; i++)
-        if (strcmp(value, bucket_level_names[i]) == 0) {
-            wanted.read = (enum torc_read_level)i;
-            given |= TORC_BUCKET_READ;
-            return NULL;
-        }
-    return "must be linearizable, tail or local";
+    given |= TORC_BUCKET_READ;
+    return take_level(cli, value);
+}
+
+static const char *take_evict(struct cli *cli, const char *value)
+{
+    given |= TORC_BUCKET_EVICTION;
+    return take_eviction(cli, value);
 }
 
 static const char *take_ttl(struct cli *cli, const char *value)
@@ -61,25 +68,6 @@ static const char *take_memory(struct cli *cli, const char *value)
     return cli_take_bytes(value, UINT64_C(1) << 60, &wanted.memory);
 }
 
-static const char *take_evict(struct cli *cli, const char *value)
-{
-    (void)cli;
-    given |= TORC_BUCKET_EVICTION;
-    wanted.eviction = strcmp(value, "oldest") == 0 ? TORC_EVICTION_OLDEST : TORC_EVICTION_NONE;
-    return wanted.eviction != TORC_EVICTION_NONE || strcmp(value, "none") == 0
-               ? NULL
-               : "must be oldest or none";
-}
-
-static const char *take_replicas(struct cli *cli, const char *value)
-{
-    uint64_t replicas = 0;
-    (void)cli;
-    const char *fault = cli_take_number(value, 1, TORC_REPLICAS_MAX, &replicas);
-    wanted.replicas = (uint16_t)replicas;
-    return fault;
-}
-
 static const char *take_service(struct cli *cli, const char *value)
 {
     (void)cli;
@@ -87,33 +75,6 @@ static const char *take_service(struct cli *cli, const char *value)
         return "must be the name of a service, with 1 to 31 characters";
     memcpy(wanted.service, value, strlen(value) + 1);
     return NULL;
-}
-
-static const char *take_partitions(struct cli *cli, const char *value)
-{
-    uint64_t partitions = 0;
-    (void)cli;
-    const char *fault = cli_take_number(value, 1, TORC_PARTITIONS_MAX, &partitions);
-    wanted.partitions = (uint32_t)partitions;
-    return fault;
-}
-
-static const char *take_hash(struct cli *cli, const char *value)
-{
-    (void)cli;
-    wanted.hash = strcmp(value, "xxh3") == 0   ? TORC_HASH_XXH3
-                  : strcmp(value, "sha1") == 0 ? TORC_HASH_SHA1
-                                               : 0;
-    return wanted.hash != 0 ? NULL : "must be xxh3 or sha1";
-}
-
-static const char *take_durability(struct cli *cli, const char *value)
-{
-    (void)cli;
-    wanted.durability = strcmp(value, "memory") == 0 ? TORC_DURABILITY_MEMORY
-                        : strcmp(value, "disk") == 0 ? TORC_DURABILITY_DISK
-                                                     : 0;
-    return wanted.durability != 0 ? NULL : "must be memory or disk";
 }
 
 static const struct cli_row rows[] = {
@@ -152,7 +113,7 @@ static const struct cli_row rows[] = {
 
 /* ---- list, show ---- */
 
-/* `name`: NULL: all. */
+/* Prints the bucket `name` with its use of memory, or all buckets if `name` is NULL. */
 static int show(const struct cli *cli, struct torc_client *client, const char *name)
 {
     struct torc_bucket_info bucket, shown = {0};
@@ -171,14 +132,11 @@ static int show(const struct cli *cli, struct torc_client *client, const char *n
             bucket_print_row(&bucket);
     }
     if (name != NULL && found == 1)
-        bucket_print_held(cli, client, &shown, cli->json ? json_array_get(all, 0) : NULL);
+        bucket_print_usage(cli, client, &shown, cli->json ? json_array_get(all, 0) : NULL);
     if (cli->json && name != NULL && found == 1)
         cli_print_json(json_incref(json_array_get(all, 0)));
-    else if (cli->json) {
-        json_t *json = json_object();
-        json_object_set(json, "buckets", all);
-        cli_print_json(json);
-    }
+    else if (cli->json)
+        cli_print_json(json_pack("{s:O}", "buckets", all));
     json_decref(all);
     return CLI_DONE;
 }
@@ -192,9 +150,9 @@ static int change(const struct cli *cli, struct torc_client *client, enum torc_b
         client, verb, &wanted, verb == TORC_BUCKET_CHANGE ? given : 0, cli->timeout_ns, &result);
     if (cli->json && code != -TORC_EINVAL) {
         json_t *json = json_object();
-        json_object_set_new(json, "name", json_string(wanted.name));
-        json_object_set_new(json, "status", json_string(torc_status_name((int)result.status)));
-        json_object_set_new(json, "text", json_string(result.text));
+        cli_set_text(json, "name", wanted.name);
+        cli_set_text(json, "status", torc_status_name((int)result.status));
+        cli_set_text(json, "text", result.text);
         cli_print_json(json);
     }
     if (code == 0) {
@@ -202,16 +160,14 @@ static int change(const struct cli *cli, struct torc_client *client, enum torc_b
             printf("%s\n", result.text);
         return CLI_DONE;
     }
-    if (code == -TORC_ETIMEDOUT) {
-        cli_say(cli, "no leader answered in time; torc bucket list shows whether it took effect, "
-                     "and the command can be repeated safely");
-        return CLI_UNKNOWN;
-    }
-    cli_say(cli, "%s", result.text[0] != 0 ? result.text : torc_strerror(code));
-    return CLI_NO;
+    if (code == -TORC_ETIMEDOUT)
+        return CLI_FAIL(cli, CLI_UNKNOWN,
+            "no leader answered in time; torc bucket list shows whether it took effect, "
+            "and the command can be repeated safely");
+    return CLI_FAIL(cli, CLI_NO, "%s", result.text[0] != 0 ? result.text : torc_strerror(code));
 }
 
-/* What the words ask for; CLI_USAGE after a line on stderr. */
+/* Parses "create NAME", "change NAME" or "remove NAME". CLI_USAGE after a line on stderr. */
 static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
 {
     static const char *const words[] = {[TORC_BUCKET_CREATE] = "create",
@@ -238,9 +194,8 @@ static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
         memcpy(wanted.name, cli->argument[1], strlen(cli->argument[1]));
         return CLI_DONE;
     }
-    cli_say(cli,
+    return CLI_FAIL(cli, CLI_USAGE,
         "%s; usage: torc bucket list | show NAME | create NAME | change NAME | remove NAME", fault);
-    return CLI_USAGE;
 }
 
 static int run_bucket(struct cli *cli)
@@ -251,7 +206,7 @@ static int run_bucket(struct cli *cli)
     enum torc_bucket_verb verb = TORC_BUCKET_CREATE;
     int status = lists || shows ? CLI_DONE : take_words(cli, &verb);
     if (shows)
-        cli->bucket = cli->argument[1]; /* connects only if it is there */
+        cli->bucket = cli->argument[1]; /* cli_connect fails if it does not exist */
     struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
     if (client == NULL)
         return status;

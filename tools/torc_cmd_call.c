@@ -35,7 +35,7 @@ static const char *take_to(struct cli *cli, const char *value)
         {"each", TORC_TO_EACH}};
     uint64_t member;
     (void)cli;
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; i < CLI_COUNT(words); i++)
         if (strcmp(value, words[i].word) == 0) {
             chosen.to = words[i].to;
             return NULL;
@@ -62,46 +62,27 @@ struct calling {
     bool ended;
 };
 
-static const char *outcome_name(enum torc_outcome outcome)
-{
-    return outcome == TORC_DONE ? "done" : outcome == TORC_REFUSED ? "refused" : "unknown";
-}
-
 static void print_json(const struct calling *calling, const struct torc_called *called)
 {
     const struct torc_result *result = &called->result;
-    const bool has_value = result->value != NULL;
     json_t *json = json_object();
     json_object_set_new(json, "key", cli_json_text(calling->call->key, calling->call->key_bytes));
-    json_object_set_new(json, "outcome", json_string(outcome_name(result->outcome)));
-    json_object_set_new(json, "status", json_string(torc_status_name((int)result->status)));
-    json_object_set_new(json, "status_number", cli_json_u64((uint64_t)result->status));
-    json_object_set_new(json, "member", cli_json_u64(called->member));
-    json_object_set_new(json, "version", cli_json_u64(result->version));
+    cli_set_text(json, "outcome", cli_outcome_name(result->outcome));
+    cli_set_text(json, "status", torc_status_name((int)result->status));
+    cli_set_number(json, "status_number", (uint64_t)result->status);
+    cli_set_number(json, "member", called->member);
+    cli_set_number(json, "version", result->version);
     json_object_set_new(
         json, "number", called->has_number ? json_integer(called->number) : json_null());
-    json_object_set_new(json, "retries", cli_json_u64(result->retries));
+    cli_set_number(json, "retries", result->retries);
     json_object_set_new(json, "stale", json_boolean(result->stale));
-    json_object_set_new(
-        json, "value", has_value ? cli_json_text(result->value, result->value_bytes) : json_null());
-    json_object_set_new(json, "value_hex",
-        has_value ? cli_json_hex(result->value, result->value_bytes) : json_null());
+    cli_set_bytes(json, "value", result->value, result->value_bytes);
     cli_print_json_line(json);
-}
-
-static int exit_status(const struct torc_result *result)
-{
-    if (result->outcome == TORC_OUTCOME_UNKNOWN)
-        return CLI_UNKNOWN;
-    if (result->outcome == TORC_REFUSED && result->status == TORC_STATUS_TIMED_OUT)
-        return CLI_UNREACHABLE;
-    return result->outcome == TORC_DONE && result->status == TORC_STATUS_OK ? CLI_DONE : CLI_NO;
 }
 
 static void explain(const struct calling *calling, const struct torc_called *called)
 {
     const struct torc_result *result = &called->result;
-    const char *waited = cli_waited_for(result->status);
     if (result->outcome == TORC_DONE && result->status == TORC_STATUS_OK)
         return;
     if (result->status >= TORC_STATUS_OWN_FIRST)
@@ -111,15 +92,15 @@ static void explain(const struct calling *calling, const struct torc_called *cal
             "node %u has no replica of the key; torc ring KEY names those that do",
             calling->call->member);
     else
-        cli_say(calling->cli, "%s: %s", outcome_name(result->outcome),
-            waited != NULL ? waited : torc_status_text((int)result->status));
+        cli_say(
+            calling->cli, "%s: %s", cli_outcome_name(result->outcome), cli_reason(result->status));
 }
 
 static void called_back(void *context, const struct torc_called *called)
 {
     struct calling *calling = context;
     const struct torc_result *result = &called->result;
-    const int status = exit_status(result);
+    const int status = cli_exit_of(result);
     calling->status = status > calling->status ? status : calling->status;
     calling->ended = called->left == 0;
     if (calling->cli->json) {
@@ -145,11 +126,10 @@ static int run_call(struct cli *cli)
         .timeout_ns = cli->timeout_ns};
     struct calling calling = {.cli = cli, .call = &call};
     uint64_t operation;
-    if (cli_take_number(cli->argument[0], 16, 239, &operation) != NULL) {
-        cli_say(cli, "%s: the operation must be a number: 16 to 127 are writes, 128 to 239 reads",
+    if (cli_take_number(cli->argument[0], 16, 239, &operation) != NULL)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s: the operation must be a number: 16 to 127 are writes, 128 to 239 reads",
             cli->argument[0]);
-        return CLI_USAGE;
-    }
     call.operation = (uint16_t)operation;
     cli->argument++;
     cli->arguments--;
@@ -169,13 +149,11 @@ static int run_call(struct cli *cli)
     while (code == 0 && !calling.ended)
         torc_client_poll(client, UINT64_MAX);
     torc_client_close(client);
-    if (code != 0) {
-        cli_say(cli, "%s",
+    if (code != 0)
+        return CLI_FAIL(cli, CLI_USAGE, "%s",
             code == -TORC_EINVAL ? "the operation does not go with this --to, --level or "
                                    "--argument; see torc call --help"
                                  : torc_strerror(code));
-        return CLI_USAGE;
-    }
     return calling.status;
 }
 

@@ -30,20 +30,19 @@ static void print_json(const struct cli *cli, const struct check *check)
     for (unsigned i = 0; i < check->lines; i++) {
         const struct check_line *line = &check->line[i];
         json_t *one = json_object();
-        json_object_set_new(one, "name", json_string(line->name));
-        json_object_set_new(one, "state", json_string(states[line->state]));
-        json_object_set_new(one, "what", json_string(line->what));
-        json_object_set_new(
-            one, "command", line->command[0] != 0 ? json_string(line->command) : json_null());
+        cli_set_text(one, "name", line->name);
+        cli_set_text(one, "state", states[line->state]);
+        cli_set_text(one, "what", line->what);
+        cli_set_text(one, "command", line->command[0] != 0 ? line->command : NULL);
         json_array_append_new(lines, one);
     }
-    json_object_set_new(json, "config", json_string(cli->config));
-    json_object_set_new(json, "node", cli_json_u64(check->self->id));
-    json_object_set_new(json, "name", json_string(check->self->name));
-    json_object_set_new(json, "driver", json_string(check->config->driver));
-    json_object_set_new(json, "workers", cli_json_u64(check->self->workers));
-    json_object_set_new(json, "missing", cli_json_u64(count(check, CHECK_MISSING)));
-    json_object_set_new(json, "advice", cli_json_u64(count(check, CHECK_ADVICE)));
+    cli_set_text(json, "config", cli->config);
+    cli_set_number(json, "node", check->self->id);
+    cli_set_text(json, "name", check->self->name);
+    cli_set_text(json, "driver", check->config->driver);
+    cli_set_number(json, "workers", check->self->workers);
+    cli_set_number(json, "missing", count(check, CHECK_MISSING));
+    cli_set_number(json, "advice", count(check, CHECK_ADVICE));
     json_object_set_new(json, "checks", lines);
     cli_print_json(json);
 }
@@ -69,10 +68,8 @@ static int run_check(struct cli *cli)
     if (cli->arguments > 0)
         cli->config = cli->argument[0];
     const int code = host_config_load(cli->config, &config, error);
-    if (code != 0) {
-        cli_say(cli, "%s", error);
-        return CLI_USAGE;
-    }
+    if (code != 0)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", error);
     int status = CLI_NO;
     struct check *check = calloc(1, sizeof *check);
     if (check != NULL) {

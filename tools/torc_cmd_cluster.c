@@ -6,13 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/ring/naming.h"
 #include "tools/torc_change.h"
 #include "tools/torc_plan.h"
 
 /* ---- staging ---- */
 
-/* Asks for one change; prints the answer but for what went well. */
+/* Asks for one change, and prints the answer. Returns the exit status. */
 static int stage(const struct cli *cli, struct torc_client *client, const struct torc_change *what)
 {
     struct torc_changed result = {0};
@@ -23,63 +22,38 @@ static int stage(const struct cli *cli, struct torc_client *client, const struct
     return change_exit(cli, code, &result, why);
 }
 
-/* What node `joins` would join with. False after a line on stderr. */
-static bool joiner(const struct cli *cli, uint32_t node, struct torc_change *what)
+/* Stages that node `leaves` is drained or removed, then that node `joins` is added. 0: none. */
+static int stage_all(const struct cli *cli, uint32_t joins, uint32_t leaves, enum torc_verb how)
 {
-    *what = (struct torc_change){.verb = TORC_PLAN_ADD,
-        .node = node,
-        .address = cli->address,
-        .workers = (uint16_t)cli->workers,
-        .rack = (uint16_t)cli->rack,
-        .capacity = (uint32_t)cli->capacity,
-        .name = cli->name};
-    const char *fault =
-        cli->address.port == 0
-            ? NULL
-            : ring_naming_fault(cli->name != NULL ? cli->name : "n", what->address, what->workers);
-    if (fault != NULL)
-        cli_say(cli, "%s %u: %s", cli->argument[0], node, fault);
-    return fault == NULL;
-}
-
-static void print_next(const struct cli *cli, uint32_t joins)
-{
-    if (cli->json)
-        return;
+    struct torc_change join = {0};
+    int exit = CLI_DONE;
+    if (joins != 0 && !change_new_member(cli, TORC_PLAN_ADD, joins, &join))
+        return CLI_USAGE;
+    struct torc_client *client = change_connect(cli, &exit);
+    if (client == NULL)
+        return exit;
+    if (leaves != 0)
+        exit = stage(cli, client, &(struct torc_change){.verb = how, .node = leaves});
+    if (joins != 0 && exit == CLI_DONE) {
+        exit = stage(cli, client, &join);
+        if (leaves != 0 && exit != CLI_DONE)
+            cli_say(cli, "node %u is staged to leave; to keep it: torc cluster join %u", leaves,
+                leaves);
+    }
+    torc_client_close(client);
+    if (exit != CLI_DONE || cli->json)
+        return exit;
     if (joins != 0 && cli->address.port != 0)
         printf("start torcd on node %u now, if it does not run yet, with \"node: %u\" in its "
                "configuration: it gets no data before the commit\n",
             joins, joins);
     puts("staged; torc cluster plan shows what it would do");
-}
-
-/* `joins`, `goes`: nodes, or 0. */
-static int stage_all(const struct cli *cli, uint32_t joins, uint32_t goes, enum torc_verb how)
-{
-    struct torc_change join = {0};
-    int exit = CLI_DONE;
-    if (joins != 0 && !joiner(cli, joins, &join))
-        return CLI_USAGE;
-    struct torc_client *client = change_connect(cli, &exit);
-    if (client == NULL)
-        return exit;
-    if (goes != 0)
-        exit = stage(cli, client, &(struct torc_change){.verb = how, .node = goes});
-    if (joins != 0 && exit == CLI_DONE) {
-        exit = stage(cli, client, &join);
-        if (goes != 0 && exit != CLI_DONE)
-            cli_say(
-                cli, "node %u is staged to leave; to keep it: torc cluster join %u", goes, goes);
-    }
-    torc_client_close(client);
-    if (exit == CLI_DONE)
-        print_next(cli, joins);
     return exit;
 }
 
 /* ---- the plan ---- */
 
-/* Prints the plan that there is now, and returns what to exit with. */
+/* Prints the plan that there is now, and returns the exit status. */
 static int show(const struct cli *cli, struct torc_client *client)
 {
     int exit = CLI_DONE;
@@ -107,50 +81,33 @@ static int run_plan(const struct cli *cli)
     return exit;
 }
 
-static bool plan_number(const struct cli *cli, uint32_t *number)
+/* Commits or clears what is staged. A refused commit shows the present plan. */
+static int conclude(const struct cli *cli, const struct torc_change *what, const char *success)
 {
-    char *end = NULL;
-    const char *text = cli->arguments == 2 ? cli->argument[1] : "";
-    const unsigned long value = strtoul(text, &end, 16);
-    *number = (uint32_t)value;
-    if (strlen(text) == 8 && strspn(text, "0123456789abcdefABCDEF") == 8 && value != 0)
-        return true;
-    cli_say(cli,
-        "commit: expected the number of a plan, such as 1a2b3c4d: torc cluster plan shows the plan "
-        "and its number");
-    return false;
-}
-
-/* If the plan is another one by now, it is shown. */
-static int run_commit(const struct cli *cli)
-{
-    struct torc_change what = {.verb = TORC_PLAN_COMMIT};
     int exit = CLI_DONE;
-    if (!plan_number(cli, &what.first))
-        return CLI_USAGE;
     struct torc_client *client = change_connect(cli, &exit);
     if (client == NULL)
         return exit;
-    exit = stage(cli, client, &what);
+    exit = stage(cli, client, what);
     if (exit == CLI_DONE && !cli->json)
-        puts("committed: to follow the copies until they are done:  torc transfers --watch");
-    else if (exit == CLI_NO && !cli->json)
+        puts(success);
+    else if (exit == CLI_NO && !cli->json && what->verb == TORC_PLAN_COMMIT)
         (void)show(cli, client);
     torc_client_close(client);
     return exit;
 }
 
-static int run_clear(const struct cli *cli)
+static int run_commit(const struct cli *cli)
 {
-    int exit = CLI_DONE;
-    struct torc_client *client = change_connect(cli, &exit);
-    if (client == NULL)
-        return exit;
-    exit = stage(cli, client, &(struct torc_change){.verb = TORC_PLAN_CLEAR});
-    torc_client_close(client);
-    if (exit == CLI_DONE && !cli->json)
-        puts("nothing is staged any more");
-    return exit;
+    const char *text = cli->arguments == 2 ? cli->argument[1] : "";
+    const struct torc_change what = {
+        .verb = TORC_PLAN_COMMIT, .first = (uint32_t)strtoul(text, NULL, 16)};
+    if (strlen(text) != 8 || strspn(text, "0123456789abcdefABCDEF") != 8 || what.first == 0)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "commit: expected the number of a plan, such as 1a2b3c4d: torc cluster plan shows the "
+            "plan and its number");
+    return conclude(
+        cli, &what, "committed: to follow the copies until they are done:  torc transfers --watch");
 }
 
 /* ---- the verb ---- */
@@ -168,19 +125,20 @@ static int run_cluster(struct cli *cli)
     if (strcmp(word, "plan") == 0 && cli->arguments == 1)
         return run_plan(cli);
     if (strcmp(word, "clear") == 0 && cli->arguments == 1)
-        return run_clear(cli);
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        return conclude(
+            cli, &(struct torc_change){.verb = TORC_PLAN_CLEAR}, "nothing is staged any more");
+    for (size_t i = 0; i < CLI_COUNT(words); i++) {
         if (strcmp(word, words[i].name) != 0 || cli->arguments != 1 + words[i].nodes)
             continue;
         for (int j = 0; j < words[i].nodes; j++)
-            if (!change_node(cli, cli->argument[1 + j], &node[j]))
+            if (!cli_node(cli, cli->argument[1 + j], &node[j]))
                 return CLI_USAGE;
         if (i == 0)
             return stage_all(cli, node[0], 0, TORC_PLAN_ADD);
         return stage_all(cli, node[1], node[0], i == 1 ? TORC_PLAN_DRAIN : TORC_PLAN_REMOVE);
     }
-    cli_say(cli, "expected join N, leave N, remove N, replace N M, plan, commit NUMBER or clear");
-    return CLI_USAGE;
+    return CLI_FAIL(cli, CLI_USAGE,
+        "expected join N, leave N, remove N, replace N M, plan, commit NUMBER or clear");
 }
 
 const struct cli_verb cli_verbs_cluster[] = {

@@ -46,7 +46,7 @@ static bool read_range(const char *text, struct torc_change *what)
     return *text == 0 && first <= last;
 }
 
-/* Prints the outcome of the request, which took so long. Returns what to exit with. */
+/* Prints the outcome of the request, which took so long. Returns the exit status. */
 static int report(const struct cli *cli, json_t *status, uint64_t took_ns)
 {
     const long long max_age_s = (long long)(took_ns / 1000000000);
@@ -76,15 +76,6 @@ static int report(const struct cli *cli, json_t *status, uint64_t took_ns)
     return differ > 0 ? CLI_NO : equal < all ? CLI_UNKNOWN : CLI_DONE;
 }
 
-/* Sends the request. CLI_DONE, or what to exit with after a line on stderr. */
-static int ask(const struct cli *cli, struct torc_client *client, const struct torc_change *what)
-{
-    char why[STATUS_TEXT_BYTES];
-    struct torc_changed result = {0};
-    const int code = change_ask(cli, client, what, &result, why);
-    return code == 0 ? CLI_DONE : change_exit(cli, code, &result, why);
-}
-
 /* Follows the leader's status. A new leader knows nothing of the request, and is asked again. */
 static int follow(const struct cli *cli, struct torc_client *client, const struct torc_change *what)
 {
@@ -112,7 +103,10 @@ static int follow(const struct cli *cli, struct torc_client *client, const struc
             cli_sleep_ns(POLL_NS);
         } else {
             term = status.leads ? status_number(status.json, "cluster.term") : 0;
-            exit = ask(cli, client, what);
+            char why[STATUS_TEXT_BYTES];
+            struct torc_changed result = {0};
+            const int code = change_ask(cli, client, what, &result, why);
+            exit = code == 0 ? CLI_DONE : change_exit(cli, code, &result, why);
         }
         status_free(&status);
     }
@@ -124,15 +118,13 @@ static int run_compare(struct cli *cli)
     int exit = CLI_DONE;
     struct torc_change what = {.verb = TORC_PARTITION_COMPARE, .node = (uint32_t)cli->node};
     const char *range = cli->arguments > 0 ? cli->argument[0] : "all";
-    if (!read_range(range, &what)) {
-        cli_say(cli, "%s: expected the index of a partition, a range such as 3-7, or all", range);
-        return CLI_USAGE;
-    }
-    if (cli->node != 0 && cli->arguments == 0) {
-        cli_say(cli, "--trust replaces the other replicas if they differ: name the partitions, or "
-                     "write all");
-        return CLI_USAGE;
-    }
+    if (!read_range(range, &what))
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s: expected the index of a partition, a range such as 3-7, or all", range);
+    if (cli->node != 0 && cli->arguments == 0)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "--trust replaces the other replicas if they differ: name the partitions, or "
+            "write all");
     struct torc_client *client = change_connect(cli, &exit);
     if (client == NULL)
         return exit;
@@ -141,10 +133,7 @@ static int run_compare(struct cli *cli)
     return exit;
 }
 
-static const char *take_trust(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, UINT32_MAX, &cli->node);
-}
+CLI_TAKE_NUMBER(take_trust, cli->node, 1, UINT32_MAX)
 
 static const struct cli_row compare_rows[] = {
     {"--trust", "N", "node N's replicas are right, whatever the majority has", 0, take_trust}, {0}};

@@ -104,33 +104,26 @@ static int make(const struct cli *cli, const char *path)
     struct stat stat;
     const int found = host_keys_read(path, &policy, error);
     const uint32_t number = found == 0 ? policy.secret[0].number + 1 : 1;
-    if (found != 0 && found != -TORC_ENOTFOUND) {
-        cli_say(cli, "%s", error);
-        return CLI_NO;
-    }
-    if (found == 0 && policy.account != 0) {
-        cli_say(cli, "%s: is an account's file; torc account renew gives it a new secret", path);
-        return CLI_NO;
-    }
-    if (found == 0 && (policy.secret[1].number != 0 || number > SEAL_NUMBER_MAX)) {
-        cli_say(cli, "%s: has two keys: remove the line of key %u once all nodes have key %u", path,
+    if (found != 0 && found != -TORC_ENOTFOUND)
+        return CLI_FAIL(cli, CLI_NO, "%s", error);
+    if (found == 0 && policy.account != 0)
+        return CLI_FAIL(cli, CLI_NO,
+            "%s: is an account's file; torc account renew gives it a new secret", path);
+    if (found == 0 && (policy.secret[1].number != 0 || number > SEAL_NUMBER_MAX))
+        return CLI_FAIL(cli, CLI_NO,
+            "%s: has two keys: remove the line of key %u once all nodes have key %u", path,
             policy.secret[0].number, policy.secret[1].number);
-        return CLI_NO;
-    }
-    if (found == 0 && wanted_mode != NULL) {
-        cli_say(cli, "%s: exists, and --protect is for a new file: edit its line protect", path);
-        return CLI_NO;
-    }
+    if (found == 0 && wanted_mode != NULL)
+        return CLI_FAIL(cli, CLI_NO,
+            "%s: exists, and --protect is for a new file: edit its line protect", path);
     if (found != 0)
         snprintf(text, sizeof text, "%sprotect: %s\n", first_lines,
             wanted_mode != NULL ? wanted_mode : "offer");
     const bool done = (found != 0 || read_file(path, text, &stat)) && add_key(number, text) &&
                       cli_write_private(path, text, found == 0 ? &stat : NULL);
     explicit_bzero(text, sizeof text);
-    if (!done) {
-        cli_say(cli, "%s: cannot be written: %s", path, strerror(errno));
-        return CLI_NO;
-    }
+    if (!done)
+        return CLI_FAIL(cli, CLI_NO, "%s: cannot be written: %s", path, strerror(errno));
     if (!cli->json)
         printf(found != 0
                    ? "%s: made, with key %u; copy it to every node, beside torc.yaml\n"
@@ -167,10 +160,8 @@ static int show(const struct cli *cli, const char *path)
 {
     char error[HOST_KEYS_ERROR_BYTES];
     struct seal_policy policy;
-    if (host_keys_read(path, &policy, error) != 0) {
-        cli_say(cli, "%s", error);
-        return CLI_NO;
-    }
+    if (host_keys_read(path, &policy, error) != 0)
+        return CLI_FAIL(cli, CLI_NO, "%s", error);
     print(cli, &policy);
     return CLI_DONE;
 }

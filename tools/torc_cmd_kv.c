@@ -3,124 +3,182 @@
  * put, get, del, cas, add, expire, ttl.
  */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "tools/torc_cli.h"
 
+enum kv_verb { KV_PUT, KV_GET, KV_DEL, KV_CAS, KV_ADD, KV_EXPIRE, KV_TTL };
+
 struct call {
     struct cli *cli;
+    enum kv_verb verb;
     const void *key;
-    size_t key_bytes;
-    const uint8_t *value;
-    size_t value_bytes;
-    uint64_t version;
-    bool is_read;
-    const int64_t *sum; /* of an add; else NULL */
+    size_t key_bytes, value_bytes;
+    int64_t number, sum;   /* add */
+    struct torc_look look; /* ttl */
     struct torc_result result;
 };
 
-/* ---- what is put ---- */
+/* The value that is written or read. Its last byte shows that the input is too long. */
+static uint8_t value_buffer[TORC_VALUE_BYTES_MAX + 1];
 
-static uint8_t value_room[TORC_VALUE_BYTES_MAX + 1]; /* a byte too much is seen */
+/* ---- arguments ---- */
 
-static int read_stdin(struct call *call)
-{
-    size_t used = 0;
-    for (size_t got = 1; got > 0 && used <= TORC_VALUE_BYTES_MAX; used += got)
-        got = fread(value_room + used, 1, TORC_VALUE_BYTES_MAX + 1 - used, stdin);
-    if (ferror(stdin)) {
-        cli_say(call->cli, "the standard input cannot be read");
-        return CLI_USAGE;
-    }
-    call->value_bytes = used;
-    return CLI_DONE;
-}
-
-/* The next argument. */
+/* Copies the next argument, or the standard input for "-", to value_buffer. */
 static int take_value(struct call *call)
 {
     const struct cli *cli = call->cli;
     const char *text = cli->argument[0];
-    int status = CLI_DONE;
-    call->value = value_room;
     if (strcmp(text, "-") == 0 && cli->argument < cli->literal) {
-        status = read_stdin(call);
+        call->value_bytes = fread(value_buffer, 1, sizeof value_buffer, stdin);
+        if (ferror(stdin))
+            return CLI_FAIL(cli, CLI_USAGE, "the standard input cannot be read");
     } else {
-        call->value_bytes = strlen(text);
-        if (call->value_bytes <= TORC_VALUE_BYTES_MAX)
-            memcpy(value_room, text, call->value_bytes);
+        call->value_bytes = strnlen(text, sizeof value_buffer);
+        memcpy(value_buffer, text, call->value_bytes);
     }
-    if (status == CLI_DONE && call->value_bytes > TORC_VALUE_BYTES_MAX) {
-        cli_say(call->cli, "a value has at most %u bytes", TORC_VALUE_BYTES_MAX);
-        status = CLI_USAGE;
-    }
-    return status;
+    if (call->value_bytes > TORC_VALUE_BYTES_MAX)
+        return CLI_FAIL(cli, CLI_USAGE, "a value has at most %u bytes", TORC_VALUE_BYTES_MAX);
+    return CLI_DONE;
 }
 
-/* ---- how it ended ---- */
-
-static const char *outcome_name(enum torc_outcome outcome)
+/* Parses the arguments behind the key. CLI_USAGE after a line on stderr. */
+static int take_arguments(struct call *call)
 {
-    switch (outcome) {
-    case TORC_DONE:
-        return "done";
-    case TORC_REFUSED:
-        return "refused";
-    case TORC_OUTCOME_UNKNOWN:
+    struct cli *cli = call->cli;
+    const char *text = cli->argument[0], *why = NULL;
+    switch (call->verb) {
+    case KV_PUT:
+        return take_value(call);
+    case KV_CAS:
+        errno = 0;
+        if (cli_take_number(text, 0, UINT64_MAX, &cli->version) != NULL || errno != 0) {
+            why = "the version must be a number, as torc get --json shows it; 0 means that the key "
+                  "must not exist";
+            break;
+        }
+        cli->argument++;
+        return take_value(call);
+    case KV_ADD:
+        why = cli_take_signed(text, &call->number);
+        break;
+    case KV_EXPIRE:
+        why = cli_take_expiry(text, &cli->expiry);
+        break;
+    default:
         break;
     }
-    return "unknown";
+    return why == NULL ? CLI_DONE : CLI_FAIL(cli, CLI_USAGE, "%s: %s", text, why);
 }
 
-static void print_json(const struct call *call, bool with_value)
+/* ---- the call ---- */
+
+static int cas_with_expiry(struct torc_client *client, struct call *call)
+{
+    const struct cli *cli = call->cli;
+    struct torc_called called = {0};
+    struct torc_call cas = {.operation = TORC_OPERATION_CAS,
+        .key = call->key,
+        .key_bytes = call->key_bytes,
+        .value = value_buffer,
+        .value_bytes = call->value_bytes,
+        .argument = cli->version,
+        .timeout_ns = cli->timeout_ns,
+        .expiry = cli->expiry};
+    if (cli->bucket != NULL) /* cli_connect has found it */
+        (void)torc_client_bucket(client, cli->bucket, cli->timeout_ns, &cas.bucket);
+    const int code = torc_call(client, &cas, NULL, 0, &called);
+    call->result = called.result;
+    return code;
+}
+
+/* Makes the call, and waits for its result. Returns the code of libtorc. */
+static int send_call(struct torc_client *client, struct call *call)
+{
+    const struct cli *cli = call->cli;
+    const void *key = call->key;
+    const size_t bytes = call->key_bytes;
+    const uint64_t timeout_ns = cli->timeout_ns;
+    struct torc_result *result = &call->result;
+    switch (call->verb) {
+    case KV_PUT:
+        return torc_put_until(
+            client, key, bytes, value_buffer, call->value_bytes, cli->expiry, timeout_ns, result);
+    case KV_GET:
+        if (cli->has_level)
+            return torc_get_at(client, key, bytes, (enum torc_read_level)cli->level, value_buffer,
+                TORC_VALUE_BYTES_MAX, timeout_ns, result);
+        return torc_get(client, key, bytes, value_buffer, TORC_VALUE_BYTES_MAX, timeout_ns, result);
+    case KV_DEL:
+        if (cli->version != 0)
+            return torc_delete_if(client, key, bytes, cli->version, timeout_ns, result);
+        return torc_delete(client, key, bytes, timeout_ns, result);
+    case KV_CAS:
+        if (cli->expiry != 0)
+            return cas_with_expiry(client, call);
+        return torc_cas(
+            client, key, bytes, value_buffer, call->value_bytes, cli->version, timeout_ns, result);
+    case KV_ADD:
+        return torc_add(client, key, bytes, call->number, timeout_ns, &call->sum, result);
+    case KV_EXPIRE:
+        return torc_expire(client, key, bytes, cli->expiry, timeout_ns, result);
+    case KV_TTL:
+        break;
+    }
+    return torc_look(client, key, bytes, timeout_ns, &call->look, result);
+}
+
+/* ---- the result ---- */
+
+static void print_json(const struct call *call)
 {
     const struct torc_result *result = &call->result;
     json_t *json = json_object();
-    json_object_set_new(json, "key", cli_json_text(call->key, call->key_bytes));
-    json_object_set_new(json, "key_hex", cli_json_hex(call->key, call->key_bytes));
-    json_object_set_new(json, "outcome", json_string(outcome_name(result->outcome)));
-    json_object_set_new(json, "status", json_string(torc_status_name((int)result->status)));
-    json_object_set_new(json, "version", cli_json_u64(result->version));
-    json_object_set_new(json, "retries", cli_json_u64(result->retries));
-    if (call->sum != NULL)
+    cli_set_bytes(json, "key", call->key, call->key_bytes);
+    cli_set_text(json, "outcome", cli_outcome_name(result->outcome));
+    cli_set_text(json, "status", torc_status_name((int)result->status));
+    cli_set_number(json, "version", result->version);
+    cli_set_number(json, "retries", result->retries);
+    if (call->verb == KV_ADD)
         json_object_set_new(
-            json, "number", result->outcome == TORC_DONE ? json_integer(*call->sum) : json_null());
-    if (with_value) {
-        const bool found = result->value != NULL;
+            json, "number", result->outcome == TORC_DONE ? json_integer(call->sum) : json_null());
+    if (call->verb == KV_GET) {
         json_object_set_new(json, "stale", json_boolean(result->stale));
-        json_object_set_new(
-            json, "value", found ? cli_json_text(result->value, result->value_bytes) : json_null());
-        json_object_set_new(json, "value_hex",
-            found ? cli_json_hex(result->value, result->value_bytes) : json_null());
-        json_object_set_new(
-            json, "value_bytes", found ? cli_json_u64(result->value_bytes) : json_null());
+        cli_set_bytes(json, "value", result->value, result->value_bytes);
+        json_object_set_new(json, "value_bytes",
+            result->value != NULL ? cli_json_u64(result->value_bytes) : json_null());
     }
     cli_print_json(json);
 }
 
-static int exit_status(const struct call *call)
+/* Prints the time until the key expires, by the clock of this machine. */
+static void print_ttl(const struct call *call)
 {
-    const struct torc_result *result = &call->result;
-    switch (result->outcome) {
-    case TORC_DONE:
-        return result->status == TORC_STATUS_OK ? CLI_DONE : CLI_NO;
-    case TORC_REFUSED:
-        return result->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO;
-    case TORC_OUTCOME_UNKNOWN:
-        break;
+    const uint64_t now_ms = cli_wall_ms(), expiry_ms = call->look.expiry_ms;
+    const uint64_t left_ms = expiry_ms > now_ms ? expiry_ms - now_ms : 0;
+    const bool ends = expiry_ms != 0;
+    if (call->cli->json) {
+        json_t *json = json_object();
+        cli_set_bytes(json, "key", call->key, call->key_bytes);
+        cli_set_number(json, "version", call->result.version);
+        cli_set_number(json, "value_bytes", call->look.value_bytes);
+        json_object_set_new(json, "expiry_ms", ends ? cli_json_u64(expiry_ms) : json_null());
+        json_object_set_new(json, "left_ms", ends ? cli_json_u64(left_ms) : json_null());
+        cli_print_json(json);
+    } else if (ends) {
+        printf("%.3f s\n", (double)left_ms / 1e3);
+    } else {
+        puts("never");
     }
-    return CLI_UNKNOWN;
 }
 
-/* The time of a call was over. */
+/* Explains a call that reached its deadline. */
 static void explain_late(const struct call *call, const char *why)
 {
     const double seconds = (double)call->cli->timeout_ns / 1e9;
-    const enum torc_outcome outcome = call->result.outcome;
-    if (outcome == TORC_OUTCOME_UNKNOWN && !call->is_read)
+    if (call->result.outcome == TORC_OUTCOME_UNKNOWN && call->verb != KV_GET &&
+        call->verb != KV_TTL)
         cli_say(call->cli,
             "the outcome is not known after %g s: %s; the write may have taken effect: torc get "
             "KEY shows it",
@@ -131,14 +189,14 @@ static void explain_late(const struct call *call, const char *why)
                                                : "; torc status shows which nodes are missing");
 }
 
-/* One line for a person where it did not end well. */
+/* Prints one line on stderr, unless the call succeeded. */
 static void explain(const struct call *call)
 {
     const struct torc_result *result = &call->result;
     const char *text = torc_status_text((int)result->status);
     const char *waited = cli_waited_for(result->status);
     if (result->outcome == TORC_OUTCOME_UNKNOWN)
-        explain_late(call, waited != NULL ? waited : text);
+        explain_late(call, cli_reason(result->status));
     else if (result->outcome == TORC_REFUSED && result->status == TORC_STATUS_TIMED_OUT)
         explain_late(
             call, "the node that serves the key does not answer, so nothing was sent to it");
@@ -155,154 +213,42 @@ static void explain(const struct call *call)
         cli_say(call->cli, "%s", text);
 }
 
-static int end(const struct call *call, int code, bool with_value)
-{
-    if (code == -TORC_EINVAL || code == -TORC_EAGAIN) { /* never taken */
-        cli_say(call->cli, "%s", torc_strerror(code));
-        return CLI_NO;
-    }
-    if (call->cli->json)
-        print_json(call, with_value);
-    explain(call);
-    return exit_status(call);
-}
-
-/* ---- the verbs ---- */
-
-static int run_put(struct cli *cli)
-{
-    struct call call = {.cli = cli};
-    call.key = cli_key(cli, &call.key_bytes);
-    int status = call.key == NULL ? CLI_USAGE : take_value(&call);
-    struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
-    if (client != NULL)
-        status = end(&call,
-            torc_put_until(client, call.key, call.key_bytes, call.value, call.value_bytes,
-                cli->expiry, cli->timeout_ns, &call.result),
-            false);
-    torc_client_close(client);
-    return status;
-}
-
-static int run_get(struct cli *cli)
-{
-    struct call call = {.cli = cli, .is_read = true};
-    if (cli->raw && cli->json) {
-        cli_say(cli, "--raw and --json cannot be combined");
-        return CLI_USAGE;
-    }
-    call.key = cli_key(cli, &call.key_bytes);
-    int status = call.key == NULL ? CLI_USAGE : CLI_DONE;
-    struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
-    if (client != NULL) {
-        const int code = !cli->has_level ? torc_get(client, call.key, call.key_bytes, value_room,
-                                               TORC_VALUE_BYTES_MAX, cli->timeout_ns, &call.result)
-                                         : torc_get_at(client, call.key, call.key_bytes,
-                                               (enum torc_read_level)cli->level, value_room,
-                                               TORC_VALUE_BYTES_MAX, cli->timeout_ns, &call.result);
-        status = end(&call, code, true);
-        if (code == 0 && !cli->json) {
-            fwrite(value_room, 1, call.result.value_bytes, stdout);
-            if (!cli->raw)
-                putchar('\n');
-        }
-    }
-    torc_client_close(client);
-    return status;
-}
-
-static int run_del(struct cli *cli)
-{
-    struct call call = {.cli = cli};
-    call.key = cli_key(cli, &call.key_bytes);
-    int status = call.key == NULL ? CLI_USAGE : CLI_DONE;
-    struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
-    if (client != NULL)
-        status = end(&call,
-            cli->version == 0
-                ? torc_delete(client, call.key, call.key_bytes, cli->timeout_ns, &call.result)
-                : torc_delete_if(client, call.key, call.key_bytes, cli->version, cli->timeout_ns,
-                      &call.result),
-            false);
-    torc_client_close(client);
-    return status;
-}
-
-static int run_add(struct cli *cli)
-{
-    struct call call = {.cli = cli};
-    int64_t number, sum = 0;
-    call.key = cli_key(cli, &call.key_bytes);
-    call.sum = &sum;
-    if (call.key == NULL)
-        return CLI_USAGE;
-    const char *why = cli_take_signed(cli->argument[0], &number);
-    if (why != NULL) {
-        cli_say(cli, "%s: %s", cli->argument[0], why);
-        return CLI_USAGE;
-    }
-    int status;
-    struct torc_client *client = cli_connect(cli, &status);
-    if (client != NULL) {
-        const int code =
-            torc_add(client, call.key, call.key_bytes, number, cli->timeout_ns, &sum, &call.result);
-        status = end(&call, code, false);
-        if (code == 0 && !cli->json)
-            printf("%lld\n", (long long)sum);
-    }
-    torc_client_close(client);
-    return status;
-}
-
-static int cas(struct torc_client *client, struct call *call)
+/* Prints the result. `code`: of send_call. Returns the exit status. */
+static int report(const struct call *call, int code)
 {
     const struct cli *cli = call->cli;
-    if (cli->expiry == 0)
-        return torc_cas(client, call->key, call->key_bytes, call->value, call->value_bytes,
-            call->version, cli->timeout_ns, &call->result);
-    struct torc_called called = {0};
-    struct torc_call with_expiry = {.operation = TORC_OPERATION_CAS,
-        .key = call->key,
-        .key_bytes = call->key_bytes,
-        .value = call->value,
-        .value_bytes = call->value_bytes,
-        .argument = call->version,
-        .timeout_ns = cli->timeout_ns,
-        .expiry = cli->expiry};
-    if (cli->bucket != NULL) /* cli_connect has found it */
-        (void)torc_client_bucket(client, cli->bucket, cli->timeout_ns, &with_expiry.bucket);
-    const int code = torc_call(client, &with_expiry, NULL, 0, &called);
-    call->result = called.result;
-    return code;
+    if (code == -TORC_EINVAL || code == -TORC_EAGAIN) /* libtorc did not accept the call */
+        return CLI_FAIL(cli, CLI_NO, "%s", torc_strerror(code));
+    if (code == 0 && call->verb == KV_TTL) {
+        print_ttl(call);
+    } else if (cli->json) {
+        print_json(call);
+    } else if (code == 0 && call->verb == KV_ADD) {
+        printf("%lld\n", (long long)call->sum);
+    } else if (code == 0 && call->verb == KV_GET) {
+        fwrite(value_buffer, 1, call->result.value_bytes, stdout);
+        if (!cli->raw)
+            putchar('\n');
+    }
+    explain(call);
+    return cli_exit_of(&call->result);
 }
 
-static int run_cas(struct cli *cli)
+static int run_kv(struct cli *cli)
 {
-    struct call call = {.cli = cli};
-    char *rest = NULL;
+    struct call call = {.cli = cli, .verb = (enum kv_verb)cli->variant};
+    if (cli->raw && cli->json)
+        return CLI_FAIL(cli, CLI_USAGE, "--raw and --json cannot be combined");
     call.key = cli_key(cli, &call.key_bytes);
-    if (call.key == NULL)
-        return CLI_USAGE;
-    const char *version = cli->argument[0];
-    errno = 0;
-    call.version = strtoull(version, &rest, 10);
-    if (*version < '0' || *version > '9' || *rest != 0 || errno != 0) {
-        cli_say(cli,
-            "%s: the version must be a number, as torc get --json shows it; 0 means that the key "
-            "must not exist",
-            version);
-        return CLI_USAGE;
-    }
-    cli->argument++;
-    int status = take_value(&call);
+    int status = call.key == NULL ? CLI_USAGE : take_arguments(&call);
     struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
     if (client != NULL)
-        status = end(&call, cas(client, &call), false);
+        status = report(&call, send_call(client, &call));
     torc_client_close(client);
     return status;
 }
 
-/* ---- what they are ---- */
+/* ---- options and help ---- */
 
 #define RESULT_FIELDS                                                                              \
     {"key, key_hex", "the key; key is null where it is not UTF-8"},                                \
@@ -317,71 +263,6 @@ static int run_cas(struct cli *cli)
     "VALUE has up to 1 MiB. A single - reads it from the standard input. After --, - is a value "  \
     "like any other, and so is a value that begins with -."
 
-static int run_expire(struct cli *cli)
-{
-    struct call call = {.cli = cli};
-    uint64_t expiry;
-    call.key = cli_key(cli, &call.key_bytes);
-    if (call.key == NULL)
-        return CLI_USAGE;
-    const char *why = cli_take_expiry(cli->argument[0], &expiry);
-    if (why != NULL) {
-        cli_say(cli, "%s: %s", cli->argument[0], why);
-        return CLI_USAGE;
-    }
-    int status;
-    struct torc_client *client = cli_connect(cli, &status);
-    if (client != NULL)
-        status = end(&call,
-            torc_expire(client, call.key, call.key_bytes, expiry, cli->timeout_ns, &call.result),
-            false);
-    torc_client_close(client);
-    return status;
-}
-
-/* What is left, by the clock of this machine. */
-static void print_left(const struct cli *cli, const struct call *call, const struct torc_look *look)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    const uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-    const uint64_t left_ms = look->expiry_ms > now_ms ? look->expiry_ms - now_ms : 0;
-    const bool ends = look->expiry_ms != 0;
-    if (cli->json) {
-        json_t *json = json_object();
-        json_object_set_new(json, "key", cli_json_text(call->key, call->key_bytes));
-        json_object_set_new(json, "key_hex", cli_json_hex(call->key, call->key_bytes));
-        json_object_set_new(json, "version", cli_json_u64(call->result.version));
-        json_object_set_new(json, "value_bytes", cli_json_u64(look->value_bytes));
-        json_object_set_new(json, "expiry_ms", ends ? cli_json_u64(look->expiry_ms) : json_null());
-        json_object_set_new(json, "left_ms", ends ? cli_json_u64(left_ms) : json_null());
-        cli_print_json(json);
-    } else if (ends) {
-        printf("%.3f s\n", (double)left_ms / 1e3);
-    } else {
-        puts("never");
-    }
-}
-
-static int run_ttl(struct cli *cli)
-{
-    struct call call = {.cli = cli, .is_read = true};
-    struct torc_look look;
-    call.key = cli_key(cli, &call.key_bytes);
-    int status = call.key == NULL ? CLI_USAGE : CLI_DONE;
-    struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
-    if (client != NULL) {
-        const int code =
-            torc_look(client, call.key, call.key_bytes, cli->timeout_ns, &look, &call.result);
-        if (code == 0)
-            print_left(cli, &call, &look);
-        else
-            status = end(&call, code, false);
-    }
-    torc_client_close(client);
-    return status;
-}
-
 static const char *take_ttl(struct cli *cli, const char *value)
 {
     return cli_take_expiry(value, &cli->expiry);
@@ -392,10 +273,7 @@ static const struct cli_row put_rows[] = {
         take_ttl},
     {0}};
 
-static const char *take_version(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, UINT64_MAX, &cli->version);
-}
+CLI_TAKE_NUMBER(take_version, cli->version, 1, UINT64_MAX)
 
 static const struct cli_row del_rows[] = {
     {"--version", "VERSION", "delete the key only if it still has this version", 0, take_version},
@@ -417,7 +295,8 @@ const struct cli_verb cli_verbs_kv[] = {
         .own = put_rows,
         .arguments_min = 2,
         .arguments_max = 2,
-        .run = run_put},
+        .run = run_kv,
+        .variant = KV_PUT},
     {.name = "get",
         .usage = "KEY\n--hex DIGITS",
         .what = "print the value of a key, and a newline",
@@ -434,7 +313,8 @@ const struct cli_verb cli_verbs_kv[] = {
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET | CLI_LEVEL | CLI_RAW,
         .arguments_min = 1,
         .arguments_max = 1,
-        .run = run_get},
+        .run = run_kv,
+        .variant = KV_GET},
     {.name = "del",
         .usage = "KEY\n--hex DIGITS",
         .what = "delete a key",
@@ -447,7 +327,8 @@ const struct cli_verb cli_verbs_kv[] = {
         .own = del_rows,
         .arguments_min = 1,
         .arguments_max = 1,
-        .run = run_del},
+        .run = run_kv,
+        .variant = KV_DEL},
     {.name = "cas",
         .usage = "KEY VERSION VALUE\n--hex DIGITS VERSION VALUE",
         .what = "store a value only if the key still has VERSION (compare-and-set)",
@@ -462,7 +343,8 @@ const struct cli_verb cli_verbs_kv[] = {
         .own = put_rows,
         .arguments_min = 3,
         .arguments_max = 3,
-        .run = run_cas},
+        .run = run_kv,
+        .variant = KV_CAS},
     {.name = "add",
         .usage = "KEY NUMBER\n--hex DIGITS NUMBER",
         .what = "add NUMBER to the number in a key's value, and print the sum",
@@ -476,7 +358,8 @@ const struct cli_verb cli_verbs_kv[] = {
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
         .arguments_min = 2,
         .arguments_max = 2,
-        .run = run_add},
+        .run = run_kv,
+        .variant = KV_ADD},
     {.name = "expire",
         .usage = "KEY TIME\n--hex DIGITS TIME",
         .what = "make a key expire after TIME, or never",
@@ -489,7 +372,8 @@ const struct cli_verb cli_verbs_kv[] = {
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
         .arguments_min = 2,
         .arguments_max = 2,
-        .run = run_expire},
+        .run = run_kv,
+        .variant = KV_EXPIRE},
     {.name = "ttl",
         .usage = "KEY\n--hex DIGITS",
         .what = "print the time until a key expires",
@@ -504,5 +388,6 @@ const struct cli_verb cli_verbs_kv[] = {
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
         .arguments_min = 1,
         .arguments_max = 1,
-        .run = run_ttl},
+        .run = run_kv,
+        .variant = KV_TTL},
     {0}};

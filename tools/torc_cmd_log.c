@@ -7,20 +7,21 @@
 #include <string.h>
 
 #include "tools/torc_log.h"
+#include "tools/torc_status.h"
 
 /* ---- verify ---- */
 
 struct verify {
     const struct cli *cli;
     json_t *list;
-    uint32_t stream; /* whose segments were printed last */
-    uint64_t segments, batches, records, damaged, torn;
+    uint64_t segments, batches, records, damaged;
 };
 
-/* Is it the head that is wrong? An absent one of a last segment is what a crash leaves. */
-static bool head_wrong(const struct log_segment *segment)
+/* An absent head is no damage: a crash leaves the last segment without one. */
+static bool is_damaged(const struct log_segment *segment)
 {
-    return segment->head != DISK_HEAD_FINE && segment->head != DISK_HEAD_ABSENT;
+    return segment->unreadable || segment->damaged > 0 ||
+           (segment->head != DISK_HEAD_FINE && segment->head != DISK_HEAD_ABSENT);
 }
 
 static void verdict(const struct log_segment *segment, char *text, size_t bytes)
@@ -46,14 +47,13 @@ static void verify_segment(void *context, const struct log_segment *segment)
 {
     struct verify *verify = context;
     char stream[32], text[160];
-    const bool wrong = segment->unreadable || head_wrong(segment) || segment->damaged > 0;
+    const bool wrong = is_damaged(segment);
     log_stream_name(segment->stream, stream, sizeof stream);
     verdict(segment, text, sizeof text);
     verify->segments++;
     verify->batches += segment->batches;
     verify->records += segment->records;
     verify->damaged += wrong ? 1 : 0;
-    verify->torn += segment->torn_batch > 0 ? 1 : 0;
     if (!verify->cli->json) {
         printf("%-9s segment %-6" PRIu64 " %8" PRIu64 " batches %10" PRIu64 " records %12" PRIu64
                " bytes  %s\n",
@@ -62,21 +62,21 @@ static void verify_segment(void *context, const struct log_segment *segment)
         return;
     }
     json_t *one = json_object();
-    json_object_set_new(one, "stream", json_string(stream));
-    json_object_set_new(one, "segment", cli_json_u64(segment->listed.segment));
-    json_object_set_new(one, "first_batch", cli_json_u64(segment->listed.first_batch));
-    json_object_set_new(one, "batches", cli_json_u64(segment->batches));
-    json_object_set_new(one, "records", cli_json_u64(segment->records));
-    json_object_set_new(one, "used_bytes", cli_json_u64(segment->used_bytes));
-    json_object_set_new(one, "file_bytes", cli_json_u64(segment->listed.bytes));
-    json_object_set_new(one, "lost_batches", cli_json_u64(segment->damaged));
+    cli_set_text(one, "stream", stream);
+    cli_set_number(one, "segment", segment->listed.segment);
+    cli_set_number(one, "first_batch", segment->listed.first_batch);
+    cli_set_number(one, "batches", segment->batches);
+    cli_set_number(one, "records", segment->records);
+    cli_set_number(one, "used_bytes", segment->used_bytes);
+    cli_set_number(one, "file_bytes", segment->listed.bytes);
+    cli_set_number(one, "lost_batches", segment->damaged);
     json_object_set_new(one, "torn", json_boolean(segment->torn_batch > 0));
     json_object_set_new(one, "fine", json_boolean(!wrong));
-    json_object_set_new(one, "text", json_string(text));
+    cli_set_text(one, "text", text);
     json_array_append_new(verify->list, one);
 }
 
-/* The last line: is all well, or what is not, and what comes of it? */
+/* Prints the totals, and whether anything is damaged or missing. */
 static void print_verdict(const struct verify *verify, const struct log_reader *reader)
 {
     printf("node %" PRIu32 ": %" PRIu64 " segments, %" PRIu64 " batches, %" PRIu64 " records: ",
@@ -102,10 +102,10 @@ static int log_verify(const struct cli *cli, const char *path)
     const bool fine = verify.damaged == 0 && reader.raft_whole;
     if (cli->json) {
         json_t *json = json_object();
-        json_object_set_new(json, "cluster", cli_json_u64(reader.identity.cluster));
-        json_object_set_new(json, "node", cli_json_u64(reader.identity.node));
+        cli_set_number(json, "cluster", reader.identity.cluster);
+        cli_set_number(json, "node", reader.identity.node);
         json_object_set_new(json, "fine", json_boolean(fine));
-        json_object_set_new(json, "raft", json_string(reader.raft_why));
+        cli_set_text(json, "raft", reader.raft_why);
         json_object_set_new(json, "segments", verify.list);
         cli_print_json(json);
     } else {
@@ -127,20 +127,17 @@ static void print_record(const json_t *json)
 {
     const char *name;
     json_t *value;
-    printf("%s segment %lld batch %lld at %lld: %s",
-        json_string_value(json_object_get(json, "stream")),
-        (long long)json_integer_value(json_object_get(json, "segment")),
-        (long long)json_integer_value(json_object_get(json, "batch")),
-        (long long)json_integer_value(json_object_get(json, "at")),
-        json_string_value(json_object_get(json, "kind")));
-    bool said = false; /* past "kind" come the fields that are its own */
+    printf("%s segment %lld batch %lld at %lld: %s", status_text(json, "stream"),
+        status_number(json, "segment"), status_number(json, "batch"), status_number(json, "at"),
+        status_text(json, "kind"));
+    bool is_own = false; /* the fields after "kind" depend on the kind */
     json_object_foreach((json_t *)json, name, value)
     {
-        if (said && json_is_string(value))
+        if (is_own && json_is_string(value))
             printf(" %s %s", name, json_string_value(value));
-        else if (said)
+        else if (is_own)
             printf(" %s %lld", name, (long long)json_integer_value(value));
-        said = said || strcmp(name, "kind") == 0;
+        is_own = is_own || strcmp(name, "kind") == 0;
     }
     putchar('\n');
 }
@@ -166,7 +163,7 @@ static void show_segment(void *context, const struct log_segment *segment)
 {
     const struct show *show = context;
     char stream[32], text[160];
-    if (segment->unreadable || head_wrong(segment) || segment->damaged > 0) {
+    if (is_damaged(segment)) {
         log_stream_name(segment->stream, stream, sizeof stream);
         verdict(segment, text, sizeof text);
         cli_say(show->cli, "%s segment %" PRIu64 " %s", stream, segment->listed.segment, text);
@@ -175,17 +172,11 @@ static void show_segment(void *context, const struct log_segment *segment)
 
 static int log_show(const struct cli *cli, const char *path, const char *partition)
 {
-    struct show show = {.cli = cli, .partition = -1};
-    if (partition != NULL) {
-        char *end;
-        show.partition = (int64_t)strtoul(partition, &end, 10);
-        if (*partition < '0' || *partition > '9' || *end != 0 ||
-            show.partition >= TORC_PARTITIONS_MAX) {
-            cli_say(cli, "%s: expected the index of a partition, from 0 to %u", partition,
-                TORC_PARTITIONS_MAX - 1);
-            return CLI_USAGE;
-        }
-    }
+    uint64_t index = 0;
+    if (partition != NULL && cli_take_number(partition, 0, TORC_PARTITIONS_MAX - 1, &index) != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s: expected the index of a partition, from 0 to %u",
+            partition, TORC_PARTITIONS_MAX - 1);
+    struct show show = {.cli = cli, .partition = partition != NULL ? (int64_t)index : -1};
     struct log_reader reader = {.context = &show, .record = show_record, .segment = show_segment};
     return log_read(cli, path, &reader);
 }
@@ -197,8 +188,7 @@ static int run_log(struct cli *cli)
         return log_verify(cli, cli->argument[1]);
     if (strcmp(verb, "show") == 0 && cli->arguments >= 2)
         return log_show(cli, cli->argument[1], cli->arguments == 3 ? cli->argument[2] : NULL);
-    cli_say(cli, "usage: torc log verify DIR | show DIR [PARTITION]");
-    return CLI_USAGE;
+    return CLI_FAIL(cli, CLI_USAGE, "usage: torc log verify DIR | show DIR [PARTITION]");
 }
 
 const struct cli_verb cli_verbs_log[] = {

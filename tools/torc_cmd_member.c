@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * member, partition: how the cluster is to change.
+ * member, partition: changes of one member, and resets of lost partitions.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/ring/naming.h"
 #include "tools/torc_change.h"
 
-#define LOOK_NS 200000000u  /* between two looks at a member that is being emptied */
-#define TELL_NS 1000000000u /* between two lines on how far that is */
+#define POLL_NS     200000000u  /* between two checks of a member that drains */
+#define PROGRESS_NS 1000000000u /* between two lines of progress */
 
 /* ---- changes ---- */
 
-/* The answer counts them, and says nothing more. */
+/* The answer has only the number of partitions that were reset. */
 static void print_given_up(
     const struct cli *cli, const struct torc_change *what, const struct torc_changed *result)
 {
@@ -25,7 +24,7 @@ static void print_given_up(
     puts(": data that no running node has is lost");
 }
 
-/* What goes on, or is left to do, once a change of members was accepted. */
+/* Prints what happens next, or what the operator must do, after an accepted change. */
 static void print_next(const struct torc_change *what, const struct torc_changed *result)
 {
     if (what->verb == TORC_MEMBER_ADD && *result->text == 0)
@@ -59,35 +58,9 @@ static int connect_and_change(const struct cli *cli, const struct torc_change *w
     return ends;
 }
 
-/* ---- member ---- */
-
-static int member_add(const struct cli *cli, uint32_t node)
-{
-    if (cli->address.port == 0) {
-        cli_say(cli,
-            "add %u: the address is missing: --address ADDRESS:PORT says where its worker 0 will "
-            "listen",
-            node);
-        return CLI_USAGE;
-    }
-    const struct torc_change what = {.verb = TORC_MEMBER_ADD,
-        .node = node,
-        .address = cli->address,
-        .workers = (uint16_t)cli->workers,
-        .rack = (uint16_t)cli->rack,
-        .capacity = (uint32_t)cli->capacity,
-        .name = cli->name}; /* NULL: the leader knows which name it has, or had */
-    const char *fault =
-        ring_naming_fault(cli->name != NULL ? cli->name : "n", what.address, what.workers);
-    if (fault == NULL)
-        return connect_and_change(cli, &what);
-    cli_say(cli, "add %u: %s", node, fault);
-    return CLI_USAGE;
-}
-
 /* ---- drain ---- */
 
-/* What became of a member that is to be emptied. */
+/* The progress of a drain. */
 struct drain {
     struct torc_change what;
     struct torc_changed result;
@@ -98,7 +71,7 @@ struct drain {
 };
 
 /* Members that may take replicas. */
-static long long members_free(const struct status *status)
+static long long members_up(const struct status *status)
 {
     size_t i;
     json_t *member;
@@ -125,15 +98,15 @@ static long long drained_too(const struct status *status, uint32_t node)
     return 0;
 }
 
-/* Why it still holds something, as far as the status can tell. */
+/* Writes to drain->why the reason that the member is not yet safe to stop. */
 static void say_why(struct drain *drain, const struct status *status, const json_t *member)
 {
-    const long long free = members_free(status);
-    const long long least = status_number(status->json, "cluster.min_members");
+    const long long up = members_up(status);
+    const long long min_members = status_number(status->json, "cluster.min_members");
     const size_t used = (size_t)snprintf(
         drain->why, sizeof drain->why, "it still holds %lld replicas, ", drain->left);
     char *rest = drain->why + used;
-    const size_t room = sizeof drain->why - used;
+    const size_t rest_bytes = sizeof drain->why - used;
     const long long other = drained_too(status, drain->what.node);
     if (json_is_true(json_object_get(member, "vote_needed")) && other != 0)
         snprintf(drain->why, sizeof drain->why,
@@ -146,32 +119,32 @@ static void say_why(struct drain *drain, const struct status *status, const json
             "it holds no data, but too few could vote without it: start the voters that are down "
             "(torc status shows them)");
     else if (strcmp(status_text(member, "state"), "down") == 0)
-        snprintf(rest, room, "of which no other node has a copy, and it is down: start it");
+        snprintf(rest, rest_bytes, "of which no other node has a copy, and it is down: start it");
     else if (json_object_get(status->json, "cluster.transfers") != NULL)
-        snprintf(rest, room, "and transfers are paused: torc transfers resume");
-    else if (free == 0)
-        snprintf(rest, room,
+        snprintf(rest, rest_bytes, "and transfers are paused: torc transfers resume");
+    else if (up == 0)
+        snprintf(rest, rest_bytes,
             "and no other member is up that may take them: start or add one, or end the drain of "
             "another node (torc member drain N --off)");
-    else if (free < least)
-        snprintf(rest, room,
+    else if (up < min_members)
+        snprintf(rest, rest_bytes,
             "and only %lld other nodes are up that may take them, fewer than min_members (%lld): "
             "start or add nodes, or end the drain of another one (torc member drain N --off)",
-            free, least);
+            up, min_members);
     else
-        snprintf(rest, room,
+        snprintf(rest, rest_bytes,
             "which are moving to other nodes: repeat the command to wait longer; if the number "
             "does not fall, the other nodes have no capacity left: add a node");
 }
 
-/* Takes the leader's word alone: what else answers may know nothing, or what was so once. */
+/* Updates the drain from a status. Only the leader's counts: another may be empty or old. */
 static void look_at_drained(struct drain *drain, const struct status *status)
 {
     const json_t *member = status->leads ? status_member(status, drain->what.node) : NULL;
     drain->left = -1;
     if (member != NULL) {
         drain->of = status_number(status->json, "cluster.replicas");
-        drain->copies = members_free(status);
+        drain->copies = members_up(status);
         drain->safe = json_is_true(json_object_get(member, "safe_to_stop"));
         drain->left = status_number(member, "replicas") + status_number(member, "joining");
         say_why(drain, status, member);
@@ -183,25 +156,25 @@ static void look_at_drained(struct drain *drain, const struct status *status)
     }
 }
 
-/* Looks until it is safe to stop, or the time is over. */
+/* Polls the status until the member is safe to stop, or the time is over. */
 static void wait_until_empty(const struct cli *cli, struct torc_client *client, struct drain *drain)
 {
     const uint64_t until = cli_now_ns() + cli->timeout_ns;
-    uint64_t tell_ns = 0;
-    long long told = -1;
+    uint64_t print_ns = 0;
+    long long printed = -1;
     for (;;) {
         struct status status = status_ask(client, cli->timeout_ns);
         look_at_drained(drain, &status);
         status_free(&status);
         if (drain->safe || cli_now_ns() >= until)
             return;
-        const uint64_t quiet_ns = drain->left != told ? 0 : 9 * TELL_NS;
-        if (!cli->json && drain->left > 0 && cli_now_ns() >= tell_ns + quiet_ns) {
+        const uint64_t quiet_ns = drain->left != printed ? 0 : 9 * PROGRESS_NS;
+        if (!cli->json && drain->left > 0 && cli_now_ns() >= print_ns + quiet_ns) {
             fprintf(stderr, "node %u still holds %lld replicas\n", drain->what.node, drain->left);
-            told = drain->left;
-            tell_ns = cli_now_ns() + TELL_NS;
+            printed = drain->left;
+            print_ns = cli_now_ns() + PROGRESS_NS;
         }
-        cli_sleep_ns(LOOK_NS);
+        cli_sleep_ns(POLL_NS);
     }
 }
 
@@ -260,20 +233,23 @@ static int run_member(struct cli *cli)
         return status_show(cli, status_print_members);
     const bool known =
         strcmp(verb, "add") == 0 || strcmp(verb, "remove") == 0 || strcmp(verb, "drain") == 0;
-    if (!known || cli->arguments != 2) {
-        cli_say(cli, "%s; usage: torc member list | add N | remove N | drain N",
+    if (!known || cli->arguments != 2)
+        return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc member list | add N | remove N | drain N",
             known ? "the number of the node is missing" : "expected list, add, remove or drain");
+    if (!cli_node(cli, cli->argument[1], &node))
         return CLI_USAGE;
-    }
-    if (!change_node(cli, cli->argument[1], &node))
-        return CLI_USAGE;
-    if (*verb == 'a')
-        return member_add(cli, node);
     if (*verb == 'd' && !cli->off)
         return member_drain(cli, node);
-    const struct torc_change what = {.verb = *verb == 'd' ? TORC_MEMBER_DRAIN : TORC_MEMBER_REMOVE,
+    struct torc_change what = {.verb = *verb == 'd' ? TORC_MEMBER_DRAIN : TORC_MEMBER_REMOVE,
         .node = node,
         .off = cli->off};
+    if (*verb == 'a' && cli->address.port == 0)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "add %u: the address is missing: --address ADDRESS:PORT says where its worker 0 will "
+            "listen",
+            node);
+    if (*verb == 'a' && !change_new_member(cli, TORC_MEMBER_ADD, node, &what))
+        return CLI_USAGE;
     return connect_and_change(cli, &what);
 }
 
@@ -300,23 +276,20 @@ static bool range(const struct cli *cli, const char *text, struct torc_change *w
 static int run_partition(struct cli *cli)
 {
     struct torc_change what = {.verb = TORC_PARTITION_RESET};
-    if (strcmp(cli->argument[0], "reset") != 0) {
-        cli_say(cli, "%s: unknown command; the only one is reset", cli->argument[0]);
-        return CLI_USAGE;
-    }
+    if (strcmp(cli->argument[0], "reset") != 0)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "%s: unknown command; the only one is reset", cli->argument[0]);
     if (!range(cli, cli->argument[1], &what))
         return CLI_USAGE;
-    if (!cli->accept_loss) {
-        cli_say(cli,
+    if (!cli->accept_loss)
+        return CLI_FAIL(cli, CLI_USAGE,
             "this gives up all data of partition %s that no running node has; to confirm, add "
             "--accept-loss",
             cli->argument[1]);
-        return CLI_USAGE;
-    }
     return connect_and_change(cli, &what);
 }
 
-/* ---- what they are ---- */
+/* ---- options and help ---- */
 
 #define CHANGE_FIELDS                                                                              \
     {"node, status", "the node, and OK or the reason of the refusal"}, {"text", "an explanation"}, \

@@ -26,7 +26,7 @@ static const char *claim_name(unsigned claim)
 static const char *state_name(const struct ring_member *member)
 {
     static const char *const names[] = {"ok", "unknown", "down", "draining", "unused"};
-    if (member->state != RING_MEMBER_OK && member->state < sizeof names / sizeof names[0])
+    if (member->state != RING_MEMBER_OK && member->state < CLI_COUNT(names))
         return names[member->state];
     return member->incarnation != 0 ? "ok" : "unheard";
 }
@@ -76,7 +76,7 @@ static json_t *json_joiner(const struct ring *ring, uint32_t partition)
     return cli_json_u64(ring->member[joiner->member].id);
 }
 
-/* Who the claim gave a partition to; 0: a member that is none any more. */
+/* Returns the node that the claim gave the partition to; 0 if it is no longer a member. */
 static uint32_t owner_id(const struct ring *ring, uint32_t partition)
 {
     const uint16_t owner = ring->owner[partition];
@@ -91,13 +91,13 @@ static const char *point_text(const struct ring *ring, uint32_t place)
     return ring_point_decimal(ring->class[name.class].partitions, name.partition + 1u, point);
 }
 
-/* Its number; and its class, if that is not the first. */
+/* Sets the partition's index, and its class unless that is 0. */
 static void json_name(json_t *json, const struct ring *ring, uint32_t place)
 {
     const struct ring_name name = ring_name_of(ring, place);
-    json_object_set_new(json, "index", cli_json_u64(name.partition));
+    cli_set_number(json, "index", name.partition);
     if (name.class != 0)
-        json_object_set_new(json, "class", cli_json_u64(name.class));
+        cli_set_number(json, "class", name.class);
 }
 
 static json_t *json_member(const struct ring_member *member)
@@ -105,12 +105,12 @@ static json_t *json_member(const struct ring_member *member)
     char incarnation[24];
     snprintf(incarnation, sizeof incarnation, "%016llx", (unsigned long long)member->incarnation);
     json_t *json = json_object();
-    json_object_set_new(json, "node", cli_json_u64(member->id));
-    json_object_set_new(json, "name", json_string(member->name));
-    json_object_set_new(json, "address", json_string(address_text(member)));
-    json_object_set_new(json, "workers", cli_json_u64(member->workers));
-    json_object_set_new(json, "state", json_string(state_name(member)));
-    json_object_set_new(json, "incarnation", json_string(incarnation));
+    cli_set_number(json, "node", member->id);
+    cli_set_text(json, "name", member->name);
+    cli_set_text(json, "address", address_text(member));
+    cli_set_number(json, "workers", member->workers);
+    cli_set_text(json, "state", state_name(member));
+    cli_set_text(json, "incarnation", incarnation);
     return json;
 }
 
@@ -120,8 +120,8 @@ static json_t *ring_json(const struct ring *ring)
     for (uint32_t i = 0; i < ring->partitions; i++) {
         json_t *one = json_object();
         json_name(one, ring, i);
-        json_object_set_new(one, "point", json_string(point_text(ring, i)));
-        json_object_set_new(one, "owner", cli_json_u64(owner_id(ring, i)));
+        cli_set_text(one, "point", point_text(ring, i));
+        cli_set_number(one, "owner", owner_id(ring, i));
         json_object_set_new(one, "chain", json_chain(ring, i));
         json_object_set_new(one, "joiner", json_joiner(ring, i));
         json_array_append_new(partitions, one);
@@ -129,10 +129,10 @@ static json_t *ring_json(const struct ring *ring)
     for (uint32_t i = 0; i < ring->members; i++)
         if (ring->member[i].id != 0)
             json_array_append_new(nodes, json_member(&ring->member[i]));
-    json_object_set_new(json, "epoch", cli_json_u64(ring->epoch));
-    json_object_set_new(json, "hash", json_string(hash_name(ring->class[0].hash)));
-    json_object_set_new(json, "claim", json_string(claim_name(ring->claim)));
-    json_object_set_new(json, "replicas", cli_json_u64(ring->class[0].replicas));
+    cli_set_number(json, "epoch", ring->epoch);
+    cli_set_text(json, "hash", hash_name(ring->class[0].hash));
+    cli_set_text(json, "claim", claim_name(ring->claim));
+    cli_set_number(json, "replicas", ring->class[0].replicas);
     json_object_set_new(json, "nodes", nodes);
     json_object_set_new(json, "partitions", partitions);
     return json;
@@ -150,10 +150,10 @@ static json_t *ring_json(const struct ring *ring)
 static void print_row(const struct ring *ring, uint32_t partition, int width)
 {
     char chain[128];
-    char place[PICTURE_NODES];
+    char role[PICTURE_NODES];
     int used = 0;
     const uint32_t length = ring->chain_length[partition];
-    memset(place, '.', sizeof place);
+    memset(role, '.', sizeof role);
     chain[0] = 0;
     for (uint32_t i = 0; i < ring_chain_places(ring, partition); i++) {
         const uint16_t member = ring_chain(ring, partition)[i].member;
@@ -163,7 +163,7 @@ static void print_row(const struct ring *ring, uint32_t partition, int width)
                         : " > ",
             ring->member[member].id);
         if (member < PICTURE_NODES)
-            place[member] = role_letter(i, length);
+            role[member] = role_letter(i, length);
     }
     if (length == 0)
         snprintf(chain, sizeof chain, "waits");
@@ -171,7 +171,7 @@ static void print_row(const struct ring *ring, uint32_t partition, int width)
         point_text(ring, partition), owner_id(ring, partition), width, chain);
     for (uint32_t i = 0; ring->members <= PICTURE_NODES && i < ring->members; i++)
         if (ring->member[i].id != 0)
-            printf(" %3c", place[i]);
+            printf(" %3c", role[i]);
     putchar('\n');
 }
 
@@ -202,30 +202,30 @@ static void print_picture(const struct ring *ring)
 
 /* ---- watching ---- */
 
-static json_t *json_change(const struct ring *ring, uint32_t partition)
-{
-    json_t *json = json_object();
-    json_name(json, ring, partition);
-    json_object_set_new(json, "chain", json_chain(ring, partition));
-    json_object_set_new(json, "joiner", json_joiner(ring, partition));
-    return json;
-}
-
-/* A line: the epoch, and the chains that are not what they were at epoch `before`. */
-static void print_change(const struct ring *ring, uint64_t before, bool json)
+static void print_change_json(const struct ring *ring, uint64_t before)
 {
     json_t *all = json_object(), *changed = json_array();
-    for (uint32_t i = 0; i < ring->partitions; i++)
-        if (ring->chain_epoch[i] > before)
-            json_array_append_new(changed, json_change(ring, i));
-    json_object_set_new(all, "epoch", cli_json_u64(ring->epoch));
-    json_object_set_new(all, "changed", changed);
-    if (json) {
-        cli_print_json_line(all);
-        return;
+    for (uint32_t i = 0; i < ring->partitions; i++) {
+        if (ring->chain_epoch[i] <= before)
+            continue;
+        json_t *one = json_object();
+        json_name(one, ring, i);
+        json_object_set_new(one, "chain", json_chain(ring, i));
+        json_object_set_new(one, "joiner", json_joiner(ring, i));
+        json_array_append_new(changed, one);
     }
-    printf("epoch %llu: %zu chains changed\n", (unsigned long long)ring->epoch,
-        json_array_size(changed));
+    cli_set_number(all, "epoch", ring->epoch);
+    json_object_set_new(all, "changed", changed);
+    cli_print_json_line(all);
+}
+
+/* Prints the ring's epoch, and the chains that changed after epoch `before`. */
+static void print_change(const struct ring *ring, uint64_t before)
+{
+    unsigned changed = 0;
+    for (uint32_t i = 0; i < ring->partitions; i++)
+        changed += ring->chain_epoch[i] > before;
+    printf("epoch %llu: %u chains changed\n", (unsigned long long)ring->epoch, changed);
     for (uint32_t i = 0; i < ring->partitions; i++) {
         if (ring->chain_epoch[i] <= before)
             continue;
@@ -242,7 +242,6 @@ static void print_change(const struct ring *ring, uint64_t before, bool json)
                 ring->member[ring_chain(ring, i)[j].member].id);
         putchar('\n');
     }
-    json_decref(all);
     fflush(stdout);
 }
 
@@ -252,7 +251,7 @@ static int watch(const struct cli *cli, struct cli_ring *view)
     load_catch_signals();
     while (!load_interrupted())
         if (client_ring_look(view->client, cli_now_ns() + WATCH_NS)) {
-            print_change(client_ring_table(view->client), epoch, cli->json);
+            (cli->json ? print_change_json : print_change)(client_ring_table(view->client), epoch);
             epoch = client_ring_table(view->client)->epoch;
         }
     return CLI_DONE;
@@ -261,10 +260,9 @@ static int watch(const struct cli *cli, struct cli_ring *view)
 static int run_ring(struct cli *cli)
 {
     struct cli_ring view;
-    if (cli->watch && cli->nodes != 0) {
-        cli_say(cli, "--watch: a computed ring does not change; leave out --nodes");
-        return CLI_USAGE;
-    }
+    if (cli->watch && cli->nodes != 0)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "--watch: a computed ring does not change; leave out --nodes");
     int status = cli_ring_open(cli, &view);
     if (status == CLI_DONE && cli->json && cli->watch)
         cli_print_json_line(ring_json(view.ring));
@@ -323,11 +321,11 @@ static void locate(struct located *at, const struct ring *ring, const struct rin
 static json_t *located_json(const struct located *at)
 {
     json_t *json = json_object();
-    json_object_set_new(json, "hash", json_string(at->hash_hex));
-    json_object_set_new(json, "hash_decimal", json_string(at->hash_decimal));
-    json_object_set_new(json, "partition", cli_json_u64(at->partition));
-    json_object_set_new(json, "point", json_string(at->point));
-    json_object_set_new(json, "owner", cli_json_u64(at->owner));
+    cli_set_text(json, "hash", at->hash_hex);
+    cli_set_text(json, "hash_decimal", at->hash_decimal);
+    cli_set_number(json, "partition", at->partition);
+    cli_set_text(json, "point", at->point);
+    cli_set_number(json, "owner", at->owner);
     json_object_set_new(json, "replicas", json_chain(at->ring, at->place));
     return json;
 }
@@ -353,8 +351,8 @@ static void print_replicas(const struct located *at, bool json)
         const struct ring_replica *replica = &ring_chain(ring, at->place)[i];
         const struct ring_member *member = &ring->member[replica->member];
         json_t *one = json_member(member);
-        json_object_set_new(one, "role", json_string(role_name(i, length)));
-        json_object_set_new(one, "worker", cli_json_u64(replica->worker));
+        cli_set_text(one, "role", role_name(i, length));
+        cli_set_number(one, "worker", replica->worker);
         json_array_append_new(chain, one);
         if (!json)
             printf("%-7s node %u  %s  %s  worker %u\n", role_name(i, length), member->id,
@@ -367,7 +365,9 @@ static void print_replicas(const struct located *at, bool json)
         json_decref(all);
 }
 
-static int run_located(struct cli *cli, bool replicas)
+enum locate_verb { LOCATE_HASH, LOCATE_REPLICAS };
+
+static int run_located(struct cli *cli)
 {
     struct cli_ring view = {0};
     struct located at;
@@ -379,7 +379,7 @@ static int run_located(struct cli *cli, bool replicas)
         status = CLI_NO;
     if (status == CLI_DONE) {
         locate(&at, view.ring, bucket, key, key_bytes);
-        if (replicas)
+        if (cli->variant == LOCATE_REPLICAS)
             print_replicas(&at, cli->json);
         else if (cli->json)
             cli_print_json(located_json(&at));
@@ -388,16 +388,6 @@ static int run_located(struct cli *cli, bool replicas)
     }
     cli_ring_close(&view);
     return status;
-}
-
-static int run_hash(struct cli *cli)
-{
-    return run_located(cli, false);
-}
-
-static int run_replicas(struct cli *cli)
-{
-    return run_located(cli, true);
 }
 
 /* ---- peer ---- */
@@ -416,11 +406,11 @@ static json_t *peer_json(const struct ring *ring, uint16_t index)
             replicas += chain[j].member == index;
     }
     json_t *json = json_member(&ring->member[index]);
-    json_object_set_new(json, "owned", cli_json_u64(owned));
-    json_object_set_new(json, "replicas", cli_json_u64(replicas));
-    json_object_set_new(json, "heads", cli_json_u64(heads));
-    json_object_set_new(json, "tails", cli_json_u64(tails));
-    json_object_set_new(json, "joining", cli_json_u64(joining));
+    cli_set_number(json, "owned", owned);
+    cli_set_number(json, "replicas", replicas);
+    cli_set_number(json, "heads", heads);
+    cli_set_number(json, "tails", tails);
+    cli_set_number(json, "joining", joining);
     return json;
 }
 
@@ -430,7 +420,7 @@ static void print_peer(json_t *json)
     const char *name;
     json_t *value;
     if (strcmp(json_string_value(json_object_get(json, "state")), "ok") == 0)
-        json_object_set_new(json, "state", json_string("up"));
+        cli_set_text(json, "state", "up");
     json_object_foreach(json, name, value)
     {
         if (json_is_string(value))
@@ -444,18 +434,14 @@ static void print_peer(json_t *json)
 static int run_peer(struct cli *cli)
 {
     struct cli_ring view;
-    char *end = NULL;
-    const char *text = cli->argument[0];
-    const unsigned long id = strtoul(text, &end, 10);
-    if (*text < '0' || *text > '9' || *end != 0 || id == 0 || id > UINT32_MAX) {
-        cli_say(cli, "%s: expected the number of a node, from 1", text);
+    uint32_t id;
+    if (!cli_node(cli, cli->argument[0], &id))
         return CLI_USAGE;
-    }
     int status = cli_ring_open(cli, &view);
     if (status == CLI_DONE) {
-        const uint16_t member = ring_member_by_id(view.ring, (uint32_t)id);
+        const uint16_t member = ring_member_by_id(view.ring, id);
         if (member == RING_NO_MEMBER) {
-            cli_say(cli, "there is no node %lu in the ring", id);
+            cli_say(cli, "there is no node %u in the ring", id);
             status = CLI_NO;
         } else if (cli->json) {
             cli_print_json(peer_json(view.ring, member));
@@ -467,7 +453,7 @@ static int run_peer(struct cli *cli)
     return status;
 }
 
-/* ---- what they are ---- */
+/* ---- options and help ---- */
 
 #define COMPUTED                                                                                   \
     "The ring is the table that maps partitions to nodes. With --nodes it is computed, without a " \
@@ -517,7 +503,8 @@ const struct cli_verb cli_verbs_ring[] = {
         .options = CLI_CLUSTER | CLI_NODES | CLI_HEX | CLI_BUCKET,
         .arguments_min = 1,
         .arguments_max = 1,
-        .run = run_hash},
+        .run = run_located,
+        .variant = LOCATE_HASH},
     {.name = "replicas",
         .usage = "KEY [--nodes N ...]\n--hex DIGITS [--nodes N ...]",
         .what = "show the nodes that hold a key",
@@ -529,7 +516,8 @@ const struct cli_verb cli_verbs_ring[] = {
         .options = CLI_CLUSTER | CLI_NODES | CLI_HEX | CLI_BUCKET,
         .arguments_min = 1,
         .arguments_max = 1,
-        .run = run_replicas},
+        .run = run_located,
+        .variant = LOCATE_REPLICAS},
     {.name = "peer",
         .usage = "N",
         .what = "show the address of a node and how many partitions it holds",

@@ -43,84 +43,63 @@ static void take_piece(void *context, const struct torc_scanned *piece)
 
 /* ---- what is done with a key ---- */
 
-static json_t *key_json(const struct torc_scanned_key *key)
-{
-    json_t *json = json_object();
-    json_object_set_new(json, "key", cli_json_text(key->key, key->key_bytes));
-    json_object_set_new(json, "key_hex", cli_json_hex(key->key, key->key_bytes));
-    return json;
-}
-
 void scan_print_key(const struct cli *cli, const struct torc_scanned_key *key)
 {
     if (cli->json) {
-        cli_print_json_line(key_json(key));
+        json_t *json = json_object();
+        cli_set_bytes(json, "key", key->key, key->key_bytes);
+        cli_print_json_line(json);
         return;
     }
     fwrite(key->key, 1, key->key_bytes, stdout);
     putchar('\n');
 }
 
-void scan_print_item_json(
-    const struct torc_scanned_key *key, uint64_t version, const void *value, size_t value_bytes)
+void scan_print_item(const struct cli *cli, const struct torc_scanned_key *key, uint64_t version,
+    const void *value, size_t value_bytes)
 {
-    json_t *json = key_json(key);
-    json_object_set_new(json, "version", cli_json_u64(version));
-    json_object_set_new(json, "value", cli_json_text(value, value_bytes));
-    json_object_set_new(json, "value_hex", cli_json_hex(value, value_bytes));
-    cli_print_json_line(json);
-}
-
-static bool succeeded(struct key_call *call, const struct torc_result *result)
-{
-    struct walk *walk = call->walk;
-    if (result->outcome == TORC_DONE)
-        return result->status == TORC_STATUS_OK; /* else it went in the meantime */
-    walk->failed++;
-    walk->failure = *result;
-    return false;
-}
-
-static void print_item(void *context, const struct torc_result *result)
-{
-    struct key_call *call = context;
-    if (!succeeded(call, result))
-        return;
-    call->walk->done++;
-    if (call->walk->cli->json) {
-        scan_print_item_json(&call->key, result->version, result->value, result->value_bytes);
+    if (cli->json) {
+        json_t *json = json_object();
+        cli_set_bytes(json, "key", key->key, key->key_bytes);
+        cli_set_number(json, "version", version);
+        cli_set_bytes(json, "value", value, value_bytes);
+        cli_print_json_line(json);
         return;
     }
-    fwrite(call->key.key, 1, call->key.key_bytes, stdout);
+    fwrite(key->key, 1, key->key_bytes, stdout);
     putchar('\t');
-    fwrite(result->value, 1, result->value_bytes, stdout);
+    fwrite(value, 1, value_bytes, stdout);
     putchar('\n');
 }
 
-static void count_deleted(void *context, const struct torc_result *result)
+/* Takes the result of a get or delete. A key that was deleted since the scan is skipped. */
+static void take_result(void *context, const struct torc_result *result)
 {
-    struct key_call *call = context;
-    call->walk->done += succeeded(call, result);
+    const struct key_call *call = context;
+    struct walk *walk = call->walk;
+    if (result->outcome != TORC_DONE) {
+        walk->failed++;
+        walk->failure = *result;
+    } else if (result->status == TORC_STATUS_OK) {
+        walk->done++;
+        if (walk->cli->variant == SCAN_VALUES)
+            scan_print_item(
+                walk->cli, &call->key, result->version, result->value, result->value_bytes);
+    }
 }
 
-typedef int (*key_submit)(struct key_call *call);
-
-static int submit_get(struct key_call *call)
+static int submit(struct key_call *call)
 {
     const struct walk *walk = call->walk;
+    if (walk->cli->variant == SCAN_DELETE)
+        return torc_client_delete(walk->client, call->key.key, call->key.key_bytes,
+            walk->cli->timeout_ns, take_result, call);
     return torc_client_get_at(walk->client, call->key.key, call->key.key_bytes, walk->scan.level,
-        walk->cli->timeout_ns, print_item, call);
-}
-
-static int submit_delete(struct key_call *call)
-{
-    const struct walk *walk = call->walk;
-    return torc_client_delete(walk->client, call->key.key, call->key.key_bytes,
-        walk->cli->timeout_ns, count_deleted, call);
+        walk->cli->timeout_ns, take_result, call);
 }
 
 /* One call for each key of the piece, many at a time. */
-static void call_each(struct walk *walk, key_submit submit)
+static void call_each(struct walk *walk)
 {
     struct key_call *calls = calloc(walk->piece.keys + 1, sizeof *calls);
     struct torc_scanned_key key = {0};
@@ -141,34 +120,31 @@ static void call_each(struct walk *walk, key_submit submit)
 
 static int say_failure(const struct walk *walk, const struct torc_result *result)
 {
-    const char *waited = cli_waited_for(result->status);
     cli_say(walk->cli, "stopped after %" PRIu64 " keys: %s; to continue, add --from %" PRIu64,
-        walk->done, waited != NULL ? waited : torc_status_text((int)result->status),
-        walk->scan.cursor);
+        walk->done, cli_reason(result->status), walk->scan.cursor);
     if (result->status == TORC_STATUS_TIMED_OUT)
         return CLI_UNREACHABLE;
     return result->outcome == TORC_REFUSED ? CLI_NO : CLI_UNKNOWN;
 }
 
-/* The next piece, and what is to be done with its keys; `submit` NULL: they are printed. */
-static int walk_on(struct walk *walk, key_submit submit)
+/* Fetches the next piece, and counts, prints or deletes its keys. */
+static int walk_on(struct walk *walk)
 {
     struct torc_scanned_key key = {0};
     walk->came = false;
     const int code = torc_client_scan(walk->client, &walk->scan, take_piece, walk);
-    if (code == -TORC_EINVAL) {
-        cli_say(walk->cli, "--from %" PRIu64 ": this bucket has no such cursor; begin without it",
+    if (code == -TORC_EINVAL)
+        return CLI_FAIL(walk->cli, CLI_USAGE,
+            "--from %" PRIu64 ": this bucket has no such cursor; begin without it",
             walk->scan.cursor);
-        return CLI_USAGE;
-    }
     while (code == 0 && !walk->came)
         torc_client_poll(walk->client, walk->cli->timeout_ns);
     if (code != 0 || walk->piece.result.outcome != TORC_DONE)
         return say_failure(walk, &walk->piece.result);
     if (walk->scan.count)
         walk->done += walk->piece.keys;
-    else if (submit != NULL)
-        call_each(walk, submit);
+    else if (walk->cli->variant != SCAN_KEYS)
+        call_each(walk);
     else
         for (; torc_scanned_next(&walk->piece, &key); walk->done++)
             scan_print_key(walk->cli, &key);
@@ -178,14 +154,14 @@ static int walk_on(struct walk *walk, key_submit submit)
     return CLI_DONE;
 }
 
-void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor, bool total)
+void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor)
 {
     if (cli->json) {
         json_t *json = json_object();
-        json_object_set_new(json, "keys", cli_json_u64(keys));
-        json_object_set_new(json, "cursor", cli_json_u64(cursor));
+        cli_set_number(json, "keys", keys);
+        cli_set_number(json, "cursor", cursor);
         cli_print_json_line(json);
-    } else if (total) {
+    } else if (cli->variant == SCAN_COUNT || cli->variant == SCAN_DELETE) {
         printf("%" PRIu64 "\n", keys);
     }
     if (keys == 0 && cursor == 0 && cli->prefix != NULL && strchr(cli->prefix, '*') != NULL)
@@ -195,14 +171,15 @@ void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor, bool 
         cli_say(cli, "there are more keys; to continue, add --from %" PRIu64, cursor);
 }
 
-static int run(struct cli *cli, bool count, key_submit submit)
+static int run_scan(struct cli *cli)
 {
     const char *prefix = cli->prefix != NULL ? cli->prefix : "";
     int status = CLI_USAGE;
-    if (strlen(prefix) > TORC_SCAN_PREFIX_BYTES_MAX) {
-        cli_say(cli, "a prefix has at most %u bytes", TORC_SCAN_PREFIX_BYTES_MAX);
-        return status;
-    }
+    if (cli->frozen)
+        return scan_frozen(cli);
+    if (strlen(prefix) > TORC_SCAN_PREFIX_BYTES_MAX)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_PREFIX_BYTES_MAX);
     struct walk *walk = calloc(1, sizeof *walk);
     struct torc_client *client = walk != NULL ? cli_connect(cli, &status) : NULL;
     if (client != NULL) {
@@ -212,69 +189,35 @@ static int run(struct cli *cli, bool count, key_submit submit)
             .prefix = prefix,
             .prefix_bytes = strlen(prefix),
             .level = (enum torc_read_level)cli->level,
-            .count = count,
+            .count = cli->variant == SCAN_COUNT,
             .timeout_ns = cli->timeout_ns};
         do
-            status = walk_on(walk, submit);
+            status = walk_on(walk);
         while (status == CLI_DONE && walk->scan.cursor != 0 &&
                (cli->keys_max == 0 || walk->done < cli->keys_max));
         if (status == CLI_DONE)
-            scan_print_end(cli, walk->done, walk->scan.cursor, count || submit == submit_delete);
+            scan_print_end(cli, walk->done, walk->scan.cursor);
     }
     torc_client_close(client);
     free(walk);
     return status;
 }
 
-static int run_keys(struct cli *cli)
-{
-    return cli->frozen ? scan_frozen(cli, false, false) : run(cli, false, NULL);
-}
-
-static int run_scan(struct cli *cli)
-{
-    return cli->frozen ? scan_frozen(cli, false, true) : run(cli, false, submit_get);
-}
-
-static int run_count(struct cli *cli)
-{
-    return cli->frozen ? scan_frozen(cli, true, false) : run(cli, true, NULL);
-}
-
 static int run_delete(struct cli *cli)
 {
     if (cli->prefix != NULL && cli->arguments == 0)
-        return run(cli, false, submit_delete);
-    cli_say(cli, "%s; torc del KEY deletes one key",
+        return run_scan(cli);
+    return CLI_FAIL(cli, CLI_USAGE, "%s; torc del KEY deletes one key",
         cli->arguments != 0 ? "too many arguments: this deletes all keys with a --prefix"
                             : "--prefix is missing: it says which keys to delete");
-    return CLI_USAGE;
 }
 
-/* ---- what they are ---- */
+/* ---- options and help ---- */
 
-static const char *take_prefix(struct cli *cli, const char *value)
-{
-    cli->prefix = value;
-    return NULL;
-}
-
-static const char *take_cursor(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 0, (UINT64_C(1) << 53) - 1, &cli->cursor);
-}
-
-static const char *take_max(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, UINT64_MAX, &cli->keys_max);
-}
-
-static const char *take_frozen(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->frozen = true;
-    return NULL;
-}
+CLI_TAKE(take_prefix, cli->prefix = value)
+CLI_TAKE(take_frozen, cli->frozen = true)
+CLI_TAKE_NUMBER(take_cursor, cli->cursor, 0, (UINT64_C(1) << 53) - 1)
+CLI_TAKE_NUMBER(take_max, cli->keys_max, 1, UINT64_MAX)
 
 #define FROZEN_ROW                                                                                 \
     {                                                                                              \
@@ -317,7 +260,8 @@ const struct cli_verb cli_verbs_scan[] = {
         .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
         .own = keys_rows,
         .arguments_max = 0,
-        .run = run_keys},
+        .run = run_scan,
+        .variant = SCAN_KEYS},
     {.name = "scan",
         .usage = "",
         .what = "print the keys of a bucket with their values",
@@ -330,7 +274,8 @@ const struct cli_verb cli_verbs_scan[] = {
         .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
         .own = keys_rows,
         .arguments_max = 0,
-        .run = run_scan},
+        .run = run_scan,
+        .variant = SCAN_VALUES},
     {.name = "count",
         .usage = "",
         .what = "print how many keys a bucket has",
@@ -340,7 +285,8 @@ const struct cli_verb cli_verbs_scan[] = {
         .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
         .own = count_rows,
         .arguments_max = 0,
-        .run = run_count},
+        .run = run_scan,
+        .variant = SCAN_COUNT},
     {.name = "delete",
         .usage = "--prefix TEXT",
         .what = "delete all keys that begin with TEXT, and print how many",
@@ -352,5 +298,6 @@ const struct cli_verb cli_verbs_scan[] = {
         .options = CLI_CLUSTER | CLI_BUCKET,
         .own = walk_rows,
         .arguments_max = 1, /* run_delete refuses it, and names torc del */
-        .run = run_delete},
+        .run = run_delete,
+        .variant = SCAN_DELETE},
     {0}};

@@ -1,61 +1,50 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * snapshot: nodes write anew what they keep on disk, so that old segments of their logs go.
+ * snapshot: makes nodes write snapshots, so that they can remove old segments of their logs.
  */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include <torc/error.h>
 
-#include "tools/torc_cli.h"
+#include "tools/torc_stats_view.h"
+#include "tools/torc_status.h"
 
-#define STATS_BYTES (1u << 20)
-#define LOOK_NS     100000000u /* between two looks whether it is done */
+#define POLL_NS 100000000u
 
 struct snapshot {
     struct torc_member_info member;
-    const char *what; /* the matter with it; NULL: none */
-    uint64_t number;  /* of the request */
+    const char *failure; /* why it failed; NULL: it did not */
+    uint64_t number;     /* of the request */
     bool asked, done;
 };
 
-static uint64_t stats_number(const char *text, const char *name)
+/* Asks the node for its progress. True if the snapshot is done or has failed. */
+static bool has_ended(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
 {
-    const char *line = strstr(text, name);
-    return line != NULL ? strtoull(line + strlen(name), NULL, 10) : 0;
-}
-
-/* Is it known by now what became of it? */
-static bool look(struct torc_client *client, struct snapshot *one, char *text, uint64_t timeout_ns)
-{
-    if (!one->asked || one->done || one->what != NULL)
+    int code;
+    if (one->done || one->failure != NULL)
         return true;
-    if (torc_client_stats(client, one->member.id, timeout_ns, text, STATS_BYTES) < 0)
-        return false;
-    one->done = stats_number(text, "\nnode.snapshots_done ") >= one->number;
-    if (stats_number(text, "\nnode.snapshots_asked ") < one->number)
-        one->what = "it restarted meanwhile: repeat the command";
-    return one->done || one->what != NULL;
+    json_t *stats = stats_ask(client, one->member.id, timeout_ns, &code);
+    one->done = code >= 0 && (uint64_t)status_number(stats, "node.snapshots_done") >= one->number;
+    if (code >= 0 && (uint64_t)status_number(stats, "node.snapshots_asked") < one->number)
+        one->failure = "it restarted meanwhile: repeat the command";
+    json_decref(stats);
+    return one->done || one->failure != NULL;
 }
 
 static void await(
     struct torc_client *client, struct snapshot *list, uint32_t count, uint64_t until_ns)
 {
-    char *text = malloc(STATS_BYTES);
-    bool all = text == NULL;
-    while (!all) {
-        all = true;
+    for (;; cli_sleep_ns(POLL_NS)) {
+        bool all = true;
         for (uint32_t i = 0; i < count; i++) {
             const uint64_t now_ns = cli_now_ns();
-            all &= now_ns < until_ns && look(client, &list[i], text, until_ns - now_ns);
+            all &= now_ns < until_ns && has_ended(client, &list[i], until_ns - now_ns);
         }
-        if (cli_now_ns() >= until_ns)
-            break;
-        if (!all)
-            cli_sleep_ns(LOOK_NS);
+        if (all || cli_now_ns() >= until_ns)
+            return;
     }
-    free(text);
 }
 
 static void ask(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
@@ -63,9 +52,9 @@ static void ask(struct torc_client *client, struct snapshot *one, uint64_t timeo
     const int status = torc_client_snapshot(client, one->member.id, timeout_ns, &one->number);
     one->asked = status == 0;
     if (status == -TORC_EREFUSED)
-        one->what = "it keeps nothing on disk (durability: memory)";
+        one->failure = "it keeps nothing on disk (durability: memory)";
     else if (status != 0)
-        one->what = torc_strerror(status);
+        one->failure = torc_strerror(status);
 }
 
 static void print_json(const struct snapshot *list, uint32_t count)
@@ -73,12 +62,11 @@ static void print_json(const struct snapshot *list, uint32_t count)
     json_t *json = json_object(), *nodes = json_array();
     for (uint32_t i = 0; i < count; i++) {
         json_t *one = json_object();
-        json_object_set_new(one, "node", cli_json_u64(list[i].member.id));
-        json_object_set_new(one, "name", json_string(list[i].member.name));
+        cli_set_number(one, "node", list[i].member.id);
+        cli_set_text(one, "name", list[i].member.name);
         json_object_set_new(one, "asked", json_boolean(list[i].asked));
         json_object_set_new(one, "done", json_boolean(list[i].done));
-        json_object_set_new(
-            one, "trouble", list[i].what != NULL ? json_string(list[i].what) : json_null());
+        cli_set_text(one, "trouble", list[i].failure);
         json_array_append_new(nodes, one);
     }
     json_object_set_new(json, "nodes", nodes);
@@ -90,8 +78,8 @@ static int report(const struct cli *cli, const struct snapshot *list, uint32_t c
     int status = CLI_DONE;
     for (uint32_t i = 0; i < count; i++) {
         const struct snapshot *one = &list[i];
-        if (one->what != NULL) {
-            cli_say(cli, "node %u (%s): %s", one->member.id, one->member.name, one->what);
+        if (one->failure != NULL) {
+            cli_say(cli, "node %u (%s): %s", one->member.id, one->member.name, one->failure);
             status = CLI_NO;
         } else if (!one->done) {
             cli_say(cli, "node %u (%s) has not finished yet; it continues in the background",

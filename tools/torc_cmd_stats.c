@@ -9,26 +9,14 @@
 #include "tools/torc_load.h"
 #include "tools/torc_stats_view.h"
 
-#define WATCH_NS 1000000000u
-
-#define STATS_BYTES (1u << 20)
-#define TROUBLE     "node.trouble"
+#define WATCH_NS   1000000000u
+#define HEALTH_ROW "node.trouble"
 
 struct node_stats {
     struct torc_member_info member;
     int status;   /* of torc_client_stats */
-    json_t *json; /* as stats_parse makes it */
+    json_t *json; /* as stats_ask returns it */
 };
-
-static void ask(struct torc_client *client, struct node_stats *node, uint64_t timeout_ns)
-{
-    char *text = malloc(STATS_BYTES);
-    node->status = -TORC_ENOMEM;
-    if (text != NULL)
-        node->status = torc_client_stats(client, node->member.id, timeout_ns, text, STATS_BYTES);
-    node->json = node->status >= 0 ? stats_parse(text) : json_object();
-    free(text);
-}
 
 /* ---- printing ---- */
 
@@ -50,10 +38,8 @@ static bool all_zero(json_t *const *rows, uint32_t count, const char *name)
     return true;
 }
 
-/*
- * A row a name, a column a node, and what it counts; rows of zeros are left out. What stands in the
- * way is too long for a column.
- */
+/* Prints a row for each counter that is not 0 everywhere, with a column for each node. The health
+ * of a node is too long for a column, and follows the table. */
 static void print_table(const struct node_stats *nodes, uint32_t count)
 {
     json_t *names = json_object(), **rows = calloc(count, sizeof(json_t *));
@@ -68,7 +54,7 @@ static void print_table(const struct node_stats *nodes, uint32_t count)
     putchar('\n');
     json_object_foreach(names, name, value)
     {
-        if (all_zero(rows, count, name) || strcmp(name, TROUBLE) == 0)
+        if (all_zero(rows, count, name) || strcmp(name, HEALTH_ROW) == 0)
             continue;
         printf("%-27s", name);
         for (uint32_t i = 0; rows != NULL && i < count; i++)
@@ -77,9 +63,9 @@ static void print_table(const struct node_stats *nodes, uint32_t count)
         printf("%s%s\n", *meaning != 0 ? "  " : "", meaning);
     }
     for (uint32_t i = 0; rows != NULL && i < count; i++) {
-        const char *trouble = json_string_value(json_object_get(rows[i], TROUBLE));
-        if (trouble != NULL)
-            printf("node %u: %s\n", nodes[i].member.id, trouble);
+        const char *problem = json_string_value(json_object_get(rows[i], HEALTH_ROW));
+        if (problem != NULL)
+            printf("node %u: %s\n", nodes[i].member.id, problem);
         json_decref(rows[i]);
     }
     free(rows);
@@ -91,8 +77,8 @@ static void print_json(const struct node_stats *nodes, uint32_t count)
     json_t *json = json_object(), *list = json_array();
     for (uint32_t i = 0; i < count; i++) {
         json_t *one = json_object();
-        json_object_set_new(one, "node", cli_json_u64(nodes[i].member.id));
-        json_object_set_new(one, "name", json_string(nodes[i].member.name));
+        cli_set_number(one, "node", nodes[i].member.id);
+        cli_set_text(one, "name", nodes[i].member.name);
         json_object_set_new(one, "reachable", json_boolean(nodes[i].status >= 0));
         json_object_set_new(one, "durations", stats_durations(nodes[i].json));
         json_object_set_new(one, "dirty_reads_percent", stats_dirty_percent(nodes[i].json));
@@ -150,7 +136,7 @@ static int watch(
         struct node_stats *seen = calloc(count, sizeof *seen);
         for (uint32_t i = 0; seen != NULL && i < count; i++) {
             struct node_stats now = {.member = nodes[i].member};
-            ask(client, &now, cli->timeout_ns);
+            now.json = stats_ask(client, now.member.id, cli->timeout_ns, &now.status);
             seen[i] = (struct node_stats){.member = now.member,
                 .status = now.status,
                 .json = stats_added(now.json, nodes[i].json)};
@@ -180,7 +166,7 @@ static int run_stats(struct cli *cli)
     struct node_stats *nodes = calloc(TORC_NODES_MAX, sizeof *nodes);
     const uint32_t count = nodes == NULL ? 0 : choose(cli, client, nodes);
     for (uint32_t i = 0; i < count; i++)
-        ask(client, &nodes[i], cli->timeout_ns);
+        nodes[i].json = stats_ask(client, nodes[i].member.id, cli->timeout_ns, &nodes[i].status);
     if (count != 0 && cli->watch)
         status = watch(cli, client, nodes, count);
     else

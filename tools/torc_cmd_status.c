@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * status: what the cluster is like, for people, for programs and for monitoring.
+ * status: the state of the cluster, for people, for programs and for monitoring.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "tools/torc_status.h"
 
-#define LEADER_PAUSE_NS 50000000u /* before whoever leads is looked for again */
+#define LEADER_PAUSE_NS 50000000u /* between two searches for the leader */
 
 json_t *status_ask_leader(const struct cli *cli, struct torc_client *client,
-    json_t *(*ask)(void *context, uint32_t leader, uint64_t timeout_ns), void *context, int *exit)
+    json_t *(*ask)(struct torc_client *client, uint32_t leader, uint64_t timeout_ns), int *exit)
 {
     const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
     for (;;) {
         struct status status = status_ask(client, cli->timeout_ns);
         const uint32_t leader = (uint32_t)status_number(status.json, "cluster.leader");
         json_t *answer =
-            status.leads ? ask(context, leader, cli->timeout_ns / 2 + LEADER_PAUSE_NS) : NULL;
+            status.leads ? ask(client, leader, cli->timeout_ns / 2 + LEADER_PAUSE_NS) : NULL;
         const bool ends = answer == NULL && cli_now_ns() >= until_ns;
         if (ends && status_check(cli, &status, exit)) {
             char why[STATUS_TEXT_BYTES];
@@ -43,26 +43,21 @@ static const char *const words[] = {
     [NOT_SERVING] = "CRITICAL",
 };
 
-struct members {
-    long long up, all;
-};
-
-static struct members count_members(const struct status *status)
+static long long members_up(const struct status *status)
 {
     size_t i;
     json_t *member;
-    struct members members = {0};
+    long long up = 0;
     json_array_foreach(json_object_get(status->json, "members"), i, member)
     {
         const char *state = status_text(member, "state");
         const bool silent = status_lists(status->silent, status_number(member, "node"));
-        members.up += !silent && strcmp(state, "down") != 0 && strcmp(state, "severed") != 0;
-        members.all++;
+        up += !silent && strcmp(state, "down") != 0 && strcmp(state, "severed") != 0;
     }
-    return members;
+    return up;
 }
 
-/* Does a chain refuse writes, as it has fewer members than min_members? */
+/* True if a chain refuses writes because it has fewer members than min_members. */
 static bool refuses_writes(const json_t *status)
 {
     size_t i;
@@ -75,17 +70,18 @@ static bool refuses_writes(const json_t *status)
     return false;
 }
 
-/* One line; what to exit with. */
+/* Prints the line for monitoring systems, and returns its exit status. */
 static enum health check(const struct status *status)
 {
     const json_t *json = status->json;
-    const struct members members = count_members(status);
+    const long long up = members_up(status);
+    const long long all = (long long)json_array_size(json_object_get(json, "members"));
     const long long partitions = status_number(json, "cluster.partitions");
     const long long few = status_number(json, "chains.short");
     const long long waiting = status_number(json, "chains.waiting");
     char text[STATUS_TEXT_BYTES] = "";
     enum health health = HEALTHY;
-    if (few > 0 || members.up < members.all || status_unrepaired(json) > 0)
+    if (few > 0 || up < all || status_unrepaired(json) > 0)
         health = DEGRADED;
     if (!status->leads || waiting > 0 || refuses_writes(json))
         health = NOT_SERVING;
@@ -95,11 +91,11 @@ static enum health check(const struct status *status)
         snprintf(text, sizeof text,
             "%lld of %lld members up; of %lld partitions %lld short of replicas, %lld not "
             "served%s%s",
-            members.up, members.all, partitions, few, waiting,
+            up, all, partitions, few, waiting,
             refuses_writes(json) ? "; some refuse writes: fewer replicas than min_members" : "",
             status_unrepaired(json) > 0 ? "; replicas differ: see torc status" : "");
     printf("%s: %s | members=%lld;;;0;%lld short=%lld;;;0;%lld waiting=%lld;;;0;%lld\n",
-        words[health], text, members.up, members.all, few, partitions, waiting, partitions);
+        words[health], text, up, all, few, partitions, waiting, partitions);
     return health;
 }
 
@@ -149,8 +145,7 @@ static int run_status(struct cli *cli)
         return status_show(cli, status_print);
     if (!cli->json)
         return run_check(cli);
-    cli_say(cli, "--check and --json cannot be combined");
-    return CLI_USAGE;
+    return CLI_FAIL(cli, CLI_USAGE, "--check and --json cannot be combined");
 }
 
 const struct cli_verb cli_verbs_status[] = {

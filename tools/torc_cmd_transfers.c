@@ -55,12 +55,7 @@ static const char *take_bandwidth(struct cli *cli, const char *value)
     return "must be bytes a second from 64KiB on, such as 50MiB, or 0, or any";
 }
 
-static const char *take_watch(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->watch = true;
-    return NULL;
-}
+CLI_TAKE(take_watch, cli->watch = true)
 
 static const struct cli_row rows[] = {
     {"--watch", NULL, "show them every second, until none is left", 0, take_watch},
@@ -122,11 +117,10 @@ static int run_transfers(struct cli *cli)
 {
     const char *word = cli->arguments > 0 ? cli->argument[0] : "";
     int exit = CLI_DONE;
-    if ((strcmp(word, "limit") == 0) != (wanted.fields != 0)) {
-        cli_say(cli, "to change a limit: torc transfers limit with --count N, --per-node N or "
-                     "--bandwidth SIZE");
-        return CLI_USAGE;
-    }
+    if ((strcmp(word, "limit") == 0) != (wanted.fields != 0))
+        return CLI_FAIL(cli, CLI_USAGE,
+            "to change a limit: torc transfers limit with --count N, --per-node N or "
+            "--bandwidth SIZE");
     if (strcmp(word, "pause") == 0)
         wanted.fields = TORC_TRANSFERS_PAUSE;
     if (strcmp(word, "resume") == 0)

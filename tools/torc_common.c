@@ -12,39 +12,37 @@
 #include "drivers/host/client_host.h"
 #include "tools/torc_cli.h"
 
-/* What this process has told so far: whoever asked for JSON gets some in any case. */
+/* What this process has printed so far. With --json, every failure prints an object. */
 static struct {
     bool json;
-    char error[1024]; /* the newest line on stderr, without who says it */
-} told;
+    char error[1024]; /* the newest line on stderr, without "torc VERB: " */
+} printed;
 
 void cli_say(const struct cli *cli, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    /* The analyser of clang 14 does not see va_start. */
-    vsnprintf(told.error, sizeof told.error, format,
-        arguments); /* NOLINT(clang-analyzer-valist.Uninitialized) */
+    vsnprintf(printed.error, sizeof printed.error, format, arguments);
     va_end(arguments);
-    fprintf(stderr, "torc %s: %s\n", cli->verb, told.error);
+    fprintf(stderr, "torc %s: %s\n", cli->verb, printed.error);
 }
 
 /* ---- the cluster ---- */
 
 static void say_unreachable(const struct cli *cli, const struct torc_client *client, int error)
 {
-    const char *trouble = torc_client_trouble(client);
+    const char *cause = torc_client_trouble(client);
     const bool lacks_keys =
         *cli->keys_file == 0 && getenv("TORC_KEYS") == NULL && access(CLI_KEYS_DEFAULT, F_OK) == 0;
-    if (lacks_keys && *trouble != 0)
-        cli_say(cli, "%s. This user may not read " CLI_KEYS_DEFAULT ": try sudo", trouble);
+    if (lacks_keys && *cause != 0)
+        cli_say(cli, "%s. This user may not read " CLI_KEYS_DEFAULT ": try sudo", cause);
     else if (error == -TORC_EPERM)
-        cli_say(cli, "%s: %s", cli->keys_file, trouble);
+        cli_say(cli, "%s: %s", cli->keys_file, cause);
     else if (error == -TORC_EVERSION)
-        cli_say(cli, "%s: %s", cli->seed, trouble);
-    else if (*trouble != 0)
+        cli_say(cli, "%s: %s", cli->seed, cause);
+    else if (*cause != 0)
         cli_say(cli, "%s: the cluster did not answer within %g s: %s; try other nodes with --seed",
-            cli->seed, (double)cli->timeout_ns / 1e9, trouble);
+            cli->seed, (double)cli->timeout_ns / 1e9, cause);
     else
         cli_say(cli,
             "%s: no node answered within %g s; start the cluster, or name one of its nodes with "
@@ -77,17 +75,13 @@ struct torc_client *cli_connect_admin(const struct cli *cli, int *status)
     return NULL;
 }
 
-/* That of --bucket. */
-static int use_bucket(const struct cli *cli, struct torc_client *client)
+bool cli_find_bucket(
+    const struct cli *cli, struct torc_client *client, const char *name, uint16_t *id)
 {
-    uint16_t bucket = 0;
-    if (cli->bucket != NULL &&
-        torc_client_bucket(client, cli->bucket, cli->timeout_ns, &bucket) != 0) {
-        cli_say(cli, "there is no bucket %s: torc bucket list shows those that exist", cli->bucket);
-        return CLI_NO;
-    }
-    (void)torc_client_use(client, bucket);
-    return CLI_DONE;
+    if (torc_client_bucket(client, name, cli->timeout_ns, id) == 0)
+        return true;
+    cli_say(cli, "there is no bucket %s: torc bucket list shows those that exist", name);
+    return false;
 }
 
 struct torc_client *cli_connect_with(
@@ -106,14 +100,28 @@ struct torc_client *cli_connect_with(
         return NULL;
     }
     const int ring = torc_client_ring(client, cli->timeout_ns, &info);
-    *status = ring == 0 ? use_bucket(cli, client) : CLI_UNREACHABLE;
-    if (*status == CLI_DONE)
+    uint16_t bucket = 0;
+    if (ring == 0 && (cli->bucket == NULL || cli_find_bucket(cli, client, cli->bucket, &bucket))) {
+        (void)torc_client_use(client, bucket);
+        *status = CLI_DONE;
         return client;
+    }
     if (ring != 0)
         say_unreachable(cli, client, ring);
+    *status = ring != 0 ? CLI_UNREACHABLE : CLI_NO;
     torc_client_close(client);
     return NULL;
 }
+
+char *cli_ask(cli_question *question, struct torc_client *client, uint32_t node,
+    uint64_t timeout_ns, int *code)
+{
+    static char text[1u << 20];
+    *code = question(client, node, timeout_ns, text, sizeof text);
+    return *code >= 0 ? text : NULL;
+}
+
+/* ---- results of calls ---- */
 
 const char *cli_waited_for(enum torc_status status)
 {
@@ -132,6 +140,26 @@ const char *cli_waited_for(enum torc_status status)
     default:
         return NULL;
     }
+}
+
+const char *cli_reason(enum torc_status status)
+{
+    const char *waited = cli_waited_for(status);
+    return waited != NULL ? waited : torc_status_text((int)status);
+}
+
+const char *cli_outcome_name(enum torc_outcome outcome)
+{
+    return outcome == TORC_DONE ? "done" : outcome == TORC_REFUSED ? "refused" : "unknown";
+}
+
+int cli_exit_of(const struct torc_result *result)
+{
+    if (result->outcome == TORC_DONE)
+        return result->status == TORC_STATUS_OK ? CLI_DONE : CLI_NO;
+    if (result->outcome == TORC_REFUSED)
+        return result->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO;
+    return CLI_UNKNOWN;
 }
 
 /* ---- files ---- */
@@ -167,6 +195,13 @@ uint64_t cli_now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
+uint64_t cli_wall_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
 void cli_sleep_ns(uint64_t ns)
 {
     const struct timespec pause = {
@@ -174,7 +209,16 @@ void cli_sleep_ns(uint64_t ns)
     nanosleep(&pause, NULL);
 }
 
-/* ---- keys, JSON ---- */
+/* ---- arguments ---- */
+
+bool cli_node(const struct cli *cli, const char *text, uint32_t *node)
+{
+    uint64_t number = 0;
+    if (cli_take_number(text, 1, UINT32_MAX, &number) != NULL)
+        cli_say(cli, "%s: expected the number of a node, from 1", text);
+    *node = (uint32_t)number;
+    return number != 0;
+}
 
 const void *cli_key(struct cli *cli, size_t *bytes)
 {
@@ -192,9 +236,11 @@ const void *cli_key(struct cli *cli, size_t *bytes)
     return NULL;
 }
 
+/* ---- JSON ---- */
+
 void cli_print_json(json_t *json)
 {
-    told.json = true;
+    printed.json = true;
     json_dumpf(json, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     putchar('\n');
     json_decref(json);
@@ -202,7 +248,7 @@ void cli_print_json(json_t *json)
 
 void cli_print_json_line(json_t *json)
 {
-    told.json = true;
+    printed.json = true;
     json_dumpf(json, stdout, JSON_COMPACT | JSON_PRESERVE_ORDER);
     putchar('\n');
     fflush(stdout);
@@ -211,11 +257,11 @@ void cli_print_json_line(json_t *json)
 
 void cli_print_json_error(const struct cli *cli, int status)
 {
-    if (status == CLI_DONE || told.json)
+    if (status == CLI_DONE || printed.json)
         return;
     json_t *json = json_object();
-    json_object_set_new(json, "verb", json_string(cli->verb));
-    json_object_set_new(json, "error", cli_json_text(told.error, strlen(told.error)));
+    cli_set_text(json, "verb", cli->verb);
+    json_object_set_new(json, "error", cli_json_text(printed.error, strlen(printed.error)));
     json_object_set_new(json, "exit_status", json_integer(status));
     cli_print_json(json);
 }
@@ -245,4 +291,22 @@ json_t *cli_json_u64(uint64_t value)
         return json_integer((json_int_t)value);
     snprintf(digits, sizeof digits, "%llu", (unsigned long long)value);
     return json_string(digits);
+}
+
+void cli_set_number(json_t *json, const char *name, uint64_t value)
+{
+    json_object_set_new(json, name, cli_json_u64(value));
+}
+
+void cli_set_text(json_t *json, const char *name, const char *text)
+{
+    json_object_set_new(json, name, text == NULL ? json_null() : json_string(text));
+}
+
+void cli_set_bytes(json_t *json, const char *name, const void *bytes, size_t count)
+{
+    char hex_name[32];
+    snprintf(hex_name, sizeof hex_name, "%s_hex", name);
+    json_object_set_new(json, name, bytes != NULL ? cli_json_text(bytes, count) : json_null());
+    json_object_set_new(json, hex_name, bytes != NULL ? cli_json_hex(bytes, count) : json_null());
 }

@@ -12,19 +12,13 @@ static json_t *items(const struct cli_item *item)
     return list;
 }
 
-static void append_options(json_t *list, const struct cli_row *row, unsigned options)
-{
-    for (; row != NULL && row->name != NULL; row++)
-        if (row->bit == 0 || (row->bit & options) != 0)
-            json_array_append_new(list, json_pack("{ss ss? ss}", "name", row->name, "value",
-                                            row->value, "text", row->what));
-}
-
 static json_t *describe(const struct cli_verb *verb)
 {
     json_t *options = json_array();
-    append_options(options, verb->own, 0);
-    append_options(options, cli_rows, verb->options);
+    const struct cli_row *row;
+    for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
+        json_array_append_new(options,
+            json_pack("{ss ss? ss}", "name", row->name, "value", row->value, "text", row->what));
     return json_pack("{ss ss ss ss? so so so so so}", "name", verb->name, "usage", verb->usage,
         "what", verb->what, "more", verb->more, "words", items(verb->words), "options", options,
         "exits", items(verb->exits), "fields", items(verb->fields), "examples",

@@ -45,14 +45,10 @@ static bool has_equal_replicas(const char *list)
 
 static void print_difference(const json_t *one)
 {
-    char name[32], age[32];
+    char name[48], age[32];
     const char *outcome = status_text(one, "outcome"), *nodes = status_text(one, "nodes");
     const char *whose = strchr(nodes, ',') != NULL ? "nodes" : "node";
-    if (status_number(one, "class") != 0)
-        snprintf(name, sizeof name, "%lld.%lld", status_number(one, "class"),
-            status_number(one, "partition"));
-    else
-        snprintf(name, sizeof name, "%lld", status_number(one, "partition"));
+    status_partition(one, name);
     printf("  partition %s, %s ago: ", name, rounded(status_number(one, "age_s"), age));
     if (strcmp(outcome, "no_majority") == 0) {
         printf("the replicas differ, and there is no majority: choose the right one with torc "
@@ -95,7 +91,7 @@ long long status_print_outcomes(const json_t *status, const char *prefix)
         {"no_digest", "not compared, as the service has no digest"},
     };
     long long all = 0;
-    for (size_t i = 0; i < sizeof outcomes / sizeof outcomes[0]; i++) {
+    for (size_t i = 0; i < CLI_COUNT(outcomes); i++) {
         char name[48];
         snprintf(name, sizeof name, "%s.%s", prefix, outcomes[i][0]);
         const long long count = status_number(status, name);

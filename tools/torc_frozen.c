@@ -11,7 +11,7 @@
 #define AGAIN_MAX    40u /* times that one partition is begun anew */
 #define AGAIN_NS     UINT64_C(50000000)
 #define BUFFERED_MAX (UINT64_C(256) << 20) /* then no other partition begins */
-#define PATIENCE_NS  UINT64_C(30000000000) /* in which a cluster that lost a node goes on */
+#define PATIENCE_NS  UINT64_C(30000000000) /* long enough for a cluster to replace a failed node */
 #define TRY_AGAIN_NS UINT64_C(100000000)
 #define LOOK_AHEAD   256u /* partitions */
 #define NO_CORE      UINT32_MAX
@@ -39,7 +39,7 @@ struct run {
     bool no_memory;
 };
 
-/* ---- what came ---- */
+/* ---- received pieces ---- */
 
 static void forget(struct reader *reader)
 {
@@ -105,7 +105,7 @@ static void take_piece(void *context, const struct torc_scanned *piece)
     reader->whole = piece->moment.snapshot == 0;
 }
 
-/* ---- who reads what ---- */
+/* ---- choosing partitions ---- */
 
 /* The core that answers for a partition; NO_CORE: none does now. */
 static uint32_t core_of(const struct run *run, uint32_t partition)
@@ -169,10 +169,8 @@ static void find_work(struct run *run)
 static int say_failure(const struct run *run)
 {
     const struct torc_result *result = &run->failure;
-    const char *waited = cli_waited_for(result->status);
     cli_say(run->scan->cli, "stopped after %u of %u partitions: %s; torc status shows the cluster",
-        run->scan->done, run->scan->partitions,
-        waited != NULL ? waited : torc_status_text((int)result->status));
+        run->scan->done, run->scan->partitions, cli_reason(result->status));
     return result->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO;
 }
 
@@ -180,13 +178,11 @@ static int say_failure(const struct run *run)
 static int go_on(struct reader *reader, uint64_t now_ns)
 {
     struct frozen_scan *scan = reader->run->scan;
-    if (reader->again >= AGAIN_MAX) {
-        cli_say(scan->cli,
+    if (reader->again >= AGAIN_MAX)
+        return CLI_FAIL(scan->cli, CLI_NO,
             "partition %u cannot be read as of one moment, since too many of its keys change "
             "during the scan, or its replicas keep changing; try again when fewer clients write",
             reader->partition.number);
-        return CLI_NO;
-    }
     if (reader->whole) {
         const bool taken = scan->take(scan->context, &reader->partition);
         forget(reader);
@@ -200,17 +196,10 @@ static int go_on(struct reader *reader, uint64_t now_ns)
     reader->asks = code == 0;
     if (code == 0 || code == -TORC_EAGAIN)
         return CLI_DONE;
-    cli_say(scan->cli, "%s", torc_strerror(code));
-    return CLI_USAGE;
+    return CLI_FAIL(scan->cli, CLI_USAGE, "%s", torc_strerror(code));
 }
 
-/* What cannot succeed later. */
-static bool is_final(const struct torc_result *failure)
-{
-    return failure->status == TORC_STATUS_NO_SERVICE || failure->status == TORC_STATUS_INVALID;
-}
-
-/* Is there nothing left to read, since the bucket was removed? */
+/* True if the bucket was removed, and no other bucket of its partitions is left to read. */
 static bool is_removed(struct run *run)
 {
     const struct frozen_scan *scan = run->scan;
@@ -226,15 +215,15 @@ static int turn(struct run *run)
     const uint64_t patience_ns =
         run->scan->cli->timeout_ns > PATIENCE_NS ? run->scan->cli->timeout_ns : PATIENCE_NS;
     int status = CLI_DONE;
-    if (run->no_memory) {
-        cli_say(run->scan->cli, "out of memory");
-        return CLI_NO;
-    }
+    if (run->no_memory)
+        return CLI_FAIL(run->scan->cli, CLI_NO, "out of memory");
     if (is_removed(run)) {
         run->scan->done = run->scan->partitions;
         return CLI_DONE;
     }
-    if (is_final(&run->failure) || now_ns - run->heard_ns > patience_ns)
+    const bool is_final =
+        run->failure.status == TORC_STATUS_NO_SERVICE || run->failure.status == TORC_STATUS_INVALID;
+    if (is_final || now_ns - run->heard_ns > patience_ns)
         return say_failure(run);
     find_work(run);
     for (uint32_t i = 0; i < READERS_MAX && status == CLI_DONE; i++)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Frozen scans of whole buckets, for verbs: each partition comes complete, as it was at one moment.
- * A partition whose moment the cluster forgot is read anew before anybody sees it. Several are read
- * at a time, since a core of a node keeps one moment for clients.
+ * If the cluster drops the snapshot of a partition, the partition is read again before the caller
+ * gets it. A worker keeps one snapshot for clients, so each worker serves one reader at a time.
  */
 #ifndef TOOLS_TORC_FROZEN_H
 #define TOOLS_TORC_FROZEN_H
@@ -29,7 +29,7 @@ struct frozen_scan {
     struct cli *cli;
     struct torc_client *client;
     struct torc_scan scan; /* `frozen` is set; in the client's bucket */
-    /* Gets each partition once. False: something is wrong, was said, and ends the scan. */
+    /* Gets each partition once. False after a line on stderr: the scan ends. */
     bool (*take)(void *context, const struct frozen_partition *partition);
     /* The client's bucket was removed: lets it use another one with the same partitions. False: all
      * are gone, and the scan ends well. NULL: the scan fails. */
@@ -38,7 +38,7 @@ struct frozen_scan {
     uint32_t partitions, done; /* filled in by frozen_run */
 };
 
-/* Reads all partitions. CLI_DONE, or what to exit with after a line on stderr. */
+/* Reads all partitions. CLI_DONE, or the exit status after a line on stderr. */
 int frozen_run(struct frozen_scan *scan);
 
 #endif

@@ -21,9 +21,10 @@ const struct cli_item cli_exits[] = {
     {0},
 };
 
-/* Words up to WIDTH, further lines from `column` on; the cursor is at `at`. */
-static void wrap(FILE *to, const char *text, size_t column, size_t at)
+/* Prints text in lines from `column` to WIDTH. The cursor is at `column` already. */
+static void wrap(FILE *to, const char *text, size_t column)
 {
+    size_t at = column;
     while (*text != 0) {
         const size_t word = strcspn(text, " \n");
         if (at > column && at + 1 + word > WIDTH) {
@@ -53,9 +54,10 @@ static void print_item(FILE *to, const char *name, const char *text, size_t colu
     if (used < 0 || (size_t)used + 2 > column)
         used = fprintf(to, "\n") - 1;
     fprintf(to, "%*s", (int)column - used, "");
-    wrap(to, text, column, column);
+    wrap(to, text, column);
 }
 
+/* Returns `column`, moved to the right if that makes room for this name and value. */
 static size_t column_for(size_t column, const char *name, const char *value)
 {
     const size_t wanted = INDENT + strlen(name) + (value != NULL ? strlen(value) + 1 : 0) + 2;
@@ -91,39 +93,18 @@ static void print_usage(const struct cli_verb *verb)
     }
 }
 
-static void print_rows(const struct cli_row *row, unsigned options, size_t column)
+static void print_options(const struct cli_verb *verb)
 {
-    for (; row != NULL && row->name != NULL; row++) {
+    const struct cli_row *row;
+    size_t column = 0;
+    for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
+        column = column_for(column, row->name, row->value);
+    puts("\nOptions:");
+    for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++) {
         char left[64];
-        if (row->bit != 0 && (row->bit & options) == 0)
-            continue;
         snprintf(left, sizeof left, "%s%s%s", row->name, row->value != NULL ? " " : "",
             row->value != NULL ? row->value : "");
         print_item(stdout, left, row->what, column);
-    }
-}
-
-static void print_options(const struct cli_verb *verb)
-{
-    size_t column = 0;
-    for (const struct cli_row *row = verb->own; row != NULL && row->name != NULL; row++)
-        column = column_for(column, row->name, row->value);
-    for (const struct cli_row *row = cli_rows; row->name != NULL; row++)
-        if ((row->bit & verb->options) != 0)
-            column = column_for(column, row->name, row->value);
-    puts("\nOptions:");
-    print_rows(verb->own, 0, column);
-    print_rows(cli_rows, verb->options, column);
-}
-
-static void print_examples(const struct cli_verb *verb)
-{
-    if (verb->examples == NULL)
-        return;
-    puts("\nExamples:");
-    for (const struct cli_item *item = verb->examples; item->name != NULL; item++) {
-        printf("  torc %s\n%*s", item->name, 6, "");
-        wrap(stdout, item->text, 6, 6);
     }
 }
 
@@ -133,7 +114,7 @@ void cli_help(const struct cli_verb *verb)
     printf("\n%c%s.\n", toupper((unsigned char)verb->what[0]), verb->what + 1);
     if (verb->more != NULL) {
         putchar('\n');
-        wrap(stdout, verb->more, 0, 0);
+        wrap(stdout, verb->more, 0);
     }
     if (verb->words != NULL) {
         putchar('\n');
@@ -142,5 +123,10 @@ void cli_help(const struct cli_verb *verb)
     print_options(verb);
     print_list("Exit status", verb->exits != NULL ? verb->exits : cli_exits);
     print_list("With --json, an object with", verb->fields);
-    print_examples(verb);
+    if (verb->examples != NULL)
+        puts("\nExamples:");
+    for (const struct cli_item *item = verb->examples; item != NULL && item->name != NULL; item++) {
+        printf("  torc %s\n%*s", item->name, 6, "");
+        wrap(stdout, item->text, 6);
+    }
 }

@@ -32,7 +32,7 @@ struct log_reader {
 };
 
 /*
- * All streams of a data directory, in order. CLI_DONE, or what to exit with after one line on
+ * All streams of a data directory, in order. CLI_DONE, or the exit status after one line on
  * stderr: it cannot be read, or not all of it.
  */
 int log_read(const struct cli *cli, const char *path, struct log_reader *reader);
@@ -47,8 +47,7 @@ void log_stream_name(uint32_t stream, char *text, size_t bytes);
  */
 json_t *log_record_json(uint32_t stream, const struct disk_scan_item *item);
 
-/* Between the files: a field; the fields of a worker's record, false: none that is known. */
-void log_set(json_t *json, const char *name, uint64_t value);
+/* Sets the fields of a worker's record. False: its kind is unknown. */
 bool log_worker_record(json_t *json, const struct disk_scan_item *item);
 
 #endif

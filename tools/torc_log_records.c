@@ -9,16 +9,6 @@
 #include "engine/raft/store_format.h"
 #include "tools/torc_log.h"
 
-void log_set(json_t *json, const char *name, uint64_t value)
-{
-    json_object_set_new(json, name, cli_json_u64(value));
-}
-
-static void set_text(json_t *json, const char *name, const char *value)
-{
-    json_object_set_new(json, name, json_string(value));
-}
-
 /* ---- Raft's ---- */
 
 static const char *const command_names[] = {[COMMAND_FORM] = "form",
@@ -48,31 +38,32 @@ static void raft_command(json_t *json, const uint8_t *bytes, uint32_t count)
         struct command_reset reset;
     } command;
     if (!command_sound(bytes, count)) {
-        set_text(json, "command", "unknown");
+        cli_set_text(json, "command", "unknown");
         return;
     }
     memcpy(command.bytes, bytes, count);
-    set_text(json, "command", command_names[command.head.type]);
+    if (command_names[command.head.type] != NULL)
+        cli_set_text(json, "command", command_names[command.head.type]);
     switch ((enum command_type)command.head.type) {
     case COMMAND_ADD:
-        log_set(json, "node", command.add.id);
-        set_text(json, "name", command.add.name);
+        cli_set_number(json, "node", command.add.id);
+        cli_set_text(json, "name", command.add.name);
         break;
     case COMMAND_UP:
-        log_set(json, "node", command.up.id);
-        log_set(json, "workers", command.up.workers);
+        cli_set_number(json, "node", command.up.id);
+        cli_set_number(json, "workers", command.up.workers);
         break;
     case COMMAND_DRAIN:
     case COMMAND_REMOVE:
-        log_set(json, "node", command.member.id);
+        cli_set_number(json, "node", command.member.id);
         break;
     case COMMAND_STEPS:
-        log_set(json, "epoch", command.steps.epoch);
-        log_set(json, "count", command.head.count);
+        cli_set_number(json, "epoch", command.steps.epoch);
+        cli_set_number(json, "count", command.head.count);
         break;
     case COMMAND_RESET:
-        log_set(json, "first", command.reset.first);
-        log_set(json, "last", command.reset.last);
+        cli_set_number(json, "first", command.reset.first);
+        cli_set_number(json, "last", command.reset.last);
         break;
     default:
         break;
@@ -83,12 +74,12 @@ static void raft_entry(json_t *json, const uint8_t *body, uint32_t bytes)
 {
     struct raft_store_entry entry;
     memcpy(&entry, body, sizeof entry);
-    log_set(json, "index", entry.index);
-    log_set(json, "term", entry.term);
+    cli_set_number(json, "index", entry.index);
+    cli_set_number(json, "term", entry.term);
     if (entry.kind == RAFT_NOOP)
-        set_text(json, "command", "none");
+        cli_set_text(json, "command", "none");
     else if (entry.kind == RAFT_CHANGE)
-        set_text(json, "command", "change of the voters");
+        cli_set_text(json, "command", "change of the voters");
     else
         raft_command(json, body + sizeof entry, bytes - (uint32_t)sizeof entry);
 }
@@ -97,9 +88,9 @@ static void raft_image(json_t *json, const uint8_t *body)
 {
     struct raft_store_snapshot image;
     memcpy(&image, body, sizeof image);
-    log_set(json, "index", image.index);
-    log_set(json, "term", image.term);
-    log_set(json, "snapshot_bytes", image.bytes);
+    cli_set_number(json, "index", image.index);
+    cli_set_number(json, "term", image.term);
+    cli_set_number(json, "snapshot_bytes", image.bytes);
 }
 
 /* Records of stream 0; false: none that is known. */
@@ -116,24 +107,24 @@ static bool raft_record(json_t *json, uint16_t kind, const uint8_t *body, uint32
     struct raft_store_state state;
     struct raft_store_truncate cut;
     struct raft_store_piece piece;
-    if (kind == 0 || kind >= sizeof kinds / sizeof *kinds || bytes < kinds[kind].bytes)
+    if (kind == 0 || kind >= CLI_COUNT(kinds) || bytes < kinds[kind].bytes)
         return false;
-    set_text(json, "kind", kinds[kind].name);
+    cli_set_text(json, "kind", kinds[kind].name);
     switch ((enum raft_store_kind)kind) {
     case RAFT_STORE_STATE:
         memcpy(&state, body, sizeof state);
-        log_set(json, "term", state.term);
-        log_set(json, "vote", state.vote);
-        log_set(json, "first", state.first);
+        cli_set_number(json, "term", state.term);
+        cli_set_number(json, "vote", state.vote);
+        cli_set_number(json, "first", state.first);
         break;
     case RAFT_STORE_TRUNCATE:
         memcpy(&cut, body, sizeof cut);
-        log_set(json, "from", cut.from);
+        cli_set_number(json, "from", cut.from);
         break;
     case RAFT_STORE_PIECE:
         memcpy(&piece, body, sizeof piece);
         raft_image(json, body);
-        log_set(json, "offset", piece.offset);
+        cli_set_number(json, "offset", piece.offset);
         break;
     case RAFT_STORE_SNAPSHOT:
         raft_image(json, body);
@@ -150,18 +141,18 @@ json_t *log_record_json(uint32_t stream, const struct disk_scan_item *item)
     json_t *json = json_object();
     char name[32];
     log_stream_name(stream, name, sizeof name);
-    set_text(json, "stream", name);
-    log_set(json, "segment", item->segment);
-    log_set(json, "batch", item->batch);
-    log_set(json, "at", item->offset);
-    log_set(json, "bytes", item->bytes);
+    cli_set_text(json, "stream", name);
+    cli_set_number(json, "segment", item->segment);
+    cli_set_number(json, "batch", item->batch);
+    cli_set_number(json, "at", item->offset);
+    cli_set_number(json, "bytes", item->bytes);
     const bool known = stream == TORC_DISK_STREAM_RAFT || stream == TORC_DISK_STREAM_COPY
                            ? raft_record(json, item->kind, item->body, item->bytes)
                            : log_worker_record(json, item);
     if (known)
         return json;
-    set_text(json, "kind", "unknown");
-    log_set(json, "number", item->kind);
+    cli_set_text(json, "kind", "unknown");
+    cli_set_number(json, "number", item->kind);
     json_object_set_new(
         json, "body", cli_json_hex(item->body, item->bytes < 64 ? item->bytes : 64));
     return json;

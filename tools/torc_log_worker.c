@@ -23,30 +23,17 @@ static const struct {
 
 static const char *operation_name(uint16_t operation)
 {
-    switch (operation) {
-    case WIRE_OP_SESSION_OPEN:
-        return "session-open";
-    case WIRE_OP_SESSION_CLOSE:
-        return "session-close";
-    case WIRE_OP_NOOP:
-        return "none";
-    case WIRE_OP_LIMITS:
-        return "limits";
-    case WIRE_OP_PUT:
-        return "put";
-    case WIRE_OP_DELETE:
-        return "delete";
-    case WIRE_OP_CAS:
-        return "cas";
-    case WIRE_OP_ADD:
-        return "add";
-    case WIRE_OP_EXPIRE:
-        return "expire";
-    case WIRE_OP_TIME:
-        return "time";
-    default:
-        return "unknown";
-    }
+    static const char *const names[] = {[WIRE_OP_SESSION_OPEN] = "session-open",
+        [WIRE_OP_SESSION_CLOSE] = "session-close",
+        [WIRE_OP_NOOP] = "none",
+        [WIRE_OP_LIMITS] = "limits",
+        [WIRE_OP_PUT] = "put",
+        [WIRE_OP_DELETE] = "delete",
+        [WIRE_OP_CAS] = "cas",
+        [WIRE_OP_ADD] = "add",
+        [WIRE_OP_EXPIRE] = "expire",
+        [WIRE_OP_TIME] = "time"};
+    return operation < CLI_COUNT(names) && names[operation] != NULL ? names[operation] : "unknown";
 }
 
 static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t bytes)
@@ -55,14 +42,14 @@ static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t by
     const bool is_former = entry->kind == JOURNAL_FORMER_KIND;
     const struct wire_request *request = is_former ? &former->request : &entry->request;
     const uint32_t head = (uint32_t)sizeof *request;
-    const uint32_t least = is_former ? (uint32_t)sizeof *former : (uint32_t)sizeof *entry;
-    if (bytes < least)
+    const uint32_t min_bytes = is_former ? (uint32_t)sizeof *former : (uint32_t)sizeof *entry;
+    if (bytes < min_bytes)
         return;
-    log_set(json, "sequence", entry->sequence);
-    log_set(json, "epoch", entry->epoch);
-    json_object_set_new(json, "operation", json_string(operation_name(request->operation)));
-    if (request->length < head + request->key_bytes || request->length > bytes - (least - head) ||
-        request->key_bytes == 0)
+    cli_set_number(json, "sequence", entry->sequence);
+    cli_set_number(json, "epoch", entry->epoch);
+    cli_set_text(json, "operation", operation_name(request->operation));
+    if (request->length < head + request->key_bytes ||
+        request->length > bytes - (min_bytes - head) || request->key_bytes == 0)
         return;
     json_t *key = cli_json_text(request + 1, request->key_bytes);
     if (json_is_string(key)) {
@@ -71,26 +58,25 @@ static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t by
         json_decref(key);
         json_object_set_new(json, "key_hex", cli_json_hex(request + 1, request->key_bytes));
     }
-    log_set(json, "value_bytes", request->length - head - request->key_bytes);
+    cli_set_number(json, "value_bytes", request->length - head - request->key_bytes);
 }
 
 bool log_worker_record(json_t *json, const struct disk_scan_item *item)
 {
     const struct journal_head *head = item->body;
-    if (item->kind == 0 || item->kind >= sizeof kinds / sizeof *kinds ||
-        item->bytes < kinds[item->kind].bytes)
+    if (item->kind == 0 || item->kind >= CLI_COUNT(kinds) || item->bytes < kinds[item->kind].bytes)
         return false;
-    json_object_set_new(json, "kind", json_string(kinds[item->kind].name));
+    cli_set_text(json, "kind", kinds[item->kind].name);
     if (item->kind != JOURNAL_PLACES)
-        log_set(json, "partition", head->partition);
+        cli_set_number(json, "partition", head->partition);
     switch ((enum journal_kind)item->kind) {
     case JOURNAL_BEGIN:
-        log_set(json, "number", head->number);
-        log_set(json, "epoch", ((const struct journal_begin *)head)->epoch);
+        cli_set_number(json, "number", head->number);
+        cli_set_number(json, "epoch", ((const struct journal_begin *)head)->epoch);
         break;
     case JOURNAL_PIECE:
-        log_set(json, "piece", head->number);
-        log_set(json, "part", ((const struct journal_piece *)head)->part);
+        cli_set_number(json, "piece", head->number);
+        cli_set_number(json, "part", ((const struct journal_piece *)head)->part);
         break;
     case JOURNAL_ENTRY:
         entry_json(
@@ -99,7 +85,7 @@ bool log_worker_record(json_t *json, const struct disk_scan_item *item)
     case JOURNAL_LEFT:
         break;
     default:
-        log_set(json, "number", head->number);
+        cli_set_number(json, "number", head->number);
     }
     return true;
 }

@@ -15,27 +15,27 @@
 
 /* ---- which option ---- */
 
-static bool is_named(const struct cli_row *row, const char *text, size_t length)
+const struct cli_row *cli_option_at(const struct cli_verb *verb, size_t index)
 {
-    return strlen(row->name) == length && strncmp(row->name, text, length) == 0;
-}
-
-/* Of the rows that a verb of these options takes; NULL: none. */
-static const struct cli_row *find_row(
-    const struct cli_row *row, unsigned options, const char *text, size_t length)
-{
-    for (; row != NULL && row->name != NULL; row++)
-        if ((row->bit == 0 || (row->bit & options) != 0) && is_named(row, text, length))
+    for (const struct cli_row *row = verb->own; row != NULL && row->name != NULL; row++)
+        if (index-- == 0)
+            return row;
+    for (const struct cli_row *row = cli_rows; row->name != NULL; row++)
+        if ((row->bit & verb->options) != 0 && index-- == 0)
             return row;
     return NULL;
 }
 
-static const struct cli_row *find(const struct cli_verb *verb, const char *text, size_t length)
+/* Returns the verb's option that `text` names, as "--name" or "--name=value". NULL: none. */
+static const struct cli_row *find(const struct cli_verb *verb, const char *text)
 {
-    if (strcmp(text, "-h") == 0)
-        return find_row(cli_rows, ~0u, "--help", strlen("--help"));
-    const struct cli_row *own = find_row(verb->own, 0, text, length);
-    return own != NULL ? own : find_row(cli_rows, verb->options, text, length);
+    const char *name = strcmp(text, "-h") == 0 ? "--help" : text;
+    const size_t length = strcspn(name, "=");
+    const struct cli_row *row;
+    for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
+        if (strlen(row->name) == length && strncmp(row->name, name, length) == 0)
+            break;
+    return row;
 }
 
 /* "-" and "-5" are values. */
@@ -46,11 +46,11 @@ static bool is_option(const char *text)
 
 int cli_options_before(int count, char **values)
 {
+    const struct cli_verb any = {.options = ~0u};
     int at = 0;
     while (at < count && is_option(values[at])) {
-        const size_t length = strcspn(values[at], "=");
-        const struct cli_row *row = find_row(cli_rows, ~0u, values[at], length);
-        at += row != NULL && row->value != NULL && values[at][length] == 0 ? 2 : 1;
+        const struct cli_row *row = find(&any, values[at]);
+        at += row != NULL && row->value != NULL && strchr(values[at], '=') == NULL ? 2 : 1;
     }
     return at < count ? at : count;
 }
@@ -63,17 +63,13 @@ static int unknown_option(
     char typed[32];
     struct nearest nearest = {.typed = typed};
     snprintf(typed, sizeof typed, "%.*s", (int)length, text);
-    if (text[1] != '-') {
-        cli_say(cli, "unknown option %s; if this is a value, put -- before it: torc %s ... -- %s%s",
-            text, verb->name, text,
-            strcmp(text, "-p") == 0 ? "; for a port, use --seed HOST:PORT" : "");
-        return CLI_USAGE;
-    }
-    for (const struct cli_row *row = verb->own; row != NULL && row->name != NULL; row++)
+    if (text[1] != '-')
+        return CLI_FAIL(cli, CLI_USAGE,
+            "unknown option %s; if this is a value, put -- before it: torc %s ... -- %s%s", text,
+            verb->name, text, strcmp(text, "-p") == 0 ? "; for a port, use --seed HOST:PORT" : "");
+    const struct cli_row *row;
+    for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
         nearest_try(&nearest, row->name);
-    for (const struct cli_row *row = cli_rows; row->name != NULL; row++)
-        if ((row->bit & verb->options) != 0)
-            nearest_try(&nearest, row->name);
     if (nearest.word != NULL)
         cli_say(cli, "unknown option %s; did you mean %s?", typed, nearest.word);
     else
@@ -82,29 +78,20 @@ static int unknown_option(
     return CLI_USAGE;
 }
 
-/* "list, add or drain" */
-static void name_all(const struct cli_item *word, char *text, size_t bytes)
-{
-    size_t used = 0;
-    for (const struct cli_item *i = word; i->name != NULL && used < bytes; i++)
-        used += (size_t)snprintf(text + used, bytes - used, "%s%s",
-            i == word           ? ""
-            : i[1].name == NULL ? " or "
-                                : ", ",
-            i->name);
-}
-
-/* The first argument must be one of the verb's words, if it has some. */
+/* Checks that the first argument is one of the verb's words. */
 static int check_word(const struct cli *cli, const struct cli_verb *verb)
 {
     char all[128] = "";
+    size_t used = 0;
     struct nearest nearest = {.typed = cli->argument[0]};
     for (const struct cli_item *word = verb->words; word->name != NULL; word++) {
         if (strcmp(word->name, nearest.typed) == 0)
             return CLI_DONE;
         nearest_try(&nearest, word->name);
+        const char *separator = used == 0 ? "" : word[1].name == NULL ? " or " : ", ";
+        if (used < sizeof all)
+            used += (size_t)snprintf(all + used, sizeof all - used, "%s%s", separator, word->name);
     }
-    name_all(verb->words, all, sizeof all);
     if (nearest.word != NULL)
         cli_say(cli, "%s: did you mean torc %s %s?", nearest.typed, verb->name, nearest.word);
     else
@@ -121,10 +108,9 @@ static int check_arguments(const struct cli *cli, const struct cli_verb *verb)
         return CLI_USAGE;
     if (given >= verb->arguments_min && given <= verb->arguments_max)
         return CLI_DONE;
-    cli_say(cli, "%s; usage: torc %s %.*s",
+    return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc %s %.*s",
         given < verb->arguments_min ? "something is missing" : "too many arguments", verb->name,
         (int)strcspn(verb->usage, "\n"), verb->usage);
-    return CLI_USAGE;
 }
 
 /* ---- the loop ---- */
@@ -135,22 +121,19 @@ static int take_option(
 {
     const char *text = values[*at];
     const size_t length = strcspn(text, "=");
-    const struct cli_row *option = find(verb, text, length);
+    const struct cli_row *option = find(verb, text);
     if (option == NULL)
         return unknown_option(cli, verb, text, length);
     const char *value = text[length] == '=' ? text + length + 1 : NULL;
     if (option->value != NULL && value == NULL && *at + 1 < count)
         value = values[++*at];
-    if ((option->value != NULL) != (value != NULL)) {
-        cli_say(
-            cli, "%s %s", option->name, option->value != NULL ? "needs a value" : "takes no value");
-        return CLI_USAGE;
-    }
+    if ((option->value != NULL) != (value != NULL))
+        return CLI_FAIL(cli, CLI_USAGE, "%s %s", option->name,
+            option->value != NULL ? "needs a value" : "takes no value");
     const char *why = option->take(cli, value);
     if (why == NULL)
         return CLI_DONE;
-    cli_say(cli, "%s %s: %s", option->name, value, why);
-    return CLI_USAGE;
+    return CLI_FAIL(cli, CLI_USAGE, "%s %s: %s", option->name, value, why);
 }
 
 static void defaults(struct cli *cli)
@@ -197,6 +180,7 @@ int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **valu
     const char **arguments = calloc((size_t)count + 1, sizeof *arguments);
     defaults(cli);
     cli->verb = verb->name;
+    cli->variant = verb->variant;
     cli->argument = arguments; /* verbs move it on */
     int status = arguments == NULL ? CLI_NO : parse(cli, verb, count, values);
     if (cli->seed == NULL && (verb->options & CLI_SEED) != 0) {
@@ -214,6 +198,5 @@ int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **valu
     free(arguments);
     if (fflush(stdout) == 0 || status != CLI_DONE)
         return status;
-    cli_say(cli, "the output could not be written to standard output");
-    return CLI_NO;
+    return CLI_FAIL(cli, CLI_NO, "the output could not be written to standard output");
 }

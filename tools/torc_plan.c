@@ -6,74 +6,47 @@
 
 #include "drivers/http/status_json.h"
 
-#define PLAN_BYTES (1u << 20)
 #define PLAN_LINES 24u /* transfers that a person reads one by one */
 
 /* ---- asking ---- */
 
-static void take_row(json_t *plan, const char *list, const char *key, char *number, char *fields)
-{
-    json_t *row = json_object();
-    json_object_set_new(row, key, status_json_value(number));
-    status_json_fields(row, fields);
-    json_array_append_new(json_object_get(plan, list), row);
-}
-
 static void take_line(json_t *plan, char *name, char *value)
 {
     if (strncmp(name, "stage.", 6) == 0)
-        take_row(plan, "staged", "node", name + 6, value);
+        status_add_row(plan, "staged", "node", name + 6, value);
     else if (strncmp(name, "share.", 6) == 0)
-        take_row(plan, "nodes", "node", name + 6, value);
+        status_add_row(plan, "nodes", "node", name + 6, value);
     else if (strncmp(name, "transfer.", 9) == 0)
-        take_row(plan, "transfers", "partition", name + 9, value);
+        status_add_row(plan, "transfers", "partition", name + 9, value);
     else if (strcmp(name, "plan.fault") == 0)
-        json_object_set_new(plan, "fault", json_string(value));
+        cli_set_text(plan, "fault", value);
     else if (strncmp(name, "plan.", 5) == 0)
         json_object_set_new(plan, name, status_json_value(value));
 }
 
-static json_t *parse(char *text)
+/* Returns the node's plan. NULL: the node is not the leader, or does not answer. */
+static json_t *ask_leader(struct torc_client *client, uint32_t node, uint64_t timeout_ns)
 {
-    json_t *plan = json_object();
-    char *next = NULL, number[16];
-    json_object_set_new(plan, "fault", json_null());
-    json_object_set_new(plan, "staged", json_array());
-    json_object_set_new(plan, "nodes", json_array());
-    json_object_set_new(plan, "transfers", json_array());
-    for (char *line = strtok_r(text, "\n", &next); line != NULL;
-         line = strtok_r(NULL, "\n", &next)) {
-        char *value = strchr(line, ' ');
-        if (value == NULL)
-            continue;
-        *value++ = 0;
-        take_line(plan, line, value);
-    }
-    snprintf(number, sizeof number, "%08llx", status_number(plan, "plan.number"));
-    json_object_set_new(plan, "plan", json_string(number));
-    json_object_del(plan, "plan.number");
-    return plan;
-}
-
-/* The plan of that node; NULL: it has none, since another one leads, or does not answer. */
-static json_t *ask_one(void *client, uint32_t node, uint64_t timeout_ns)
-{
-    char *text = malloc(PLAN_BYTES);
-    json_t *plan = NULL;
-    if (text != NULL && torc_client_plan(client, node, timeout_ns, text, PLAN_BYTES) >= 0)
-        plan = parse(text);
-    free(text);
-    if (plan != NULL && status_number(plan, "plan.leads") == 0) {
+    int code;
+    char number[24], *text = cli_ask(torc_client_plan, client, node, timeout_ns, &code);
+    if (text == NULL)
+        return NULL;
+    json_t *plan = json_pack("{sn s[] s[] s[]}", "fault", "staged", "nodes", "transfers");
+    status_parse(plan, text, take_line);
+    if (status_number(plan, "plan.leads") == 0) {
         json_decref(plan);
         return NULL;
     }
+    snprintf(number, sizeof number, "%08llx", status_number(plan, "plan.number"));
+    cli_set_text(plan, "plan", number);
+    json_object_del(plan, "plan.number");
     json_object_del(plan, "plan.leads");
     return plan;
 }
 
 json_t *plan_ask(const struct cli *cli, struct torc_client *client, int *exit)
 {
-    return status_ask_leader(cli, client, ask_one, client, exit);
+    return status_ask_leader(cli, client, ask_leader, exit);
 }
 
 bool plan_is_sound(const json_t *plan)
@@ -85,22 +58,18 @@ bool plan_is_sound(const json_t *plan)
 
 static void print_staged(const json_t *plan)
 {
-    static const char *const known[][2] = {
+    static const struct cli_item known[] = {
         {"add", "joins"},
         {"return", "holds data again"},
         {"drain", "hands over its data, and stays a member without data"},
         {"remove", "hands over its data, and is then no longer a member"},
+        {0},
     };
     size_t i;
     json_t *one;
     json_array_foreach(json_object_get(plan, "staged"), i, one)
-    {
-        const char *what = status_text(one, "what");
-        for (size_t j = 0; j < sizeof known / sizeof known[0]; j++)
-            if (strcmp(what, known[j][0]) == 0)
-                what = known[j][1];
-        printf("node %lld (%s) %s\n", status_number(one, "node"), status_text(one, "name"), what);
-    }
+        printf("node %lld (%s) %s\n", status_number(one, "node"), status_text(one, "name"),
+            status_explain(known, status_text(one, "what")));
 }
 
 static void print_nodes(const json_t *plan)

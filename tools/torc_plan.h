@@ -8,8 +8,8 @@
 #include "tools/torc_status.h"
 
 /*
- * The plan as `torc cluster plan --json` prints it, asked of whoever leads, until one answers or
- * the time is over. NULL after a line on stderr, with what to exit with in *exit.
+ * The plan as `torc cluster plan --json` prints it, from the leader. Asks until a leader answers or
+ * the time is over. NULL after a line on stderr, with the exit status in *exit.
  */
 json_t *plan_ask(const struct cli *cli, struct torc_client *client, int *exit);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What torc-redis is told: a table of settings. Each is a key of the configuration file and, but
- * for the password, an option of the command line, which counts more.
+ * The settings of torc-redis. Each is a key of the configuration file. Each but the password is
+ * also an option, which overrides the file.
  */
 #ifndef TOOLS_TORC_REDIS_SETTINGS_H
 #define TOOLS_TORC_REDIS_SETTINGS_H
@@ -33,8 +33,8 @@ struct redis_settings {
     uint64_t memory; /* bytes */
 };
 
-/* Reads the arguments, and the file that they name. Returns -1, or the status with which the
- * process ends: it said all there is to say. */
+/* Reads the arguments, and the file that they name. Returns -1 to run, or an exit status after it
+ * has printed the help, the version or an error. */
 int redis_settings_read(int argc, char **argv, struct redis_settings *settings);
 
 #endif

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * restore: the file is read twice. First all of it is checked, and says which versions are used up.
- * Then buckets are made, every partition is told of these versions, and keys follow, many at a
- * time.
+ * restore: the file is read twice. The first pass checks it, and finds its highest version. Then
+ * the buckets are created, each partition raises its versions above that one, and the second pass
+ * puts the keys, many at a time.
  */
-#include "tools/torc_restore.h"
-
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include <torc/scan.h>
 
@@ -31,8 +28,7 @@ struct restore {
     json_t *created;  /* names of buckets */
     uint64_t used_up; /* versions up to it */
     uint64_t keys, ended, now_ms;
-    struct torc_result failure; /* of the first key that was not restored */
-    uint16_t failed_bucket;
+    struct torc_result failure;      /* of the first key that was not restored */
     struct long_record *record;      /* that lacks its end; NULL: none */
     bool known[UINT16_MAX + 1];      /* by id in the file */
     uint16_t bucket[UINT16_MAX + 1]; /* that has its keys here */
@@ -49,23 +45,19 @@ struct long_record {
 
 /* ---- one record ---- */
 
-static void note(struct restore *restore, const struct torc_called *called)
+static void restored(void *context, const struct torc_called *called)
 {
+    struct restore *restore = context;
     if (called->result.outcome == TORC_DONE)
         restore->keys += called->result.status == TORC_STATUS_OK;
     else if (restore->failure.outcome == 0)
         restore->failure = called->result;
 }
 
-static void restored(void *context, const struct torc_called *called)
-{
-    note(context, called);
-}
-
 static void restored_long(void *context, const struct torc_called *called)
 {
     struct long_record *record = context;
-    note(record->restore, called);
+    restored(record->restore, called);
     free(record);
 }
 
@@ -163,11 +155,9 @@ static bool put(struct restore *restore, const struct torc_scanned_record *recor
 static int say_failure(const struct restore *restore)
 {
     const struct torc_result *result = &restore->failure;
-    const char *waited = cli_waited_for(result->status);
     cli_say(restore->cli,
         "stopped after %" PRIu64 " of %" PRIu64 " keys: %s; torc restore --overwrite begins again",
-        restore->keys, restore->summary.end.keys,
-        waited != NULL ? waited : torc_status_text((int)result->status));
+        restore->keys, restore->summary.end.keys, cli_reason(result->status));
     return result->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO;
 }
 
@@ -241,7 +231,7 @@ static bool raise_versions(struct restore *restore, uint16_t bucket, uint32_t pa
     return fine;
 }
 
-/* Of all partitions that will have keys. */
+/* Raises the versions of all partitions that will have keys. */
 static int raise_all(struct restore *restore)
 {
     bool seen[RING_CLASSES_MAX] = {false};
@@ -264,21 +254,6 @@ static int raise_all(struct restore *restore)
 
 /* ---- buckets ---- */
 
-/* If the cluster cannot give the bucket as much memory as it had, or would let it share that of
- * others, the leader decides how much it gets. */
-static int create_bucket(
-    struct restore *restore, struct torc_bucket_info *wanted, struct torc_changed *result)
-{
-    const uint64_t timeout_ns = restore->cli->timeout_ns;
-    int code = torc_client_bucket_change(
-        restore->client, TORC_BUCKET_CREATE, wanted, 0, timeout_ns, result);
-    if (code != -TORC_EREFUSED || wanted->memory == 0)
-        return code;
-    wanted->memory = 0;
-    return torc_client_bucket_change(
-        restore->client, TORC_BUCKET_CREATE, wanted, 0, timeout_ns, result);
-}
-
 static bool make_bucket(struct restore *restore, const struct backup_bucket *bucket)
 {
     struct torc_changed result = {0};
@@ -297,7 +272,15 @@ static bool make_bucket(struct restore *restore, const struct backup_bucket *buc
         wanted.durability = (enum torc_durability)bucket->durability;
     if ((bucket->differs & BACKUP_SERVICE) != 0)
         memcpy(wanted.service, bucket->service, sizeof wanted.service);
-    const int code = create_bucket(restore, &wanted, &result);
+    const uint64_t timeout_ns = restore->cli->timeout_ns;
+    int code = torc_client_bucket_change(
+        restore->client, TORC_BUCKET_CREATE, &wanted, 0, timeout_ns, &result);
+    if (code == -TORC_EREFUSED && wanted.memory != 0) {
+        /* The cluster lacks that much memory, or the bucket would share it. The leader decides. */
+        wanted.memory = 0;
+        code = torc_client_bucket_change(
+            restore->client, TORC_BUCKET_CREATE, &wanted, 0, timeout_ns, &result);
+    }
     if (code != 0) {
         cli_say(restore->cli,
             "bucket %s cannot be created: %s. Create it as you want it with torc bucket create, "
@@ -351,7 +334,7 @@ static int take_buckets(struct restore *restore)
     return fine ? CLI_DONE : CLI_NO;
 }
 
-/* ---- is there room? ---- */
+/* ---- the cluster must be empty ---- */
 
 static bool stop_at_first(void *context, const struct torc_scanned *piece)
 {
@@ -359,7 +342,7 @@ static bool stop_at_first(void *context, const struct torc_scanned *piece)
     return piece->keys == 0;
 }
 
-/* No bucket has a key, or the user does not mind. */
+/* CLI_DONE if no bucket has a key, or with --overwrite. */
 static int check_empty(const struct restore *restore)
 {
     struct torc_bucket_info info;
@@ -370,18 +353,15 @@ static int check_empty(const struct restore *restore)
     for (uint32_t i = 0; torc_client_bucket_info(restore->client, i, &info) == 0; i++) {
         (void)torc_client_use(restore->client, info.id);
         const int code = torc_scan(restore->client, &scan, stop_at_first, &keys, NULL);
-        if (keys != 0) {
-            cli_say(restore->cli,
+        if (keys != 0)
+            return CLI_FAIL(restore->cli, CLI_NO,
                 "bucket %s has keys: restore into an empty cluster, or let keys of the file "
                 "replace "
                 "those of the cluster with --overwrite",
                 info.name);
-            return CLI_NO;
-        }
-        if (code != 0 && code != -TORC_EREFUSED) {
-            cli_say(restore->cli, "bucket %s cannot be read: %s", info.name, torc_strerror(code));
-            return CLI_UNREACHABLE;
-        }
+        if (code != 0 && code != -TORC_EREFUSED)
+            return CLI_FAIL(restore->cli, CLI_UNREACHABLE, "bucket %s cannot be read: %s",
+                info.name, torc_strerror(code));
     }
     return CLI_DONE;
 }
@@ -398,17 +378,15 @@ static void report(const struct restore *restore)
         return;
     }
     json_t *json = json_object();
-    json_object_set_new(json, "keys", cli_json_u64(restore->keys));
-    json_object_set_new(json, "ended", cli_json_u64(restore->ended));
+    cli_set_number(json, "keys", restore->keys);
+    cli_set_number(json, "ended", restore->ended);
     json_object_set(json, "buckets_created", restore->created);
     cli_print_json(json);
 }
 
 static int restore_file(struct restore *restore)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    restore->now_ms = (uint64_t)now.tv_sec * 1000;
+    restore->now_ms = cli_wall_ms() / 1000 * 1000;
     restore->used_up = restore->summary.end.highest + VERSIONS_SKIPPED;
     if (restore->used_up > WIRE_RESTORED_MAX)
         restore->used_up = WIRE_RESTORED_MAX;

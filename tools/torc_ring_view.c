@@ -10,11 +10,11 @@
 
 static struct ring *build(const struct cli *cli, const struct ring_member *member, void **memory)
 {
-    const uint64_t most = cli->nodes < 3 ? cli->nodes : 3;
+    const uint64_t default_replicas = cli->nodes < 3 ? cli->nodes : 3;
     const struct ring_spec spec = {.cluster = 1,
         .epoch = 1,
         .partitions = (uint32_t)cli->partitions,
-        .replicas = (uint16_t)(cli->replicas != 0 ? cli->replicas : most),
+        .replicas = (uint16_t)(cli->replicas != 0 ? cli->replicas : default_replicas),
         .members = (uint16_t)cli->nodes,
         .hash = (uint8_t)cli->hash,
         .claim = (uint8_t)cli->claim,

@@ -9,13 +9,16 @@
 
 #include "tools/torc_cli.h"
 
-void scan_print_key(const struct cli *cli, const struct torc_scanned_key *key);
-void scan_print_item_json(
-    const struct torc_scanned_key *key, uint64_t version, const void *value, size_t value_bytes);
-/* The last line; `cursor` 0: these were all. `total`: people get the number, too. */
-void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor, bool total);
+/* The verbs keys, scan, count and delete, in cli->variant. */
+enum scan_verb { SCAN_KEYS, SCAN_VALUES, SCAN_COUNT, SCAN_DELETE };
 
-/* torc_scan_frozen.c: the verbs with --frozen. Returns what to exit with. */
-int scan_frozen(struct cli *cli, bool count, bool values);
+void scan_print_key(const struct cli *cli, const struct torc_scanned_key *key);
+void scan_print_item(const struct cli *cli, const struct torc_scanned_key *key, uint64_t version,
+    const void *value, size_t value_bytes);
+/* Prints the last line. `cursor` is 0 if the scan is complete. */
+void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor);
+
+/* torc_scan_frozen.c: runs a verb with --frozen. Returns the exit status. */
+int scan_frozen(struct cli *cli);
 
 #endif

@@ -11,27 +11,11 @@
 
 struct print {
     const struct cli *cli;
-    bool count, values;
     uint64_t keys;
     /* The record that is put together: key, then value. */
     struct torc_scanned_record record;
     uint8_t bytes[TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX];
 };
-
-static void print_record(const struct print *print)
-{
-    const struct torc_scanned_record *record = &print->record;
-    const struct torc_scanned_key key = {.key = print->bytes, .key_bytes = record->key_bytes};
-    const uint8_t *value = print->bytes + record->key_bytes;
-    if (print->cli->json) {
-        scan_print_item_json(&key, record->version, value, record->value_total);
-        return;
-    }
-    fwrite(key.key, 1, key.key_bytes, stdout);
-    putchar('\t');
-    fwrite(value, 1, record->value_total, stdout);
-    putchar('\n');
-}
 
 static void take_records(struct print *print, const struct torc_scanned *piece)
 {
@@ -41,10 +25,13 @@ static void take_records(struct print *print, const struct torc_scanned *piece)
             print->record = part;
             memcpy(print->bytes, part.key, part.key_bytes);
         }
-        memcpy(
-            print->bytes + print->record.key_bytes + part.value_from, part.value, part.value_bytes);
+        const struct torc_scanned_key key = {
+            .key = print->bytes, .key_bytes = print->record.key_bytes};
+        uint8_t *value = print->bytes + key.key_bytes;
+        memcpy(value + part.value_from, part.value, part.value_bytes);
         if (part.value_from + part.value_bytes == part.value_total)
-            print_record(print);
+            scan_print_item(
+                print->cli, &key, print->record.version, value, print->record.value_total);
     }
 }
 
@@ -56,7 +43,7 @@ static bool take(void *context, const struct frozen_partition *partition)
         const struct torc_scanned piece = {
             .result = {.value = chunk->data, .value_bytes = chunk->bytes}};
         struct torc_scanned_key key = {0};
-        if (print->values)
+        if (print->cli->variant == SCAN_VALUES)
             take_records(print, &piece);
         else
             while (torc_scanned_next(&piece, &key))
@@ -65,19 +52,16 @@ static bool take(void *context, const struct frozen_partition *partition)
     return true;
 }
 
-int scan_frozen(struct cli *cli, bool count, bool values)
+int scan_frozen(struct cli *cli)
 {
     const char *prefix = cli->prefix != NULL ? cli->prefix : "";
     int status = CLI_USAGE;
-    if (cli->cursor != 0 || cli->keys_max != 0) {
-        cli_say(cli, "--frozen reads all partitions at once: leave out --from and --max");
-        return status;
-    }
-    if (strlen(prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX) {
-        cli_say(
-            cli, "with --frozen, a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
-        return status;
-    }
+    if (cli->cursor != 0 || cli->keys_max != 0)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "--frozen reads all partitions at once: leave out --from and --max");
+    if (strlen(prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
+        return CLI_FAIL(cli, CLI_USAGE, "with --frozen, a prefix has at most %u bytes",
+            TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
     struct print *print = calloc(1, sizeof *print);
     struct torc_client *client = print != NULL ? cli_connect(cli, &status) : NULL;
     if (client != NULL) {
@@ -85,16 +69,14 @@ int scan_frozen(struct cli *cli, bool count, bool values)
             .client = client,
             .scan = {.prefix = prefix,
                 .prefix_bytes = strlen(prefix),
-                .count = count,
-                .records = values},
+                .count = cli->variant == SCAN_COUNT,
+                .records = cli->variant == SCAN_VALUES},
             .take = take,
             .context = print};
         print->cli = cli;
-        print->count = count;
-        print->values = values;
         status = frozen_run(&scan);
         if (status == CLI_DONE)
-            scan_print_end(cli, print->keys, 0, count);
+            scan_print_end(cli, print->keys, 0);
     }
     torc_client_close(client);
     free(print);

@@ -10,7 +10,6 @@
 #include "engine/membership/usage.h"
 #include "engine/seal/seal.h"
 #include "engine/wire/wire.h"
-#include "tools/torc_cli.h"
 
 #define DURATION "duration."
 #define COUNTS   ".counts"
@@ -47,10 +46,12 @@ static json_t *parse_value(const char *name, char *text)
     return *text >= '0' && *text <= '9' && *end == 0 ? cli_json_u64(number) : json_string(text);
 }
 
-json_t *stats_parse(char *text)
+json_t *stats_ask(struct torc_client *client, uint32_t node, uint64_t timeout_ns, int *code)
 {
     json_t *stats = json_object();
-    char *next = NULL;
+    char *text = cli_ask(torc_client_stats, client, node, timeout_ns, code), *next = NULL;
+    if (text == NULL)
+        return stats;
     for (char *line = strtok_r(text, "\n", &next); line != NULL;
          line = strtok_r(NULL, "\n", &next)) {
         char *value = line + strcspn(line, " ");
@@ -108,7 +109,7 @@ static json_t *duration(json_t *stats, const char *name)
     const char *ns;
     json_object_foreach(counts, ns, count) all += json_integer_value(count);
     json_object_set_new(one, "count", json_integer(all));
-    for (size_t i = 0; i < sizeof columns / sizeof columns[0]; i++)
+    for (size_t i = 0; i < CLI_COUNT(columns); i++)
         json_object_set_new(one, columns[i].name, quantile(counts, columns[i].part, all));
     return one;
 }
@@ -137,33 +138,30 @@ static void add(json_t *to, const char *name, json_t *value)
         json_integer(json_integer_value(json_object_get(to, name)) + json_integer_value(value)));
 }
 
-json_t *stats_dropped(json_t *stats)
+/* Returns the counters whose names begin with `prefix`, without it, summed over all workers. */
+static json_t *sum_workers(json_t *stats, const char *prefix)
 {
-    json_t *dropped = json_object();
+    json_t *sums = json_object(), *value;
     const char *name;
-    json_t *value;
     json_object_foreach(stats, name, value)
     {
         const char *counter = of_worker(name);
-        if (counter != NULL && strncmp(counter, "drop_", 5) == 0)
-            add(dropped, counter + 5, value);
+        if (counter != NULL && strncmp(counter, prefix, strlen(prefix)) == 0)
+            add(sums, counter + strlen(prefix), value);
     }
-    return dropped;
+    return sums;
+}
+
+json_t *stats_dropped(json_t *stats)
+{
+    return sum_workers(stats, "drop_");
 }
 
 json_t *stats_dirty_percent(json_t *stats)
 {
-    json_t *sums = json_object();
-    const char *name;
-    json_t *value;
-    json_object_foreach(stats, name, value)
-    {
-        const char *counter = of_worker(name);
-        if (counter != NULL && strncmp(counter, "reads_", 6) == 0)
-            add(sums, counter, value);
-    }
-    const double dirty = json_number_value(json_object_get(sums, "reads_dirty"));
-    const double clean = json_number_value(json_object_get(sums, "reads_clean"));
+    json_t *sums = sum_workers(stats, "reads_");
+    const double dirty = json_number_value(json_object_get(sums, "dirty"));
+    const double clean = json_number_value(json_object_get(sums, "clean"));
     json_decref(sums);
     return dirty + clean > 0 ? json_real(100 * dirty / (dirty + clean)) : json_null();
 }
@@ -209,52 +207,40 @@ json_t *stats_rows(json_t *stats)
     /* As torc status has it; JSON says what the node does. */
     const char *state = json_string_value(json_object_get(rows, "node.state"));
     if (state != NULL && strcmp(state, "serving") == 0)
-        json_object_set_new(rows, "node.state", json_string("up"));
+        cli_set_text(rows, "node.state", "up");
     set_decimal(rows, "reads_dirty_percent", stats_dirty_percent(stats));
     duration_rows(rows, stats);
     return rows;
 }
 
+#define MEANING(field, text)              {#field, text},
+#define MEANING_DROP(field, text)         {"drop_" #field, text},
+#define MEANING_DURATION(field, text)     {#field ".count", text},
+#define MEANING_REFUSED(why, field, text) {"refused." #field, text},
+#define MEANING_STORE(field, text)        {"store." #field, text},
+#define MEANING_PROTECT(field, text)      {"protect." #field, text},
+#define MEANING_ACCOUNT(field, text)      {"account.refused_" #field, text},
+
 const char *stats_meaning(const char *name)
 {
-    static const struct {
-        const char *name, *meaning;
-    } meanings[] = {
-#define STATS_COUNTER(field, text) {#field, text},
-        COUNTERS(STATS_COUNTER)
-#undef STATS_COUNTER
-#define STATS_DROP(field, text) {"drop_" #field, text},
-            WIRE_DROPS(STATS_DROP)
-#undef STATS_DROP
-#define STATS_DURATION(field, text) {#field ".count", text},
-                DURATIONS(STATS_DURATION)
-#undef STATS_DURATION
-#define STATS_REFUSED(why, field, text) {"refused." #field, text},
-                    PEER_REFUSALS(STATS_REFUSED)
-#undef STATS_REFUSED
-#define STATS_STORE(field, text) {"store." #field, text},
-                        CONTROL_STORE(STATS_STORE)
-#undef STATS_STORE
-#define STATS_PROTECT(field, text) {"protect." #field, text},
-                            SEAL_COUNTERS(STATS_PROTECT)
-#undef STATS_PROTECT
-#define STATS_ACCOUNT(field, text) {"account.refused_" #field, text},
-                                ACCOUNT_REFUSALS(STATS_ACCOUNT)
-#undef STATS_ACCOUNT
+    /* clang-format off */
+    static const struct cli_item meanings[] = {
+        COUNTERS(MEANING)
+        WIRE_DROPS(MEANING_DROP)
+        DURATIONS(MEANING_DURATION)
+        PEER_REFUSALS(MEANING_REFUSED)
+        CONTROL_STORE(MEANING_STORE)
+        SEAL_COUNTERS(MEANING_PROTECT)
+        ACCOUNT_REFUSALS(MEANING_ACCOUNT)
     };
-    static const struct {
-        const char *name, *meaning;
-    } classes[] = {
-#define STATS_CLASS(field, text) {#field, text},
-        CONTROL_CLASS(STATS_CLASS)
-#undef STATS_CLASS
-    };
+    /* clang-format on */
+    static const struct cli_item classes[] = {CONTROL_CLASS(MEANING)};
     const char *of_class = strncmp(name, "class.", 6) == 0 ? strchr(name + 6, '.') : NULL;
-    for (size_t i = 0; of_class != NULL && i < sizeof classes / sizeof classes[0]; i++)
+    for (size_t i = 0; of_class != NULL && i < CLI_COUNT(classes); i++)
         if (strcmp(classes[i].name, of_class + 1) == 0)
-            return classes[i].meaning;
-    for (size_t i = 0; i < sizeof meanings / sizeof meanings[0]; i++)
+            return classes[i].text;
+    for (size_t i = 0; i < CLI_COUNT(meanings); i++)
         if (strcmp(meanings[i].name, name) == 0)
-            return meanings[i].meaning;
+            return meanings[i].text;
     return "";
 }

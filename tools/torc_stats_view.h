@@ -1,26 +1,26 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a node counts, made of the text that it sends ("name value" a line), and ready to be read.
+ * The counters of a node, parsed from the lines "name value" that it sends.
  */
 #ifndef TOOLS_TORC_STATS_VIEW_H
 #define TOOLS_TORC_STATS_VIEW_H
 
-#include <jansson.h>
+#include "tools/torc_cli.h"
 
 /*
- * An object: name -> number, text, or, of how long things took, an object that says how many took
- * at most so many ns. Writes into `text`.
+ * Asks a node. Returns an object that maps each name to a number, a text or a histogram, which maps
+ * an upper bound in ns to a count. The object is empty if *code is an error.
  */
-json_t *stats_parse(char *text);
+json_t *stats_ask(struct torc_client *client, uint32_t node, uint64_t timeout_ns, int *code);
 
-/* What was added since `before`; words are left out. */
+/* Returns the increase of each number since `before`. Texts are left out. */
 json_t *stats_added(json_t *now, json_t *before);
 
 /* {"commit": {"count", "p50_us", "p99_us", "p999_us", "max_us"}, ...}; a time is null without any.
  */
 json_t *stats_durations(json_t *stats);
 
-/* Of all reads under a lease, those in percent that needed the tail's word; null without any. */
+/* The percentage of reads under a lease that had to ask the tail; null if there were none. */
 json_t *stats_dirty_percent(json_t *stats);
 
 /* Why packets and frames were dropped: reason -> how many, all workers together. */

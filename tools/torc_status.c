@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/torc_status.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "drivers/host/client_host.h"
 #include "drivers/http/status_json.h"
-
-#define STATUS_BYTES (1u << 20)
 
 long long status_number(const json_t *json, const char *name)
 {
@@ -44,24 +41,40 @@ bool status_lists(const json_t *list, long long node)
     return false;
 }
 
-/* ---- asking ---- */
-
-/* As one node knows it; NULL with why not. One that the ring does not have yet may be in the next.
- */
-static json_t *look(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code)
+void status_parse(json_t *json, char *text, void (*take)(json_t *json, char *name, char *value))
 {
-    char *text = malloc(STATUS_BYTES);
-    *code = -TORC_ENOMEM;
-    if (text != NULL)
-        *code = torc_client_status(client, node, patience_ns, text, STATUS_BYTES);
-    if (*code == -TORC_ENOTFOUND && client_ring_look(client, client_now_ns() + patience_ns))
-        *code = torc_client_status(client, node, patience_ns, text, STATUS_BYTES);
-    json_t *json = *code >= 0 ? status_json(text) : NULL;
-    free(text);
-    return json;
+    char *next = NULL;
+    for (char *line = strtok_r(text, "\n", &next); line != NULL;
+         line = strtok_r(NULL, "\n", &next)) {
+        char *value = strchr(line, ' ');
+        if (value == NULL)
+            continue;
+        *value++ = 0;
+        take(json, line, value);
+    }
 }
 
-/* Who restarted without its state, and who is no member, knows of no members. */
+void status_add_row(json_t *json, const char *list, const char *key, char *number, char *fields)
+{
+    json_t *row = json_object();
+    json_object_set_new(row, key, status_json_value(number));
+    status_json_fields(row, fields);
+    json_array_append_new(json_object_get(json, list), row);
+}
+
+/* ---- asking ---- */
+
+/* Returns one node's status. NULL: *code is the error. */
+static json_t *ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code)
+{
+    char *text = cli_ask(torc_client_status, client, node, patience_ns, code);
+    /* A node that this ring lacks may be in the next one. */
+    if (*code == -TORC_ENOTFOUND && client_ring_look(client, client_now_ns() + patience_ns))
+        text = cli_ask(torc_client_status, client, node, patience_ns, code);
+    return text != NULL ? status_json(text) : NULL;
+}
+
+/* False for the status of a non-member, and of a node that restarted without its state. */
 static bool is_formed(const json_t *json)
 {
     return json_array_size(json_object_get(json, "members")) > 0;
@@ -81,7 +94,7 @@ static void ask_one(
     struct status *status, struct torc_client *client, uint32_t node, uint64_t patience_ns)
 {
     int code = 0;
-    json_t *json = look(client, node, patience_ns, &code);
+    json_t *json = ask_node(client, node, patience_ns, &code);
     if (code == -TORC_ETIMEDOUT)
         json_array_append_new(status->silent, cli_json_u64(node));
     if (json == NULL)
@@ -97,23 +110,12 @@ static void ask_one(
     status->json = json;
 }
 
-/* What a node may take, so that all that are left get their turn. */
+/* Returns how long to wait for one node, so that all `left` nodes are asked in time. */
 static uint64_t patience(uint64_t timeout_ns, uint64_t until_ns, uint32_t left)
 {
     const uint64_t now_ns = cli_now_ns(), min_ns = timeout_ns / 64, max_ns = timeout_ns / 8;
     const uint64_t share_ns = now_ns < until_ns ? (until_ns - now_ns) / left : 0;
     return share_ns < min_ns ? min_ns : share_ns < max_ns ? share_ns : max_ns;
-}
-
-/* What was safe while there was a leader need not be any more. */
-static void doubt(const struct status *status)
-{
-    size_t i;
-    json_t *member;
-    json_array_foreach(json_object_get(status->json, "members"), i, member)
-    {
-        json_object_set_new(member, "safe_to_stop", json_false());
-    }
 }
 
 struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
@@ -135,10 +137,12 @@ struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
         status.leader = leader;
         ask_one(&status, client, leader, timeout_ns / 4); /* it has the most to do */
     }
+    json_t *members = json_object_get(status.json, "members");
     if (status.leads)
         json_array_clear(status.silent); /* not all were asked */
-    else
-        doubt(&status);
+    else                                 /* without a leader, safe_to_stop is outdated */
+        for (size_t i = 0; i < json_array_size(members); i++)
+            json_object_set_new(json_array_get(members, i), "safe_to_stop", json_false());
     if (status.json != NULL)
         json_object_set(status.json, "silent", status.silent);
     return status;
@@ -146,7 +150,7 @@ struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
 
 /* ---- how full the stores are ---- */
 
-static void set_number(json_t *to, const char *name, json_t *from, const char *key)
+static void copy_field(json_t *to, const char *name, json_t *from, const char *key)
 {
     json_object_set(to, name, json_object_get(from, key));
 }
@@ -158,13 +162,13 @@ static json_t *store_json(json_t *node, const char *prefix)
     static const char *const others[] = {"fullest_percent", "fullest_partition", "refused"};
     char key[64];
     json_t *store = json_object();
-    for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++) {
+    for (size_t i = 0; i < CLI_COUNT(sums); i++) {
         snprintf(key, sizeof key, "%s%s", prefix, sums[i]);
-        set_number(store, sums[i], node, key);
+        copy_field(store, sums[i], node, key);
     }
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+    for (size_t i = 0; i < CLI_COUNT(others); i++) {
         snprintf(key, sizeof key, "store.%s", others[i]);
-        set_number(store, others[i], node, key);
+        copy_field(store, others[i], node, key);
     }
     return store;
 }
@@ -172,14 +176,14 @@ static json_t *store_json(json_t *node, const char *prefix)
 static void add_store(json_t *sum, json_t *store)
 {
     static const char *const added[] = {"keys", "bytes", "quota", "refused"};
-    for (size_t i = 0; i < sizeof added / sizeof added[0]; i++)
+    for (size_t i = 0; i < CLI_COUNT(added); i++)
         json_object_set_new(sum, added[i],
             json_integer(status_number(sum, added[i]) + status_number(store, added[i])));
     if (json_object_get(sum, "fullest_percent") != NULL &&
         status_number(sum, "fullest_percent") >= status_number(store, "fullest_percent"))
         return;
-    set_number(sum, "fullest_percent", store, "fullest_percent");
-    set_number(sum, "fullest_partition", store, "fullest_partition");
+    copy_field(sum, "fullest_percent", store, "fullest_percent");
+    copy_field(sum, "fullest_partition", store, "fullest_partition");
 }
 
 void status_ask_stores(const struct status *status, struct torc_client *client, uint64_t timeout_ns)
@@ -198,7 +202,7 @@ void status_ask_stores(const struct status *status, struct torc_client *client, 
         int code = 0;
         json_t *node =
             down ? NULL
-                 : look(client, id, patience(timeout_ns, until_ns, left - (uint32_t)i), &code);
+                 : ask_node(client, id, patience(timeout_ns, until_ns, left - (uint32_t)i), &code);
         const bool known = json_object_get(node, "store.quota") != NULL;
         json_object_set_new(member, "store", known ? store_json(node, "store.") : json_null());
         if (known) {

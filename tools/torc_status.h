@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a cluster says of itself, and which of its nodes is to be believed.
+ * The status of a cluster.
  *
- *   torc_status.c        asks, and chooses        torc_status_view.c   what a person reads
- *   torc_cmd_status.c    the verb
+ *   torc_status.c        asks the nodes     torc_status_view.c   prints it for people
+ *   torc_cmd_status.c    the verb           torc_differences.c   prints comparisons of replicas
  */
 #ifndef TOOLS_TORC_STATUS_H
 #define TOOLS_TORC_STATUS_H
@@ -11,18 +11,18 @@
 #include "tools/torc_cli.h"
 
 /*
- * The best status that was to be had. Only the leader's own says what is: a node that restarted
- * without its state knows no member at all, and one that is cut off what was long ago.
+ * The best status that any node returned. Only the leader's is current: a node that restarted
+ * without its state knows no members, and an isolated node knows an old state.
  */
 struct status {
     json_t *json;    /* as torc status --json prints it; NULL: no node answered */
     bool leads;      /* it is the leader's own */
     json_t *silent;  /* ids of nodes that were asked and did not answer */
-    json_t *forgot;  /* ... that answered, and know of no cluster */
-    uint32_t leader; /* who was asked last as others named it; 0: nobody */
+    json_t *forgot;  /* ids of nodes that answered, and know no members */
+    uint32_t leader; /* the last node that was asked because another named it as leader; 0: none */
 };
 
-/* Asks members until one of them leads, for so long at most. To be freed by status_free. */
+/* Asks members until the leader answers or the time is over. Free the result with status_free. */
 struct status status_ask(struct torc_client *client, uint64_t timeout_ns);
 void status_free(struct status *status);
 
@@ -35,28 +35,33 @@ void status_free(struct status *status);
 void status_ask_stores(
     const struct status *status, struct torc_client *client, uint64_t timeout_ns);
 
-/* False after a line on stderr, with what to exit with: it says nothing of members. */
+/* True if any member answered. Otherwise prints a line on stderr, and sets *exit. */
 bool status_check(const struct cli *cli, const struct status *status, int *exit);
 
 /* The member of that id, or NULL. */
 const json_t *status_member(const struct status *status, uint32_t node);
-/* Does a list such as `silent` have this id? */
+/* True if a list such as `silent` has this id. */
 bool status_lists(const json_t *list, long long node);
 
 long long status_number(const json_t *json, const char *name);
 const char *status_text(const json_t *json, const char *name); /* "-" where there is none */
 
+/* Calls `take` for each line "name value" of a node's answer. Changes the text. */
+void status_parse(json_t *json, char *text, void (*take)(json_t *json, char *name, char *value));
+/* Appends {key: number, fields...} to the array `list` of `json`; `fields` is "a=1 b=2". */
+void status_add_row(json_t *json, const char *list, const char *key, char *number, char *fields);
+
 /* ---- torc_cmd_status.c ---- */
 
-/* Asks, and prints JSON or, for people, what `print` does. What to exit with. */
+/* Asks, and prints JSON or, for people, what `print` does. Returns the exit status. */
 int status_show(const struct cli *cli, void (*print)(const struct status *status));
 
 /*
- * Calls `ask` with whoever leads, until it returns something or the time is over. NULL after a line
- * on stderr, with what to exit with in *exit.
+ * Calls `ask` with the current leader until it returns an answer or the time is over. NULL after a
+ * line on stderr, with the exit status in *exit.
  */
 json_t *status_ask_leader(const struct cli *cli, struct torc_client *client,
-    json_t *(*ask)(void *context, uint32_t leader, uint64_t timeout_ns), void *context, int *exit);
+    json_t *(*ask)(struct torc_client *client, uint32_t leader, uint64_t timeout_ns), int *exit);
 
 /* ---- torc_differences.c ---- */
 
@@ -79,7 +84,12 @@ const char *status_size(long long bytes, char text[32]);
 /* "0.4 s", "3 min"; "-" for 0 */
 const char *status_time(long long ms, char text[32]);
 
-/* Why nobody leads, as far as that can be told, and what to do. One line without its end. */
+/* The name of the partition of a row that has "class" and "partition": "7", or "2.7". */
+const char *status_partition(const json_t *row, char text[48]);
+/* Returns the text of the item `name` in a list that ends with zeros, or else `name`. */
+const char *status_explain(const struct cli_item *item, const char *name);
+
+/* Writes why there is no leader, and what to do, as one line without a newline. */
 #define STATUS_TEXT_BYTES 512u
 void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES]);
 

@@ -9,7 +9,7 @@
 
 #define NAMED_MAX 8u /* nodes that a sentence lists */
 
-/* ---- why nobody leads ---- */
+/* ---- why there is no leader ---- */
 
 struct line {
     char *text;
@@ -20,9 +20,8 @@ __attribute__((format(printf, 2, 3))) static void add(struct line *line, const c
 {
     va_list arguments;
     va_start(arguments, format);
-    /* The analyser of clang 14 does not see va_start. */
-    const int more = vsnprintf(line->text + line->used, STATUS_TEXT_BYTES - line->used, format,
-        arguments); /* NOLINT(clang-analyzer-valist.Uninitialized) */
+    const int more =
+        vsnprintf(line->text + line->used, STATUS_TEXT_BYTES - line->used, format, arguments);
     va_end(arguments);
     line->used += more > 0 ? (size_t)more : 0;
     if (line->used >= STATUS_TEXT_BYTES)
@@ -44,7 +43,7 @@ static void add_nodes(struct line *line, const json_t *nodes)
         add(line, " and %zu more", count - shown);
 }
 
-/* Those of `list` that vote, as the status has it. */
+/* Returns the nodes of `list` that are voters, and the number of all voters in *voters. */
 static json_t *voters_among(const struct status *status, const json_t *list, size_t *voters)
 {
     size_t i;
@@ -62,7 +61,7 @@ static json_t *voters_among(const struct status *status, const json_t *list, siz
     return found;
 }
 
-/* Nobody who answers knows the cluster. */
+/* For the case that no node that answers knows any member. */
 static void add_unformed(struct line *line, const struct status *status)
 {
     add(line,
@@ -195,39 +194,40 @@ void status_print_members(const struct status *status)
         print_member(status, member);
 }
 
-static const char *why_text(const char *why)
+/* Why a chain lacks a replica or is changing. */
+static const struct cli_item chain_whys[] = {
+    {"waits_for_reset", "all nodes that held its data have lost it: torc partition reset "
+                        "NUMBER --accept-loss starts it empty"},
+    {"starts_empty", "starts empty, as an operator ordered"},
+    {"waits_for_member", "waits for the last node that holds its data, which is down: start it"},
+    {"waits_for_log", "all its replicas restarted: it waits for one with a complete log, or "
+                      "for all of them; if all logs are damaged, torc partition reset "
+                      "NUMBER --accept-loss continues with the longest log"},
+    {"joining", "a replica is being copied to a node: see torc transfers"},
+    {"leaving", "a replica is leaving a node"},
+    {"severed", "a node that should hold a replica is isolated: see above"},
+    {"paused", "transfers are paused: torc transfers resume"},
+    {"no_member_free", "no other node is up and has capacity: start or add one"},
+    {"no_memory", "the other nodes have too little memory.kv for one more replica: add a node, or "
+                  "delete keys"},
+    {"cannot_leave", "a drained node cannot leave it, as no other node is up and has capacity: "
+                     "start or add one"},
+    {0},
+};
+
+const char *status_explain(const struct cli_item *item, const char *name)
 {
-    static const char *const known[][2] = {
-        {"waits_for_reset", "all nodes that held its data have lost it: torc partition reset "
-                            "NUMBER --accept-loss starts it empty"},
-        {"starts_empty", "starts empty, as an operator ordered"},
-        {"waits_for_member",
-            "waits for the last node that holds its data, which is down: start it"},
-        {"waits_for_log", "all its replicas restarted: it waits for one with a complete log, or "
-                          "for all of them; if all logs are damaged, torc partition reset "
-                          "NUMBER --accept-loss continues with the longest log"},
-        {"joining", "a replica is being copied to a node: see torc transfers"},
-        {"leaving", "a replica is leaving a node"},
-        {"severed", "a node that should hold a replica is isolated: see above"},
-        {"paused", "transfers are paused: torc transfers resume"},
-        {"no_member_free", "no other node is up and has capacity: start or add one"},
-        {"no_memory",
-            "the other nodes have too little memory.kv for one more replica: add a node, or "
-            "delete keys"},
-        {"cannot_leave", "a drained node cannot leave it, as no other node is up and has capacity: "
-                         "start or add one"},
-    };
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-        if (strcmp(why, known[i][0]) == 0)
-            return known[i][1];
-    return why;
+    for (; item->name != NULL; item++)
+        if (strcmp(item->name, name) == 0)
+            return item->text;
+    return name;
 }
 
-/* Do two chains lack the same for the same reason? */
+/* True if two chains lack as many replicas, for the same reason. */
 static bool lack_the_same(const json_t *a, const json_t *b)
 {
     static const char *const fields[] = {"has", "of", "why", "member", "writes", "class"};
-    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+    for (size_t i = 0; i < CLI_COUNT(fields); i++) {
         const json_t *one = json_object_get(a, fields[i]), *other = json_object_get(b, fields[i]);
         if (one != other && !json_equal(one, other))
             return false;
@@ -246,7 +246,7 @@ static void print_chain(const json_t *chain, long long last)
     if (status_number(chain, "class") != 0)
         printf(" of class %lld", status_number(chain, "class"));
     printf(": %lld of %lld: %s", status_number(chain, "has"), status_number(chain, "of"),
-        why_text(status_text(chain, "why")));
+        status_explain(chain_whys, status_text(chain, "why")));
     if (status_number(chain, "member") != 0)
         printf(" (node %lld)", status_number(chain, "member"));
     if (json_object_get(chain, "writes") != NULL)
@@ -272,16 +272,14 @@ static void print_chains(const json_t *status)
         printf("... and %lld partitions more\n", status_number(status, "chains.unlisted"));
 }
 
-/* What is known where nobody leads; false: nothing more. */
-static bool print_no_leader(const struct status *status)
+const char *status_partition(const json_t *row, char text[48])
 {
-    char text[STATUS_TEXT_BYTES];
-    status_no_leader(status, text);
-    puts(text);
-    if (json_array_size(json_object_get(status->json, "members")) == 0)
-        return false;
-    puts("the last known state, from when there was a leader:\n");
-    return true;
+    const long long class = status_number(row, "class"), number = status_number(row, "partition");
+    if (class != 0)
+        snprintf(text, 48, "%lld.%lld", class, number);
+    else
+        snprintf(text, 48, "%lld", number);
+    return text;
 }
 
 const char *status_size(long long bytes, char text[32])
@@ -289,7 +287,7 @@ const char *status_size(long long bytes, char text[32])
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
     double size = (double)bytes;
     size_t unit = 0;
-    for (; size >= 1024 && unit + 1 < sizeof units / sizeof units[0]; unit++)
+    for (; size >= 1024 && unit + 1 < CLI_COUNT(units); unit++)
         size /= 1024;
     snprintf(text, 32, unit == 0 ? "%.0f %s" : "%.1f %s", size, units[unit]);
     return text;
@@ -358,11 +356,17 @@ void status_print(const struct status *status)
             status_number(json, "node.removed"));
         return;
     }
-    if (!status->leads && !print_no_leader(status))
-        return;
     char leader[32] = "no leader";
-    if (status->leads)
+    if (status->leads) {
         snprintf(leader, sizeof leader, "leader %lld", status_number(json, "cluster.leader"));
+    } else {
+        char why[STATUS_TEXT_BYTES];
+        status_no_leader(status, why);
+        puts(why);
+        if (json_array_size(json_object_get(json, "members")) == 0)
+            return;
+        puts("the last known state, from when there was a leader:\n");
+    }
     const long long all = status_number(json, "chains.full") + status_number(json, "chains.short") +
                           status_number(json, "chains.waiting");
     printf("epoch %lld, %s (term %lld); ", status_number(json, "cluster.epoch"), leader,

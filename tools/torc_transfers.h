@@ -2,8 +2,9 @@
  *
  * The transfers of a cluster, as the command line has them.
  *
- *   torc_transfers.c   asks the leader and the nodes       torc_transfers_view.c   what a person
- * reads torc_cmd_transfers.c   the verb
+ *   torc_transfers.c        asks the leader and the nodes
+ *   torc_transfers_view.c   prints them for people
+ *   torc_cmd_transfers.c    the verb
  */
 #ifndef TOOLS_TORC_TRANSFERS_H
 #define TOOLS_TORC_TRANSFERS_H
@@ -14,7 +15,7 @@
 
 /*
  * The transfers as `torc transfers --json` prints them. Asks until a leader answers or the time is
- * over. NULL after a line on stderr, with what to exit with in *exit.
+ * over. NULL after a line on stderr, with the exit status in *exit.
  */
 json_t *transfers_ask(const struct cli *cli, struct torc_client *client, int *exit);
 

@@ -2,24 +2,15 @@
  *
  * Transfers, for people.
  */
-#include <string.h>
-
 #include "engine/ring/transfer.h"
 #include "tools/torc_transfers.h"
 
 #define VIEW_BAR   20  /* characters */
 #define VIEW_LINES 16u /* transfers that are listed one by one */
 
-static const char *why_text(const char *name)
-{
 #define WHY_ROW(upper, word, text) {#word, text},
-    static const struct cli_item known[] = {TRANSFER_WHYS(WHY_ROW)};
+static const struct cli_item reasons[] = {TRANSFER_WHYS(WHY_ROW){0}};
 #undef WHY_ROW
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-        if (strcmp(known[i].name, name) == 0)
-            return known[i].text;
-    return name;
-}
 
 /* "[#####---------------]  25 %" */
 static void print_bar(long long part, long long whole)
@@ -73,14 +64,8 @@ static void print_total(const json_t *transfers)
 
 static void print_one(const json_t *transfer)
 {
-    char name[32], size[32], rate[40], time[32];
-    const long long class = status_number(transfer, "class"),
-                    partition = status_number(transfer, "partition");
-    if (class != 0)
-        snprintf(name, sizeof name, "%lld.%lld", class, partition);
-    else
-        snprintf(name, sizeof name, "%lld", partition);
-    printf("%9s  %4lld  %4lld  ", name, status_number(transfer, "from"),
+    char name[48], size[32], rate[40], time[32];
+    printf("%9s  %4lld  %4lld  ", status_partition(transfer, name), status_number(transfer, "from"),
         status_number(transfer, "to"));
     print_bar(status_number(transfer, "bytes"), status_number(transfer, "of"));
     printf("  %10s  %12s  %7s", status_size(status_number(transfer, "of"), size),
@@ -115,7 +100,7 @@ static void print_running(const json_t *running)
     if (json_object_size(whys) > 0)
         putchar('\n');
     json_object_foreach(whys, why, count)
-        printf("%5lld %s: %s\n", json_integer_value(count), why, why_text(why));
+        printf("%5lld %s: %s\n", json_integer_value(count), why, status_explain(reasons, why));
     json_decref(whys);
 }
 
@@ -125,7 +110,7 @@ static void print_waiting(const json_t *transfers)
     json_t *count;
     printf("\nnot begun yet: %lld\n", status_number(transfers, "waiting"));
     json_object_foreach(json_object_get(transfers, "waiting_why"), why, count)
-        printf("%5lld %s: %s\n", json_integer_value(count), why, why_text(why));
+        printf("%5lld %s: %s\n", json_integer_value(count), why, status_explain(reasons, why));
 }
 
 void transfers_print(const json_t *transfers)

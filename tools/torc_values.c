@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The options of all verbs, and what each does with its value.
+ * Parsers for the values of options, and the options that several verbs share.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -10,7 +10,35 @@
 #include "drivers/host/config.h"
 #include "drivers/host/endpoint.h"
 #include "drivers/host/units.h"
+#include "engine/base/text.h"
 #include "tools/torc_cli.h"
+
+const char *const cli_level_names[] = {[TORC_READ_LINEARIZABLE] = "linearizable",
+    [TORC_READ_TAIL] = "tail",
+    [TORC_READ_LOCAL] = "local"};
+const char *const cli_hash_names[] = {[TORC_HASH_XXH3] = "xxh3", [TORC_HASH_SHA1] = "sha1"};
+static const char *const claim_names[] = {
+    [TORC_CLAIM_SPREAD] = "spread", [TORC_CLAIM_BLOCKS] = "blocks"};
+
+/* ---- parsers ---- */
+
+const char *cli_take_word(const char *text, const char *const *words, size_t count, size_t *index)
+{
+    static char why[96];
+    struct text list;
+    const char *separator = "must be ";
+    text_init(&list, why, sizeof why);
+    for (*index = 0; *index < count; ++*index) {
+        if (words[*index] == NULL)
+            continue;
+        if (strcmp(text, words[*index]) == 0)
+            return NULL;
+        text_add(&list, separator);
+        text_add(&list, words[*index]);
+        separator = *index + 2 == count ? " or " : ", ";
+    }
+    return why;
+}
 
 const char *cli_take_number(const char *text, uint64_t low, uint64_t high, uint64_t *out)
 {
@@ -38,6 +66,29 @@ const char *cli_take_signed(const char *text, int64_t *out)
     return NULL;
 }
 
+const char *cli_take_bytes(const char *text, uint64_t high, uint64_t *out)
+{
+    static char why[96];
+    char max[32];
+    uint64_t bytes = 0;
+    if (units_size(text, &bytes) && bytes <= high) {
+        *out = bytes;
+        return NULL;
+    }
+    units_size_text(high, max, sizeof max);
+    snprintf(why, sizeof why, "must be a number of bytes or a size, up to %s, such as 4KiB", max);
+    return why;
+}
+
+const char *cli_take_seconds(const char *text, uint64_t *out_ns)
+{
+    uint64_t ns = 0;
+    if (!units_duration(text, 1000000000u, &ns) || ns == 0 || ns > 86400000000000u)
+        return "must be a time of up to 86400 seconds, such as 2.5, or with a unit, such as 400ms";
+    *out_ns = ns;
+    return NULL;
+}
+
 const char *cli_take_expiry(const char *text, uint64_t *out)
 {
     uint64_t ns = 0;
@@ -52,88 +103,62 @@ const char *cli_take_expiry(const char *text, uint64_t *out)
     return NULL;
 }
 
-static const char *take_json(struct cli *cli, const char *value)
+/* ---- options ---- */
+
+CLI_TAKE(take_json, cli->json = true)
+CLI_TAKE(take_help, cli->help = true)
+CLI_TAKE(take_progress, cli->progress = true)
+CLI_TAKE(take_verify, cli->verify = true)
+CLI_TAKE(take_no_fill, cli->no_fill = true)
+CLI_TAKE(take_clean, cli->clean = true)
+CLI_TAKE(take_raw, cli->raw = true)
+CLI_TAKE(take_check, cli->check = true)
+CLI_TAKE(take_off, cli->off = true)
+CLI_TAKE(take_accept_loss, cli->accept_loss = true)
+CLI_TAKE(take_watch, cli->watch = true)
+
+CLI_TAKE(take_seed, cli->seed = value)
+CLI_TAKE(take_history, cli->history = value)
+CLI_TAKE(take_timeline, cli->timeline = value)
+CLI_TAKE(take_bucket, cli->bucket = value)
+CLI_TAKE(take_config, cli->config = value)
+
+CLI_TAKE_NUMBER(take_reads, cli->reads, 0, 100)
+CLI_TAKE_NUMBER(take_clients, cli->clients, 1, 64)
+CLI_TAKE_NUMBER(take_nodes, cli->nodes, 1, TORC_NODES_MAX)
+CLI_TAKE_NUMBER(take_partitions, cli->partitions, 1, TORC_PARTITIONS_MAX)
+CLI_TAKE_NUMBER(take_replicas, cli->replicas, 1, TORC_REPLICAS_MAX)
+CLI_TAKE_NUMBER(take_keys, cli->keys, 1, 1000000000)
+CLI_TAKE_NUMBER(take_window, cli->window, 1, 65536)
+CLI_TAKE_NUMBER(take_workers, cli->workers, 1, TORC_WORKERS_MAX)
+CLI_TAKE_NUMBER(take_rack, cli->rack, 0, 65535)
+CLI_TAKE_NUMBER(take_capacity, cli->capacity, 1, UINT32_MAX)
+CLI_TAKE_NUMBER(take_node, cli->node, 1, UINT32_MAX)
+
+CLI_TAKE_WORD(take_hash, cli->hash, cli_hash_names)
+CLI_TAKE_WORD(take_claim, cli->claim, claim_names)
+
+static const char *take_level(struct cli *cli, const char *value)
 {
-    (void)value;
-    cli->json = true;
-    return NULL;
+    size_t level = 0;
+    const char *fault = cli_take_word(value, cli_level_names, CLI_COUNT(cli_level_names), &level);
+    cli->level = (int)level;
+    cli->has_level = true;
+    return fault;
 }
 
-static const char *take_help(struct cli *cli, const char *value)
+static const char *take_hex(struct cli *cli, const char *value)
 {
-    (void)value;
-    cli->help = true;
-    return NULL;
-}
-
-static const char *take_progress(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->progress = true;
-    return NULL;
-}
-
-static const char *take_verify(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->verify = true;
-    return NULL;
-}
-
-static const char *take_no_fill(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->no_fill = true;
-    return NULL;
-}
-
-static const char *take_clean(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->clean = true;
-    return NULL;
-}
-
-static const char *take_raw(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->raw = true;
-    return NULL;
-}
-
-static const char *take_check(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->check = true;
-    return NULL;
-}
-
-static const char *take_seed(struct cli *cli, const char *value)
-{
-    cli->seed = value;
-    return NULL;
-}
-
-const char *cli_take_bytes(const char *text, uint64_t high, uint64_t *out)
-{
-    static char why[96];
-    char most[32];
-    uint64_t bytes = 0;
-    if (units_size(text, &bytes) && bytes <= high) {
-        *out = bytes;
-        return NULL;
+    const size_t length = strlen(value);
+    free(cli->hex);
+    cli->hex = malloc(length / 2 + 1);
+    cli->hex_bytes = length / 2;
+    if (length % 2 != 0 || strspn(value, "0123456789abcdefABCDEF") != length || cli->hex == NULL)
+        return "must be pairs of hexadecimal digits, such as 836164";
+    for (size_t i = 0; i < length / 2; i++) {
+        const char pair[] = {value[2 * i], value[2 * i + 1], 0};
+        cli->hex[i] = (uint8_t)strtoul(pair, NULL, 16);
     }
-    units_size_text(high, most, sizeof most);
-    snprintf(why, sizeof why, "must be a number of bytes or a size, up to %s, such as 4KiB", most);
-    return why;
-}
-
-const char *cli_take_seconds(const char *text, uint64_t *out_ns)
-{
-    uint64_t ns = 0;
-    if (!units_duration(text, 1000000000u, &ns) || ns == 0 || ns > 86400000000000u)
-        return "must be a time of up to 86400 seconds, such as 2.5, or with a unit, such as 400ms";
-    *out_ns = ns;
     return NULL;
 }
 
@@ -147,120 +172,9 @@ static const char *take_seconds(struct cli *cli, const char *value)
     return cli_take_seconds(value, &cli->seconds_ns);
 }
 
-static const char *take_reads(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 0, 100, &cli->reads);
-}
-
-static const char *take_clients(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, 64, &cli->clients);
-}
-
-static const char *take_history(struct cli *cli, const char *value)
-{
-    cli->history = value;
-    return NULL;
-}
-
-static const char *take_timeline(struct cli *cli, const char *value)
-{
-    cli->timeline = value;
-    return NULL;
-}
-
-static int digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-static const char *take_hex(struct cli *cli, const char *value)
-{
-    const size_t length = strlen(value);
-    free(cli->hex);
-    cli->hex = malloc(length / 2 + 1);
-    cli->hex_bytes = length / 2;
-    if (length % 2 != 0 || cli->hex == NULL)
-        return "must be pairs of hexadecimal digits, such as 836164";
-    for (size_t i = 0; i < length / 2; i++) {
-        const int high = digit(value[2 * i]), low = digit(value[2 * i + 1]);
-        if (high < 0 || low < 0)
-            return "must be pairs of hexadecimal digits, such as 836164";
-        cli->hex[i] = (uint8_t)(high << 4 | low);
-    }
-    return NULL;
-}
-
-static const char *take_nodes(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, TORC_NODES_MAX, &cli->nodes);
-}
-
-static const char *take_partitions(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, TORC_PARTITIONS_MAX, &cli->partitions);
-}
-
-static const char *take_replicas(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, TORC_REPLICAS_MAX, &cli->replicas);
-}
-
-static const char *take_hash(struct cli *cli, const char *value)
-{
-    if (strcmp(value, "xxh3") != 0 && strcmp(value, "sha1") != 0)
-        return "must be xxh3 or sha1";
-    cli->hash = *value == 'x' ? TORC_HASH_XXH3 : TORC_HASH_SHA1;
-    return NULL;
-}
-
-static const char *take_claim(struct cli *cli, const char *value)
-{
-    if (strcmp(value, "spread") != 0 && strcmp(value, "blocks") != 0)
-        return "must be spread or blocks";
-    cli->claim = *value == 's' ? TORC_CLAIM_SPREAD : TORC_CLAIM_BLOCKS;
-    return NULL;
-}
-
-static const char *take_keys(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, 1000000000, &cli->keys);
-}
-
 static const char *take_value(struct cli *cli, const char *value)
 {
     return cli_take_bytes(value, TORC_VALUE_BYTES_MAX, &cli->value_bytes);
-}
-
-static const char *take_window(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, 65536, &cli->window);
-}
-
-static const char *take_level(struct cli *cli, const char *value)
-{
-    static const char *const levels[] = {
-        [TORC_READ_LINEARIZABLE] = "linearizable",
-        [TORC_READ_TAIL] = "tail",
-        [TORC_READ_LOCAL] = "local",
-    };
-    for (int i = 0; i < 3; i++) {
-        if (strcmp(value, levels[i]) != 0)
-            continue;
-        cli->level = i;
-        cli->has_level = true;
-        return NULL;
-    }
-    return "must be linearizable, tail or local";
-}
-
-static const char *take_bucket(struct cli *cli, const char *value)
-{
-    cli->bucket = value;
-    return NULL;
 }
 
 static const char *take_address(struct cli *cli, const char *value)
@@ -280,53 +194,6 @@ static const char *take_name(struct cli *cli, const char *value)
     if (*value == 0 || strlen(value) >= TORC_MEMBER_NAME_BYTES)
         return "must have 1 to 31 characters";
     cli->name = value;
-    return NULL;
-}
-
-static const char *take_workers(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, TORC_WORKERS_MAX, &cli->workers);
-}
-
-static const char *take_rack(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 0, 65535, &cli->rack);
-}
-
-static const char *take_capacity(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, UINT32_MAX, &cli->capacity);
-}
-
-static const char *take_node(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, UINT32_MAX, &cli->node);
-}
-
-static const char *take_off(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->off = true;
-    return NULL;
-}
-
-static const char *take_accept_loss(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->accept_loss = true;
-    return NULL;
-}
-
-static const char *take_watch(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->watch = true;
-    return NULL;
-}
-
-static const char *take_config(struct cli *cli, const char *value)
-{
-    cli->config = value;
     return NULL;
 }
 

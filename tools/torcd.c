@@ -28,7 +28,7 @@
 #define SECOND_SIGNAL_MS 100
 #define COMPLAIN_MS      1000
 #define LOOK_NS          500000000u /* between two looks at the running node */
-#define TROUBLE_BYTES    512u
+#define STATE_BYTES      512u
 #define EXIT_SIGNALS     128 /* and the signal's number, as a shell has it */
 
 struct arguments {
@@ -134,7 +134,7 @@ static int parse(int argc, char **argv, struct arguments *arguments)
     return usage("there is no " HOST_CONFIG_DEFAULT "; name the configuration: torcd FILE", "");
 }
 
-/* An error's line; lost, after a second, where nobody reads standard error. */
+/* Prints an error. Drops it after a second if standard error is blocked. */
 static void complain(const char *error)
 {
     struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
@@ -159,9 +159,10 @@ static bool phase_change(struct signals *signals, int from, int to)
 }
 
 /*
- * A thread that takes all signals. A start may last minutes, for a large log; nothing is under way
- * in it that an end would harm. A second signal is of somebody who does not want to wait, unless it
- * comes with the first: a process group and its leader are often both told.
+ * The thread that receives all signals. During the start, which may take minutes with a large log,
+ * a signal ends the process at once: nothing is in progress yet. Later the first signal begins an
+ * orderly stop, and a second one ends the process. A signal right after the first is ignored,
+ * because a process group and its leader are often both signalled.
  */
 static void *watch_signals(void *argument)
 {
@@ -192,7 +193,7 @@ static int take_signals(struct signals *signals)
 {
     pthread_t thread;
     signal(SIGHUP, SIG_IGN);  /* logrotate's; there is no file to open again */
-    signal(SIGPIPE, SIG_IGN); /* who reads the trace may end before the node */
+    signal(SIGPIPE, SIG_IGN); /* the reader of the log may end before the node */
     sigemptyset(&signals->set);
     sigaddset(&signals->set, SIGTERM);
     sigaddset(&signals->set, SIGINT);
@@ -222,11 +223,11 @@ static struct http_options http_options(struct torc_node *node)
         .log = log_http};
 }
 
-/* The node serves its clients without it, so a failure is only told. */
+/* Starts the HTTP server. A failure is only logged: the node serves its clients without it. */
 static struct http *start_http(struct torc_node *node)
 {
     const struct http_options options = http_options(node);
-    char why[TROUBLE_BYTES], text[2 * TROUBLE_BYTES];
+    char why[STATE_BYTES], text[2 * STATE_BYTES];
     if (options.address.ip == 0)
         return NULL;
     struct http *http = http_start(&options, why, sizeof why);
@@ -240,39 +241,37 @@ static struct http *start_http(struct torc_node *node)
 
 /* ---- the service manager ---- */
 
-/* Reading logs takes as long as they are large. The manager's patience begins anew with each piece.
- */
-static void tell_progress(void *context, const char *line)
+/* Reading large logs takes long. Each step restarts the timeout of the service manager. */
+static void notify_progress(void *context, const char *line)
 {
     notify_send(context, "EXTEND_TIMEOUT_USEC=300000000");
     notify_status(context, line);
 }
 
-/* Tells how the node is, where that has changed. */
-static void tell_state(const struct notify *notify, const struct torc_node *node, char *told)
+/* Sends the state of the node, if it differs from `last`. */
+static void notify_state(const struct notify *notify, const struct torc_node *node, char *last)
 {
-    char state[TROUBLE_BYTES], trouble[TROUBLE_BYTES - 32];
-    torc_node_trouble(node, trouble, sizeof trouble);
+    char state[STATE_BYTES], problem[STATE_BYTES - 32];
+    torc_node_trouble(node, problem, sizeof problem);
     snprintf(state, sizeof state, "%s%s%s", torc_node_state_name(torc_node_state(node)),
-        trouble[0] != 0 ? ": " : "", trouble);
-    if (strcmp(state, told) == 0)
+        problem[0] != 0 ? ": " : "", problem);
+    if (strcmp(state, last) == 0)
         return;
-    memcpy(told, state, sizeof state);
+    memcpy(last, state, sizeof state);
     notify_status(notify, state);
 }
 
 /*
- * Returns when the process is to stop. Until then the service manager hears that the node is well
- * as long as all of its threads move; if one hangs, it ends the process, and the other nodes take
- * over.
+ * Returns when the process is to stop. Until then, feeds the service manager's watchdog while all
+ * threads make progress. If one hangs, the manager ends the process, and the other nodes take over.
  */
 static void await_stop(
     struct signals *signals, const struct notify *notify, const struct torc_node *node)
 {
-    char told[TROUBLE_BYTES] = "";
+    char last[STATE_BYTES] = "";
     struct timespec until;
     do {
-        tell_state(notify, node, told);
+        notify_state(notify, node, last);
         if (notify->watchdog_ns > 0 && host_still_ns(node) < notify->watchdog_ns / 2)
             notify_send(notify, "WATCHDOG=1");
         const uint64_t often_ns = notify->watchdog_ns / 4;
@@ -290,7 +289,7 @@ static int run(struct torc_node *node)
     static struct notify notify;
     char error[TORC_NODE_ERROR_BYTES];
     notify_open(&notify);
-    node->progress = tell_progress;
+    node->progress = notify_progress;
     node->progress_context = &notify;
     const int cause = take_signals(&signals);
     if (cause != 0) {
