@@ -56,21 +56,23 @@ static void usage(FILE *to)
 {
     fputs("usage: torc [OPTIONS] VERB [ARGUMENTS] [OPTIONS]\n\n"
           "Reads and writes the keys of a torc cluster, and manages its nodes. A key's hash\n"
-          "selects its partition (like a hash slot of Redis Cluster). Several nodes hold a\n"
-          "replica of each partition: the first, its head, accepts writes, and the last, its\n"
-          "tail, answers them. The ring is the table of all partitions and their nodes.\n\n",
+          "selects its partition (like a hash slot of Redis Cluster). Each partition has a\n"
+          "chain of replicas on several nodes: the first, its head, accepts writes, and the\n"
+          "last, its tail, answers them. The ring is the table of all chains. The nodes are\n"
+          "the cluster's members; they elect a leader, which replaces failed nodes.\n\n",
         to);
     for (unsigned i = 0; i < CLI_COUNT(families); i++)
         for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++)
             fprintf(to, "  %-10s %s\n", verb->name, verb->what);
-    fputs(
-        "\n"
-        "torc help VERB shows its options and examples. --seed ADDRESS[:PORT][,...] or TORC_SEED\n"
-        "names some nodes of the cluster; the default is the members in /etc/torc/torc.yaml, "
-        "or\n" CLI_SEED_DEFAULT ". TORC_KEYS names an account's file or the cluster's key file\n"
-        "(torc help account, torc help key). Words after -- are never options.\n"
-        "\n"
-        "Exit status:\n",
+    fputs("\n"
+          "torc help VERB shows its options and examples. Words after -- are never options.\n"
+          "\n"
+          "--seed ADDRESS[:PORT][,...] or TORC_SEED names some nodes of the cluster, as\n"
+          "-h and -p do for redis-cli. Without them, torc asks the members that are listed\n"
+          "in /etc/torc/torc.yaml, or else " CLI_SEED_DEFAULT ". TORC_KEYS names the file with\n"
+          "your credentials: see torc help account and torc help key.\n"
+          "\n"
+          "Exit status:\n",
         to);
     cli_print_items(to, cli_exits);
 }

@@ -83,10 +83,10 @@ static struct usage ask_usage(
     for (uint32_t i = 0; code != -TORC_EPERM && torc_client_member(client, i, &member) == 0; i++) {
         json_t *stats = stats_ask(client, member.id, cli->timeout_ns, &code);
         if (code == -TORC_EPERM)
-            cli_say(cli, "keys and bytes are not counted, since the account lacks the right admin");
+            cli_say(cli, "keys and bytes are not counted, since the account lacks the admin right");
         else if (code < 0)
             cli_say(cli,
-                "node %u (%s) does not answer: partitions whose head it is are not counted",
+                "node %u (%s) does not answer: the keys of some partitions are not counted",
                 member.id, member.name);
         usage.keys += class_number(stats, bucket->group, "keys");
         usage.bytes += class_number(stats, bucket->group, "bytes");

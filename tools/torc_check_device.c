@@ -251,7 +251,7 @@ static void check_hugepages(struct check *check)
     if (near)
         snprintf(where, sizeof where, " on NUMA node %lld", (long long)node);
     check_say(check, "hugepages", enough ? CHECK_OK : CHECK_MISSING,
-        "%llu MiB are free%s, but %llu queues need %llu MiB", (unsigned long long)available, where,
+        "%llu MiB are free%s; %llu queues need %llu MiB", (unsigned long long)available, where,
         (unsigned long long)check->config->queues, (unsigned long long)wanted);
     if (!enough)
         check_mend(check, "echo %llu > %s/hugepages-2048kB/nr_hugepages",

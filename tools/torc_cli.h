@@ -197,8 +197,8 @@ const char *cli_take_expiry(const char *text, uint64_t *out);     /* "10s", "2h"
 
 /* ---- torc_help.c ---- */
 
-/* Exit statuses of verbs that have none of their own. */
-extern const struct cli_item cli_exits[];
+/* Exit statuses: the default; of verbs that read keys; of verbs that never exit with 3. */
+extern const struct cli_item cli_exits[], cli_exits_read[], cli_exits_show[];
 
 void cli_help(const struct cli_verb *verb);
 void cli_print_items(FILE *to, const struct cli_item *item);
@@ -217,7 +217,7 @@ __attribute__((format(printf, 2, 3))) void cli_say(const struct cli *cli, const 
 
 /* Returns a client that has the ring. NULL after a line on stderr; *status is the exit status. */
 struct torc_client *cli_connect(const struct cli *cli, int *status);
-/* The same for verbs that an account may use only with the right admin. */
+/* The same for verbs that an account may use only with the admin right. */
 struct torc_client *cli_connect_admin(const struct cli *cli, int *status);
 /* The same, with options that the public header lacks (drivers/host/client_host.h). */
 struct client_extras;

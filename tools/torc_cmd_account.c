@@ -63,8 +63,8 @@ static const struct cli_row account_rows[] = {
     {"--write", NULL, "add: it may put, delete and make all other writes", 0, take_write},
     {"--admin", NULL, "add: it may see status and statistics, and change members and buckets", 0,
         take_admin},
-    {"--prefix", "TEXT", "add: only keys that begin with it; up to 4 times", 0, take_prefix},
-    {"--bucket", "NAME", "add: only keys of this bucket; up to 6 times", 0, take_bucket},
+    {"--prefix", "TEXT", "add: only keys that begin with it; can be given 4 times", 0, take_prefix},
+    {"--bucket", "NAME", "add: only keys of this bucket; can be given 6 times", 0, take_bucket},
     {"--rate", "N", "add: each node takes at most N requests a second from it", 0, take_rate},
     {"--file", "FILE", "write the account's file there, not to standard output", 0, take_file},
     {0},
@@ -274,14 +274,15 @@ const struct cli_verb cli_verbs_account[] = {
             "renew|secret|remove NAME",
         .what = "give clients their own secrets, rights and key prefixes",
         .more =
-            "A client with an account does not need the cluster's key file. add, renew and secret "
+            "An account is like a user in the ACLs of Redis. A client with an account does not "
+            "need the cluster's key file. add, renew and secret "
             "print the account's file; the client names it in TORC_KEYS. Its last word is also the "
             "account's password for torc-redis and the status page.\n\nAll commands but list need "
             "the cluster's key file (torc help key). A change is in force on all nodes that are up "
             "when the command ends. Accounts keep nobody out until the nodes' key files say "
             "protect: sign or encrypt. docs/SECURITY.md has the rules.",
         .words = CLI_ITEMS({"add", "make an account, and print its file"},
-            {"list", "show the accounts; one without the right admin sees only itself"},
+            {"list", "show the accounts; one without the admin right sees only itself"},
             {"renew", "give an account a new secret and print its file; the former one is refused"},
             {"secret", "print an account's file again, for the newest key of the key file"},
             {"remove", "remove an account; its keys and values stay"}),

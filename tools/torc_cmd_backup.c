@@ -178,7 +178,7 @@ static int learn_account(struct backup *backup)
             torc_strerror(code));
     if ((account->rights & TORC_RIGHT_READ) == 0 || account->prefixes > 1)
         return CLI_FAIL(backup->cli, CLI_NO,
-            "account %s cannot make a backup: that needs the right read, and at most one prefix",
+            "account %s cannot make a backup: that needs the read right, and at most one prefix",
             account->name);
     if (account->prefixes != 0 || account->buckets != 0)
         cli_say(
@@ -321,8 +321,10 @@ const struct cli_verb cli_verbs_backup[] = {
         .what = "write all keys to a backup file, or check such a file",
         .more = "Clients can read and write during the backup. Each partition is saved as it was "
                 "at one moment, but different partitions are saved at different moments. The file "
-                "is called FILE.part until it is complete and synced, and then replaces FILE.\n\n- "
-                "is standard output, and with --verify standard input.",
+                "is called FILE.part until it is complete and synced, and then replaces "
+                "FILE.\n\nIf FILE is -, the backup goes to standard output; with --verify, it is "
+                "read from standard input.",
+        .exits = cli_exits_show,
         .fields = CLI_ITEMS(BACKUP_FIELDS),
         .examples = CLI_ITEMS({"backup monday.torc", "writes monday.torc"},
             {"backup --verify monday.torc", "checks that the file is complete and undamaged"},
@@ -340,8 +342,9 @@ const struct cli_verb cli_verbs_backup[] = {
                 "unless --overwrite is given. Buckets that it lacks are created. Keys keep their "
                 "expiry, and get new versions, which are higher than all in the backup. Nothing is "
                 "written before the whole file was checked.\n\n"
-                "If it is interrupted, torc restore --overwrite FILE begins again. - is standard "
-                "input.",
+                "If it is interrupted, torc restore --overwrite FILE begins again. If FILE is -, "
+                "standard input is read.",
+        .exits = cli_exits_show,
         .fields = CLI_ITEMS({"keys", "how many were restored"},
             {"ended", "keys that had expired and were not restored"},
             {"buckets_created", "names of buckets that the cluster lacked"}),

@@ -102,7 +102,8 @@ static const struct cli_row rows[] = {
     {"--ttl", "TIME", "keys expire this long after they were written, such as 10m (never)", 0,
         take_ttl},
     {"--evict", "oldest|none",
-        "when memory is full, oldest removes the keys that expire soonest or were written longest "
+        "like maxmemory-policy in Redis: when memory is full, oldest removes the keys that expire "
+        "soonest or were written longest "
         "ago; none refuses writes (none)",
         0, take_evict},
     {"--memory", "SIZE",
@@ -178,7 +179,7 @@ static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
         (*verb)++;
     const char *fault = NULL;
     if (*verb > TORC_BUCKET_REMOVE)
-        fault = "expected list, show, create, change or remove";
+        fault = cli->arguments == 2 ? "list takes no name" : "the name of the bucket is missing";
     else if (cli->arguments != 2)
         fault = "the name of the bucket is missing";
     else if (strlen(cli->argument[1]) >= sizeof wanted.name || *cli->argument[1] == 0)
@@ -187,7 +188,7 @@ static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
         fault = "--part cannot change, since keys would be in other partitions: create another "
                 "bucket";
     else if (*verb == TORC_BUCKET_CHANGE && given == 0)
-        fault = "nothing to change: add --read, --ttl or --evict";
+        fault = "nothing to change: add --read, --ttl, --evict or --memory";
     else if (*verb == TORC_BUCKET_REMOVE && (given != 0 || has_part))
         fault = "remove takes only the bucket's name: leave out its settings";
     if (fault == NULL) {
@@ -226,16 +227,20 @@ const struct cli_verb cli_verbs_bucket[] = {
             "get take --bucket NAME. Without it they use the bucket named default, which every "
             "cluster has.\n\nBuckets with the same service, replicas, hash and durability share "
             "partitions and their memory. A bucket with other settings gets partitions of its own, "
-            "and so does a bucket with --evict oldest. For these, raise memory.partitions in the "
-            "configuration of each node. If the default bucket evicts keys itself, other evicting "
+            "and so does a bucket with --evict oldest. Other commands call such a set of "
+            "partitions a class or group. Nodes must reserve room for them: raise "
+            "memory.partitions in the configuration of each node. If the default bucket evicts "
+            "keys itself, other evicting "
             "buckets share its memory, unless they are created with --memory.",
         .words = CLI_ITEMS({"list", "shows all buckets"}, {"show", "shows one, and how full it is"},
             {"create", "makes a bucket; --part cannot change later"},
-            {"change", "changes the settings of a bucket"},
+            {"change", "changes --read, --ttl, --memory or --evict. Buckets that share memory must "
+                       "all evict keys, or none: so create a cache with --evict from the start"},
             {"remove", "removes a bucket with all its keys; its name can be used again"}),
         .fields = CLI_ITEMS({"buckets", "list: one object for each, as show prints it"},
             {"name, id", "the bucket; an id is never used again"},
-            {"group", "buckets with the same number share partitions and their memory"},
+            {"group", "buckets with the same number share partitions and their memory; torc ring "
+                      "calls it class"},
             {"part, read, ttl_ms, memory, evict",
                 "as --part, --read, --ttl, --memory and --evict; 0: no limit"},
             {"keys, used, limit, evicted",

@@ -89,11 +89,14 @@ static void explain(const struct calling *calling, const struct torc_called *cal
         cli_say(calling->cli, "refused by the service with its status %d", (int)result->status);
     else if (result->status == TORC_STATUS_WRONG_NODE && calling->call->to == TORC_TO_MEMBER)
         cli_say(calling->cli,
-            "node %u has no replica of the key; torc ring KEY names those that do",
+            "node %u has no replica of the key; torc replicas KEY names those that do",
             calling->call->member);
+    else if (result->outcome == TORC_DONE)
+        cli_say(calling->cli, "%s", cli_reason(result->status));
     else
-        cli_say(
-            calling->cli, "%s: %s", cli_outcome_name(result->outcome), cli_reason(result->status));
+        cli_say(calling->cli, "%s: %s",
+            result->outcome == TORC_REFUSED ? "refused" : "the outcome is not known",
+            cli_reason(result->status));
 }
 
 static void called_back(void *context, const struct torc_called *called)
@@ -161,11 +164,13 @@ const struct cli_verb cli_verbs_call[] = {
     {.name = "call",
         .usage = "OPERATION KEY [VALUE]\n--hex DIGITS OPERATION [VALUE]",
         .what = "send a command to a service (your own code on the nodes)",
-        .more = "The service says what its operations mean: 16 to 127 are writes, 129 to 239 "
+        .more = "A service is like a module in Redis. OPERATION is a number, and the service "
+                "defines what it means: 16 to 127 are writes, 129 to 239 "
                 "reads; 128 reads the value as torc get does. A bucket without a service of yours "
                 "has the key-value store: there 16 is a put, and overwrites the key.",
         .fields = CLI_ITEMS({"key", "the key; null if it is not UTF-8"},
-            {"outcome", "done, refused (no effect), or unknown (it may have taken effect)"},
+            {"outcome", "done, refused (no effect), or unknown (no answer in time; a write may "
+                        "have taken effect)"},
             {"status", "OK, NOT_FOUND, or why not"},
             {"status_number", "the same as a number; the service's own from 1024 on"},
             {"member", "id of the node that answered; 0: none did"},

@@ -54,7 +54,7 @@ static void print_lines(const struct check *check)
         if (line->state == CHECK_SKIPPED)
             continue;
         printf("%-8s %-16s %s%s%s\n", states[line->state], line->name, line->what,
-            line->command[0] != 0 ? "; mend: " : "", line->command);
+            line->command[0] != 0 ? "; to fix: " : "", line->command);
     }
     printf("node %u (%s), driver %s: %u missing, %u recommended\n", check->self->id,
         check->self->name, check->config->driver, count(check, CHECK_MISSING),

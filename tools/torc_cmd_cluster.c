@@ -146,16 +146,19 @@ const struct cli_verb cli_verbs_cluster[] = {
         .usage = "join N --address ADDRESS[:PORT]\nleave N\nremove N\nreplace N M --address "
                  "ADDRESS[:PORT]\nplan\ncommit NUMBER\nclear",
         .what = "add and remove several nodes in one planned step",
-        .more = "Stage the changes, look at the plan, and commit it. No data moves before the "
+        .more = "Stage the changes, which only notes them, like MULTI in Redis. Then look at the "
+                "plan, and commit it. No data moves before the "
                 "commit, and then it moves once, not once for each node that comes or goes. "
                 "Every operator sees what is staged. torc member changes one node at once.",
         .words = CLI_ITEMS(
-            {"join",
-                "stages that node N gets data; --address, --name, --workers, --rack and --capacity "
-                "describe it, as for torc member add. Start its torcd before the plan"},
-            {"leave", "stages that node N hands over its data and stays a member without data"},
-            {"remove", "stages that node N hands over its data and is then no longer a member"},
-            {"replace", "stages that node M joins and node N is removed"},
+            {"join", "stages a change: node N gets data; --address, --name, --workers, --rack and "
+                     "--capacity "
+                     "describe it, as for torc member add. Start its torcd before the plan"},
+            {"leave",
+                "stages a change: node N hands over its data and stays a member without data"},
+            {"remove",
+                "stages a change: node N hands over its data and is then no longer a member"},
+            {"replace", "stages two changes: node M joins and node N is removed"},
             {"plan", "shows which replicas are copied, how much data that is, how long it takes, "
                      "and what each node holds before and after"},
             {"commit", "carries out the plan with that number. If the plan has changed meanwhile, "
@@ -169,8 +172,8 @@ const struct cli_verb cli_verbs_cluster[] = {
             {"transfers", "plan: partition, class (if not 0), from, to, bytes, ms"},
             {"plan.transfers, plan.unlisted, plan.bytes, plan.ms, plan.measured, plan.short",
                 "plan: all transfers, those that the list leaves out, their bytes and time, "
-                "whether "
-                "that follows copies that were measured, and partitions that will have too few "
+                "whether the time is based on measured copies, and partitions that will have too "
+                "few "
                 "replicas"},
             {"node, status, text",
                 "all others: the node, OK or the reason of the refusal, and an explanation"}),

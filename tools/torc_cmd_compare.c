@@ -136,7 +136,9 @@ static int run_compare(struct cli *cli)
 CLI_TAKE_NUMBER(take_trust, cli->node, 1, UINT32_MAX)
 
 static const struct cli_row compare_rows[] = {
-    {"--trust", "N", "node N's replicas are right, whatever the majority has", 0, take_trust}, {0}};
+    {"--trust", "N", "take the replicas of node N as correct, whatever the majority has", 0,
+        take_trust},
+    {0}};
 
 const struct cli_verb cli_verbs_compare[] = {
     {.name = "compare",
@@ -145,12 +147,16 @@ const struct cli_verb cli_verbs_compare[] = {
         .more =
             "Each replica computes a checksum of its keys and values as of the same write. A "
             "replica that differs from the majority is dropped and copied anew. Reads and writes "
-            "continue. The cluster also does this by itself, every "
-            "cluster.compare_every.\n\nWithout a majority nothing is changed. A majority counts "
+            "continue. The cluster also does this by itself, as often as the setting "
+            "cluster.compare_every says.\n\nWithout a majority nothing is changed. A majority "
+            "counts "
             "only if the replicas were found equal since they last moved and since the leader "
             "changed, because a new replica may be a copy of a wrong one. --trust chooses "
-            "the right replica; what only the others have is lost. Partition 7 of class 2 is "
-            "written 2.7.\n\nThe command waits until all partitions are compared; --timeout limits "
+            "the right replica; what only the others have is lost.\n\nP is the number of a "
+            "partition, and P-Q a range. A bucket with settings of its own may have partitions of "
+            "its own, which are also numbered from 0. torc ring lists each such set as a class: "
+            "2.7 is partition 7 of class 2.\n\nThe command waits until all partitions are "
+            "compared; --timeout limits "
             "the wait for each answer. If you end the command, the cluster continues.",
         .exits = CLI_ITEMS({"0", "all replicas are equal"},
             {"1", "replicas differed, or the request was refused"},

@@ -252,7 +252,8 @@ static int run_kv(struct cli *cli)
 
 #define RESULT_FIELDS                                                                              \
     {"key, key_hex", "the key; key is null where it is not UTF-8"},                                \
-        {"outcome", "done, refused (no effect), or unknown (it may have taken effect)"},           \
+        {"outcome", "done, refused (no effect), or unknown (no answer in time; a write may have "  \
+                    "taken effect)"},                                                              \
         {"status", "OK, NOT_FOUND, or why not: FULL, MISMATCH, TIMED_OUT, ..."},                   \
         {"version", "of the key; 0 if the key does not exist"},                                    \
     {                                                                                              \
@@ -268,9 +269,10 @@ static const char *take_ttl(struct cli *cli, const char *value)
     return cli_take_expiry(value, &cli->expiry);
 }
 
-static const struct cli_row put_rows[] = {
-    {"--ttl", "TIME", "the key expires after this many seconds; also 400ms, 10m or 24h (never)", 0,
-        take_ttl},
+static const struct cli_row put_rows[] = {{"--ttl", "TIME",
+                                              "the key expires after this many seconds; a unit may "
+                                              "follow, as in 400ms, 10m or 24h (never)",
+                                              0, take_ttl},
     {0}};
 
 CLI_TAKE_NUMBER(take_version, cli->version, 1, UINT64_MAX)
@@ -303,6 +305,7 @@ const struct cli_verb cli_verbs_kv[] = {
         .more = "--level says how new the value must be. linearizable: the newest value, from any "
                 "replica. tail: the newest value, from the partition's last replica. local: what "
                 "the asked node has, which may be old; this works without a leader.",
+        .exits = cli_exits_read,
         .fields = CLI_ITEMS(RESULT_FIELDS, {"stale", "true: the value may be old"},
             {"value, value_hex",
                 "null if the key does not exist; value is also null if it is not UTF-8"},
@@ -332,7 +335,8 @@ const struct cli_verb cli_verbs_kv[] = {
     {.name = "cas",
         .usage = "KEY VERSION VALUE\n--hex DIGITS VERSION VALUE",
         .what = "store a value only if the key still has VERSION (compare-and-set)",
-        .more = "torc get --json shows the version. With VERSION 0, the value is stored only if "
+        .more = "Each write gives a key a new, higher version; torc get --json shows it. With "
+                "VERSION 0, the value is stored only if "
                 "the key does not exist.\n\n" VALUE_TEXT,
         .fields = CLI_ITEMS(RESULT_FIELDS),
         .examples =
@@ -379,6 +383,7 @@ const struct cli_verb cli_verbs_kv[] = {
         .what = "print the time until a key expires",
         .more = "The time is computed with the clock of this machine. The nodes expire keys by "
                 "their own clocks.",
+        .exits = cli_exits_read,
         .fields = CLI_ITEMS({"key, key_hex, version", "as torc get prints them"},
             {"value_bytes", "length of the value"},
             {"expiry_ms", "when the key expires, in ms since 1970; null: never"},

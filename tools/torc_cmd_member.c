@@ -231,11 +231,9 @@ static int run_member(struct cli *cli)
     uint32_t node = 0;
     if (strcmp(verb, "list") == 0 && cli->arguments == 1)
         return status_show(cli, status_print_members);
-    const bool known =
-        strcmp(verb, "add") == 0 || strcmp(verb, "remove") == 0 || strcmp(verb, "drain") == 0;
-    if (!known || cli->arguments != 2)
+    if (*verb == 'l' || cli->arguments != 2)
         return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc member list | add N | remove N | drain N",
-            known ? "the number of the node is missing" : "expected list, add, remove or drain");
+            *verb != 'l' ? "the number of the node is missing" : "list takes no argument");
     if (!cli_node(cli, cli->argument[1], &node))
         return CLI_USAGE;
     if (*verb == 'd' && !cli->off)
@@ -245,7 +243,7 @@ static int run_member(struct cli *cli)
         .off = cli->off};
     if (*verb == 'a' && cli->address.port == 0)
         return CLI_FAIL(cli, CLI_USAGE,
-            "add %u: the address is missing: --address ADDRESS:PORT says where its worker 0 will "
+            "add %u: the address is missing: --address ADDRESS[:PORT] says where the node will "
             "listen",
             node);
     if (*verb == 'a' && !change_new_member(cli, TORC_MEMBER_ADD, node, &what))
@@ -302,7 +300,9 @@ const struct cli_verb cli_verbs_member[] = {
     {.name = "member",
         .usage = "list\nadd N --address ADDRESS[:PORT]\nremove N\ndrain N [--off]",
         .what = "list, add, drain and remove members of the cluster",
-        .more = "Each command can be repeated safely: it continues what is not finished.",
+        .more =
+            "A member is a node that belongs to the cluster; N is the number in its configuration "
+            "(node: N). Each command can be repeated safely: it continues what is not finished.",
         .words = CLI_ITEMS({"list", "shows the members, as torc status does"},
             {"add",
                 "makes node N a member, so that its torcd can join, or cancels its removal; --name "
@@ -323,7 +323,10 @@ const struct cli_verb cli_verbs_member[] = {
     {.name = "partition",
         .usage = "reset P|P-Q|all --accept-loss",
         .what = "give up the lost data of partitions, so that they are served again",
-        .more = "Partitions of which a running node has the data stay as they are.",
+        .more = "A partition that has lost all its replicas is not served: it waits for a node "
+                "that has its data. If no such node will return, reset lets it start again without "
+                "that data. torc status lists these partitions. P is the number of a partition, "
+                "P-Q a range. A partition stays as it is if a running node has its data.",
         .fields = CLI_ITEMS(CHANGE_FIELDS),
         .examples = CLI_ITEMS({"partition reset 3-7 --accept-loss",
             "partitions 3 to 7 start empty if no running node has their data"}),

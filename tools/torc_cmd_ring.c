@@ -456,14 +456,16 @@ static int run_peer(struct cli *cli)
 /* ---- options and help ---- */
 
 #define COMPUTED                                                                                   \
-    "The ring is the table that maps partitions to nodes. With --nodes it is computed, without a " \
-    "cluster. Partitions have an index from 0; with Q partitions, the point of index i on the "    \
-    "hash ring is (i + 1) * floor(2^160 / Q). If points are numbered from 1 to Q, point n "        \
-    "belongs to index n - 1."
+    "A key's hash selects its partition, as it selects a slot in Redis Cluster. The ring is the "  \
+    "table that maps partitions to nodes. With --nodes, torc computes the ring that such a "       \
+    "cluster would have, and asks no cluster.\n\nHashes have 160 bits. Their range is cut into "   \
+    "equal parts, one for each partition, numbered from 0. A partition's point is the hash at "    \
+    "which its part ends. Its owner is the node that it was assigned to; the replicas show where " \
+    "its data is now."
 
 #define MEMBER_FIELDS                                                                              \
     {"node, name, address, workers", "the node"},                                                  \
-        {"state", "ok (the node is up), unheard, down or draining"},                               \
+        {"state", "ok (the node is up), unheard (it has not started yet), down or draining"},      \
     {                                                                                              \
         "incarnation", "a number, in hexadecimal digits, that changes with each start of the node" \
     }
@@ -481,11 +483,14 @@ const struct cli_verb cli_verbs_ring[] = {
         .what = "show which nodes hold which partition",
         .more = COMPUTED
         "\n\n"
-        "Each row is a partition with its point, owner and chain of replicas, and a column for "
-        "each node: H head (accepts writes), m middle, T tail (answers writes), j joining (after + "
-        "in the chain).\n\n"
+        "Each row is a partition. Its chain lists the nodes in the order in which a write passes "
+        "them. The columns on the right show the role of each node: H head (accepts writes), m "
+        "middle, T tail (answers writes), j joining (receives a copy; after + in the chain). "
+        "Buckets with partitions of their own follow as class 1, class 2, and so on. The epoch "
+        "counts changes of the ring.\n\n"
         "--watch then prints each change of the ring. With --json it prints one object a line: "
         "first the whole ring, then epoch and changed (index, chain, joiner).",
+        .exits = cli_exits_show,
         .fields = CLI_ITEMS({"epoch, hash, claim, replicas", "of the ring"},
             {"nodes", "node, name, address, workers, state (ok: up), incarnation"},
             {"partitions", "index, point as a decimal string, owner (0: a former member), chain, "
@@ -499,7 +504,9 @@ const struct cli_verb cli_verbs_ring[] = {
         .usage = "KEY [--nodes N ...]\n--hex DIGITS [--nodes N ...]",
         .what = "show the hash and the partition of a key",
         .more = COMPUTED,
+        .exits = cli_exits_show,
         .fields = CLI_ITEMS(LOCATED_FIELDS),
+        .examples = CLI_ITEMS({"hash greeting", "like CLUSTER KEYSLOT in Redis"}),
         .options = CLI_CLUSTER | CLI_NODES | CLI_HEX | CLI_BUCKET,
         .arguments_min = 1,
         .arguments_max = 1,
@@ -509,6 +516,7 @@ const struct cli_verb cli_verbs_ring[] = {
         .usage = "KEY [--nodes N ...]\n--hex DIGITS [--nodes N ...]",
         .what = "show the nodes that hold a key",
         .more = COMPUTED,
+        .exits = cli_exits_show,
         .fields = CLI_ITEMS(
             LOCATED_FIELDS, {"chain", "the replicas, beginning with the head: node, name, address, "
                                       "workers, state (ok: up), incarnation, role, worker"}),
@@ -521,6 +529,7 @@ const struct cli_verb cli_verbs_ring[] = {
     {.name = "peer",
         .usage = "N",
         .what = "show the address of a node and how many partitions it holds",
+        .exits = cli_exits_show,
         .fields = CLI_ITEMS(MEMBER_FIELDS,
             {"owned, replicas, heads, tails, joining", "number of partitions in each role"}),
         .options = CLI_CLUSTER | CLI_NODES,

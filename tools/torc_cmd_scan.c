@@ -221,7 +221,8 @@ CLI_TAKE_NUMBER(take_max, cli->keys_max, 1, UINT64_MAX)
 
 #define FROZEN_ROW                                                                                 \
     {                                                                                              \
-        "--frozen", NULL, "show each partition as it is at one moment", 0, take_frozen             \
+        "--frozen", NULL, "read each partition from a snapshot, so that later writes do not show", \
+            0, take_frozen                                                                         \
     }
 #define PREFIX_ROW                                                                                 \
     {                                                                                              \
@@ -229,7 +230,8 @@ CLI_TAKE_NUMBER(take_max, cli->keys_max, 1, UINT64_MAX)
     }
 #define FROM_ROW                                                                                   \
     {                                                                                              \
-        "--from", "CURSOR", "continue where an earlier call stopped", 0, take_cursor               \
+        "--from", "CURSOR", "continue at the cursor that an earlier command printed", 0,           \
+            take_cursor                                                                            \
     }
 
 static const struct cli_row keys_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW,
@@ -252,6 +254,7 @@ const struct cli_verb cli_verbs_scan[] = {
         .usage = "",
         .what = "print the keys of a bucket, a line for each",
         .more = ONCE_TEXT " --json prints an object a line.",
+        .exits = cli_exits_read,
         .fields =
             CLI_ITEMS({"key, key_hex", "the key; key is null if it is not UTF-8"}, END_FIELDS),
         .examples = CLI_ITEMS({"keys --prefix user:", "prints all keys that begin with user:"},
@@ -267,6 +270,7 @@ const struct cli_verb cli_verbs_scan[] = {
         .what = "print the keys of a bucket with their values",
         .more = "A line has a key, a tab and the value. " ONCE_TEXT " --json prints an object a "
                 "line.",
+        .exits = cli_exits_read,
         .fields = CLI_ITEMS(
             {"key, key_hex, version, value, value_hex", "as torc get prints them"}, END_FIELDS),
         .examples = CLI_ITEMS({"scan --json > all.json", "writes all keys and values to a file"}),
@@ -279,6 +283,7 @@ const struct cli_verb cli_verbs_scan[] = {
     {.name = "count",
         .usage = "",
         .what = "print how many keys a bucket has",
+        .exits = cli_exits_read,
         .fields = CLI_ITEMS(END_FIELDS),
         .examples = CLI_ITEMS({"count --prefix user:", "counts the keys that begin with user:"}),
         .also = "size dbsize",

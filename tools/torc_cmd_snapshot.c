@@ -125,11 +125,14 @@ const struct cli_verb cli_verbs_snapshot[] = {
     {.name = "snapshot",
         .usage = "[--node N]",
         .what = "make nodes write snapshots and remove old logs from their disks",
-        .more = "Each node writes snapshots of all its partitions in the background. It then "
-                "removes the log segments that are older than the newest disk.snapshots_kept "
-                "snapshots. Reads and writes do not wait for this. The command waits for up to "
+        .more = "Like BGREWRITEAOF in Redis, for clusters with durability: disk. For a copy of the "
+                "data, use torc backup.\n\nEach node writes snapshots of all its partitions in the "
+                "background. It then "
+                "removes the log segments that are older than the snapshots that it keeps "
+                "(disk.snapshots_kept). Reads and writes do not wait for this. The command waits "
+                "for up to "
                 "--timeout; the nodes continue after that. Nodes also do this by themselves before "
-                "their logs reach disk.log.",
+                "their logs reach the size that disk.log sets.",
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or not reached"},
             {"2", "the command line is wrong"},
             {"3", "not finished yet; it continues in the background"},

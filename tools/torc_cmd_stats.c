@@ -182,12 +182,15 @@ const struct cli_verb cli_verbs_stats[] = {
     {.name = "stats",
         .usage = "[N] [--watch]",
         .what = "show the counters of all nodes, or of node N",
-        .more = "Figures are sums over the workers of a node. Rows in which every node has 0 are "
+        .more = "Figures are sums over the worker threads of a node. Rows in which every node has "
+                "0 are "
                 "left out. Times are in microseconds, exact to 6 %: commit is the time from a "
                 "write's arrival until all replicas have it; read_word is the time of reads that "
-                "had to ask the partition's tail; pause is the time in which the system did not "
+                "had to ask the partition's last replica (its tail) for the newest write; pause is "
+                "the time in which the system did not "
                 "let a worker run, if 1 ms or more.\n\n"
                 "--watch prints the increase in each second until interrupted.",
+        .exits = cli_exits_show,
         .fields = CLI_ITEMS({"nodes", "for each node: node, name, reachable, and"},
             {"durations", "commit, read_word and pause, each with count, p50_us, p99_us, p999_us "
                           "and max_us"},

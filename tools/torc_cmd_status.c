@@ -152,13 +152,26 @@ const struct cli_verb cli_verbs_status[] = {
     {.name = "status",
         .usage = "[--check]",
         .what = "show members, leader, and partitions that lack a replica",
-        .more = "Each partition that lacks a replica is listed with the reason and what to do.\n\n"
-                "--check prints one line for monitoring systems, as monitoring plugins do (text, a "
-                "bar, figures). It exits with 0 if all members are up and all partitions have all "
-                "replicas; 1 if something is missing or replicas differ, but everything is served; "
-                "2 if there is no "
-                "leader, no answer, or a partition that refuses reads or writes; 3 if the state is "
-                "unknown.",
+        .more =
+            "The first line counts partitions. A fully replicated partition has all its replicas. "
+            "One that is short of replicas is still served, unless it has fewer than "
+            "cluster.min_members. An unavailable one has no running replica. A replica is joining "
+            "while it is copied to a node, and leaving while a node gives it up. The epoch grows "
+            "with each change of the ring, and the term with each election of a leader.\n\n"
+            "The table has a row for each node: how many replicas it holds, and of how many "
+            "partitions it is the head (accepts writes) or the tail (answers them). Voters elect "
+            "the leader. lease is the time left until the node is replaced, if it stops answering "
+            "now. "
+            "store is the memory for keys and values.\n\n"
+            "Each partition that lacks a replica is listed with the reason and what to do. "
+            "Partitions \"of class 1\" and higher belong to buckets with partitions of their own "
+            "(torc help bucket).\n\n"
+            "--check prints one line for monitoring systems, in the format of Nagios plugins. It "
+            "exits with 0 if all members are up and all partitions have all "
+            "replicas; 1 if something is missing or replicas differ, but everything is served; "
+            "2 if there is no "
+            "leader, no answer, or a partition that refuses reads or writes; 3 if the state is "
+            "unknown.",
         .exits =
             CLI_ITEMS({"0", "a leader answered"}, {"1", "members answer, but there is no leader"},
                 {"2", "the command line is wrong"}, {"4", "the cluster cannot be reached"}),

@@ -52,19 +52,19 @@ static const char *take_bandwidth(struct cli *cli, const char *value)
         wanted.bandwidth <= INT64_MAX &&
         (wanted.bandwidth == 0 || wanted.bandwidth >= TORC_TRANSFERS_BANDWIDTH_MIN))
         return NULL;
-    return "must be bytes a second from 64KiB on, such as 50MiB, or 0, or any";
+    return "must be bytes a second, at least 64KiB, such as 50MiB; or 0 to pause; or any for no "
+           "limit";
 }
 
 CLI_TAKE(take_watch, cli->watch = true)
 
 static const struct cli_row rows[] = {
-    {"--watch", NULL, "show them every second, until none is left", 0, take_watch},
-    {"--count", "N", "limit: transfers at a time in the cluster; default: 64", 0, take_count},
-    {"--per-node", "N",
-        "limit: transfers that a node receives at a time, and that it sends; default: 16", 0,
-        take_per_node},
+    {"--watch", NULL, "show the transfers every second, until none is left", 0, take_watch},
+    {"--count", "N", "limit: transfers at a time in the cluster (64)", 0, take_count},
+    {"--per-node", "N", "limit: transfers that a node receives at a time, and that it sends (16)",
+        0, take_per_node},
     {"--bandwidth", "SIZE",
-        "limit: bytes a second that a node receives, and that it sends; default: any", 0,
+        "limit: bytes a second that a node receives, and that it sends; any: no limit (any)", 0,
         take_bandwidth},
     {0}};
 
@@ -145,10 +145,10 @@ const struct cli_verb cli_verbs_transfers[] = {
             "changed. They also hold for repairs after a failure. A limit of 0 pauses transfers. "
             "If a number is lowered, transfers that run are completed. After a pause of more than "
             "two seconds, replicas that were partly copied begin again.",
-        .words =
-            CLI_ITEMS({"limit", "changes the limits that the options name; default sets one back"},
-                {"pause", "stops all transfers, and keeps the limits"},
-                {"resume", "ends a pause; limits that are 0 get their defaults back"}),
+        .words = CLI_ITEMS(
+            {"limit", "changes the limits that the options name; the value default resets a limit"},
+            {"pause", "stops all transfers, and keeps the limits"},
+            {"resume", "ends a pause; limits that are 0 get their defaults back"}),
         .fields = CLI_ITEMS(
             {"finished", "true if no transfer runs or waits, and no partition changes"},
             {"done, done_bytes",

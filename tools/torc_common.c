@@ -49,7 +49,7 @@ static void say_unreachable(const struct cli *cli, const struct torc_client *cli
             "--seed or TORC_SEED%s",
             cli->seed, (double)cli->timeout_ns / 1e9,
             cli->keys_file != NULL && *cli->keys_file != 0
-                ? ". If its nodes have no key file, set TORC_KEYS to nothing"
+                ? ". If its nodes have no key file, set TORC_KEYS to an empty string"
                 : "");
 }
 
@@ -67,7 +67,7 @@ struct torc_client *cli_connect_admin(const struct cli *cli, int *status)
         (account.rights & TORC_RIGHT_ADMIN) != 0)
         return client;
     cli_say(cli,
-        "account %s lacks the right admin: set TORC_KEYS to the file of an account that has it, or "
+        "account %s lacks the admin right: set TORC_KEYS to the file of an account that has it, or "
         "to the cluster's key file",
         account.name);
     torc_client_close(client);
@@ -129,12 +129,12 @@ const char *cli_waited_for(enum torc_status status)
     case TORC_STATUS_WRONG_EPOCH:
     case TORC_STATUS_NO_LEASE:
     case TORC_STATUS_SETTLING:
-        return "the nodes that hold the key wait for a leader, or for the lease of a failed node "
-               "to end";
+        return "the nodes that hold the key wait for a leader to be elected, or for a failed node "
+               "to be replaced";
     case TORC_STATUS_NOT_READY:
         return "the node that serves the key is starting";
     case TORC_STATUS_RATE_LIMIT:
-        return "the account is over its rate";
+        return "the account sends more requests a second than its rate allows";
     case TORC_STATUS_BUSY:
         return "the node that serves the key is overloaded";
     default:

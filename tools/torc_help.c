@@ -16,7 +16,24 @@ const struct cli_item cli_exits[] = {
     {"0", "done"},
     {"1", "not found, refused, or something was lost"},
     {"2", "the command line is wrong"},
-    {"3", "the outcome is not known: the change may have taken effect"},
+    {"3", "no answer in time: a write or change may or may not have taken effect"},
+    {"4", "the cluster cannot be reached"},
+    {0},
+};
+
+const struct cli_item cli_exits_read[] = {
+    {"0", "done"},
+    {"1", "not found, or refused"},
+    {"2", "the command line is wrong"},
+    {"3", "a node was asked, but no answer came in time; nothing was changed, so try again"},
+    {"4", "the cluster, or the node that has the key, cannot be reached"},
+    {0},
+};
+
+const struct cli_item cli_exits_show[] = {
+    {"0", "done"},
+    {"1", "not found, refused, or incomplete"},
+    {"2", "the command line is wrong"},
     {"4", "the cluster cannot be reached"},
     {0},
 };
@@ -99,7 +116,7 @@ static void print_options(const struct cli_verb *verb)
     size_t column = 0;
     for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
         column = column_for(column, row->name, row->value);
-    puts("\nOptions:");
+    puts("\nOptions: (defaults are in parentheses)");
     for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++) {
         char left[64];
         snprintf(left, sizeof left, "%s%s%s", row->name, row->value != NULL ? " " : "",

@@ -109,7 +109,7 @@ static int check_arguments(const struct cli *cli, const struct cli_verb *verb)
     if (given >= verb->arguments_min && given <= verb->arguments_max)
         return CLI_DONE;
     return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc %s %.*s",
-        given < verb->arguments_min ? "something is missing" : "too many arguments", verb->name,
+        given < verb->arguments_min ? "an argument is missing" : "too many arguments", verb->name,
         (int)strcspn(verb->usage, "\n"), verb->usage);
 }
 

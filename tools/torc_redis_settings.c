@@ -36,13 +36,13 @@ static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, 
 
 static const struct setting settings_table[] = {
     {{"seed", OUT(seed), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "ADDRESS[:PORT],...",
-        "some nodes of the cluster (those in " HOST_CONFIG_DEFAULT "; 127.0.0.1)"},
+        "some nodes of the cluster (the members in " HOST_CONFIG_DEFAULT ", else 127.0.0.1)"},
     {{"port", OUT(port), CONFIG_NUMBER, 0, 65535, NULL, "6379"}, "PORT",
         "TCP port for clients without TLS; 0: none"},
     {{"listen", OUT(listen), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, "127.0.0.1,-::1"},
         "ADDRESS,...",
-        "addresses for clients; * is all. Others than this host's own need a password, or "
-        "--login required"},
+        "addresses to listen on, like bind in Redis; * is all. An address that other hosts reach "
+        "needs a password, or --login required"},
     {{"login", OUT(login), CONFIG_CHOICE, 0, 0, logins, "optional"}, "WHEN",
         "required: each client logs in with AUTH, as an account of the cluster or with the "
         "password; "
@@ -53,25 +53,27 @@ static const struct setting settings_table[] = {
     {{"tls_port", OUT(tls_port), CONFIG_NUMBER, 0, 65535, NULL, ""}, "PORT",
         "TCP port for clients with TLS"},
     {{"tls_certificate", OUT(tls_certificate), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""},
-        "FILE", "certificates for it as PEM, the server's first; read again when it changes"},
+        "FILE", "certificate chain for TLS as PEM, the server's first; read again when it changes"},
     {{"tls_key", OUT(tls_key), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "FILE",
-        "their private key as PEM"},
+        "the server's private key as PEM"},
     {{"tls_clients", OUT(tls_clients), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "FILE",
-        "clients with TLS need a certificate that one of these has signed"},
+        "certificates of authorities; clients with TLS need a certificate that one of them has "
+        "signed"},
     {{"order", OUT(order), CONFIG_CHOICE, 0, 0, orders, "connection"}, "WHAT",
         "connection: the commands of a connection take effect in their order; key: only those on "
         "the same key do, which is faster in pipelines"},
     {{"exec", OUT(exec), CONFIG_CHOICE, 0, 0, execs, "atomic"}, "HOW",
-        "a MULTI with several keys: atomic: is refused; split: runs command by command"},
+        "what to do with a MULTI on several keys, which torc cannot run atomically: atomic refuses "
+        "it; split runs it command by command"},
     {{"flush", OUT(flush), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
         "true: FLUSHDB and FLUSHALL delete keys"},
     {{"cluster", OUT(cluster), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "HOST:PORT,...",
-        "for cluster clients: all torc-redis as clients reach them, this one first; or true: this "
-        "one alone"},
+        "for clients of Redis Cluster: the addresses of all torc-redis processes, this one first; "
+        "or true if this is the only one"},
     {{"clients", OUT(clients), CONFIG_NUMBER, 1, 1000000, NULL, "10000"}, "N",
-        "connections at the same time"},
+        "maximum number of connections"},
     {{"memory", OUT(memory), CONFIG_SIZE, 16 << 20, UINT64_C(1) << 40, NULL, "256MiB"}, "SIZE",
-        "for requests and answers under way"},
+        "memory for requests and answers in progress"},
     {{"password", OUT(password), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, NULL,
         "that clients give with AUTH; only in the file"},
 };

@@ -245,7 +245,7 @@ static void print_chain(const json_t *chain, long long last)
         printf("partitions %lld to %lld", first, last);
     if (status_number(chain, "class") != 0)
         printf(" of class %lld", status_number(chain, "class"));
-    printf(": %lld of %lld: %s", status_number(chain, "has"), status_number(chain, "of"),
+    printf(": %lld of %lld replicas: %s", status_number(chain, "has"), status_number(chain, "of"),
         status_explain(chain_whys, status_text(chain, "why")));
     if (status_number(chain, "member") != 0)
         printf(" (node %lld)", status_number(chain, "member"));
@@ -323,7 +323,7 @@ static void print_store(const char *whose, const json_t *store)
         printf("; fullest partition: %lld at %lld %%", status_number(store, "fullest_partition"),
             percent);
     if (refused > 0)
-        printf("; %lld write%s refused as FULL", refused, refused == 1 ? "" : "s");
+        printf("; %lld write%s refused as FULL (out of memory)", refused, refused == 1 ? "" : "s");
     puts(is_complete ? "" : " (some members did not answer and are not counted)");
 }
 
@@ -372,11 +372,12 @@ void status_print(const struct status *status)
     printf("epoch %lld, %s (term %lld); ", status_number(json, "cluster.epoch"), leader,
         status_number(json, "cluster.term"));
     if (all > status_number(json, "cluster.partitions"))
-        printf("%lld partitions, with those of buckets: ", all);
+        printf("%lld partitions in all buckets: ", all);
     else
         printf("%lld partitions of %lld replicas: ", status_number(json, "cluster.partitions"),
             status_number(json, "cluster.replicas"));
-    printf("%lld full, %lld short, %lld waiting, %lld joining, %lld leaving\n\n",
+    printf("%lld fully replicated, %lld short of replicas, %lld unavailable; %lld replicas "
+           "joining, %lld leaving\n\n",
         status_number(json, "chains.full"), status_number(json, "chains.short"),
         status_number(json, "chains.waiting"), status_number(json, "chains.joining"),
         status_number(json, "chains.leaving"));

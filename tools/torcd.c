@@ -55,7 +55,7 @@ static void print_help(FILE *out)
         "  -V, --version       show the version\n"
         "\n"
         "Drivers of this build: %s (net.driver).\n"
-        "Arguments after -- go to DPDK's EAL; none is needed.\n",
+        "Arguments after -- go to DPDK (its EAL options); none is needed.\n",
         drivers);
 }
 

@@ -50,11 +50,15 @@ static bool is_mixed(const struct state *state, uint16_t class, const struct rin
     const struct ring_bucket *other = state_bucket_in(state, class, bucket);
     if (other == NULL || other->eviction == eviction || MUTANT(eviction_mixed))
         return false;
-    refuse_named(result, TORC_STATUS_INVALID, other->name,
+    struct text text;
+    result->status = TORC_STATUS_INVALID;
+    text_init(&text, result->text, sizeof result->text);
+    text_add(&text, "this bucket shares its memory with the bucket named ");
+    text_add(&text, other->name);
+    text_add(&text,
         eviction == RING_EVICTION_NONE
-            ? " evicts keys, and shares its memory with this one: create another bucket"
-            : " evicts no keys, and shares its memory with this one: create another bucket with "
-              "--evict oldest");
+            ? ", which evicts keys: for keys that must stay, create a new bucket"
+            : ", which evicts no keys: for a cache, create a new bucket with --evict oldest");
     return true;
 }
 

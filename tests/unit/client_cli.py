@@ -120,7 +120,7 @@ def wrong_usage():
     fails(2, "the number of the node is missing", "member", "remove")
     fails(2, "x: expected the number of a node", "member", "drain", "x")
     fails(2, "0: expected the number of a node", "member", "remove", "0")
-    fails(2, "--address ADDRESS:PORT says where", "member", "add", "4")
+    fails(2, "--address ADDRESS[:PORT] says where", "member", "add", "4")
     for address in ["10.0.0.4:0", "10.0.0.4:70000", "1.2.3.4:5x"]:
         fails(2, f"--address {address}: the port must be a number", "member", "add", "4", "--address", address)
     fails(2, "--address 10.0.0.256:7400: neither an IPv4 address", "member", "add", "4", "--address", "10.0.0.256:7400")
@@ -135,7 +135,7 @@ def wrong_usage():
     fails(2, "move: unknown command; the only one is reset", "partition", "move", "3")
     for which in ["x", "3-", "5-3", "65536", "-1x"]:
         fails(2, "", "partition", "reset", which, "--accept-loss")
-    fails(2, "something is missing", "put", "k")
+    fails(2, "an argument is missing", "put", "k")
     fails(2, "too many arguments", "get", "a", "b")
     fails(2, "torc del KEY deletes one key", "delete", "a")
     fails(2, "torc del KEY deletes one key", "delete", "--prefix", "a", "b")

@@ -93,7 +93,7 @@ static void a_bucket_that_evicts_shares_with_no_other(void **unused)
     const struct state_result *result =
         ask(&states, WIRE_BUCKET_CHANGE, "default", evicts, WIRE_BUCKET_EVICTION);
     assert_int_equal(result->status, TORC_STATUS_INVALID);
-    assert_non_null(strstr(result->text, "bucket one evicts no keys"));
+    assert_non_null(strstr(result->text, "the bucket named one, which evicts no keys"));
     ask(&states, WIRE_BUCKET_REMOVE, "one", (struct ring_bucket){0}, 0);
     assert_true(ask(&states, WIRE_BUCKET_CHANGE, "default", evicts, WIRE_BUCKET_EVICTION)->ring);
     assert_int_equal(make(&states, "one")->status, TORC_STATUS_INVALID);

@@ -227,7 +227,7 @@ def in_words():
     done = run(config(), {"proc/sys/net/core/rmem_max": "212992\n"}, arguments=())
     told = [line for line in done.stdout.splitlines() if line.startswith("missing")]
     same("one line", len(told), 1)
-    same("with its command", told[0].endswith("mend: sysctl -w net.core.rmem_max=4194304"), True)
+    same("with its command", told[0].endswith("to fix: sysctl -w net.core.rmem_max=4194304"), True)
     same("exits", done.returncode, 1)
     same("in words, good", run(config(), arguments=()).returncode, 0)
 
