@@ -27,6 +27,7 @@ door_tests = [] # that see planted bugs
 if lua.found()
   subdir('redis')
 endif
+subdir('http')
 subdir('manual')
 subdir('wireshark')
 subdir('packages')

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/mutant.h"
+
 #define FILE_BYTES_MAX (1 << 20)
 
 /* A file that was written, replaced or given other rights has another inode or time of change. */
@@ -39,7 +41,7 @@ static bool is_readable(const char *path, mode_t unsafe, char *error)
                               : strerror(errno);
     else if (!S_ISREG(file.st_mode) || file.st_size > FILE_BYTES_MAX)
         why = "expected a PEM file of up to 1 MiB";
-    else if ((file.st_mode & unsafe) != 0)
+    else if ((file.st_mode & unsafe) != 0 && !MUTANT(readable_key_taken))
         why = "other users can read or change this private key: chmod 600, or 640 for a group";
     if (why != NULL)
         snprintf(error, CERTIFICATE_ERROR_BYTES, "%s: %s", path, why);

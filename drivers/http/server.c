@@ -17,6 +17,7 @@
 #include "drivers/http/page.h"
 #include "drivers/http/status_json.h"
 #include "drivers/http/tls.h"
+#include "engine/base/mutant.h"
 
 #define CONNECTIONS    32u
 #define IDLE_S         10u
@@ -191,12 +192,15 @@ static struct answer answer_account(
         explicit_bzero(secret, strlen(secret));
     MHD_free(secret);
     MHD_free(name);
+    if (result == -TORC_EPERM ? MUTANT(page_ignores_refusal) : MUTANT(page_ignores_timeout))
+        return page->answer(http);
     if (result == -TORC_EPERM)
         return plain(MHD_HTTP_UNAUTHORIZED,
             "log in with the name and the secret of an account: torc account add NAME --admin\n");
     if (result != 0)
         return no_answer();
-    if ((account.rights & page->rights) == 0)
+    const uint32_t enough = MUTANT(metrics_need_admin) ? TORC_RIGHT_ADMIN : page->rights;
+    if ((account.rights & enough) == 0 && !MUTANT(page_for_any_account))
         return plain(MHD_HTTP_FORBIDDEN, "this account lacks the right admin\n");
     return page->answer(http);
 }
@@ -206,11 +210,14 @@ static struct answer answer_to(const struct http *http, struct MHD_Connection *c
 {
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
         return plain(MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are known here\n");
-    for (const struct page *i = pages; i < pages + sizeof pages / sizeof *pages; i++)
-        if (strcmp(path, i->path) == 0)
-            return i->rights == 0 || !http->options.needs_login
-                       ? i->answer(http)
-                       : answer_account(http, connection, i);
+    for (const struct page *i = pages; i < pages + sizeof pages / sizeof *pages; i++) {
+        if (strcmp(path, i->path) != 0)
+            continue;
+        const bool is_public = i->rights == 0 && !MUTANT(health_needs_login);
+        if (is_public || !http->options.needs_login || MUTANT(page_without_login))
+            return i->answer(http);
+        return answer_account(http, connection, i);
+    }
     return plain(MHD_HTTP_NOT_FOUND,
         "not found: the paths are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
 }
@@ -280,7 +287,7 @@ static void count_connection(void *context, struct MHD_Connection *connection, v
         struct MHD_Connection *oldest = http->connection[0];
         const union MHD_ConnectionInfo *info =
             MHD_get_connection_info(oldest, MHD_CONNECTION_INFO_CONNECTION_FD);
-        if (info != NULL)
+        if (info != NULL && !MUTANT(page_keeps_oldest))
             shutdown(info->connect_fd, SHUT_RDWR);
         forget(http, oldest);
     }
@@ -311,14 +318,15 @@ static struct MHD_Daemon *start_daemon(struct http *http)
     const struct sockaddr_in at = {.sin_family = AF_INET,
         .sin_port = htons(address.port),
         .sin_addr.s_addr = htonl(address.ip)};
-    const bool has_tls = http->options.certificate != NULL;
+    const bool has_tls = http->options.certificate != NULL && !MUTANT(page_without_tls);
+    const char *versions = MUTANT(page_takes_old_tls) ? "NORMAL:+VERS-TLS1.1" : TLS_VERSIONS;
     /* Without TLS, the list of options ends before those of TLS. */
     return MHD_start_daemon(
         MHD_USE_POLL | MHD_USE_INTERNAL_POLLING_THREAD | (has_tls ? MHD_USE_TLS : 0), address.port,
         NULL, NULL, request, http, MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_CONNECTION_LIMIT,
         2 * CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, MHD_OPTION_NOTIFY_CONNECTION,
         count_connection, http, has_tls ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END,
-        http_tls_retrieve, MHD_OPTION_HTTPS_PRIORITIES, TLS_VERSIONS, MHD_OPTION_END);
+        http_tls_retrieve, MHD_OPTION_HTTPS_PRIORITIES, versions, MHD_OPTION_END);
 }
 
 struct http *http_start(const struct http_options *options, char *error, size_t error_bytes)

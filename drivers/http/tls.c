@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "engine/base/mutant.h"
+
 #define CHAIN_MAX 16u
 
 /* The texts of the two files. */
@@ -47,7 +49,7 @@ static bool load(char *error)
     int result = gnutls_load_file(tls.files.chain, &pem.chain);
     if (result == 0)
         result = gnutls_load_file(tls.files.key, &pem.key);
-    if (result == 0)
+    if (result == 0 && !MUTANT(bad_certificate_taken))
         result = check_pem(&pem);
     if (result != 0) {
         snprintf(error, CERTIFICATE_ERROR_BYTES,
@@ -77,7 +79,7 @@ void http_tls_close(void)
 static void follow_files(void)
 {
     char error[CERTIFICATE_ERROR_BYTES], line[CERTIFICATE_ERROR_BYTES + 64];
-    if (!certificate_changed(&tls.files))
+    if (!certificate_changed(&tls.files) || MUTANT(certificate_not_renewed))
         return;
     if (load(error))
         snprintf(line, sizeof line, "tls: %s: read again", tls.files.chain);

@@ -388,6 +388,20 @@
     X(login_for_ever, "the Redis door does not ask the nodes about a secret that it has seen")     \
     X(logins_of_one_host, "one host may take all places for logins in progress")                   \
     X(revoked_stays_connected, "a connection of a revoked account goes on")                        \
+    X(page_without_login, "the status page asks for no login although one is required")            \
+    X(health_needs_login, "health checks over HTTP need a login")                                  \
+    X(page_ignores_refusal, "the status page admits a login that the node refused")                \
+    X(page_ignores_timeout, "the status page admits a login that the node did not check")          \
+    X(page_takes_any_secret, "a node takes any secret for an account's name")                      \
+    X(page_takes_one_key, "a node takes an account's secret only under the older key")             \
+    X(page_for_any_account, "the status page needs no right")                                      \
+    X(metrics_need_admin, "the right read is not enough for the metrics")                          \
+    X(page_keeps_oldest, "a new HTTP connection does not end the oldest one")                      \
+    X(page_without_tls, "the status page takes plain HTTP although it has a certificate")          \
+    X(page_takes_old_tls, "the status page takes TLS before 1.2")                                  \
+    X(certificate_not_renewed, "the status page does not read a changed certificate")              \
+    X(bad_certificate_taken, "files that are not valid replace the former certificate")            \
+    X(readable_key_taken, "a private key that other users may read is used")                       \
     X(spare_without_memory, "a member that has memory for no replica is to hold one for a while")  \
     X(blocks_beyond_memory,                                                                        \
         "a first chain of blocks waits for a member that has no memory to return")                 \
