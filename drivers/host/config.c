@@ -11,6 +11,7 @@
 #include "drivers/host/config_check.h"
 #include "drivers/host/config_read.h"
 #include "drivers/host/config_report.h"
+#include "drivers/host/config_schema.h"
 #include "drivers/host/config_syntax.h"
 
 #define FILE_BYTES_MAX (1u << 20) /* 1024 members take a tenth of it */
@@ -18,7 +19,8 @@
 int host_config_parse(
     const char *name, const char *text, size_t bytes, struct host_config *config, char *error)
 {
-    struct config_report report = {.name = name, .error = error};
+    struct config_report report = {
+        .name = name, .error = error, .keys = CONFIG_REQUIRED_TEXT "; " CONFIG_SMALLEST_TEXT};
     yaml_document_t document;
     memset(config, 0, sizeof *config);
     if (!config_syntax_load(&report, text, bytes, &document))

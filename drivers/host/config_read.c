@@ -13,6 +13,15 @@
 #define PATH_BYTES     192u
 #define EXPECTED_BYTES 320u
 #define KEYS_MAX       32u /* of one section */
+#define MISSING_NAMED                                                                              \
+    6u /* further missing keys are only counted, so that the line has space for an example */
+
+/* Required keys that the file lacks. They are reported together, once all else is read. */
+struct missing {
+    unsigned count;
+    yaml_mark_t mark; /* of the first */
+    char paths[PATH_BYTES];
+};
 
 /* A section as it stands in the file. */
 struct place {
@@ -21,6 +30,7 @@ struct place {
     yaml_mark_t mark;
     const yaml_node_t *node; /* its mapping; NULL: it is left out */
     void *out;               /* what offsets of its fields count from */
+    struct missing *missing; /* of the whole file */
 };
 
 /* The keys of a section that were there, by the names that the tables have for them. */
@@ -150,19 +160,35 @@ static int read_field(const struct config_report *report, const struct place *pl
         report, value->start_mark, path, "\"%.64s\" is not valid; expected %s", text, expected);
 }
 
+/* Adds a key to the missing ones. Writes the line that is right if no other key is missing. */
+static void add_missing(const struct config_report *report, const struct place *place,
+    const char *path, const char *expected)
+{
+    struct missing *missing = place->missing;
+    const size_t used = strlen(missing->paths);
+    if (missing->count++ == 0) {
+        missing->mark = place->mark;
+        (void)config_wrong_at(report, place->mark, path, "missing; expected %s", expected);
+    }
+    if (missing->count <= MISSING_NAMED)
+        snprintf(missing->paths + used, sizeof missing->paths - used, "%s%.32s",
+            used > 0 ? ", " : "", path);
+}
+
 /* Keys that are not there get their defaults. */
 static int read_missing(
     const struct config_report *report, const struct place *place, const struct seen *seen)
 {
     char path[PATH_BYTES], expected[EXPECTED_BYTES], why[ENDPOINT_ERROR_BYTES];
+    const bool is_needed = place->node != NULL || place->section->is_required;
     for (const struct config_field *i = place->section->fields; i->key != NULL; i++) {
-        if (line_of(seen, i->key) != 0 || (i->fallback == NULL && place->node == NULL))
+        if (line_of(seen, i->key) != 0 || (i->fallback == NULL && !is_needed))
             continue;
         path_of(place, i->key, path);
         config_value_expected(i, expected, sizeof expected);
         if (i->fallback == NULL)
-            return config_wrong_at(report, place->mark, path, "missing; expected %s", expected);
-        if (i->fallback[0] != 0 && !config_value_set(i, i->fallback, place->out, why))
+            add_missing(report, place, path, expected);
+        else if (i->fallback[0] != 0 && !config_value_set(i, i->fallback, place->out, why))
             return config_wrong_at(
                 report, place->mark, path, "its default is invalid; please report this");
     }
@@ -284,7 +310,7 @@ static int read_members(
     }
     for (uint32_t i = 0; i < count && result == 0; i++) {
         struct config_member member = {0};
-        struct place place = {.section = list->section, .out = &member};
+        struct place place = {.section = list->section, .out = &member, .missing = list->missing};
         place.node = yaml_document_get_node(report->document, item[i]);
         place.mark = place.node->start_mark;
         snprintf(place.path, sizeof place.path, "%.100s[%u]", list->path, i);
@@ -298,7 +324,7 @@ static int read_members(
         is_named[i] = member.address.is_named;
         config->members = i + 1;
     }
-    if (result == 0)
+    if (result == 0 && list->missing->count == 0)
         result = check_names(report, list, is_named, config);
     free(is_named);
     return result;
@@ -327,23 +353,51 @@ static int read_child(const struct config_report *report, const struct place *pa
     struct place place = {.section = section,
         .mark = name != NULL ? name->start_mark : parent->mark,
         .node = value,
-        .out = parent->out};
+        .out = parent->out,
+        .missing = parent->missing};
     path_of(parent, config_section_key(section), place.path);
     config_section_expected(section, keys, sizeof keys);
     snprintf(
         expected, sizeof expected, "%s%s", section->is_list ? "a list of members with " : "", keys);
-    if (value == NULL && section->is_required)
-        return config_wrong_at(report, place.mark, place.path, "missing; expected %s", expected);
+    if (value == NULL && section->is_list) {
+        add_missing(report, &place, place.path, expected);
+        return 0;
+    }
     if (value != NULL && value->type != (section->is_list ? YAML_SEQUENCE_NODE : YAML_MAPPING_NODE))
         return no_section(report, &place, expected);
     return section->is_list ? read_members(report, &place, parent->out)
                             : read_section(report, &place);
 }
 
+/* True if the file has one of the two keys that a node's configuration needs at its top. */
+static bool is_of_node(const struct config_report *report, const yaml_node_t *root)
+{
+    for (const yaml_node_pair_t *i = root->data.mapping.pairs.start;
+         i < root->data.mapping.pairs.top; i++) {
+        const char *key = config_scalar(yaml_document_get_node(report->document, i->key));
+        if (key != NULL && (words_alike(key, "node") || words_alike(key, "cluster")))
+            return true;
+    }
+    return false;
+}
+
 int config_read(const struct config_report *report, struct host_config *config)
 {
+    struct missing missing = {0};
+    char more[32] = "";
+    const yaml_node_t *root = yaml_document_get_root_node(report->document);
+    /* Of a file such as "port: 6379", what it lacks says more than its first unknown key. */
     const struct place top = {.section = config_sections,
-        .node = yaml_document_get_root_node(report->document),
-        .out = config};
-    return read_section(report, &top);
+        .node = is_of_node(report, root) ? root : NULL,
+        .out = config,
+        .missing = &missing};
+    const int result = read_section(report, &top);
+    if (result != 0 || missing.count == 0)
+        return result;
+    if (missing.count == 1)
+        return -TORC_ECONFIG; /* add_missing wrote the line */
+    if (missing.count > MISSING_NAMED)
+        snprintf(more, sizeof more, " and %u more", missing.count - MISSING_NAMED);
+    return config_wrong_at(
+        report, missing.mark, "", "%s%s: missing; " CONFIG_SMALLEST_TEXT, missing.paths, more);
 }

@@ -14,7 +14,7 @@ struct config_report {
     const char *name; /* of the file */
     yaml_document_t *document;
     char *error;      /* HOST_ERROR_BYTES; the line goes here */
-    const char *keys; /* "the keys a, b": what the file may hold; NULL: what torcd's does */
+    const char *keys; /* "the keys a, b": what is expected of a file that has no keys */
 };
 
 /* Writes the line about `path`, whose place is `mark`. Returns -TORC_ECONFIG. */

@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/host/config_syntax.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "drivers/host/config_schema.h"
-
-#define LINE_BYTES     256u
-#define EXPECTED_BYTES 320u
+#define LINE_BYTES 256u
 
 struct text {
     const char *start;
@@ -43,6 +39,7 @@ static void line_text(const struct text *text, size_t number, char line[LINE_BYT
 
 /* ---- what people mistype most ---- */
 
+#define KEY_LETTERS    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-"
 #define NO_BREAK_SPACE "\xc2\xa0"
 #define NO_BREAK_TEXT                                                                              \
     "a no-break space, perhaps copied from a web page; replace it with a normal space"
@@ -70,8 +67,7 @@ static const char *find_colon(const struct text *text, size_t number, yaml_mark_
     char line[LINE_BYTES];
     line_text(text, number, line);
     const size_t indent = strspn(line, " -{");
-    const size_t word =
-        strspn(line + indent, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-");
+    const size_t word = strspn(line + indent, KEY_LETTERS);
     const char *colon = line + indent + word;
     if (word == 0 || colon[0] != ':' || colon[1] == 0 || colon[1] == ' ')
         return NULL;
@@ -158,6 +154,37 @@ static const char *in_words(const struct text *text, yaml_mark_t mark, const cha
     return NULL;
 }
 
+/* True if the first line with a setting is like "port 6379", as in redis.conf. Sets *mark to it. */
+static bool find_redis_style(const struct text *text, yaml_mark_t *mark)
+{
+    char line[LINE_BYTES];
+    const char *end = text->start + text->bytes;
+    size_t number = 0;
+    for (const char *at = text->start; at != NULL; number++) {
+        line_text(&(struct text){at, (size_t)(end - at)}, 0, line);
+        const char *first = line + strspn(line, " \t");
+        if (*first != 0 && *first != '#')
+            break;
+        at = memchr(at, '\n', (size_t)(end - at));
+        at = at != NULL ? at + 1 : NULL;
+    }
+    const size_t word = strspn(line, KEY_LETTERS), gap = strspn(line + word, " \t");
+    const char *value = line + word + gap;
+    if (word == 0 || *line == '-' || gap == 0 || *value == 0 || strstr(line, ": ") != NULL ||
+        strcmp(value, ":") == 0)
+        return false;
+    *mark = (yaml_mark_t){.line = number};
+    return true;
+}
+
+static int redis_style(const struct config_report *report, yaml_mark_t mark)
+{
+    return config_wrong_at(report, mark, "",
+        "this file is YAML, unlike redis.conf: write \"key: value\" (settings for Redis clients "
+        "are those of torc-redis); expected %s",
+        report->keys);
+}
+
 /* ---- errors of the parser ---- */
 
 /* The reader stopped at a byte: there is no mark, only an offset. */
@@ -189,6 +216,8 @@ static int invalid(
     const char *context = parser->context != NULL ? parser->context : "";
     if (parser->error == YAML_READER_ERROR)
         return unreadable(report, text, parser);
+    if (find_redis_style(text, &mark))
+        return redis_style(report, mark);
     const char *words = find_typo(text, begun, &mark);
     if (words != NULL)
         return config_wrong_at(report, mark, "", "%s", words);
@@ -215,19 +244,16 @@ static int invalid(
 static int no_mapping(
     const struct config_report *report, const struct text *text, const yaml_node_t *root)
 {
-    char expected[EXPECTED_BYTES];
     yaml_mark_t mark = {0};
-    if (report->keys != NULL)
-        snprintf(expected, sizeof expected, "%s", report->keys);
-    else
-        config_section_expected(config_sections, expected, sizeof expected);
     if (root == NULL)
-        return config_wrong_at(report, mark, "", "empty; expected %s", expected);
+        return config_wrong_at(report, mark, "", "empty; expected %s", report->keys);
+    if (find_redis_style(text, &mark))
+        return redis_style(report, mark);
     const char *words = find_colon(text, root->start_mark.line, &mark);
     if (words != NULL)
         return config_wrong_at(report, mark, "", "%s", words);
     return config_wrong_at(
-        report, root->start_mark, "", "found no keys with values; expected %s", expected);
+        report, root->start_mark, "", "found no keys with values; expected %s", report->keys);
 }
 
 bool config_syntax_load(

@@ -163,7 +163,7 @@ static void test_what_cannot_become_a_node_is_named(void **state)
     assert_null(node);
     options.config_text = "node: 1\n";
     assert_int_equal(torc_node_create(&options, &node, error), -TORC_ECONFIG);
-    assert_non_null(strstr(error, "configuration:1:1: cluster: missing; expected the keys name"));
+    assert_non_null(strstr(error, "configuration:1:1: cluster.name, cluster.partitions, "));
     options.config_path = "/nonexistent";
     assert_int_equal(torc_node_create(&options, &node, error), -TORC_EIO);
     assert_int_equal(torc_node_create(&options, &node, NULL), -TORC_EIO);

@@ -16,6 +16,7 @@ CASES = [
     ("port: 70000\n", ["--port", "7000"], 1, "redis.yaml:1:7"),
     ("seed: a\npasword: x\n", [], 1, "redis.yaml:2:1: pasword: unknown key; did you mean password?"),
     ("", [], 1, "empty; expected the keys seed, port"),
+    ("port 6379\n", [], 1, "redis.yaml:1:1: this file is YAML, unlike redis.conf"),
     ("listen: '*'\n", [], 1, "so set a password in the configuration file"),
     ("listen: '*'\n", ["--listen", "127.0.0.1"], 0, "valid"),
     ("listen: 10.0.0.1\npassword: secret\n", [], 0, "valid"),

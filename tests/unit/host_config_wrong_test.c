@@ -25,6 +25,18 @@
     "session_window, "                                                                             \
     "session_idle, durability, membership, voters, on_loss, min_members, heartbeat, lease, "       \
     "voter_away, data_away, form_wait, compare_every, members"
+#define SMALLEST                                                                                   \
+    "{node: 1, cluster: {name: demo, partitions: 64, replicas: 1, members: [{id: 1, name: a, "     \
+    "address: 127.0.0.1}]}}"
+#define EXAMPLE "; the smallest configuration is: " SMALLEST
+#define REQUIRED_KEYS                                                                              \
+    "at least the keys node, cluster.name, cluster.partitions, cluster.replicas and "              \
+    "cluster.members" EXAMPLE
+#define ALL_MISSING                                                                                \
+    "node, cluster.name, cluster.partitions, cluster.replicas, cluster.members: missing" EXAMPLE
+#define REDIS_STYLE                                                                                \
+    "this file is YAML, unlike redis.conf: write \"key: value\" (settings for Redis clients are "  \
+    "those of torc-redis); expected " REQUIRED_KEYS
 #define MEMBER_KEYS "the keys id, name, address, port, workers, rack"
 
 static const struct {
@@ -269,10 +281,25 @@ static void test_texts_that_are_no_mapping_are_named(void **state)
 {
     (void)state;
     static const char *const texts[][2] = {
-        {"", "t.yaml:1:1: empty; expected " ROOT_KEYS},
-        {"# nothing\n", "t.yaml:1:1: empty; expected " ROOT_KEYS},
-        {"\n- node: 1\n", "t.yaml:2:1: found no keys with values; expected " ROOT_KEYS},
-        {"{}\n", "t.yaml:1:1: node: missing; expected a whole number from 1 to 4294967295"},
+        {"", "t.yaml:1:1: empty; expected " REQUIRED_KEYS},
+        {"# nothing\n", "t.yaml:1:1: empty; expected " REQUIRED_KEYS},
+        {"\n- node: 1\n", "t.yaml:2:1: found no keys with values; expected " REQUIRED_KEYS},
+        {"port 6379", "t.yaml:1:1: " REDIS_STYLE},
+        {"# Redis\n\nbind ::1\n# a comment\nrequirepass secret\nsave \"\"\n",
+            "t.yaml:3:1: " REDIS_STYLE},
+        {"node 1\ncluster:\n", "t.yaml:1:1: " REDIS_STYLE},
+        {"node : 1\nidle: *a\n", "t.yaml:2:7: \"*\" begins a reference; put the value in quotes"},
+        {"{}\n", "t.yaml:1:1: " ALL_MISSING},
+        {"port: 6379\n", "t.yaml:1:1: " ALL_MISSING},
+        {"node: 1\ncluster:\n  name: a\n  members: [{id: 1}]\n",
+            "t.yaml:4:13: cluster.members[0].name, cluster.members[0].address, cluster.partitions, "
+            "cluster.replicas: missing" EXAMPLE},
+        {"cluster: {members: [{}, {}]}\n",
+            "t.yaml:1:21: cluster.members[0].id, cluster.members[0].name, "
+            "cluster.members[0].address, cluster.members[1].id, cluster.members[1].name, "
+            "cluster.members[1].address and 4 more: missing" EXAMPLE},
+        {"node: 1\ncluster: {name: a, partitions: 1, replicas: 1}\n",
+            "t.yaml:2:1: cluster.members: missing; expected a list of members with " MEMBER_KEYS},
         {"node: 1\ncluster: {name: a, partitions: 1, replicas: 1, members: []}\n",
             "t.yaml:2:48: cluster.members: 0 entries; expected a list of 1 to 1024 members"},
         {"node: 1\ncluster: {name: a, partitions: 1, replicas: 1, members: 3}\n",
@@ -286,6 +313,15 @@ static void test_texts_that_are_no_mapping_are_named(void **state)
         assert_int_equal(parse(texts[i][0], &config, error), -TORC_ECONFIG);
         assert_string_equal(error, texts[i][1]);
     }
+}
+
+static void test_the_example_in_messages_is_valid(void **state)
+{
+    (void)state;
+    struct host_config config;
+    char error[HOST_ERROR_BYTES];
+    assert_int_equal(parse(SMALLEST, &config, error), 0);
+    host_config_free(&config);
 }
 
 static void test_a_missing_driver_is_named_with_those_there_are(void **state)
@@ -335,6 +371,7 @@ TEST_GROUP(host_config_wrong)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_mistake_is_named_in_one_line),
         cmocka_unit_test(test_texts_that_are_no_mapping_are_named),
+        cmocka_unit_test(test_the_example_in_messages_is_valid),
         cmocka_unit_test(test_a_name_that_means_this_machine_alone_is_refused),
         cmocka_unit_test(test_a_missing_driver_is_named_with_those_there_are),
         cmocka_unit_test(test_a_file_that_cannot_be_read_is_named),
