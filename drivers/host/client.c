@@ -7,27 +7,29 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include "drivers/host/account.h"
 #include "drivers/host/client_host.h"
+#include "drivers/host/endpoint.h"
 #include "drivers/net/path_mtu.h"
 #include "drivers/net/socket.h"
+#include "drivers/os.h"
+
+#define SEED_BYTES 256u
+#define LOOK_NS    1000000000u /* between two checks of the key file */
+#define ACCOUNT_LOOK_NS                                                                            \
+    20000000u /* of an account's file: a renewal ends the former secret at once */
 
 uint64_t client_now_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return os_clock_ns(CLOCK_MONOTONIC);
 }
 
 /* ---- opening and closing ---- */
 
-static int say(char *error, size_t error_bytes, int code, const char *what)
+static int refuse(char *error, size_t error_bytes, int code, const char *what)
 {
-    if (error != NULL && error_bytes != 0)
-        snprintf(error, error_bytes, "%s", what);
-    return code;
+    return FAIL_WITH(code, error, error_bytes, "%s", what);
 }
 
 static int open_memory(
@@ -35,62 +37,54 @@ static int open_memory(
 {
     const size_t core_bytes = (client_core_bytes(config) + 63) & ~(size_t)63;
     if (core_bytes == 0)
-        return say(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
+        return refuse(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
     const size_t slots_bytes = sizeof client->slots[0] * config->requests;
     client->memory_bytes = core_bytes + slots_bytes + sizeof client->copy[0] * config->requests;
-    /* Zeroed, and touched only as far as it is used. */
-    client->memory = mmap(NULL, client->memory_bytes, PROT_READ | PROT_WRITE,
-        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (client->memory == MAP_FAILED) {
-        client->memory = NULL;
-        return say(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
-    }
+    client->memory = os_map(client->memory_bytes);
+    if (client->memory == NULL)
+        return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
     client->core = client_core_create(config, client->memory, core_bytes);
     if (client->core == NULL)
-        return say(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
+        return refuse(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
     client->slots = (struct client_call_slot *)((uint8_t *)client->memory + core_bytes);
     client->copy = (uint8_t(*)[TORC_KEY_BYTES_MAX])((uint8_t *)client->slots + slots_bytes);
     for (uint32_t i = 0; i < config->requests; i++)
         client->slots[i] = (struct client_call_slot){
             .client = client, .next_free = i + 1 < config->requests ? i + 1 : CLIENT_NO_SLOT};
+    if (!config->is_signed)
+        return 0;
+    seal_keys_write(&client->keys, &client->policy);
+    if (!host_seal_make(&client->seal, &client->keys, client_core_life(client->core), 0))
+        return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory to sign packets");
     return 0;
 }
 
-static int open_socket(struct torc_client *client, const struct torc_client_options *options,
-    char *error, size_t error_bytes)
+/* Reads "ADDRESS[:PORT],..." into `config`. */
+static int parse_seeds(
+    const char *text, struct client_config *config, char *error, size_t error_bytes)
 {
-    const struct torc_socket_config config = {.address = options->local, .ports = 1, .queues = 1};
-    char unheard[256];
-    if (error == NULL || error_bytes == 0) {
-        error = unheard;
-        error_bytes = sizeof unheard;
+    for (;;) {
+        char seed[SEED_BYTES], why[ENDPOINT_ERROR_BYTES];
+        struct endpoint endpoint;
+        text += strspn(text, " ");
+        const size_t length = strcspn(text, ",");
+        if (length >= sizeof seed || config->seeds == CLIENT_SEEDS_MAX)
+            return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
+                "at most %u seeds, each shorter than %u characters", CLIENT_SEEDS_MAX, SEED_BYTES);
+        memcpy(seed, text, length);
+        seed[length] = 0;
+        if (!endpoint_read(seed, ENDPOINT_OF_SEED, &endpoint, why))
+            return FAIL_WITH(-TORC_EINVAL, error, error_bytes, "seed \"%s\": %s", seed, why);
+        if (endpoint.address.port == 0)
+            endpoint.address.port = TORC_PORT_DEFAULT;
+        config->seed[config->seeds++] = endpoint.address;
+        if (text[length] == 0)
+            return 0;
+        text += length + 1;
     }
-    const int status = torc_socket_open(&config, &client->net, error, error_bytes);
-    if (status == 0)
-        client->descriptor = torc_socket_descriptor(client->net, 0);
-    return status;
-}
-
-static int fill_config(const char *seeds, const struct torc_client_options *options,
-    const struct client_extras *extras, struct client_config *config, char *error,
-    size_t error_bytes)
-{
-    *config = (struct client_config){.requests = options->requests,
-        .large = options->large_values,
-        .packet_window = options->packet_window,
-        .packet_requests = extras->packet_requests,
-        .partitions_max = options->partitions_max,
-        .spread_reads = true};
-    if (getrandom(&config->random, sizeof config->random, 0) != sizeof config->random)
-        config->random = client_now_ns();
-    client_config_defaults(config);
-    return client_parse_seeds(seeds, config, error, error_bytes);
 }
 
 /* ---- signed packets ---- */
-
-#define LOOK_NS         1000000000u
-#define ACCOUNT_LOOK_NS 20000000u /* a renewal ends the former secret at once */
 
 /* Sets the policy by the account or the file that options or environment name, if any. */
 static int read_policy(struct torc_client *client, const struct torc_client_options *options,
@@ -100,30 +94,22 @@ static int read_policy(struct torc_client *client, const struct torc_client_opti
     const char *path = options->keys != NULL ? options->keys : getenv("TORC_KEYS");
     int status = 0;
     if ((options->account != NULL) != (options->secret != NULL))
-        return say(error, error_bytes, -TORC_EINVAL, "an account needs its name and its secret");
+        return refuse(error, error_bytes, -TORC_EINVAL, "an account needs its name and its secret");
     if (options->account != NULL) {
         const char *fault = host_account_policy(options->account, options->secret, &client->policy);
-        return fault != NULL ? say(error, error_bytes, -TORC_EPERM, fault) : 0;
+        return fault != NULL ? refuse(error, error_bytes, -TORC_EPERM, fault) : 0;
     }
     if (path == NULL || *path == 0)
         return 0;
     if (snprintf(client->watch.path, sizeof client->watch.path, "%s", path) >=
         (int)sizeof client->watch.path)
-        return say(error, error_bytes, -TORC_EINVAL, "the path of the key file is too long");
+        return refuse(error, error_bytes, -TORC_EINVAL, "the path of the key file is too long");
     (void)host_keys_changed(&client->watch, &status, &client->policy, why);
-    return status != 0 ? say(error, error_bytes, status, why) : 0;
+    return status != 0 ? refuse(error, error_bytes, status, why) : 0;
 }
 
-static int open_seal(struct torc_client *client, char *error, size_t error_bytes)
-{
-    seal_keys_write(&client->keys, &client->policy);
-    if (!host_seal_make(&client->seal, &client->keys, client_core_life(client->core), 0))
-        return say(error, error_bytes, -TORC_ENOMEM, "not enough memory to sign packets");
-    return 0;
-}
-
-/* A file that cannot be read changes nothing. Nor does the file of another account, since the
- * client's sessions belong to the first. */
+/* Reads the key file again if it has changed. Ignores a file that cannot be read, and the file of
+ * another account, since the client's sessions belong to the first one. */
 static void look_at_keys(struct torc_client *client, uint64_t now_ns)
 {
     char why[HOST_KEYS_ERROR_BYTES];
@@ -139,47 +125,46 @@ static void look_at_keys(struct torc_client *client, uint64_t now_ns)
     seal_keys_write(&client->keys, &policy);
 }
 
-static void step(struct torc_client *client, struct torc_burst *burst)
-{
-    struct seal *seal = client->seal.seal;
-    if (seal == NULL) {
-        client_core_step(client->core, burst);
-        return;
-    }
-    look_at_keys(client, burst->now_ns);
-    seal_receive(seal, burst);
-    client_core_step(client->core, burst);
-    seal_send(seal, burst);
-}
-
 int client_create(const char *seeds, const struct torc_client_options *options,
     const struct client_extras *extras, struct torc_client **out, char *error, size_t error_bytes)
 {
     static const struct torc_client_options defaults;
-    struct client_config config;
+    if (error == NULL)
+        error_bytes = 0; /* then snprintf writes nothing */
     if (out == NULL || seeds == NULL)
-        return say(error, error_bytes, -TORC_EINVAL, "no seed address was given");
+        return refuse(error, error_bytes, -TORC_EINVAL, "no seed address was given");
     *out = NULL;
     if (options == NULL)
         options = &defaults;
-    int status = fill_config(seeds, options, extras, &config, error, error_bytes);
+    struct client_config config = {.requests = options->requests,
+        .large = options->large_values,
+        .packet_window = options->packet_window,
+        .packet_requests = extras->packet_requests,
+        .partitions_max = options->partitions_max,
+        .spread_reads = true};
+    if (getrandom(&config.random, sizeof config.random, 0) != sizeof config.random)
+        config.random = client_now_ns();
+    client_config_defaults(&config);
+    int status = parse_seeds(seeds, &config, error, error_bytes);
     if (status != 0)
         return status;
-    struct torc_client *client =
-        mmap(NULL, sizeof *client, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (client == MAP_FAILED)
-        return say(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
+    struct torc_client *client = os_map(sizeof *client);
+    if (client == NULL)
+        return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
     status = read_policy(client, options, error, error_bytes);
     config.account = (uint16_t)client->policy.account;
     config.is_signed = config.account != 0 || client->watch.path[0] != 0;
     if (status == 0)
         status = open_memory(client, &config, error, error_bytes);
-    if (status == 0 && config.is_signed)
-        status = open_seal(client, error, error_bytes);
     client->net = status == 0 ? extras->net : NULL;
     client->descriptor = -1;
-    if (status == 0 && client->net == NULL)
-        status = open_socket(client, options, error, error_bytes);
+    if (status == 0 && client->net == NULL) {
+        const struct torc_socket_config socket = {
+            .address = options->local, .ports = 1, .queues = 1};
+        status = torc_socket_open(&socket, &client->net, error, error_bytes);
+        if (status == 0)
+            client->descriptor = torc_socket_descriptor(client->net, 0);
+    }
     if (status != 0) {
         torc_client_close(client);
         return status;
@@ -195,7 +180,8 @@ int torc_client_create(const char *seeds, const struct torc_client_options *opti
     return client_create(seeds, options, &none, client, error, error_bytes);
 }
 
-/* Bounded: what is not told, or lost, ends by idleness. */
+/* Tells the nodes to end this client's sessions, in four bursts at most. Sessions whose end is not
+ * sent, or is lost, time out. */
 static void leave(struct torc_client *client)
 {
     const struct torc_net_ops *ops = client->net->ops;
@@ -242,24 +228,29 @@ void client_give_slot(struct client_call_slot *slot)
     client->slot_free = (uint32_t)(slot - client->slots);
 }
 
-static void ended(void *context, const struct client_result *result)
+struct torc_result client_public_result(const struct client_result *result)
 {
-    struct client_call_slot *slot = context;
-    struct torc_client *client = slot->client;
-    const torc_callback callback = slot->callback;
-    void *callers = slot->context;
-    const struct torc_result told = {.outcome = result->outcome,
+    return (struct torc_result){.outcome = result->outcome,
         .status = result->status,
         .version = result->version,
         .value = result->value,
         .value_bytes = result->value_bytes,
         .retries = result->retries,
         .stale = result->stale};
+}
+
+static void ended(void *context, const struct client_result *result)
+{
+    struct client_call_slot *slot = context;
+    struct torc_client *client = slot->client;
+    const torc_callback callback = slot->callback;
+    void *callers = slot->context;
+    const struct torc_result outcome = client_public_result(result);
     client_give_slot(slot);
     client->ended++;
     const bool inside = client->inside;
     client->inside = true;
-    callback(callers, &told);
+    callback(callers, &outcome);
     client->inside = inside;
 }
 
@@ -269,25 +260,13 @@ uint64_t client_deadline(uint64_t timeout_ns)
     return timeout_ns > UINT64_MAX - now ? UINT64_MAX : now + timeout_ns;
 }
 
-int client_submit(struct torc_client *client, struct client_call *call)
-{
-    if (client->slot_free == CLIENT_NO_SLOT)
-        return -TORC_EAGAIN;
-    struct client_call_slot *slot = &client->slots[client->slot_free];
-    call->context = slot;
-    const int status = client_core_submit(client->core, call);
-    if (status == 0) {
-        client->slot_free = slot->next_free;
-        client->wake_ns = 0;
-    }
-    return status;
-}
-
-int client_submit_scan(struct torc_client *client, struct client_call *call, uint16_t partition)
+int client_submit(struct torc_client *client, struct client_call *call, int32_t scanned)
 {
     struct client_call_slot *slot = &client->slots[client->slot_free];
     call->context = slot;
-    const int status = client_core_scan(client->core, call, partition);
+    const int status = scanned == CLIENT_NO_SCAN
+                           ? client_core_submit(client->core, call)
+                           : client_core_scan(client->core, call, (uint16_t)scanned);
     if (status == 0) {
         client->slot_free = slot->next_free;
         client->wake_ns = 0;
@@ -312,7 +291,7 @@ static int submit(struct torc_client *client, struct client_call *call, size_t k
     call->deadline_ns = client_deadline(timeout_ns);
     call->bucket = client->bucket;
     call->done = ended;
-    return client_submit(client, call);
+    return client_submit(client, call, CLIENT_NO_SCAN);
 }
 
 int torc_client_put(struct torc_client *client, const void *key, size_t key_bytes,
@@ -436,17 +415,6 @@ uint32_t torc_client_pending(const struct torc_client *client)
 
 /* ---- turns ---- */
 
-/* What was too long for its path goes out again at once, shorter. */
-static void learn_mtu(struct torc_client *client)
-{
-    struct torc_addr to;
-    const uint32_t mtu = torc_socket_too_long(client->net, &to) ? torc_path_mtu(to) : 0;
-    if (mtu == 0)
-        return;
-    client_core_mtu(client->core, to, mtu);
-    client->wake_ns = 0;
-}
-
 void client_turn(struct torc_client *client)
 {
     const struct torc_net_ops *ops = client->net->ops;
@@ -457,13 +425,26 @@ void client_turn(struct torc_client *client)
     burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
     burst.now_ns = client_now_ns();
     const bool full = burst.rx_count == TORC_RX_BURST;
-    step(client, &burst);
+    struct seal *seal = client->seal.seal;
+    if (seal != NULL) {
+        look_at_keys(client, burst.now_ns);
+        seal_receive(seal, &burst);
+    }
+    client_core_step(client->core, &burst);
+    if (seal != NULL)
+        seal_send(seal, &burst);
     ops->send(client->net, 0, client->tx, burst.tx_used, burst.now_ns);
     ops->release(client->net, 0);
     /* A full burst: there may be more. */
     client->wake_ns = full ? burst.now_ns : burst.wake_ns;
-    if (client->descriptor >= 0)
-        learn_mtu(client);
+    /* A packet that was too long for its path is sent again at once, shorter. */
+    struct torc_addr to;
+    const bool was_too_long = client->descriptor >= 0 && torc_socket_too_long(client->net, &to);
+    const uint32_t mtu = was_too_long ? torc_path_mtu(to) : 0;
+    if (mtu != 0) {
+        client_core_mtu(client->core, to, mtu);
+        client->wake_ns = 0;
+    }
 }
 
 static void wait_for_packet(struct torc_client *client, uint64_t until_ns)
@@ -484,6 +465,13 @@ bool client_poll_until(struct torc_client *client, const bool *flag, uint64_t un
             return false;
         wait_for_packet(client, until_ns);
     }
+}
+
+void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_ns)
+{
+    const bool never = false;
+    const uint64_t end_ns = client_now_ns() + pause_ns;
+    client_poll_until(client, &never, end_ns < until_ns ? end_ns : until_ns);
 }
 
 int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)

@@ -18,13 +18,6 @@ static bool is_up(const struct ring_member *member)
     return ring_member_serves(member->state) && member->incarnation != 0;
 }
 
-static void pause_until(struct torc_client *client, uint64_t until_ns)
-{
-    const bool never = false;
-    const uint64_t next = client_now_ns() + PAUSE_NS;
-    client_poll_until(client, &never, next < until_ns ? next : until_ns);
-}
-
 /* ---- the table of a member ---- */
 
 static void fetched(void *context, enum torc_status status, uint32_t bytes)
@@ -138,7 +131,7 @@ int torc_client_account(
     while ((code = look_at_own(client)) == -TORC_EAGAIN && timeout_ns != 0) {
         if (client_now_ns() >= until_ns)
             return -TORC_ETIMEDOUT;
-        pause_until(client, until_ns);
+        client_pause(client, PAUSE_NS, until_ns);
     }
     if (code == 0 && account != NULL)
         host_account_describe(&client->accounts.own, account);
@@ -203,7 +196,7 @@ static bool confirms(struct torc_client *client, uint16_t member, struct account
     while (client_now_ns() < until_ns) {
         if (fetch_from(client, member, until_ns) == TORC_STATUS_OK && has_change(client, question))
             return true;
-        pause_until(client, until_ns);
+        client_pause(client, PAUSE_NS, until_ns);
     }
     return false;
 }

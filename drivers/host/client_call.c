@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Commands of services: torc_client_call, and torc_call, which waits.
+ * Commands of services: torc_client_call.
  */
 #include <string.h>
 
@@ -18,7 +18,8 @@ static_assert(
 
 /* ---- how a call ended ---- */
 
-/* One answer less to come; how many are left. */
+/* Counts one answer of a call, and frees the slots that are no longer needed. Returns how many
+ * answers are still to come. */
 static uint32_t count_down(struct torc_client *client, struct client_call_slot *slot)
 {
     struct client_call_slot *first = &client->slots[slot->first];
@@ -37,27 +38,21 @@ static void ended(void *context, const struct client_result *result)
     const torc_called_callback callback = slot->called;
     void *callers = slot->context;
     const bool is_write = slot->is_write;
-    struct torc_called told = {.result = {.outcome = result->outcome,
-                                   .status = result->status,
-                                   .version = result->version,
-                                   .value = result->value,
-                                   .value_bytes = result->value_bytes,
-                                   .retries = result->retries,
-                                   .stale = result->stale},
+    struct torc_called called = {.result = client_public_result(result),
         .member = client_core_answering(client->core),
         .left = count_down(client, slot)};
     client->ended++;
     if (callback == NULL)
         return;
     if (is_write) {
-        told.has_number = told.result.value != NULL;
-        told.number = torc_result_number(&told.result);
-        told.result.value = NULL;
-        told.result.value_bytes = 0;
+        called.has_number = called.result.value != NULL;
+        called.number = torc_result_number(&called.result);
+        called.result.value = NULL;
+        called.result.value_bytes = 0;
     }
     const bool inside = client->inside;
     client->inside = true;
-    callback(callers, &told);
+    callback(callers, &called);
     client->inside = inside;
 }
 
@@ -74,8 +69,8 @@ static bool is_sound(const struct torc_call *call)
     return call->level != TORC_READ_TAIL || is_tails;
 }
 
-/* A call to one replica, or to whoever serves it. `first`: the slot that counts its answers;
- * CLIENT_NO_SLOT: its own, of `left`. */
+/* Submits a call that has one answer. `first` is the slot that counts down from `left` answers;
+ * CLIENT_NO_SLOT: the call's own slot. */
 static int submit_one(struct torc_client *client, struct client_call *call,
     torc_called_callback callback, void *context, uint32_t first, uint32_t left)
 {
@@ -89,7 +84,7 @@ static int submit_one(struct torc_client *client, struct client_call *call,
     slot->first = first != CLIENT_NO_SLOT ? first : number;
     slot->left = left;
     slot->is_write = !WIRE_OP_IS_READ(call->operation);
-    if (callback == NULL) { /* nobody would know until when to keep them */
+    if (callback == NULL) { /* the caller could not know how long to keep key and value */
         if (call->key_bytes + (size_t)call->value_bytes > sizeof client->copy[number])
             return -TORC_ETOOBIG;
         uint8_t *value = client->copy[number] + call->key_bytes;
@@ -98,7 +93,7 @@ static int submit_one(struct torc_client *client, struct client_call *call,
         if (call->value_bytes != 0 && call->value != NULL)
             copied.value = memcpy(value, call->value, call->value_bytes);
     }
-    return client_submit(client, &copied);
+    return client_submit(client, &copied, CLIENT_NO_SCAN);
 }
 
 /* One call to each replica. They are counted first, so that all are submitted or none. */
@@ -155,47 +150,4 @@ int torc_client_call(struct torc_client *client, const struct torc_call *call,
         call->key_bytes == 0)
         return -TORC_EINVAL;
     return submit_each(client, &inner, callback, context);
-}
-
-/* ---- the synchronous form ---- */
-
-struct waiting {
-    bool ended;
-    struct torc_called called;
-    void *buffer;
-    size_t capacity;
-};
-
-static void wake(void *context, const struct torc_called *called)
-{
-    struct waiting *waiting = context;
-    const struct torc_result *result = &called->result;
-    waiting->called = *called;
-    waiting->called.result.value = NULL;
-    if (waiting->buffer != NULL && result->value != NULL) {
-        const size_t bytes =
-            result->value_bytes < waiting->capacity ? result->value_bytes : waiting->capacity;
-        memcpy(waiting->buffer, result->value, bytes);
-        waiting->called.result.value = waiting->buffer;
-    }
-    waiting->ended = true;
-}
-
-int torc_call(struct torc_client *client, const struct torc_call *call, void *buffer,
-    size_t capacity, struct torc_called *called)
-{
-    struct waiting waiting = {.buffer = buffer, .capacity = capacity};
-    if (client == NULL || client->inside || call == NULL || call->to == TORC_TO_EACH ||
-        (buffer == NULL && capacity != 0))
-        return -TORC_EINVAL;
-    int status = torc_client_call(client, call, wake, &waiting);
-    if (status != 0)
-        return status;
-    client_poll_until(client, &waiting.ended, UINT64_MAX);
-    if (called != NULL)
-        *called = waiting.called;
-    status = client_error_of(&waiting.called.result);
-    if (status == 0 && buffer != NULL && waiting.called.result.value_bytes > capacity)
-        status = -TORC_ETOOBIG;
-    return status;
 }

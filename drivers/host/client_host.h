@@ -17,7 +17,7 @@
 struct client_call_slot {
     torc_callback callback;
     union {
-        torc_called_callback called; /* of torc_client_call; NULL: nobody is told */
+        torc_called_callback called; /* of torc_client_call; NULL: no callback */
         torc_scanned_callback scanned;
     };
     void *context;
@@ -70,23 +70,24 @@ struct torc_client {
 uint64_t client_now_ns(void);
 uint64_t client_deadline(uint64_t timeout_ns);
 
+#define CLIENT_NO_SCAN (-1)
 /*
- * Hands a call over to the core. On success the slot that slot_free named is taken, and is the
- * context of `call->done`, which gives it back. -TORC_EAGAIN: there is none.
+ * Hands a call over to the core: a scan of partition `scanned`, or CLIENT_NO_SCAN. The caller has
+ * checked that a slot is free. On success that slot is taken, and is the context of `call->done`,
+ * which gives it back.
  */
-int client_submit(struct torc_client *client, struct client_call *call);
-/* The same for a scan of a partition. */
-int client_submit_scan(struct torc_client *client, struct client_call *call, uint16_t partition);
-/* Gives a write the expiry that the caller said, as requests have it. */
+int client_submit(struct torc_client *client, struct client_call *call, int32_t scanned);
+struct torc_result client_public_result(const struct client_result *result);
+/* Sets a write's flags and expiry from an expiry of the public header. */
 void client_set_expiry(struct client_call *call, uint64_t expiry);
 void client_give_slot(struct client_call_slot *slot);
 
-/* What the public options have not. All fields 0: as torc_client_create. */
+/* Options that the public header lacks. All fields 0: as torc_client_create. */
 struct client_extras {
     uint32_t packet_requests; /* at most so many in one packet; 0: as many as fit */
     /*
-     * A port with one queue, in place of a socket: DPDK's. Closed with the client; the caller's
-     * still where none was created. torc_client_fd is then -1.
+     * A port with one queue, in place of a socket: DPDK's. The client closes it; if client_create
+     * fails, the caller does. torc_client_fd is then -1.
      */
     struct torc_net *net;
 };
@@ -96,17 +97,15 @@ int client_create(const char *seeds, const struct torc_client_options *options,
     const struct client_extras *extras, struct torc_client **client, char *error,
     size_t error_bytes);
 
-/* Parses "ADDRESS[:PORT],...". 0, or -TORC_EINVAL with a line in `error`. */
-int client_parse_seeds(
-    const char *text, struct client_config *config, char *error, size_t error_bytes);
-
 /* 0, or the error that a synchronous call returns. */
 int client_error_of(const struct torc_result *result);
 
 /* One receive, step, send. */
 void client_turn(struct torc_client *client);
-/* Turns and waits until `*flag` or the time; false: the time came first. */
+/* Runs the client until `*flag` is set. False: `until_ns` came first. */
 bool client_poll_until(struct torc_client *client, const bool *flag, uint64_t until_ns);
+/* Runs the client for `pause_ns`, but not beyond `until_ns`. */
+void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_ns);
 
 /* Asks the leader for a change, as torc_client_change. */
 struct wire_admin;
@@ -117,7 +116,7 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
 int client_locate(const struct torc_client *client, uint16_t bucket, const void *key,
     size_t key_bytes, char hash[TORC_DECIMAL_BYTES], uint32_t *partition);
 
-/* The level of gets that name none, in the client's bucket. */
+/* Returns the read level of the client's bucket, for gets that name none. */
 enum torc_read_level client_bucket_level(const struct torc_client *client);
 
 /* How many partitions the client's bucket is in; 0: there is no ring, or no such bucket. */
@@ -125,8 +124,8 @@ uint32_t client_bucket_partitions(const struct torc_client *client);
 
 /* The ring in use, or NULL; valid until the next poll. For programs linked with libtorc.a. */
 const struct ring *client_ring_table(const struct torc_client *client);
-/* Looks for a newer ring, again and again, until one comes or the time does; there must be one
- * already. */
+/* Asks for a newer ring until one comes. False: `until_ns` came first. The client must have a ring.
+ */
 bool client_ring_look(struct torc_client *client, uint64_t until_ns);
 
 #endif

@@ -20,8 +20,25 @@ const struct ring *client_ring_table(const struct torc_client *client)
     return client_core_ring(client->core);
 }
 
-static void describe(const struct ring *ring, struct torc_ring_info *info)
+int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct torc_ring_info *info)
 {
+    if (client == NULL || info == NULL || client->inside)
+        return -TORC_EINVAL;
+    const uint64_t until = client_deadline(timeout_ns);
+    client_turn(client);
+    while (client_ring_table(client) == NULL) {
+        const uint64_t at = client_now_ns();
+        if (at >= until || client_core_is_stuck(client->core)) {
+            const bool is_other_version = client_core_counters(client->core)->version_refusals != 0;
+            if (client_core_is_denied(client->core))
+                return -TORC_EPERM;
+            return is_other_version ? -TORC_EVERSION : -TORC_ETIMEDOUT;
+        }
+        const uint64_t next = at + LOOK_AGAIN_NS < until ? at + LOOK_AGAIN_NS : until;
+        client->net->ops->wait(client->net, 0, next - at);
+        client_turn(client);
+    }
+    const struct ring *ring = client_ring_table(client);
     *info = (struct torc_ring_info){.cluster = ring->cluster,
         .epoch = ring->epoch,
         .partitions = ring->class[0].partitions,
@@ -29,33 +46,6 @@ static void describe(const struct ring *ring, struct torc_ring_info *info)
         .members = ring->members,
         .hash = (enum torc_hash)ring->class[0].hash,
         .claim = (enum torc_claim)ring->claim};
-}
-
-/* Why there is no ring; after the time has passed. */
-static int no_ring(const struct torc_client *client)
-{
-    if (client_core_is_denied(client->core))
-        return -TORC_EPERM;
-    return client_core_counters(client->core)->version_refusals != 0 ? -TORC_EVERSION
-                                                                     : -TORC_ETIMEDOUT;
-}
-
-int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct torc_ring_info *info)
-{
-    if (client == NULL || info == NULL || client->inside)
-        return -TORC_EINVAL;
-    const uint64_t now = client_now_ns();
-    const uint64_t until = timeout_ns > UINT64_MAX - now ? UINT64_MAX : now + timeout_ns;
-    client_turn(client);
-    while (client_ring_table(client) == NULL) {
-        const uint64_t at = client_now_ns();
-        if (at >= until || client_core_is_stuck(client->core))
-            return no_ring(client);
-        const uint64_t next = at + LOOK_AGAIN_NS < until ? at + LOOK_AGAIN_NS : until;
-        client->net->ops->wait(client->net, 0, next - at);
-        client_turn(client);
-    }
-    describe(client_ring_table(client), info);
     return 0;
 }
 
@@ -101,7 +91,6 @@ int torc_client_member(
     info->workers = member->workers;
     info->address = member->address;
     info->incarnation = member->incarnation;
-    info->lost = false;
     memcpy(info->name, member->name, sizeof info->name);
     return 0;
 }
@@ -164,7 +153,8 @@ static int stats_error(const struct stats_wait *wait)
     }
 }
 
-/* Any member where node is 0: one that the ring says is up. */
+/* Returns the index of the member with the id `node`. For 0, that of the first member that is up.
+ */
 static uint16_t member_asked(const struct ring *ring, uint32_t node)
 {
     if (node != 0)
@@ -315,14 +305,34 @@ int torc_client_change(struct torc_client *client, const struct torc_change *cha
     return client_change_ask(client, &question, timeout_ns, result);
 }
 
+static_assert((int)TORC_TRANSFERS_COUNT == (int)WIRE_TRANSFERS_COUNT &&
+                  (int)TORC_TRANSFERS_PER_NODE == (int)WIRE_TRANSFERS_PER_NODE &&
+                  (int)TORC_TRANSFERS_BANDWIDTH == (int)WIRE_TRANSFERS_BANDWIDTH &&
+                  (int)TORC_TRANSFERS_PAUSE == (int)WIRE_TRANSFERS_PAUSE &&
+                  (int)TORC_TRANSFERS_RESUME == (int)WIRE_TRANSFERS_RESUME,
+    "fields travel as they are");
+
+int torc_client_limit_transfers(struct torc_client *client,
+    const struct torc_transfer_limits *limits, uint64_t timeout_ns, struct torc_changed *result)
+{
+    if (limits == NULL || result == NULL || limits->fields >= 2 * TORC_TRANSFERS_RESUME)
+        return -TORC_EINVAL;
+    const uint32_t fields = limits->fields;
+    const struct wire_transfer_limits wanted = {.fields = fields,
+        .count = (fields & TORC_TRANSFERS_COUNT) != 0 ? limits->count : 0,
+        .per_node = (fields & TORC_TRANSFERS_PER_NODE) != 0 ? limits->per_node : 0,
+        .bandwidth = (fields & TORC_TRANSFERS_BANDWIDTH) != 0 ? limits->bandwidth : 0};
+    struct wire_admin question = {.verb = WIRE_VERB_TRANSFER_LIMITS};
+    memcpy(question.bucket, &wanted, sizeof wanted);
+    return client_change_ask(client, &question, timeout_ns, result);
+}
+
 bool client_ring_look(struct torc_client *client, uint64_t until_ns)
 {
     const uint64_t epoch = client_ring_table(client)->epoch;
-    const bool never = false;
     while (client_ring_table(client)->epoch == epoch && client_now_ns() < until_ns) {
-        const uint64_t turn = client_now_ns() + LOOK_AGAIN_NS;
         client_core_look(client->core);
-        client_poll_until(client, &never, turn < until_ns ? turn : until_ns);
+        client_pause(client, LOOK_AGAIN_NS, until_ns);
     }
     return client_ring_table(client)->epoch != epoch;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Scans. A cursor is the number of a partition, and a place in it: the first that is still to come.
- * That of a frozen scan only says that the partition is not complete; the moment says where it
- * goes on.
+ * Scans. A cursor holds the number of a partition, and the first position in it that is still to
+ * come. The cursor of a frozen scan only says that the partition is not complete; its moment holds
+ * the position.
  */
 #include <torc/scan.h>
 
@@ -23,16 +23,6 @@ static_assert(sizeof((struct torc_moment){0}.at) == sizeof(struct torc_cursor), 
 
 /* ---- a piece ---- */
 
-/* The answer's head, if it is an answer to the question for the keys from that place on. */
-static bool read_head(
-    const struct client_result *result, uint64_t cursor, struct torc_scan_head *head)
-{
-    if (result->value == NULL || result->value_bytes < sizeof *head)
-        return false;
-    memcpy(head, result->value, sizeof *head);
-    return head->next > cursor % TORC_SCAN_PLACES && head->next <= TORC_SCAN_PLACES;
-}
-
 /* The cursor after a piece that ends at `place` of its partition. */
 static uint64_t cursor_after(const struct client_call_slot *slot, uint64_t place)
 {
@@ -41,38 +31,32 @@ static uint64_t cursor_after(const struct client_call_slot *slot, uint64_t place
     return next < end ? next : 0;
 }
 
-/* Takes the keys of an answer. False: it is none to a scan. */
+/* Fills in the keys and the next cursor from an answer. False: it is no answer to this scan. */
 static bool take_answer(const struct client_call_slot *slot, const struct client_result *result,
-    struct torc_scanned *told)
+    struct torc_scanned *piece)
 {
     struct torc_scan_head head;
-    if (!read_head(result, slot->cursor, &head))
+    struct torc_scan_frozen_head frozen;
+    const uint32_t head_bytes = slot->frozen ? sizeof frozen : sizeof head;
+    if (result->value == NULL || result->value_bytes < head_bytes)
         return false;
-    told->cursor = cursor_after(slot, head.next);
-    told->keys = head.keys;
-    told->result.value = result->value + sizeof head;
-    told->result.value_bytes = result->value_bytes - (uint32_t)sizeof head;
-    return true;
-}
-
-/* The same of a frozen scan. */
-static bool take_frozen(const struct client_call_slot *slot, const struct client_result *result,
-    struct torc_scanned *told)
-{
-    struct torc_scan_frozen_head head;
-    if (result->value == NULL || result->value_bytes < sizeof head)
-        return false;
-    memcpy(&head, result->value, sizeof head);
-    if (head.ended != 0) {
-        told->cursor = cursor_after(slot, TORC_SCAN_PLACES);
+    if (slot->frozen) {
+        memcpy(&frozen, result->value, sizeof frozen);
+        piece->cursor = cursor_after(slot, frozen.ended != 0 ? TORC_SCAN_PLACES : SCAN_INSIDE);
+        piece->keys = frozen.keys;
+        if (frozen.ended == 0) {
+            piece->moment.snapshot = result->version;
+            memcpy(piece->moment.at, &frozen.next, sizeof piece->moment.at);
+        }
     } else {
-        told->cursor = cursor_after(slot, SCAN_INSIDE);
-        told->moment.snapshot = result->version;
-        memcpy(told->moment.at, &head.next, sizeof told->moment.at);
+        memcpy(&head, result->value, sizeof head);
+        if (head.next <= slot->cursor % TORC_SCAN_PLACES || head.next > TORC_SCAN_PLACES)
+            return false;
+        piece->cursor = cursor_after(slot, head.next);
+        piece->keys = head.keys;
     }
-    told->keys = head.keys;
-    told->result.value = result->value + sizeof head;
-    told->result.value_bytes = result->value_bytes - (uint32_t)sizeof head;
+    piece->result.value = result->value + head_bytes;
+    piece->result.value_bytes = result->value_bytes - head_bytes;
     return true;
 }
 
@@ -82,23 +66,22 @@ static void ended(void *context, const struct client_result *result)
     struct torc_client *client = slot->client;
     const torc_scanned_callback callback = slot->scanned;
     void *callers = slot->context;
-    struct torc_scanned told = {.result = {.outcome = result->outcome,
-                                    .status = result->status,
-                                    .retries = result->retries,
-                                    .stale = result->stale},
+    struct torc_scanned piece = {.result = {.outcome = result->outcome,
+                                     .status = result->status,
+                                     .retries = result->retries,
+                                     .stale = result->stale},
         .cursor = slot->frozen ? cursor_after(slot, 0) : slot->cursor,
         .again = slot->frozen && result->status == TORC_STATUS_MISMATCH};
-    const bool taken =
-        slot->frozen ? take_frozen(slot, result, &told) : take_answer(slot, result, &told);
-    if (!taken && result->outcome == TORC_DONE) { /* a service answered something else */
-        told.result.outcome = TORC_REFUSED;
-        told.result.status = TORC_STATUS_NO_SERVICE;
+    if (!take_answer(slot, result, &piece) &&
+        result->outcome == TORC_DONE) { /* a service answered something else */
+        piece.result.outcome = TORC_REFUSED;
+        piece.result.status = TORC_STATUS_NO_SERVICE;
     }
     client_give_slot(slot);
     client->ended++;
     const bool inside = client->inside;
     client->inside = true;
-    callback(callers, &told);
+    callback(callers, &piece);
     client->inside = inside;
 }
 
@@ -163,7 +146,7 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
         .done = ended};
     if (scan->frozen)
         ask_frozen(client, scan, slot, &call);
-    return client_submit_scan(client, &call, (uint16_t)partition);
+    return client_submit(client, &call, (uint16_t)partition);
 }
 
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key)
@@ -264,10 +247,8 @@ int torc_scan(struct torc_client *client, const struct torc_scan *scan, torc_sca
         if (status != 0)
             break;
         client_poll_until(client, &walk.ended, UINT64_MAX);
-        if (walk.again) { /* the reason may last */
-            const bool never = false;
-            client_poll_until(client, &never, client_now_ns() + ++again * SCAN_AGAIN_NS);
-        }
+        if (walk.again) /* the reason may last */
+            client_pause(client, ++again * SCAN_AGAIN_NS, UINT64_MAX);
         status = walk.again && again < SCAN_AGAIN_MAX ? 0 : client_error_of(&walk.result);
     }
     if (cursor != NULL)

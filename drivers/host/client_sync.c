@@ -9,6 +9,7 @@
 struct waiting {
     bool ended;
     struct torc_result result;
+    struct torc_called called; /* of torc_call */
     void *buffer;
     size_t capacity;
 };
@@ -40,7 +41,7 @@ int client_error_of(const struct torc_result *result)
     return -TORC_EUNKNOWN;
 }
 
-/* The call was taken: it ends at its deadline at the latest. */
+/* Polls until a submitted call has ended, which it does at its deadline at the latest. */
 static int await(struct torc_client *client, struct waiting *waiting, struct torc_result *result)
 {
     client_poll_until(client, &waiting->ended, UINT64_MAX);
@@ -168,4 +169,29 @@ int torc_get_at(struct torc_client *client, const void *key, size_t key_bytes,
     if (status == 0 && waiting.result.value_bytes > capacity)
         status = -TORC_ETOOBIG;
     return status;
+}
+
+static void wake_called(void *context, const struct torc_called *called)
+{
+    struct waiting *waiting = context;
+    wake(waiting, &called->result);
+    waiting->called = *called;
+    waiting->called.result = waiting->result;
+}
+
+int torc_call(struct torc_client *client, const struct torc_call *call, void *buffer,
+    size_t capacity, struct torc_called *called)
+{
+    struct waiting waiting = {.buffer = buffer, .capacity = capacity};
+    if (client == NULL || client->inside || call == NULL || call->to == TORC_TO_EACH ||
+        (buffer == NULL && capacity != 0))
+        return -TORC_EINVAL;
+    int status = torc_client_call(client, call, wake_called, &waiting);
+    if (status != 0)
+        return status;
+    status = await(client, &waiting, NULL);
+    if (called != NULL)
+        *called = waiting.called;
+    return status == 0 && buffer != NULL && waiting.result.value_bytes > capacity ? -TORC_ETOOBIG
+                                                                                  : status;
 }

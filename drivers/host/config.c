@@ -8,10 +8,7 @@
 
 #include <torc/error.h>
 
-#include "drivers/host/config_check.h"
-#include "drivers/host/config_read.h"
-#include "drivers/host/config_report.h"
-#include "drivers/host/config_schema.h"
+#include "drivers/host/config_internal.h"
 #include "drivers/host/config_syntax.h"
 
 #define FILE_BYTES_MAX (1u << 20) /* 1024 members take a tenth of it */
@@ -28,8 +25,6 @@ int host_config_parse(
     int result = config_read(&report, config);
     if (result == 0)
         result = config_check(config, &report);
-    if (result == 0)
-        result = config_derive(config, &report);
     yaml_document_delete(&document);
     if (result != 0)
         host_config_free(config);
@@ -41,18 +36,15 @@ int host_config_load(const char *path, struct host_config *config, char *error)
     int result = -TORC_EIO;
     char *text = malloc(FILE_BYTES_MAX);
     FILE *file = fopen(path, "re");
-    if (text == NULL || file == NULL) {
+    const bool is_open = text != NULL && file != NULL;
+    const size_t bytes = is_open ? fread(text, 1, FILE_BYTES_MAX, file) : 0;
+    if (!is_open || ferror(file))
         snprintf(error, HOST_ERROR_BYTES, "%s: cannot be read: %s", path, strerror(errno));
-    } else {
-        size_t bytes = fread(text, 1, FILE_BYTES_MAX, file);
-        if (ferror(file))
-            snprintf(error, HOST_ERROR_BYTES, "%s: cannot be read: %s", path, strerror(errno));
-        else if (bytes == FILE_BYTES_MAX)
-            snprintf(error, HOST_ERROR_BYTES,
-                "%s: longer than 1 MiB, so this is not a configuration", path);
-        else
-            result = host_config_parse(path, text, bytes, config, error);
-    }
+    else if (bytes == FILE_BYTES_MAX)
+        snprintf(
+            error, HOST_ERROR_BYTES, "%s: longer than 1 MiB, so this is not a configuration", path);
+    else
+        result = host_config_parse(path, text, bytes, config, error);
     if (file != NULL)
         fclose(file);
     free(text);
@@ -67,29 +59,6 @@ void host_config_free(struct host_config *config)
 
 /* Partitions that classes made later may have, all together; alike on every node. */
 #define MORE_PLACES 4096u
-
-/* A static cluster waits for all of its members, however long that takes. */
-static void node_live(const struct host_config *config, struct node_config *node)
-{
-    const struct host_cluster *cluster = &config->cluster;
-    const bool is_static = cluster->membership == HOST_MEMBERSHIP_STATIC;
-    uint16_t workers = config->member[config->self].workers;
-    node->peer_workers_max = TORC_WORKERS_MAX;
-    node->vnodes_max = config->slots;
-    node->places_max = (uint32_t)cluster->partitions + MORE_PLACES;
-    if (node->places_max > RING_PLACES_MAX)
-        node->places_max = RING_PLACES_MAX;
-    node->kv_vnodes = config_kv_vnodes(config, workers);
-    node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
-        .slots = config->slots,
-        .kv_blocks = config_kv_worker(config, workers),
-        .heartbeat_ns = cluster->heartbeat_ns,
-        .lease_ns = cluster->lease_ns,
-        .voter_away_ns = cluster->voter_away_ns,
-        .data_away_ns = cluster->data_away_ns,
-        .compare_ns = cluster->compare_ns,
-        .form_wait_ns = is_static ? UINT64_MAX : cluster->form_wait_ns};
-}
 
 void host_config_node(const struct host_config *config, struct node_config *node)
 {
@@ -120,7 +89,24 @@ void host_config_node(const struct host_config *config, struct node_config *node
             },
         .member = config->member,
     };
-    node_live(config, node);
+    /* A static cluster waits for all of its members, however long that takes. */
+    const bool is_static = cluster->membership == HOST_MEMBERSHIP_STATIC;
+    uint16_t workers = config->member[config->self].workers;
+    node->peer_workers_max = TORC_WORKERS_MAX;
+    node->vnodes_max = config->slots;
+    node->places_max = (uint32_t)cluster->partitions + MORE_PLACES;
+    if (node->places_max > RING_PLACES_MAX)
+        node->places_max = RING_PLACES_MAX;
+    node->kv_vnodes = config_worker_vnodes(config->kv_vnodes, workers);
+    node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
+        .slots = config->slots,
+        .kv_blocks = ((config->kv_vnodes + workers - 1) / workers + 1) * config->kv_blocks,
+        .heartbeat_ns = cluster->heartbeat_ns,
+        .lease_ns = cluster->lease_ns,
+        .voter_away_ns = cluster->voter_away_ns,
+        .data_away_ns = cluster->data_away_ns,
+        .compare_ns = cluster->compare_ns,
+        .form_wait_ns = is_static ? UINT64_MAX : cluster->form_wait_ns};
     node->logs = host_keeps_logs(config);
     if (node->logs)
         node->disk = (struct node_disk_config){.segment_bytes = config->disk.segment_bytes,

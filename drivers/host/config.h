@@ -46,7 +46,7 @@ struct host_cluster {
     uint64_t session_window;  /* requests of one session */
     uint64_t session_idle_ns; /* after which the head ends a session */
     uint64_t durability;      /* enum ring_durability */
-    uint64_t membership;      /* enum host_membership; the rest only where it is live */
+    uint64_t membership;      /* enum host_membership */
     uint64_t voters;          /* 0: by the number of members */
     uint64_t on_loss;         /* enum ring_on_loss */
     uint64_t min_members;
@@ -110,8 +110,8 @@ struct host_config {
     uint32_t slots;       /* for vnodes, of each worker */
 };
 
-/* Does the node write logs of partitions? Buckets with durability `disk` may be made in any cluster
- * whose nodes have room for further partitions, and a data directory. */
+/* True if the node writes logs of partitions. Buckets with durability `disk` may be created in any
+ * cluster whose nodes have memory for further partitions, and a data directory. */
 static inline bool host_keeps_logs(const struct host_config *config)
 {
     return config->cluster.durability == RING_DURABILITY_DISK ||
@@ -131,9 +131,12 @@ int host_config_parse(
 
 void host_config_free(struct host_config *config);
 
+/* The values of net.driver in this build, such as "socket or dpdk". */
+extern const char host_driver_names[];
+
 /*
- * What the engine is given: the static ring and this node's place in it. `node->ring.member` points
- * into `config`. The incarnation, and what the driver knows, stay for the caller to fill in.
+ * Fills in the engine's configuration. `node->ring.member` points
+ * into `config`. The incarnation, and the figures of the port, are for the caller to fill in.
  */
 void host_config_node(const struct host_config *config, struct node_config *node);
 

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "drivers/host/config_check.h"
+#include "drivers/host/config_internal.h"
 
+#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <xxhash.h>
 
-#include "drivers/host/driver_names.h"
 #include "engine/replication/log.h"
 #include "engine/ring/room.h"
 #include "engine/services/kv.h"
@@ -24,6 +23,14 @@
 #define KV_BLOCKS_MIN          128u              /* of a vnode; less is a mistake in the unit */
 #define KV_BLOCKS_MAX          (UINT32_MAX - 2u) /* of a worker: its store numbers them by 32 bits */
 
+#ifdef TORC_HAVE_DPDK
+#define HAS_DPDK true
+const char host_driver_names[] = "socket or dpdk";
+#else
+#define HAS_DPDK false
+const char host_driver_names[] = "socket";
+#endif
+
 static const char *member_path(char path[PATH_BYTES], uint32_t index, const char *key)
 {
     snprintf(path, PATH_BYTES, "cluster.members[%u].%s", index, key);
@@ -35,13 +42,6 @@ static size_t member_line(const struct config_report *report, uint32_t index, co
 {
     char path[PATH_BYTES];
     return config_locate(report, member_path(path, index, key)).line + 1;
-}
-
-/* Two members may share an address if their ports, one a worker, do not meet. */
-static bool ports_meet(const struct ring_member *a, const struct ring_member *b)
-{
-    return a->address.ip == b->address.ip && a->address.port < b->address.port + b->workers &&
-           b->address.port < a->address.port + a->workers;
 }
 
 static int check_pair(
@@ -58,7 +58,9 @@ static int check_pair(
         return config_wrong(report, member_path(path, i, "name"),
             "\"%s\" is already used on line %zu; give each member its own name", b->name,
             member_line(report, j, "name"));
-    if (ports_meet(a, b))
+    /* Two members may share an address if their ports, one for each worker, differ. */
+    if (a->address.ip == b->address.ip && a->address.port < b->address.port + b->workers &&
+        b->address.port < a->address.port + a->workers)
         return config_wrong(report, member_path(path, i, "port"),
             "ports %u to %u overlap with those of %s on line %zu, %u to %u; each worker needs its "
             "own port",
@@ -67,7 +69,8 @@ static int check_pair(
     return 0;
 }
 
-static int check_members(const struct host_config *config, const struct config_report *report)
+/* Also sets config->self. */
+static int check_members(struct host_config *config, const struct config_report *report)
 {
     char path[PATH_BYTES];
     for (uint32_t i = 0; i < config->members; i++) {
@@ -82,37 +85,29 @@ static int check_members(const struct host_config *config, const struct config_r
                 return result;
         }
     }
+    while (config->self < config->members && config->member[config->self].id != config->node)
+        config->self++;
+    if (config->self == config->members)
+        return config_wrong(report, "node",
+            "no member has the id %llu; set node to the id of one of cluster.members",
+            (unsigned long long)config->node);
     return 0;
-}
-
-static int find_self(struct host_config *config, const struct config_report *report)
-{
-    for (uint32_t i = 0; i < config->members; i++) {
-        if (config->member[i].id == config->node) {
-            config->self = i;
-            return 0;
-        }
-    }
-    return config_wrong(report, "node",
-        "no member has the id %llu; set node to the id of one of cluster.members",
-        (unsigned long long)config->node);
 }
 
 static int check_net(struct host_config *config, const struct config_report *report)
 {
     uint16_t workers = config->member[config->self].workers;
-    char names[128];
-    host_driver_names(names, sizeof names);
-    if (host_driver_find(config->driver) == NULL)
+    const bool is_dpdk = HAS_DPDK && strcmp(config->driver, "dpdk") == 0;
+    if (!is_dpdk && strcmp(config->driver, "socket") != 0)
         return config_wrong(report, "net.driver", "\"%s\" is no driver of this build; expected %s",
-            config->driver, names);
+            config->driver, host_driver_names);
     if (config->queues == 0)
         config->queues = workers;
     if (config->queues > workers)
         return config_wrong(report, "net.queues",
             "%llu is more than the %u workers of this node; write a number from 1 to %u",
             (unsigned long long)config->queues, workers, workers);
-    if (host_driver_find(config->driver)->needs_device && config->dpdk.device[0] == 0)
+    if (is_dpdk && config->dpdk.device[0] == 0)
         return config_wrong(report, "net.dpdk.device",
             "missing; the driver %s needs the name of a network port, such as 0000:03:00.0 or "
             "net_af_packet0,iface=eth0",
@@ -120,10 +115,8 @@ static int check_net(struct host_config *config, const struct config_report *rep
     return 0;
 }
 
-/*
- * Workers that sleep share their cores, and may wait for them for longer than a short lease. Who
- * names one of the two figures gets the other in proportion: ten heartbeats a lease.
- */
+/* Sets lease and heartbeat where they are left out: a lease is ten heartbeats. Workers that sleep
+ * share their cores and may wait for them, so their default lease is long. */
 static void default_lease(struct host_config *config)
 {
     struct host_cluster *cluster = &config->cluster;
@@ -139,9 +132,15 @@ static void default_lease(struct host_config *config)
         cluster->heartbeat_ns = HOST_HEARTBEAT_MAX_NS;
 }
 
-static int check_live(const struct host_config *config, const struct config_report *report)
+static int check_cluster(const struct host_config *config, const struct config_report *report)
 {
     const struct host_cluster *cluster = &config->cluster;
+    if (cluster->membership == HOST_MEMBERSHIP_STATIC && cluster->replicas > config->members)
+        return config_wrong(report, "cluster.replicas",
+            "%llu is more than the %u members, and membership is static; write a number from 1 to "
+            "%u",
+            (unsigned long long)cluster->replicas, config->members,
+            config->members < TORC_REPLICAS_MAX ? config->members : TORC_REPLICAS_MAX);
     if (cluster->min_members > cluster->replicas)
         return config_wrong(report, "cluster.min_members",
             "%llu is more than the %llu replicas; write a number from 1 to %llu",
@@ -181,30 +180,6 @@ static int check_disk(const struct host_config *config, const struct config_repo
     return 0;
 }
 
-int config_check(struct host_config *config, const struct config_report *report)
-{
-    int result = check_members(config, report);
-    default_lease(config);
-    if (result == 0)
-        result = find_self(config, report);
-    if (result == 0 && config->cluster.membership == HOST_MEMBERSHIP_STATIC &&
-        config->cluster.replicas > config->members)
-        result = config_wrong(report, "cluster.replicas",
-            "%llu is more than the %u members, and membership is static; write a number from 1 to "
-            "%u",
-            (unsigned long long)config->cluster.replicas, config->members,
-            config->members < TORC_REPLICAS_MAX ? config->members : TORC_REPLICAS_MAX);
-    if (result == 0)
-        result = check_live(config, report);
-    if (result == 0 && host_keeps_logs(config))
-        result = check_disk(config, report);
-    if (result == 0 && config->log_bytes < log_bytes_min())
-        result = config_wrong(report, "memory.log",
-            "too small for the largest values; set it to at least %lluKiB",
-            (unsigned long long)((log_bytes_min() + 1023) / 1024));
-    return result == 0 ? check_net(config, report) : result;
-}
-
 /* ---- what follows ---- */
 
 static uint32_t divide_up(uint64_t sum, uint64_t by)
@@ -212,23 +187,18 @@ static uint32_t divide_up(uint64_t sum, uint64_t by)
     return (uint32_t)((sum + by - 1) / by);
 }
 
-/* What a worker has of so many vnodes of its node, and a few that are just leaving. */
-static uint32_t worker_vnodes(uint32_t vnodes, uint16_t workers)
+uint32_t config_worker_vnodes(uint32_t vnodes, uint16_t workers)
 {
     const uint32_t share = divide_up(vnodes, workers) + HOST_VNODES_SPARE;
     return share < TORC_PARTITIONS_MAX ? share : TORC_PARTITIONS_MAX;
 }
 
-/*
- * Slots for vnodes: what is this node's share while others are away, and a few that are just
- * leaving: half of a small cluster, one member of a large one. Each slot has sessions and a log, so
- * there are no more than that.
- */
-static int derive_slots(struct host_config *config, const struct config_report *report)
+/* Sets the slots for vnodes: enough for this node's share while other members are away, which are
+ * half of a small cluster, or one member of a large one. Each slot has sessions and a log, so there
+ * are no more than that. */
+static void derive_slots(struct host_config *config)
 {
-    struct room_member *member = calloc(config->members, sizeof *member);
-    if (member == NULL)
-        return config_wrong(report, "", "not enough memory to read it");
+    struct room_member member[TORC_NODES_MAX];
     for (uint32_t i = 0; i < config->members; i++)
         member[i] = (struct room_member){
             .workers = config->member[i].workers, .rack = config->member[i].rack};
@@ -239,19 +209,7 @@ static int derive_slots(struct host_config *config, const struct config_report *
         .members = (uint16_t)(config->members - away + 1), /* room_share lets one more go */
         .member = member};
     const uint32_t vnodes = room_share(&in) + (uint32_t)config->more_partitions;
-    config->slots = worker_vnodes(vnodes, config->member[config->self].workers);
-    free(member);
-    return 0;
-}
-
-uint32_t config_kv_vnodes(const struct host_config *config, uint16_t workers)
-{
-    return worker_vnodes(config->kv_vnodes, workers);
-}
-
-uint32_t config_kv_worker(const struct host_config *config, uint16_t workers)
-{
-    return (divide_up(config->kv_vnodes, workers) + 1) * config->kv_blocks;
+    config->slots = config_worker_vnodes(vnodes, config->member[config->self].workers);
 }
 
 /*
@@ -276,60 +234,56 @@ static int derive_quota(struct host_config *config, const struct config_report *
             (unsigned long long)(vnodes * KV_BLOCKS_MIN * KV_BLOCK_BYTES / 1024));
     /* An eighth of a worker's blocks is there once more, for what frozen snapshots keep. */
     const uint16_t workers = config->member[config->self].workers;
-    const uint64_t most = KV_BLOCKS_MAX / config_kv_vnodes(config, workers) / 9 * 8;
-    if (blocks > most)
+    const uint64_t blocks_max =
+        KV_BLOCKS_MAX / config_worker_vnodes(config->kv_vnodes, workers) / 9 * 8;
+    if (blocks > blocks_max)
         return config_wrong(report, "memory.kv",
             "more than the workers can address; set it to at most %lluGiB, or give this node "
             "more workers",
-            (unsigned long long)((most * vnodes * KV_BLOCK_BYTES) >> 30));
+            (unsigned long long)((blocks_max * vnodes * KV_BLOCK_BYTES) >> 30));
     config->kv_blocks = (uint32_t)blocks;
     return 0;
 }
 
-static void feed(XXH3_state_t *state, const char *key, uint64_t value, const char *text)
+/*
+ * Returns the hash of all that must be the same on every node. Members change, so they are no part
+ * of it. Nodes may differ in the last three lines, but older releases compare them. So these lines
+ * have the defaults of those releases, and nodes of both go together.
+ */
+static uint64_t hash_of(const struct host_cluster *cluster)
 {
-    char line[128];
-    int bytes = snprintf(line, sizeof line, "%s %llu %s\n", key, (unsigned long long)value, text);
-    XXH3_64bits_update(state, line, (size_t)bytes);
-}
-
-/* Members come and go: who they are is not part of what must be alike. */
-static void feed_membership(const struct host_cluster *cluster, XXH3_state_t *state)
-{
-    feed(state, cluster->membership == HOST_MEMBERSHIP_LIVE ? "live" : "static", 1, "");
-    feed(state, "on_loss", cluster->on_loss, "");
-    /* Nodes may differ in these. Older releases compare them: so nodes of both go together where
-       the older ones have the defaults of their release. */
-    feed(state, "min_members", 1, "");
-    feed(state, "heartbeat_ns", 1000000, "");
-    feed(state, "lease_ns", 10000000, "");
-}
-
-/* The text that every node of a cluster must have alike, line by line, hashed. */
-static void derive_hash(struct host_config *config, XXH3_state_t *state)
-{
-    const struct host_cluster *cluster = &config->cluster;
-    XXH3_64bits_reset(state);
-    feed(state, "name", 0, cluster->name);
-    feed(state, "partitions", cluster->partitions, "");
-    feed(state, "replicas", cluster->replicas, "");
-    feed(state, "hash", cluster->hash, "");
-    feed(state, "claim", cluster->claim, "");
-    feed(state, "window", cluster->window, "");
-    feed(state, "sessions", cluster->sessions, "");
-    feed(state, "session_window", cluster->session_window, "");
-    feed(state, "session_idle_ms", cluster->session_idle_ns / 1000000, "");
+    char text[512], durability[48] = "";
     if (cluster->durability != RING_DURABILITY_MEMORY)
-        feed(state, "durability", cluster->durability, "");
-    feed_membership(cluster, state);
-    config->config_hash = XXH3_64bits_digest(state);
+        snprintf(durability, sizeof durability, "durability %" PRIu64 " \n", cluster->durability);
+    const int bytes = snprintf(text, sizeof text,
+        "name 0 %s\npartitions %" PRIu64 " \nreplicas %" PRIu64 " \nhash %" PRIu64
+        " \nclaim %" PRIu64 " \nwindow %" PRIu64 " \nsessions %" PRIu64 " \nsession_window %" PRIu64
+        " \nsession_idle_ms %" PRIu64 " \n%s%s 1 \non_loss %" PRIu64
+        " \nmin_members 1 \nheartbeat_ns 1000000 \nlease_ns 10000000 \n",
+        cluster->name, cluster->partitions, cluster->replicas, cluster->hash, cluster->claim,
+        cluster->window, cluster->sessions, cluster->session_window,
+        cluster->session_idle_ns / 1000000, durability,
+        cluster->membership == HOST_MEMBERSHIP_LIVE ? "live" : "static", cluster->on_loss);
+    return XXH3_64bits(text, (size_t)bytes);
 }
 
-int config_derive(struct host_config *config, const struct config_report *report)
+int config_check(struct host_config *config, const struct config_report *report)
 {
-    XXH3_state_t *state = XXH3_createState();
-    if (state == NULL)
-        return config_wrong(report, "", "not enough memory to read it");
+    default_lease(config);
+    int result = check_members(config, report);
+    if (result == 0)
+        result = check_cluster(config, report);
+    if (result == 0 && host_keeps_logs(config))
+        result = check_disk(config, report);
+    if (result == 0 && config->log_bytes < log_bytes_min())
+        result = config_wrong(report, "memory.log",
+            "too small for the largest values; set it to at least %lluKiB",
+            (unsigned long long)((log_bytes_min() + 1023) / 1024));
+    if (result == 0)
+        result = check_net(config, report);
+    if (result != 0)
+        return result;
+    config->config_hash = hash_of(&config->cluster);
     config->cluster_id = XXH3_64bits(config->cluster.name, strlen(config->cluster.name));
     if (config->cluster_id == 0)
         config->cluster_id = 1;
@@ -337,11 +291,6 @@ int config_derive(struct host_config *config, const struct config_report *report
     if (config->cluster.membership == HOST_MEMBERSHIP_STATIC &&
         config->cluster.durability == RING_DURABILITY_MEMORY)
         config->data_dir[0] = 0;
-    int result = derive_slots(config, report);
-    if (result == 0)
-        result = derive_quota(config, report);
-    if (result == 0)
-        derive_hash(config, state);
-    XXH3_freeState(state);
-    return result;
+    derive_slots(config);
+    return derive_quota(config, report);
 }

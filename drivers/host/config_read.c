@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "drivers/host/config_read.h"
+#include "drivers/host/config_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,8 +7,8 @@
 
 #include <torc/client.h>
 
-#include "drivers/host/config_schema.h"
 #include "drivers/host/nearest.h"
+#include "drivers/os.h"
 
 #define PATH_BYTES     192u
 #define EXPECTED_BYTES 320u
@@ -24,7 +24,7 @@ struct missing {
 };
 
 /* A section as it stands in the file. */
-struct place {
+struct scope {
     const struct config_section *section;
     char path[PATH_BYTES]; /* "cluster.members[2]" */
     yaml_mark_t mark;
@@ -48,9 +48,9 @@ static size_t line_of(const struct seen *seen, const char *key)
     return 0;
 }
 
-static void path_of(const struct place *place, const char *key, char path[PATH_BYTES])
+static void path_of(const struct scope *scope, const char *key, char path[PATH_BYTES])
 {
-    snprintf(path, PATH_BYTES, "%.100s%s%.64s", place->path, place->path[0] != 0 ? "." : "", key);
+    snprintf(path, PATH_BYTES, "%.100s%s%.64s", scope->path, scope->path[0] != 0 ? "." : "", key);
 }
 
 /* "key:", "key: ~": nothing is behind it. */
@@ -92,11 +92,11 @@ static void find_elsewhere(const char *key, char text[EXPECTED_BYTES])
 }
 
 static int unknown_key(
-    const struct config_report *report, const struct place *place, const yaml_node_t *name)
+    const struct config_report *report, const struct scope *scope, const yaml_node_t *name)
 {
     char path[PATH_BYTES], expected[EXPECTED_BYTES];
     const char *key = config_scalar(name), *colon = strchr(key, ':');
-    path_of(place, key, path);
+    path_of(scope, key, path);
     if (colon != NULL && colon[1] != 0)
         return config_wrong_at(report, name->start_mark, path,
             "a space is missing after the colon; write \"%.*s: %s\"", (int)(colon - key), key,
@@ -107,10 +107,10 @@ static int unknown_key(
             "no such key; write \"%.*s:\" in one line, and \"%s:\" indented below it",
             (int)(dot - key), key, dot + 1);
     struct nearest nearest = {.typed = key};
-    for (const struct config_field *i = place->section->fields; i->key != NULL; i++)
+    for (const struct config_field *i = scope->section->fields; i->key != NULL; i++)
         nearest_try(&nearest, i->key);
     for (const struct config_section *i = config_sections; i->path != NULL; i++)
-        if (config_section_is_in(i, place->section))
+        if (config_section_is_in(i, scope->section))
             nearest_try(&nearest, config_section_key(i));
     find_elsewhere(key, expected);
     if (expected[0] != 0)
@@ -120,39 +120,30 @@ static int unknown_key(
     if (nearest.word != NULL)
         return config_wrong_at(
             report, name->start_mark, path, "no such key; did you mean %s?", nearest.word);
-    config_section_expected(place->section, expected, sizeof expected);
+    config_section_expected(scope->section, expected, sizeof expected);
     return config_wrong_at(report, name->start_mark, path, "no such key; expected %s", expected);
 }
 
 /* ---- values ---- */
 
-static int read_field(const struct config_report *report, const struct place *place,
-    const struct config_field *field, const yaml_node_t *value);
-
-/* A list of values, one after the other. */
-static int read_list(const struct config_report *report, const struct place *place,
-    const struct config_field *field, const yaml_node_t *list)
-{
-    int result = 0;
-    for (const yaml_node_item_t *i = list->data.sequence.items.start;
-         i < list->data.sequence.items.top && result == 0; i++)
-        result = read_field(report, place, field, yaml_document_get_node(report->document, *i));
-    return result;
-}
-
-static int read_field(const struct config_report *report, const struct place *place,
+static int read_field(const struct config_report *report, const struct scope *scope,
     const struct config_field *field, const yaml_node_t *value)
 {
-    if (field->kind == CONFIG_PATHS && value->type == YAML_SEQUENCE_NODE)
-        return read_list(report, place, field, value);
+    if (field->kind == CONFIG_PATHS && value->type == YAML_SEQUENCE_NODE) {
+        int result = 0;
+        for (const yaml_node_item_t *i = value->data.sequence.items.start;
+             i < value->data.sequence.items.top && result == 0; i++)
+            result = read_field(report, scope, field, yaml_document_get_node(report->document, *i));
+        return result;
+    }
     char path[PATH_BYTES], expected[EXPECTED_BYTES], why[ENDPOINT_ERROR_BYTES];
     const char *text = config_scalar(value);
-    path_of(place, field->key, path);
+    path_of(scope, field->key, path);
     config_value_expected(field, expected, sizeof expected);
     if (text == NULL)
         return config_wrong_at(report, value->start_mark, path, "found a %s; expected %s",
             value->type == YAML_MAPPING_NODE ? "group of keys" : "list", expected);
-    if (config_value_set(field, text, place->out, why))
+    if (config_value_set(field, text, scope->out, why))
         return 0;
     if (*why != 0)
         return config_wrong_at(report, value->start_mark, path, "\"%.64s\": %s", text, why);
@@ -161,14 +152,14 @@ static int read_field(const struct config_report *report, const struct place *pl
 }
 
 /* Adds a key to the missing ones. Writes the line that is right if no other key is missing. */
-static void add_missing(const struct config_report *report, const struct place *place,
+static void add_missing(const struct config_report *report, const struct scope *scope,
     const char *path, const char *expected)
 {
-    struct missing *missing = place->missing;
+    struct missing *missing = scope->missing;
     const size_t used = strlen(missing->paths);
     if (missing->count++ == 0) {
-        missing->mark = place->mark;
-        (void)config_wrong_at(report, place->mark, path, "missing; expected %s", expected);
+        missing->mark = scope->mark;
+        (void)config_wrong_at(report, scope->mark, path, "missing; expected %s", expected);
     }
     if (missing->count <= MISSING_NAMED)
         snprintf(missing->paths + used, sizeof missing->paths - used, "%s%.32s",
@@ -177,30 +168,30 @@ static void add_missing(const struct config_report *report, const struct place *
 
 /* Keys that are not there get their defaults. */
 static int read_missing(
-    const struct config_report *report, const struct place *place, const struct seen *seen)
+    const struct config_report *report, const struct scope *scope, const struct seen *seen)
 {
     char path[PATH_BYTES], expected[EXPECTED_BYTES], why[ENDPOINT_ERROR_BYTES];
-    const bool is_needed = place->node != NULL || place->section->is_required;
-    for (const struct config_field *i = place->section->fields; i->key != NULL; i++) {
+    const bool is_needed = scope->node != NULL || scope->section->is_required;
+    for (const struct config_field *i = scope->section->fields; i->key != NULL; i++) {
         if (line_of(seen, i->key) != 0 || (i->fallback == NULL && !is_needed))
             continue;
-        path_of(place, i->key, path);
+        path_of(scope, i->key, path);
         config_value_expected(i, expected, sizeof expected);
         if (i->fallback == NULL)
-            add_missing(report, place, path, expected);
-        else if (i->fallback[0] != 0 && !config_value_set(i, i->fallback, place->out, why))
+            add_missing(report, scope, path, expected);
+        else if (i->fallback[0] != 0 && !config_value_set(i, i->fallback, scope->out, why))
             return config_wrong_at(
-                report, place->mark, path, "its default is invalid; please report this");
+                report, scope->mark, path, "its default is invalid; please report this");
     }
     return 0;
 }
 
 /* ---- sections ---- */
 
-static int read_child(const struct config_report *report, const struct place *parent,
+static int read_child(const struct config_report *report, const struct scope *parent,
     const struct config_section *section, const yaml_node_t *name, const yaml_node_t *value);
 
-static int read_pair(const struct config_report *report, const struct place *place,
+static int read_pair(const struct config_report *report, const struct scope *scope,
     const yaml_node_pair_t *pair, struct seen *seen)
 {
     char path[PATH_BYTES];
@@ -208,13 +199,13 @@ static int read_pair(const struct config_report *report, const struct place *pla
     const yaml_node_t *value = yaml_document_get_node(report->document, pair->value);
     const char *text = config_scalar(name);
     if (text == NULL)
-        return config_wrong_at(report, name->start_mark, place->path, "a key must be a word");
-    const struct config_field *field = find_field(place->section, text);
-    const struct config_section *section = find_section(place->section, text);
+        return config_wrong_at(report, name->start_mark, scope->path, "a key must be a word");
+    const struct config_field *field = find_field(scope->section, text);
+    const struct config_section *section = find_section(scope->section, text);
     if (field == NULL && section == NULL)
-        return unknown_key(report, place, name);
+        return unknown_key(report, scope, name);
     const char *key = field != NULL ? field->key : config_section_key(section);
-    path_of(place, key, path);
+    path_of(scope, key, path);
     if (line_of(seen, key) != 0)
         return config_wrong_at(report, name->start_mark, path,
             "given twice, first on line %zu; leave one", line_of(seen, key));
@@ -222,34 +213,34 @@ static int read_pair(const struct config_report *report, const struct place *pla
         return 0; /* as if it were not there */
     seen->key[seen->count] = key;
     seen->line[seen->count++] = name->start_mark.line + 1;
-    return field != NULL ? read_field(report, place, field, value)
-                         : read_child(report, place, section, name, value);
+    return field != NULL ? read_field(report, scope, field, value)
+                         : read_child(report, scope, section, name, value);
 }
 
-static int read_section(const struct config_report *report, const struct place *place)
+static int read_section(const struct config_report *report, const struct scope *scope)
 {
     struct seen seen = {0};
     int result = 0;
-    if (place->node != NULL)
-        for (const yaml_node_pair_t *i = place->node->data.mapping.pairs.start;
-             i < place->node->data.mapping.pairs.top && result == 0; i++)
-            result = read_pair(report, place, i, &seen);
+    if (scope->node != NULL)
+        for (const yaml_node_pair_t *i = scope->node->data.mapping.pairs.start;
+             i < scope->node->data.mapping.pairs.top && result == 0; i++)
+            result = read_pair(report, scope, i, &seen);
     if (result == 0)
-        result = read_missing(report, place, &seen);
+        result = read_missing(report, scope, &seen);
     for (const struct config_section *i = config_sections; i->path != NULL && result == 0; i++)
-        if (config_section_is_in(i, place->section) && line_of(&seen, config_section_key(i)) == 0)
-            result = read_child(report, place, i, NULL, NULL);
+        if (config_section_is_in(i, scope->section) && line_of(&seen, config_section_key(i)) == 0)
+            result = read_child(report, scope, i, NULL, NULL);
     return result;
 }
 
 /* ---- members ---- */
 
-static int set_member(const struct config_report *report, const struct place *place,
+static int set_member(const struct config_report *report, const struct scope *scope,
     const struct config_member *member, struct ring_member *out)
 {
     char path[PATH_BYTES];
     const uint16_t port = member->address.address.port;
-    path_of(place, "port", path);
+    path_of(scope, "port", path);
     if (port != 0 && member->port != 0 && member->port != port)
         return config_wrong(report, path,
             "the port is %u here, but %u in the address; leave one of them out",
@@ -269,11 +260,9 @@ static bool is_loopback(uint32_t ip)
     return ip >> 24 == 127;
 }
 
-/*
- * A host often finds itself at 127.0.1.1, by its own /etc/hosts. A node that listened there would
- * be reached by none of the others.
- */
-static int check_names(const struct config_report *report, const struct place *list,
+/* Refuses a host name that resolves to loopback, unless all members are there. A host's own
+ * /etc/hosts often has its name at 127.0.1.1, where no other member could reach the node. */
+static int check_names(const struct config_report *report, const struct scope *list,
     const bool *is_named, const struct host_config *config)
 {
     char path[PATH_BYTES];
@@ -294,7 +283,7 @@ static int check_names(const struct config_report *report, const struct place *l
 }
 
 static int read_members(
-    const struct config_report *report, const struct place *list, struct host_config *config)
+    const struct config_report *report, const struct scope *list, struct host_config *config)
 {
     const yaml_node_item_t *item = list->node->data.sequence.items.start;
     const size_t count = (size_t)(list->node->data.sequence.items.top - item);
@@ -302,71 +291,69 @@ static int read_members(
         return config_wrong_at(report, list->mark, list->path,
             "%zu entries; expected a list of 1 to %u members", count, TORC_NODES_MAX);
     config->member = calloc(count, sizeof *config->member);
-    bool *is_named = calloc(count, sizeof *is_named);
+    if (config->member == NULL)
+        return FAIL_WITH(-TORC_ENOMEM, report->error, HOST_ERROR_BYTES,
+            "%s: not enough memory to read it", report->name);
+    bool is_named[TORC_NODES_MAX] = {0};
     int result = 0;
-    if (config->member == NULL || is_named == NULL) {
-        snprintf(report->error, HOST_ERROR_BYTES, "%s: not enough memory to read it", report->name);
-        result = -TORC_ENOMEM;
-    }
     for (uint32_t i = 0; i < count && result == 0; i++) {
         struct config_member member = {0};
-        struct place place = {.section = list->section, .out = &member, .missing = list->missing};
-        place.node = yaml_document_get_node(report->document, item[i]);
-        place.mark = place.node->start_mark;
-        snprintf(place.path, sizeof place.path, "%.100s[%u]", list->path, i);
-        if (place.node->type != YAML_MAPPING_NODE)
-            result = config_wrong_at(report, place.mark, place.path,
+        struct scope scope = {.section = list->section, .out = &member, .missing = list->missing};
+        scope.node = yaml_document_get_node(report->document, item[i]);
+        scope.mark = scope.node->start_mark;
+        snprintf(scope.path, sizeof scope.path, "%.100s[%u]", list->path, i);
+        if (scope.node->type != YAML_MAPPING_NODE)
+            result = config_wrong_at(report, scope.mark, scope.path,
                 "not a member; expected {id: 1, name: a, address: 10.0.0.1}");
         if (result == 0)
-            result = read_section(report, &place);
+            result = read_section(report, &scope);
         if (result == 0)
-            result = set_member(report, &place, &member, &config->member[i]);
+            result = set_member(report, &scope, &member, &config->member[i]);
         is_named[i] = member.address.is_named;
         config->members = i + 1;
     }
     if (result == 0 && list->missing->count == 0)
         result = check_names(report, list, is_named, config);
-    free(is_named);
     return result;
 }
 
 /* Something else stands where a section should. */
 static int no_section(
-    const struct config_report *report, const struct place *place, const char *expected)
+    const struct config_report *report, const struct scope *scope, const char *expected)
 {
-    const char *text = config_scalar(place->node), *colon = text != NULL ? strchr(text, ':') : NULL;
+    const char *text = config_scalar(scope->node), *colon = text != NULL ? strchr(text, ':') : NULL;
     const char *what = text != NULL                              ? "a single value"
-                       : place->node->type == YAML_SEQUENCE_NODE ? "a list"
+                       : scope->node->type == YAML_SEQUENCE_NODE ? "a list"
                                                                  : "a group of keys";
     if (colon != NULL && colon[1] != 0)
-        return config_wrong_at(report, place->node->start_mark, place->path,
+        return config_wrong_at(report, scope->node->start_mark, scope->path,
             "a space is missing after the colon of \"%.64s\"", text);
     return config_wrong_at(
-        report, place->node->start_mark, place->path, "found %s; expected %s", what, expected);
+        report, scope->node->start_mark, scope->path, "found %s; expected %s", what, expected);
 }
 
 /* A section in another one; `name` and `value` NULL: it is left out. */
-static int read_child(const struct config_report *report, const struct place *parent,
+static int read_child(const struct config_report *report, const struct scope *parent,
     const struct config_section *section, const yaml_node_t *name, const yaml_node_t *value)
 {
     char keys[EXPECTED_BYTES], expected[EXPECTED_BYTES + 32];
-    struct place place = {.section = section,
+    struct scope scope = {.section = section,
         .mark = name != NULL ? name->start_mark : parent->mark,
         .node = value,
         .out = parent->out,
         .missing = parent->missing};
-    path_of(parent, config_section_key(section), place.path);
+    path_of(parent, config_section_key(section), scope.path);
     config_section_expected(section, keys, sizeof keys);
     snprintf(
         expected, sizeof expected, "%s%s", section->is_list ? "a list of members with " : "", keys);
     if (value == NULL && section->is_list) {
-        add_missing(report, &place, place.path, expected);
+        add_missing(report, &scope, scope.path, expected);
         return 0;
     }
     if (value != NULL && value->type != (section->is_list ? YAML_SEQUENCE_NODE : YAML_MAPPING_NODE))
-        return no_section(report, &place, expected);
-    return section->is_list ? read_members(report, &place, parent->out)
-                            : read_section(report, &place);
+        return no_section(report, &scope, expected);
+    return section->is_list ? read_members(report, &scope, parent->out)
+                            : read_section(report, &scope);
 }
 
 /* True if the file has one of the two keys that a node's configuration needs at its top. */
@@ -387,7 +374,7 @@ int config_read(const struct config_report *report, struct host_config *config)
     char more[32] = "";
     const yaml_node_t *root = yaml_document_get_root_node(report->document);
     /* Of a file such as "port: 6379", what it lacks says more than its first unknown key. */
-    const struct place top = {.section = config_sections,
+    const struct scope top = {.section = config_sections,
         .node = is_of_node(report, root) ? root : NULL,
         .out = config,
         .missing = &missing};

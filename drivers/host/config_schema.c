@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "drivers/host/config_schema.h"
+#include "drivers/host/config_internal.h"
 
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include "drivers/host/config.h"
 
 #define MIB  (1ull << 20)
 #define TIB  (1ull << 40)

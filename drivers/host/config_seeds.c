@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "drivers/host/config.h"
+#include "drivers/os.h"
 
 void host_config_seeds(const char *path, char seeds[HOST_SEEDS_BYTES])
 {
@@ -16,9 +17,8 @@ void host_config_seeds(const char *path, char seeds[HOST_SEEDS_BYTES])
     }
     for (uint32_t i = 0; i < config.members && i < HOST_SEEDS_MAX; i++) {
         const struct torc_addr at = config.member[(config.self + i) % config.members].address;
-        used += (size_t)snprintf(seeds + used, HOST_SEEDS_BYTES - used, "%s%u.%u.%u.%u:%u",
-            i != 0 ? "," : "", at.ip >> 24, at.ip >> 16 & 255, at.ip >> 8 & 255, at.ip & 255,
-            at.port);
+        used += (size_t)snprintf(seeds + used, HOST_SEEDS_BYTES - used, "%s" ADDRESS_FORMAT,
+            i != 0 ? "," : "", ADDRESS_PARTS(at));
     }
     host_config_free(&config);
 }

@@ -44,7 +44,7 @@ static void line_text(const struct text *text, size_t number, char line[LINE_BYT
 #define NO_BREAK_TEXT                                                                              \
     "a no-break space, perhaps copied from a web page; replace it with a normal space"
 
-/* A space that is none for YAML: before the first word of a line, or where the parser stopped. */
+/* Finds a tab or a no-break space on the line of *mark. Returns what is wrong, or NULL. */
 static const char *find_odd_space(const struct text *text, yaml_mark_t *mark)
 {
     char line[LINE_BYTES];
@@ -83,16 +83,16 @@ static const char *find_colon(const struct text *text, size_t number, yaml_mark_
 static const char *find_typo(const struct text *text, yaml_mark_t begun, yaml_mark_t *mark)
 {
     const size_t line = mark->line, lines[] = {begun.line, line, line > 0 ? line - 1 : 0};
-    yaml_mark_t place = begun;
-    const char *words = find_odd_space(text, &place);
+    yaml_mark_t typo = begun;
+    const char *words = find_odd_space(text, &typo);
     if (words == NULL) {
-        place = *mark;
-        words = find_odd_space(text, &place);
+        typo = *mark;
+        words = find_odd_space(text, &typo);
     }
     for (size_t i = 0; i < sizeof lines / sizeof lines[0] && words == NULL; i++)
-        words = find_colon(text, lines[i], &place);
+        words = find_colon(text, lines[i], &typo);
     if (words != NULL)
-        *mark = place;
+        *mark = typo;
     return words;
 }
 
@@ -268,9 +268,9 @@ bool config_syntax_load(
         return config_wrong_at(report, (yaml_mark_t){0}, "", "not enough memory to read it") == 0;
     yaml_parser_set_input_string(&parser, (const unsigned char *)start, bytes);
     if (yaml_parser_load(&parser, document) == 0) {
-        result = invalid(report, &text, &parser);
+        (void)invalid(report, &text, &parser);
         yaml_parser_delete(&parser);
-        return result == 0;
+        return false;
     }
     const yaml_node_t *root = yaml_document_get_root_node(document);
     if (root == NULL || root->type != YAML_MAPPING_NODE)

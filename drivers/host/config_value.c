@@ -77,7 +77,7 @@ bool config_value_set(
 {
     uint64_t value = 0;
     struct endpoint endpoint;
-    char *place = (char *)out + field->out;
+    char *target = (char *)out + field->out;
     bool valid = false;
     *why = 0;
     switch (field->kind) {
@@ -85,14 +85,14 @@ bool config_value_set(
     case CONFIG_TEXT:
         if (!text_is_clean(field, text))
             return false;
-        memcpy(place, text, strlen(text) + 1); /* places have max + 1 bytes */
+        memcpy(target, text, strlen(text) + 1); /* targets have max + 1 bytes */
         return true;
     case CONFIG_PATHS:
-        return add_path(field, text, (struct host_paths *)(void *)place);
+        return add_path(field, text, (struct host_paths *)(void *)target);
     case CONFIG_ENDPOINT:
         if (!endpoint_read(text, ENDPOINT_OF_NODE, &endpoint, why))
             return false;
-        memcpy(place, &endpoint, sizeof endpoint);
+        memcpy(target, &endpoint, sizeof endpoint);
         return true;
     case CONFIG_ADDRESS:
         valid = endpoint_read(text, ENDPOINT_OF_NODE, &endpoint, why) && endpoint.address.port == 0;
@@ -106,23 +106,16 @@ bool config_value_set(
         valid = parse_number(field, text, &value);
     }
     if (valid)
-        memcpy(place, &value, sizeof value);
+        memcpy(target, &value, sizeof value);
     return valid;
 }
 
 static void expected_choice(const struct config_choice *choice, char *text, size_t bytes)
 {
-    size_t used = 0;
-    for (bool first = true; choice->text != NULL; choice++, first = false) {
-        int more = snprintf(text + used, bytes - used, "%s%s",
-            first                    ? ""
-            : choice[1].text == NULL ? " or "
-                                     : ", ",
-            choice->text);
-        if (more < 0 || (size_t)more >= bytes - used)
-            return;
-        used += (size_t)more;
-    }
+    size_t used = (size_t)snprintf(text, bytes, "%s", choice->text);
+    for (choice++; choice->text != NULL && used < bytes; choice++)
+        used += (size_t)snprintf(text + used, bytes - used, "%s%s",
+            choice[1].text == NULL ? " or " : ", ", choice->text);
 }
 
 void config_value_expected(const struct config_field *field, char *text, size_t bytes)

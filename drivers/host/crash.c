@@ -5,70 +5,53 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
+#include "engine/base/text.h"
 #include "engine/services/service.h"
 
 #define STACK_BYTES (64u << 10)
 #define LINE_BYTES  256u
 
-static const struct deadly {
+static const struct fatal {
     int number;
     const char *name;
-} deadly[] = {{SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"}, {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"},
+} fatal[] = {{SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"}, {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"},
     {SIGABRT, "SIGABRT"}};
-#define DEADLY (sizeof deadly / sizeof deadly[0])
+#define FATAL (sizeof fatal / sizeof fatal[0])
 
-static struct sigaction before[DEADLY]; /* what the process did with each of them */
-static bool watches;                    /* set once, before any worker starts */
+static struct sigaction before[FATAL]; /* what the process did with each of them */
+static bool watches;                   /* set once, before any worker starts */
 
 /* ---- in the handler: only calls that signal-safety(7) lists ---- */
 
-static void add(char line[LINE_BYTES], const char *text)
+static void name_service(const struct fatal *signal)
 {
-    const size_t used = strlen(line), bytes = strlen(text);
-    if (bytes < LINE_BYTES - used)
-        memcpy(line + used, text, bytes + 1);
-}
-
-static void add_number(char line[LINE_BYTES], unsigned number)
-{
-    char digits[12] = {0};
-    size_t first = sizeof digits - 1;
-    do
-        digits[--first] = (char)('0' + number % 10);
-    while ((number /= 10) != 0);
-    add(line, digits + first);
-}
-
-static void say(const struct deadly *signal)
-{
-    char line[LINE_BYTES] = "torc: the code of service ";
-    add(line, service_under_way.service);
-    add(line, " crashed with ");
-    add(line, signal->name);
-    add(line, " in its function ");
-    add(line, service_under_way.function);
-    add(line, ", operation ");
-    add_number(line, service_under_way.operation);
-    add(line, "; correct the service before you start this node again\n");
+    char buffer[LINE_BYTES];
+    struct text line;
+    text_init(&line, buffer, sizeof buffer);
+    text_add(&line, "torc: the code of service ");
+    text_add(&line, service_under_way.service);
+    text_add(&line, " crashed with ");
+    text_add(&line, signal->name);
+    text_add(&line, " in its function ");
+    text_add(&line, service_under_way.function);
+    text_add_field(&line, ", operation ", service_under_way.operation);
+    text_add(&line, "; correct the service before you start this node again\n");
     service_under_way.service = NULL; /* once is enough */
-    (void)!write(STDERR_FILENO, line, strlen(line));
+    (void)!write(STDERR_FILENO, buffer, line.bytes);
 }
 
-/*
- * The handler that was there before gets the signal: the instruction that caused it runs again when
- * this returns. One that was sent, as by abort, is sent again.
- */
+/* Restores the former handler, which then gets the signal: the instruction that caused it runs
+ * again when this returns. A signal that was sent, as by abort, is sent again. */
 static void crashed(int number, siginfo_t *info, void *context)
 {
     (void)context;
-    for (size_t i = 0; i < DEADLY; i++) {
-        if (deadly[i].number != number)
+    for (size_t i = 0; i < FATAL; i++) {
+        if (fatal[i].number != number)
             continue;
         if (service_under_way.service != NULL)
-            say(&deadly[i]);
+            name_service(&fatal[i]);
         sigaction(number, &before[i], NULL);
     }
     if (info->si_code <= 0)
@@ -83,8 +66,8 @@ void host_crash_watch(void)
     if (__atomic_exchange_n(&watches, true, __ATOMIC_ACQ_REL))
         return;
     sigemptyset(&action.sa_mask);
-    for (size_t i = 0; i < DEADLY; i++)
-        sigaction(deadly[i].number, &action, &before[i]);
+    for (size_t i = 0; i < FATAL; i++)
+        sigaction(fatal[i].number, &action, &before[i]);
 }
 
 void *host_crash_enter(void)
@@ -93,8 +76,8 @@ void *host_crash_enter(void)
     if (!__atomic_load_n(&watches, __ATOMIC_ACQUIRE))
         return NULL;
     sigemptyset(&set);
-    for (size_t i = 0; i < DEADLY; i++)
-        sigaddset(&set, deadly[i].number);
+    for (size_t i = 0; i < FATAL; i++)
+        sigaddset(&set, fatal[i].number);
     pthread_sigmask(SIG_UNBLOCK, &set, NULL);
     const stack_t stack = {.ss_sp = malloc(STACK_BYTES), .ss_size = STACK_BYTES};
     if (stack.ss_sp != NULL)

@@ -7,14 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/os.h"
 #include "engine/ring/naming.h"
 
 #define HOST_BYTES 256u /* RFC 1035: a name has at most 253 characters */
 
 static bool refuse(char error[ENDPOINT_ERROR_BYTES], const char *why)
 {
-    snprintf(error, ENDPOINT_ERROR_BYTES, "%s", why);
-    return false;
+    return FAIL_WITH(false, error, ENDPOINT_ERROR_BYTES, "%s", why);
 }
 
 /* "::1", "[::1]:7400", "fe80::1%eth0" */
@@ -28,7 +28,8 @@ static bool is_ipv6(const char *text)
     return inet_pton(AF_INET6, plain, &address) == 1;
 }
 
-/* Is the last label a number? No host's name ends so (RFC 1123, 2.1): an address was meant. */
+/* True if the last label is a number. No host name ends so (RFC 1123, 2.1): an address was meant.
+ */
 static bool is_numeric(const char *host)
 {
     const char *dot = strrchr(host, '.');

@@ -15,8 +15,8 @@
 #define ENDPOINT_ERROR_BYTES 256u
 
 /*
- * Which address counts where a name has several. A node listens on one: which one must be said. Any
- * of them leads to a cluster.
+ * What to do if a name has several addresses. For a node that is an error, since the node listens
+ * on one. For a seed any of them will do.
  */
 enum endpoint_use { ENDPOINT_OF_NODE, ENDPOINT_OF_SEED };
 

@@ -11,11 +11,11 @@
  *   disk.c     the workers' logs on disk
  *   restore.c  reads the workers' logs at start
  *   scrub.c    a thread that searches the logs for damage
- *   live.c     what membership needs: identity of the disk, wake-ups
+ *   data_dir.c opens the data directory, and the eventfds that wake threads
  *   service.c  services: those of the program, and those in shared objects
  *   question.c answers of the control thread to other threads
  *   keys.c     the key file
- *   protect.c  signed packets: what the key file asks for, and the way there
+ *   protect.c  signed packets: takes the node to the mode that the key file asks for
  *   seal.c     the memory of one worker's or client's seal
  *   crash.c    names the service whose code ended the process
  */
@@ -60,7 +60,7 @@ struct torc_node {
     struct host_storage *storage;       /* on it */
     struct membership_store store;      /* the same, for the engine */
     int wake_fd[TORC_DISK_STREAMS_MAX]; /* eventfds, by stream; -1: none */
-    char storage_said[256];             /* control: the last that the trace told of */
+    char logged_storage[256];           /* control: the last error of the storage that it logged */
     struct node *engine;                /* in memory */
     struct host_memory memory;
     struct host_scrub scrub;
@@ -77,39 +77,43 @@ struct torc_node {
     void (*progress)(void *context, const char *line);
     void *progress_context;
     struct host_question question;
-    bool stop_control;         /* set by stop, read by control; each worker has one of its own */
-    int state;                 /* enum torc_node_state; STARTING stands for all in which it runs */
-    enum node_state said;      /* control: the last state that the trace told of */
-    enum torc_link_state link; /* the same of the port */
-    cpu_set_t cores;           /* that the starting thread may run on */
+    bool stop_control; /* set by stop, read by control; each worker has one of its own */
+    int state;         /* enum torc_node_state; STARTING stands for all in which it runs */
+    enum node_state logged_state;     /* control: the last state that it logged */
+    enum torc_link_state logged_link; /* the same of the port */
+    cpu_set_t cores;                  /* that the starting thread may run on */
 };
 
-/* layout.c: takes the memory and fills in engine, worker, steer. 0 or an error with its line. */
+/* Functions with `error` return 0, or an error with its line. */
+
+/* layout.c: takes the memory and fills in engine, worker, steer. */
 int host_layout(struct torc_node *node, char *error, size_t error_bytes);
-/* Gives the memory back; no thread runs any more. */
-void host_layout_give(struct torc_node *node);
+/* Gives the memory back, also after host_layout failed. No thread runs any more. */
+void host_layout_free(struct torc_node *node);
 
-/* live.c: where membership is live, the disk and its storage. 0 or an error with its line. */
-int host_live_open(struct torc_node *node, char *error, size_t error_bytes);
-void host_live_close(struct torc_node *node);
-/* Control's thread: what there is to do and to say now and then. */
-void host_live_tick(struct torc_node *node, uint64_t now_ns);
+/* data_dir.c: opens the eventfds, and the disk and Raft's storage if there is a data_dir. */
+int host_data_dir_open(struct torc_node *node, char *error, size_t error_bytes);
+void host_data_dir_close(struct torc_node *node);
+/* Control's thread, periodically: maintains the storage, and reports its counters and errors. */
+void host_data_dir_tick(struct torc_node *node, uint64_t now_ns);
 
-/* service.c: the shared objects that the configuration names. 0 or an error with its line. */
+/* service.c: the shared objects that the configuration names. */
 int host_services_load(struct torc_node *node, char *error, size_t error_bytes);
 void host_services_unload(struct torc_node *node);
-/* Does the node have the cluster's service? 0 or an error with its line. */
+/* Checks that the node has the cluster's service. */
 int host_services_check(const struct torc_node *node, char *error, size_t error_bytes);
 /* Tells the engine which services there are. */
 void host_services_config(const struct torc_node *node, struct node_config *config);
 
-/* node.c: a number that nobody else has; not 0. */
+/* node.c: returns a random number other than 0. */
 uint64_t host_random(void);
+/* True from the end of torc_node_start until torc_node_stop begins. Any thread. */
+bool host_is_running(const struct torc_node *node);
 /* The engine's state as the embedding program knows it. */
 enum torc_node_state host_state(enum node_state state);
 
-/* watch.c: control's thread. 0 or an errno. Ends once stop_control is set. */
-int host_control_start(struct torc_node *node);
+/* watch.c: control's thread, whose argument is the node. Ends once stop_control is set. */
+void *host_control_main(void *argument);
 /* For how long the slowest thread of a running node, control or a worker, has begun no step. */
 uint64_t host_still_ns(const struct torc_node *node);
 

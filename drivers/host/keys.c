@@ -12,6 +12,7 @@
 
 #include "drivers/crypt/crypt.h"
 #include "drivers/host/account.h"
+#include "drivers/os.h"
 
 #define FILE_BYTES_MAX 4096u
 #define OTHERS         (S_IROTH | S_IWOTH | S_IWGRP)
@@ -26,8 +27,8 @@ struct line {
 
 static int wrong(const struct line *line, const char *why)
 {
-    snprintf(line->error, HOST_KEYS_ERROR_BYTES, "%s:%u: %s", line->path, line->number, why);
-    return -TORC_ECONFIG;
+    return FAIL_WITH(-TORC_ECONFIG, line->error, HOST_KEYS_ERROR_BYTES, "%s:%u: %s", line->path,
+        line->number, why);
 }
 
 static int digit_of(char c)
@@ -58,10 +59,9 @@ static int take_mode(const struct line *line, const char *value, struct seal_pol
     for (unsigned mode = SEAL_NONE; mode <= SEAL_ENCRYPT; mode++)
         if (value != NULL && strcmp(value, seal_mode_name((enum seal_mode)mode)) == 0)
             policy->mode = mode;
-    return policy->mode != UINT32_MAX
-               ? 0
-               : wrong(
-                     line, "protect must be none, offer, sign or encrypt, as in \"protect: sign\"");
+    if (policy->mode == UINT32_MAX)
+        return wrong(line, "protect must be none, offer, sign or encrypt, as in \"protect: sign\"");
+    return 0;
 }
 
 static int take_key(
@@ -113,7 +113,7 @@ static int take_line(const struct line *line, char *text, struct seal_policy *po
     return is_mode ? take_mode(line, first, policy) : take_key(line, first, second, policy);
 }
 
-/* Do the lines belong together? */
+/* Checks that the lines fit together, and sorts the keys by their numbers. */
 static int check(const struct line *line, struct seal_policy *policy)
 {
     const struct seal_secret first = policy->secret[0], second = policy->secret[1];
@@ -157,8 +157,7 @@ int host_keys_parse(const char *path, const char *text, struct seal_policy *poli
 
 static int refuse(const char *path, int code, const char *why, char error[HOST_KEYS_ERROR_BYTES])
 {
-    snprintf(error, HOST_KEYS_ERROR_BYTES, "%s: %s", path, why);
-    return code;
+    return FAIL_WITH(code, error, HOST_KEYS_ERROR_BYTES, "%s: %s", path, why);
 }
 
 static int read_text(
@@ -213,22 +212,12 @@ bool host_keys_beside(const char *config, char path[HOST_KEYS_PATH_BYTES])
     return length > 0 && length < (int)HOST_KEYS_PATH_BYTES;
 }
 
-/* A file that was written anew in its place, or replaced, has another time or number. */
-static bool is_same(const struct stat *one, const struct stat *other)
-{
-    return one->st_ino == other->st_ino && one->st_dev == other->st_dev &&
-           one->st_size == other->st_size && one->st_mode == other->st_mode &&
-           one->st_uid == other->st_uid && one->st_gid == other->st_gid &&
-           one->st_ctim.tv_sec == other->st_ctim.tv_sec &&
-           one->st_ctim.tv_nsec == other->st_ctim.tv_nsec;
-}
-
 bool host_keys_changed(struct host_keys_watch *watch, int *result, struct seal_policy *policy,
     char error[HOST_KEYS_ERROR_BYTES])
 {
     struct stat now = {0};
     const bool missing = stat(watch->path, &now) != 0;
-    if (missing == watch->missing && is_same(&now, &watch->seen))
+    if (missing == watch->missing && os_file_is_same(&now, &watch->seen))
         return false;
     watch->missing = missing;
     watch->seen = now;

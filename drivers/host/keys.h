@@ -53,7 +53,7 @@ bool host_keys_changed(struct host_keys_watch *watch, int *result, struct seal_p
 /* Reads exactly 64 hexadecimal digits. False: the text is something else. */
 bool host_keys_digits(const char *text, uint8_t bytes[SEAL_SECRET_BYTES]);
 
-/* 16 digits by which people compare secrets; they say nothing of it. */
+/* Writes a fingerprint of 16 digits, by which people compare secrets without showing them. */
 void host_keys_print(const struct seal_secret *secret, char digits[17]);
 
 #endif

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <torc/error.h>
+
 #include "engine/wire/wire.h"
 
 /* Slots of a mailbox: what a worker's peers may have in flight, within these limits. */
@@ -17,9 +19,9 @@
 static uint32_t mailbox_slots(const struct node_config *engine, const struct host_shape *shape)
 {
     const unsigned boxes = shape->queues * shape->workers;
-    const uint32_t most = boxes > MAILBOX_BOXES_MAX ? MAILBOX_SLOTS_MIN : MAILBOX_SLOTS_MAX;
+    const uint32_t slots_max = boxes > MAILBOX_BOXES_MAX ? MAILBOX_SLOTS_MIN : MAILBOX_SLOTS_MAX;
     uint32_t slots = MAILBOX_SLOTS_MIN;
-    while (slots < engine->receive_packets && slots < most)
+    while (slots < engine->receive_packets && slots < slots_max)
         slots *= 2;
     return slots;
 }
@@ -27,6 +29,19 @@ static uint32_t mailbox_slots(const struct node_config *engine, const struct hos
 static uint64_t aligned(uint64_t bytes)
 {
     return (bytes + ARENA_ALIGN - 1) & ~(uint64_t)(ARENA_ALIGN - 1);
+}
+
+int host_plan_ring(const struct ring_spec *spec, struct ring **ring, const char **why)
+{
+    const size_t bytes = aligned(ring_bytes(spec));
+    void *memory = bytes > 0 ? aligned_alloc(ARENA_ALIGN, bytes) : NULL;
+    if (memory == NULL)
+        return bytes > 0 ? -TORC_ENOMEM : -TORC_ECONFIG;
+    *ring = ring_build(spec, memset(memory, 0, bytes), why);
+    if (*ring != NULL)
+        return 0;
+    free(memory);
+    return -TORC_ECONFIG;
 }
 
 void host_cut(struct arena *arena, const struct node_config *engine, const struct host_shape *shape,
@@ -70,7 +85,8 @@ uint64_t host_measure_config(
     const struct host_shape shape = {
         .workers = workers, .queues = queues, .steered = queues < workers};
     struct node_config engine;
-    uint64_t engine_bytes, bytes = 0;
+    struct ring *plan;
+    uint64_t engine_bytes;
     host_config_node(config, &engine);
     engine.incarnation = engine.membership.disk = 1; /* any but 0 */
     engine.packet_bytes = WIRE_PACKET_BYTES;
@@ -78,14 +94,10 @@ uint64_t host_measure_config(
         engine.receive_packets = SOCKET_PACKETS;
     node_config_defaults(&engine);
     *why = "the cluster section is outside its limits, or there is not enough memory for it";
-    const size_t ring = aligned(ring_bytes(&engine.ring));
-    void *memory = ring > 0 ? aligned_alloc(ARENA_ALIGN, ring) : NULL;
-    if (memory != NULL) {
-        memset(memory, 0, ring);
-        engine.plan = ring_build(&engine.ring, memory, why);
-        if (engine.plan != NULL)
-            bytes = host_measure(&engine, &shape, terms, &engine_bytes, why);
-    }
-    free(memory);
+    if (host_plan_ring(&engine.ring, &plan, why) != 0)
+        return 0;
+    engine.plan = plan;
+    const uint64_t bytes = host_measure(&engine, &shape, terms, &engine_bytes, why);
+    free(plan);
     return bytes;
 }

@@ -26,6 +26,10 @@ struct host_parts {
     uint32_t stride;
 };
 
+/* Builds the ring of the configured members, which the caller frees. Returns 0; -TORC_ENOMEM; or
+ * -TORC_ECONFIG, and then it may have set *why. */
+int host_plan_ring(const struct ring_spec *spec, struct ring **ring, const char **why);
+
 /* Cuts the host's part from the arena; counts only if that has no base. */
 void host_cut(struct arena *arena, const struct node_config *engine, const struct host_shape *shape,
     struct host_parts *parts);

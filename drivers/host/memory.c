@@ -35,11 +35,34 @@ void host_memory_sum(
         snprintf(text + used, text_bytes - used, " = %s", size);
 }
 
-static int too_little(uint64_t bytes, uint64_t available, const struct node_memory_term *terms,
-    char *error, size_t error_bytes)
+/* Returns memory whose pages are all present, or NULL. */
+static void *map_populated(uint64_t bytes)
 {
-    char sum[SUM_BYTES];
-    char have[32];
+    uint8_t *base = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (base == MAP_FAILED)
+        return NULL;
+    madvise(base, bytes, MADV_HUGEPAGE); /* without huge pages, small ones are used */
+    if (madvise(base, bytes, MADV_POPULATE_WRITE) == 0)
+        return base;
+    if (errno != EINVAL) {
+        munmap(base, bytes);
+        return NULL;
+    }
+    for (uint64_t at = 0; at < bytes; at += PAGE_BYTES) /* a kernel before 5.14 */
+        *(volatile uint8_t *)(base + at) = 0;
+    return base;
+}
+
+int host_memory_take(struct host_memory *memory, uint64_t bytes,
+    const struct node_memory_term *terms, char *error, size_t error_bytes)
+{
+    char sum[SUM_BYTES], have[32];
+    const uint64_t available = host_memory_available("");
+    memory->bytes = (bytes + PAGE_BYTES - 1) & ~(uint64_t)(PAGE_BYTES - 1);
+    const bool fits = memory->bytes >= bytes && memory->bytes <= available;
+    memory->base = fits ? map_populated(memory->bytes) : NULL;
+    if (memory->base != NULL)
+        return 0;
     host_memory_sum(bytes, terms, sum, sizeof sum);
     host_bytes_text(available, have, sizeof have);
     snprintf(error, error_bytes,
@@ -47,40 +70,7 @@ static int too_little(uint64_t bytes, uint64_t available, const struct node_memo
     return -TORC_ENOMEM;
 }
 
-/* Makes the kernel provide every page at once. */
-static int populate(uint8_t *base, uint64_t bytes)
-{
-    if (madvise(base, bytes, MADV_POPULATE_WRITE) == 0)
-        return 0;
-    if (errno != EINVAL)
-        return -1;
-    for (uint64_t at = 0; at < bytes; at += PAGE_BYTES) /* a kernel before 5.14 */
-        *(volatile uint8_t *)(base + at) = 0;
-    return 0;
-}
-
-int host_memory_take(struct host_memory *memory, uint64_t bytes,
-    const struct node_memory_term *terms, char *error, size_t error_bytes)
-{
-    uint64_t available = host_memory_available("");
-    memory->base = NULL;
-    memory->bytes = (bytes + PAGE_BYTES - 1) & ~(uint64_t)(PAGE_BYTES - 1);
-    if (memory->bytes < bytes || memory->bytes > available)
-        return too_little(bytes, available, terms, error, error_bytes);
-    void *base =
-        mmap(NULL, memory->bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (base == MAP_FAILED)
-        return too_little(bytes, available, terms, error, error_bytes);
-    madvise(base, memory->bytes, MADV_HUGEPAGE); /* without huge pages, small ones are used */
-    if (populate(base, memory->bytes) != 0) {
-        munmap(base, memory->bytes);
-        return too_little(bytes, available, terms, error, error_bytes);
-    }
-    memory->base = base;
-    return 0;
-}
-
-void host_memory_give(struct host_memory *memory)
+void host_memory_free(struct host_memory *memory)
 {
     if (memory->base != NULL)
         munmap(memory->base, memory->bytes);

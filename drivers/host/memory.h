@@ -25,7 +25,7 @@ void host_bytes_text(uint64_t bytes, char *text, size_t text_bytes);
  */
 int host_memory_take(struct host_memory *memory, uint64_t bytes,
     const struct node_memory_term *terms, char *error, size_t error_bytes);
-void host_memory_give(struct host_memory *memory);
+void host_memory_free(struct host_memory *memory);
 
 /*
  * Bytes that this process may still take, by what the system and all control groups above it say,

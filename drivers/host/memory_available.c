@@ -27,12 +27,19 @@ static const struct group_version versions[] = {
         {"total_active_file ", "total_inactive_file "}},
 };
 
+static FILE *open_in(const char *folder, const char *name)
+{
+    char path[2 * PATH_BYTES + 64];
+    (void)snprintf(path, sizeof path, "%s/%s", folder, name);
+    return fopen(path, "re");
+}
+
 /* Returns the number after `key` in a file of the kernel; UINT64_MAX: there is none ("max"). */
-static uint64_t file_number(const char *path, const char *key)
+static uint64_t file_number(const char *folder, const char *name, const char *key)
 {
     char line[LINE_BYTES];
     uint64_t value = UINT64_MAX;
-    FILE *file = fopen(path, "re");
+    FILE *file = open_in(folder, name);
     if (file == NULL)
         return value;
     while (fgets(line, sizeof line, file) != NULL) {
@@ -63,10 +70,9 @@ static bool list_has(const char *list, const char *name)
 /* Gets this process's group: "/system.slice/torcd.service". Lines: HIERARCHY:CONTROLLERS:GROUP. */
 static bool group_own(const struct group_version *version, const char *root, char *group)
 {
-    char path[PATH_BYTES], line[LINE_BYTES], controllers[LINE_BYTES];
+    char line[LINE_BYTES], controllers[LINE_BYTES];
     bool found = false;
-    (void)snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
-    FILE *file = fopen(path, "re");
+    FILE *file = open_in(root, "proc/self/cgroup");
     while (file != NULL && !found && fgets(line, sizeof line, file) != NULL) {
         controllers[0] = 0;
         group[0] = 0;
@@ -85,10 +91,9 @@ static bool group_own(const struct group_version *version, const char *root, cha
 static bool group_mount(
     const struct group_version *version, const char *root, char *point, char *top)
 {
-    char path[PATH_BYTES], line[LINE_BYTES], type[32], options[LINE_BYTES];
+    char line[LINE_BYTES], type[32], options[LINE_BYTES];
     bool found = false;
-    (void)snprintf(path, sizeof path, "%s/proc/self/mountinfo", root);
-    FILE *file = fopen(path, "re");
+    FILE *file = open_in(root, "proc/self/mountinfo");
     while (file != NULL && !found && fgets(line, sizeof line, file) != NULL) {
         const char *rest = strstr(line, " - ");
         found = rest != NULL && sscanf(line, "%*s %*s %*s %1023s %1023s", top, point) == 2 &&
@@ -102,30 +107,26 @@ static bool group_mount(
 }
 
 /* Returns how much memory one group still allows. */
-static uint64_t group_grants(const struct group_version *version, const char *folder)
+static uint64_t group_available(const struct group_version *version, const char *folder)
 {
-    char path[2 * PATH_BYTES + 64];
     uint64_t limit = UINT64_MAX, reclaimable = 0;
     for (size_t i = 0; i < 2 && version->limit[i] != NULL; i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", folder, version->limit[i]);
-        const uint64_t one = file_number(path, "");
+        const uint64_t one = file_number(folder, version->limit[i], "");
         limit = one < limit ? one : limit;
     }
-    (void)snprintf(path, sizeof path, "%s/%s", folder, version->usage);
-    const uint64_t usage = file_number(path, "");
+    const uint64_t usage = file_number(folder, version->usage, "");
     if (limit == UINT64_MAX || usage == UINT64_MAX)
         return UINT64_MAX;
-    (void)snprintf(path, sizeof path, "%s/memory.stat", folder);
     for (size_t i = 0; i < 3 && version->reclaimable[i] != NULL; i++) {
-        const uint64_t one = file_number(path, version->reclaimable[i]);
+        const uint64_t one = file_number(folder, "memory.stat", version->reclaimable[i]);
         reclaimable += one == UINT64_MAX ? 0 : one;
     }
-    const uint64_t held = usage > reclaimable ? usage - reclaimable : 0;
-    return limit > held ? limit - held : 0;
+    const uint64_t used = usage > reclaimable ? usage - reclaimable : 0;
+    return limit > used ? limit - used : 0;
 }
 
 /* The limit of a group also applies to all groups below it, so the smallest counts. */
-static uint64_t groups_grant(const struct group_version *version, const char *root)
+static uint64_t groups_available(const struct group_version *version, const char *root)
 {
     char group[PATH_BYTES], point[PATH_BYTES], top[PATH_BYTES], folder[2 * PATH_BYTES];
     uint64_t available = UINT64_MAX;
@@ -138,8 +139,8 @@ static uint64_t groups_grant(const struct group_version *version, const char *ro
     char *rest = below ? group + shown : group + strlen(group);
     for (;;) {
         (void)snprintf(folder, sizeof folder, "%s%s%s", root, point, rest);
-        const uint64_t grants = group_grants(version, folder);
-        available = grants < available ? grants : available;
+        const uint64_t one = group_available(version, folder);
+        available = one < available ? one : available;
         char *end = strrchr(rest, '/');
         if (end == NULL)
             return available;
@@ -149,12 +150,10 @@ static uint64_t groups_grant(const struct group_version *version, const char *ro
 
 uint64_t host_memory_available(const char *root)
 {
-    char path[PATH_BYTES];
-    (void)snprintf(path, sizeof path, "%s/proc/meminfo", root);
-    const uint64_t machine = file_number(path, "MemAvailable:");
+    const uint64_t machine = file_number(root, "proc/meminfo", "MemAvailable:");
     uint64_t available = machine == UINT64_MAX ? UINT64_MAX : machine * 1024;
     for (size_t i = 0; i < sizeof versions / sizeof *versions; i++) {
-        const uint64_t group = groups_grant(&versions[i], root);
+        const uint64_t group = groups_available(&versions[i], root);
         available = group < available ? group : available;
     }
     return available;

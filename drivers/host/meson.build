@@ -45,14 +45,14 @@ host_seal = static_library('torc_host_seal', files('account.c', 'keys.c', 'seal.
 # The configuration by itself, for those who run no node.
 host_config = static_library('torc_host_config', files('config.c', 'config_check.c',
   'config_read.c', 'config_report.c', 'config_schema.c', 'config_seeds.c', 'config_syntax.c', 'config_value.c',
-  'driver_names.c', 'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
+  'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_config_dep = declare_dependency(link_with: host_config,
   include_directories: [include, root], dependencies: host_deps)
 host_thread_sources = files('watch.c', 'watch_disk.c', 'worker.c')
 host_worker_sources = files('steer.c') + host_thread_sources
 host = static_library('torc_host', files('crash.c', 'disk.c', 'layout.c', 'node.c', 'protect.c', 'provider.c', 'question.c', 'restore.c', 'repeats.c', 'scrub.c', 'service.c', 'trace.c',
-  'live.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
+  'data_dir.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_dep = declare_dependency(link_with: host,
   dependencies: [engine_dep, host_nets, host_deps, crypt_dep])
@@ -73,7 +73,7 @@ import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-no
 # libtorc: the client library, shared and static; the engine's parts that it needs are inside.
 client_map = meson.current_source_dir() / 'client.map'
 libtorc = both_libraries('torc',
-  files('client.c', 'client_account.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c', 'client_scan.c', 'client_seeds.c', 'client_sync.c', 'client_transfers.c'),
+  files('client.c', 'client_account.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c', 'client_scan.c', 'client_sync.c'),
   c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   dependencies: [engine_deps, crypt_deps], link_whole: [engine, net_socket, host_text, host_seal, crypt],
   link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed'], link_depends: client_map,

@@ -24,7 +24,7 @@ bool words_alike(const char *a, const char *b)
     return *a == 0 && *b == 0;
 }
 
-static unsigned least(unsigned a, unsigned b)
+static unsigned smaller(unsigned a, unsigned b)
 {
     return a < b ? a : b;
 }
@@ -42,10 +42,11 @@ static unsigned distance(const char *a, size_t a_length, const char *b, size_t b
         row[i][0] = (unsigned)i;
         for (size_t j = 1; j <= b_length; j++) {
             const bool same = plain(a[i - 1]) == plain(b[j - 1]);
-            row[i][j] = least(least(row[i - 1][j], row[i][j - 1]) + 1, row[i - 1][j - 1] + !same);
+            row[i][j] =
+                smaller(smaller(row[i - 1][j], row[i][j - 1]) + 1, row[i - 1][j - 1] + !same);
             if (i > 1 && j > 1 && plain(a[i - 1]) == plain(b[j - 2]) &&
                 plain(a[i - 2]) == plain(b[j - 1]))
-                row[i][j] = least(row[i][j], row[i - 2][j - 2] + 1);
+                row[i][j] = smaller(row[i][j], row[i - 2][j - 2] + 1);
         }
     }
     return row[a_length][b_length];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * "Did you mean": which of some words somebody meant who mistyped one. Pure; any thread.
+ * "Did you mean": finds the known word that is nearest to a mistyped one. Pure; any thread.
  */
 #ifndef HOST_NEAREST_H
 #define HOST_NEAREST_H

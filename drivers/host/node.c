@@ -6,12 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include <torc/error.h>
 
 #include "drivers/host/crash.h"
-#include "drivers/host/driver_names.h"
+#include "drivers/os.h"
 #include "engine/base/assert.h"
 #include "engine/ring/publish.h"
 #include "engine/wire/messages.h"
@@ -22,6 +21,11 @@
 static int state_get(const struct torc_node *node)
 {
     return __atomic_load_n(&node->state, __ATOMIC_ACQUIRE);
+}
+
+bool host_is_running(const struct torc_node *node)
+{
+    return state_get(node) == TORC_NODE_STARTING;
 }
 
 static void state_set(struct torc_node *node, enum torc_node_state state)
@@ -38,10 +42,9 @@ int torc_node_create(const struct torc_node_options *options, struct torc_node *
     error = error != NULL ? error : unread;
     *out = NULL;
     struct torc_node *node = calloc(1, sizeof *node);
-    if (node == NULL) {
-        snprintf(error, TORC_NODE_ERROR_BYTES, "not enough memory for a node");
-        return -TORC_ENOMEM;
-    }
+    if (node == NULL)
+        return FAIL_WITH(
+            -TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES, "not enough memory for a node");
     if (options->config_path != NULL)
         result = host_config_load(options->config_path, &node->config, error);
     else if (options->config_text != NULL)
@@ -75,9 +78,9 @@ void torc_node_destroy(struct torc_node *node)
 {
     if (node == NULL)
         return;
-    if (state_get(node) == TORC_NODE_STARTING)
+    if (host_is_running(node))
         torc_node_stop(node, 0);
-    host_layout_give(node);
+    host_layout_free(node);
     host_trace_end(&node->trace);
     host_services_unload(node);
     host_config_free(&node->config);
@@ -108,25 +111,18 @@ uint64_t host_random(void)
 static void close_port(struct torc_node *node)
 {
     if (node->port.net != NULL)
-        node->provider->close(&node->port);
+        node->provider->close(node->port.net);
     node->port.net = NULL;
 }
 
 static int open_port(struct torc_node *node, char *error, size_t error_bytes)
 {
-    struct host_port_request request = {.config = &node->config,
-        .packet_bytes = WIRE_PACKET_BYTES,
-        .arguments = node->eal_arguments,
-        .node = node,
-        .trace = &node->trace};
-    if (node->eal_arguments != NULL && !node->provider->takes_arguments) {
-        snprintf(error, error_bytes,
+    if (node->eal_arguments != NULL && !node->provider->takes_arguments)
+        return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
             "arguments for DPDK (%s ...) were given, but net.driver is %s; leave them out, or set "
             "net.driver to dpdk",
             node->eal_arguments[0], node->config.driver);
-        return -TORC_EINVAL;
-    }
-    int result = node->provider->open(&request, &node->port, error, error_bytes);
+    int result = node->provider->open(node, error, error_bytes);
     if (result != 0)
         return result;
     struct torc_net *net = node->port.net;
@@ -168,7 +164,7 @@ static void end_threads(struct torc_node *node)
     for (unsigned i = 0; i < node->workers_running; i++)
         __atomic_store_n(&node->worker[i].stop, true, __ATOMIC_RELAXED);
     for (unsigned i = 0; i < node->workers_running; i++)
-        host_worker_join(&node->worker[i]);
+        pthread_join(node->worker[i].thread, NULL);
     node->workers_running = 0;
     host_scrub_end(&node->scrub);
     host_room_end(node);
@@ -187,7 +183,7 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
         node->workers_running += cause == 0;
     }
     if (cause == 0) {
-        cause = host_control_start(node);
+        cause = os_thread_start(&node->control, NULL, "control", host_control_main, node);
         node->control_running = cause == 0;
     }
     if (cause == 0)
@@ -202,31 +198,18 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
     return cause == EPERM ? -TORC_EPERM : -TORC_ENOMEM;
 }
 
-static void tell_start(struct torc_node *node)
+static void log_start(struct torc_node *node)
 {
     const struct host_config *config = &node->config;
     const struct ring_member *self = &config->member[config->self];
-    uint32_t ip = self->address.ip;
     host_trace(&node->trace,
-        "starting: node %u of cluster %s: %u members, %llu partitions, %llu replicas; %s on "
-        "%u.%u.%u.%u:%u, %u workers, %u queues, receive buffers for %u packets a worker, %s",
+        "starting: node %u of cluster %s: %u members, %llu partitions, %llu replicas; %s "
+        "on " ADDRESS_FORMAT ", %u workers, %u queues, receive buffers for %u packets a worker, %s",
         self->id, config->cluster.name, config->members,
         (unsigned long long)config->cluster.partitions,
-        (unsigned long long)config->cluster.replicas, config->driver, ip >> 24, ip >> 16 & 255,
-        ip >> 8 & 255, ip & 255, self->address.port, node->workers, node->port.net->queues,
-        node->port.receive_packets,
+        (unsigned long long)config->cluster.replicas, config->driver, ADDRESS_PARTS(self->address),
+        node->workers, node->port.net->queues, node->port.receive_packets,
         node->steered ? "workers pass packets on to each other" : "packets arrive at their worker");
-}
-
-static void engine_config(struct torc_node *node)
-{
-    struct node_config *config = &node->engine_config;
-    host_config_node(&node->config, config);
-    config->incarnation = host_random();
-    config->packet_bytes = WIRE_PACKET_BYTES;
-    config->receive_packets = node->port.receive_packets;
-    config->retire = ring_retire;
-    host_services_config(node, config);
 }
 
 /* Reads the data directory, and converts it if an older release wrote it. Nothing is changed before
@@ -237,18 +220,14 @@ static int read_disk(struct torc_node *node, char *error, size_t error_bytes)
     if (node->disk == NULL)
         return 0;
     const char *fault = node_kept_fault(node->engine);
-    if (fault != NULL) {
-        snprintf(error, error_bytes, "%s", fault);
-        return -TORC_ECONFIG;
-    }
+    if (fault != NULL)
+        return FAIL_WITH(-TORC_ECONFIG, error, error_bytes, "%s", fault);
     char why[256];
     int result = has_logs ? host_disk_restore(node, error, error_bytes) : 0;
     if (result != 0 || node->disk->ops->convert == NULL)
         return result;
     result = node->disk->ops->convert(node->disk, why, sizeof why);
-    if (result != 0)
-        snprintf(error, error_bytes, "data_dir: %s", why);
-    return result;
+    return result != 0 ? FAIL_WITH(result, error, error_bytes, "data_dir: %s", why) : 0;
 }
 
 /* Starts the node. The log's thread runs already. */
@@ -267,9 +246,15 @@ static int start(struct torc_node *node, char *error)
         host_protect_close(node);
         return result;
     }
-    engine_config(node);
-    tell_start(node);
-    result = host_live_open(node, error, TORC_NODE_ERROR_BYTES);
+    struct node_config *config = &node->engine_config;
+    host_config_node(&node->config, config);
+    config->incarnation = host_random();
+    config->packet_bytes = WIRE_PACKET_BYTES;
+    config->receive_packets = node->port.receive_packets;
+    config->retire = ring_retire;
+    host_services_config(node, config);
+    log_start(node);
+    result = host_data_dir_open(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = host_layout(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
@@ -284,9 +269,9 @@ static int start(struct torc_node *node, char *error)
     }
     if (result != 0) {
         close_port(node);
-        host_live_close(node);
+        host_data_dir_close(node);
         host_protect_close(node);
-        host_layout_give(node);
+        host_layout_free(node);
         return result;
     }
     state_set(node, TORC_NODE_STARTING);
@@ -297,20 +282,16 @@ int torc_node_start(struct torc_node *node, char *error)
 {
     char unread[TORC_NODE_ERROR_BYTES];
     error = error != NULL ? error : unread;
-    if (state_get(node) != TORC_NODE_CREATED) {
-        snprintf(
-            error, TORC_NODE_ERROR_BYTES, "a node can be started only once; create another one");
-        return -TORC_EINVAL;
-    }
+    if (state_get(node) != TORC_NODE_CREATED)
+        return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES,
+            "a node can be started only once; create another one");
     base_assert_handler_set(assertion_failed);
     if (node->services.count > 0)
         host_crash_watch();
     const int cause = host_trace_start(&node->trace);
-    if (cause != 0) {
-        snprintf(error, TORC_NODE_ERROR_BYTES,
+    if (cause != 0)
+        return FAIL_WITH(-TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES,
             "the thread that writes the log cannot be started: %s", strerror(cause));
-        return -TORC_ENOMEM;
-    }
     const int result = start(node, error);
     if (result != 0)
         host_trace_end(&node->trace);
@@ -318,12 +299,6 @@ int torc_node_start(struct torc_node *node, char *error)
 }
 
 /* ---- stop ---- */
-
-static void pause_ns(long ns)
-{
-    const struct timespec pause = {.tv_nsec = ns};
-    nanosleep(&pause, NULL);
-}
 
 /* Returns what follows if the node stops in this state. */
 static const char *left_text(enum shared_left left)
@@ -345,20 +320,18 @@ static const char *left_text(enum shared_left left)
            "take them over once this node's lease has ended";
 }
 
-/*
- * The others take over first: no client waits for this node's lease to
- * end. Then it answers for a little longer, so that clients hear where to go.
- */
+/* Lets the other members take over first, so that no client waits for this node's lease to end.
+ * Then the node answers for a little longer, so that clients learn the new ring. */
 static void leave(struct torc_node *node, uint64_t deadline_ns)
 {
     enum shared_left left;
     node_leave(node->engine);
     while ((left = node_left(node->engine)) == SHARED_STAYS && host_now_ns() < deadline_ns)
-        pause_ns(DRAIN_POLL_NS);
+        os_sleep(DRAIN_POLL_NS);
     host_trace(&node->trace, "%s", left_text(left));
     const uint64_t now_ns = host_now_ns();
     if ((left == SHARED_LEFT || left == SHARED_NEEDED) && now_ns < deadline_ns)
-        pause_ns(deadline_ns - now_ns < LINGER_NS ? (long)(deadline_ns - now_ns) : LINGER_NS);
+        os_sleep(deadline_ns - now_ns < LINGER_NS ? deadline_ns - now_ns : LINGER_NS);
 }
 
 static bool drain(struct torc_node *node, uint64_t deadline_ns)
@@ -367,14 +340,14 @@ static bool drain(struct torc_node *node, uint64_t deadline_ns)
     while (!node_drained(node->engine)) {
         if (host_now_ns() >= deadline_ns)
             return false;
-        pause_ns(DRAIN_POLL_NS);
+        os_sleep(DRAIN_POLL_NS);
     }
     return true;
 }
 
 int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
 {
-    if (state_get(node) != TORC_NODE_STARTING)
+    if (!host_is_running(node))
         return -TORC_EINVAL;
     state_set(node, TORC_NODE_STOPPING);
     host_trace(&node->trace,
@@ -387,7 +360,7 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
     bool drained = drain(node, now_ns + max_ns);
     end_threads(node);
     close_port(node);
-    host_live_close(node);
+    host_data_dir_close(node);
     host_protect_close(node);
     state_set(node, TORC_NODE_STOPPED);
     host_trace(&node->trace,
@@ -433,40 +406,8 @@ void torc_node_trouble(const struct torc_node *node, char *text, size_t bytes)
     if (bytes == 0)
         return;
     text[0] = 0;
-    if (state_get(node) == TORC_NODE_STARTING)
+    if (host_is_running(node))
         node_trouble(node->engine, text, bytes);
-}
-
-static int ask(struct torc_node *node, enum host_question_about about, char *text, size_t bytes)
-{
-    if (state_get(node) != TORC_NODE_STARTING)
-        return -TORC_EINVAL;
-    return host_question_ask(&node->question, about, text, bytes);
-}
-
-int torc_node_account(
-    struct torc_node *node, const char *name, const char *secret, struct torc_account *account)
-{
-    struct host_login login = {.name = name, .secret = secret, .account = account};
-    if (name == NULL || secret == NULL)
-        return -TORC_EINVAL;
-    const int code = ask(node, HOST_QUESTION_LOGIN, (char *)&login, sizeof login);
-    return code != 0 ? code : login.result;
-}
-
-int torc_node_stats(struct torc_node *node, char *text, size_t bytes)
-{
-    return ask(node, HOST_QUESTION_STATS, text, bytes);
-}
-
-int torc_node_status(struct torc_node *node, char *text, size_t bytes)
-{
-    return ask(node, HOST_QUESTION_STATUS, text, bytes);
-}
-
-int torc_node_ring(struct torc_node *node, char *text, size_t bytes)
-{
-    return ask(node, HOST_QUESTION_RING, text, bytes);
 }
 
 uint32_t torc_node_id(const struct torc_node *node)
@@ -486,5 +427,5 @@ uint16_t torc_node_port(const struct torc_node *node)
 
 void torc_node_drivers(char *text, size_t bytes)
 {
-    host_driver_names(text, bytes);
+    snprintf(text, bytes, "%s", host_driver_names);
 }

@@ -11,6 +11,7 @@
 #include "drivers/crypt/crypt.h"
 #include "drivers/host/account.h"
 #include "drivers/host/host.h"
+#include "drivers/os.h"
 #include "engine/membership/control.h"
 #include "engine/node/protect.h"
 
@@ -18,7 +19,7 @@
 #define RECENT_NS 3000000000u
 #define REFUSE_NS 10000000000u
 
-/* ---- what is told ---- */
+/* ---- lines for the log ---- */
 
 static const struct seal_secret *newest_secret(const struct seal_policy *policy)
 {
@@ -40,14 +41,8 @@ static void describe(const struct seal_policy *policy, char *text, size_t bytes)
         policy->secret[1].number != 0 ? " and the one before it" : "");
 }
 
-static void address_text(struct torc_addr address, char text[32])
-{
-    snprintf(text, 32, "%u.%u.%u.%u:%u", address.ip >> 24, address.ip >> 16 & 255,
-        address.ip >> 8 & 255, address.ip & 255, address.port);
-}
-
 /* Names the sender of dropped PRESENT packets, which may be a node with a wrong key file. */
-static void tell_refused(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
+static void log_refused(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
     const uint64_t refused =
         __atomic_exchange_n(&protect->seal[0].seal->refused, 0, __ATOMIC_RELAXED);
@@ -57,55 +52,67 @@ static void tell_refused(struct torc_node *node, struct host_protect *protect, u
     }
     if (refused == 0 || refused == protect->refused || now_ns < protect->refuse_ns)
         return;
-    char from[32];
     const struct torc_addr address = {
         .ip = (uint32_t)(refused >> 32), .port = (uint16_t)(refused >> 16)};
-    address_text(address, from);
-    host_trace(&node->trace,
+    host_trace(&node->trace, "protect: packets from " ADDRESS_FORMAT " are dropped, as they are %s",
+        ADDRESS_PARTS(address),
         (refused & UINT16_MAX) == SEAL_REFUSED_UNSIGNED
-            ? "protect: packets from %s are dropped, as they are not signed: if it is a node of "
-              "this "
-              "cluster, copy the key file of this node to it"
-            : "protect: packets from %s are dropped, as they are signed with another key: if it is "
-              "a "
-              "node of this cluster, compare torc key show on both",
-        from);
+            ? "not signed: if it is a node of this cluster, copy the key file of this node to it"
+            : "signed with another key: if it is a node of this cluster, compare torc key show on "
+              "both");
     protect->refused = refused;
     protect->refuse_ns = now_ns + REFUSE_NS;
 }
 
 /* Names the last refusal of each kind, at most once in REFUSE_NS. */
-static void tell_refused_accounts(struct torc_node *node, struct host_protect *protect,
+static void log_refused_accounts(struct torc_node *node, struct host_protect *protect,
     const struct account_refusals *refusals, uint64_t now_ns)
 {
     const struct ring *ring = node_ring(node->engine);
     for (enum account_refusal why = 0; why < ACCOUNT_TAKEN; why++) {
-        if (refusals->count[why] == protect->told[why] || now_ns < protect->tell_ns[why])
+        if (refusals->count[why] == protect->logged[why] || now_ns < protect->log_ns[why])
             continue;
         const uint64_t last = refusals->last[why];
         const struct account *account =
             ring != NULL ? account_find(&ring->accounts, (uint16_t)last) : NULL;
-        char from[32];
-        address_text((struct torc_addr){(uint32_t)(last >> 32), (uint16_t)(last >> 16)}, from);
+        const struct torc_addr from = {(uint32_t)(last >> 32), (uint16_t)(last >> 16)};
         host_trace(&node->trace,
-            "account: %s: %" PRIu64 " refusals; the latest was account %u (%s) from %s: %s",
-            account_refusal_name(why), refusals->count[why] - protect->told[why], (uint16_t)last,
-            account != NULL ? account->name : "no name", from, account_refusal_text(why));
-        protect->told[why] = refusals->count[why];
-        protect->tell_ns[why] = now_ns + REFUSE_NS;
+            "account: %s: %" PRIu64 " refusals; the latest was account %u (%s) from " ADDRESS_FORMAT
+            ": %s",
+            account_refusal_name(why), refusals->count[why] - protect->logged[why], (uint16_t)last,
+            account != NULL ? account->name : "no name", ADDRESS_PARTS(from),
+            account_refusal_text(why));
+        protect->logged[why] = refusals->count[why];
+        protect->log_ns[why] = now_ns + REFUSE_NS;
     }
 }
 
-void host_protect_login(const struct torc_node *node, struct host_login *login)
+/* ---- logins ---- */
+
+struct login {
+    const char *name, *secret;
+    struct torc_account *account; /* may be NULL */
+};
+
+static int check_login(struct torc_node *node, void *context)
 {
+    const struct login *login = context;
     const struct ring *ring = node_ring(node->engine);
-    const struct account *account = ring != NULL && node->protect != NULL
-                                        ? host_account_check(&node->protect->running,
-                                              &ring->accounts, login->name, login->secret)
-                                        : NULL;
-    login->result = account != NULL ? 0 : ring == NULL ? -TORC_EAGAIN : -TORC_EPERM;
+    if (ring == NULL || node->protect == NULL)
+        return ring == NULL ? -TORC_EAGAIN : -TORC_EPERM;
+    const struct account *account =
+        host_account_check(&node->protect->running, &ring->accounts, login->name, login->secret);
     if (account != NULL && login->account != NULL)
         host_account_describe(account, login->account);
+    return account != NULL ? 0 : -TORC_EPERM;
+}
+
+int torc_node_account(
+    struct torc_node *node, const char *name, const char *secret, struct torc_account *account)
+{
+    if (name == NULL || secret == NULL)
+        return -TORC_EINVAL;
+    return host_question_ask(node, check_login, &(struct login){name, secret, account});
 }
 
 /* ---- the file ---- */
@@ -136,11 +143,11 @@ static bool make_seals(struct torc_node *node, struct host_protect *protect)
         }
     for (unsigned i = 0; i < node->workers; i++)
         __atomic_store_n(&node->worker[i].seal, protect->seal[i].seal, __ATOMIC_RELEASE);
-    protect->made = true;
     return true;
 }
 
-static void run(struct torc_node *node, struct host_protect *protect, struct seal_policy next)
+static void use_policy(
+    struct torc_node *node, struct host_protect *protect, struct seal_policy next)
 {
     char text[96];
     if (memcmp(&next, &protect->running, sizeof next) == 0)
@@ -154,22 +161,21 @@ static void run(struct torc_node *node, struct host_protect *protect, struct sea
 /* Moves one step from the running policy to that of the file. */
 static void approach(struct torc_node *node, struct host_protect *protect)
 {
-    char said[sizeof protect->said] = "";
+    char waiting[sizeof protect->waiting] = "";
     const struct ring *ring = node_ring(node->engine);
     uint16_t behind;
     const struct seal_others others =
         node_others(ring, torc_node_id(node), protect->seal[0].seal, &protect->wanted, &behind);
-    run(node, protect, seal_policy_next(&protect->wanted, &protect->running, &others));
+    use_policy(node, protect, seal_policy_next(&protect->wanted, &protect->running, &others));
     if (!seal_policy_is(&protect->wanted, &protect->running) && others.heard &&
-        behind != RING_NO_MEMBER) {
-        char from[32];
-        address_text(ring->member[behind].address, from);
-        snprintf(said, sizeof said, "protect: %s waits for node %s (%s): change its key file, too",
-            seal_mode_name((enum seal_mode)protect->wanted.mode), ring->member[behind].name, from);
-    }
-    if (strcmp(said, protect->said) != 0 && said[0] != 0)
-        host_trace(&node->trace, "%s", said);
-    memcpy(protect->said, said, sizeof said);
+        behind != RING_NO_MEMBER)
+        snprintf(waiting, sizeof waiting,
+            "protect: %s waits for node %s (" ADDRESS_FORMAT "): change its key file, too",
+            seal_mode_name((enum seal_mode)protect->wanted.mode), ring->member[behind].name,
+            ADDRESS_PARTS(ring->member[behind].address));
+    if (strcmp(waiting, protect->waiting) != 0 && waiting[0] != 0)
+        host_trace(&node->trace, "%s", waiting);
+    memcpy(protect->waiting, waiting, sizeof waiting);
 }
 
 static void read_again(struct torc_node *node, struct host_protect *protect)
@@ -189,7 +195,7 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
     }
 }
 
-static void tell_stats(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
+static void report_stats(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
     struct control_protect stats = {.there = true,
         .refused = protect->recent,
@@ -197,13 +203,13 @@ static void tell_stats(struct torc_node *node, struct host_protect *protect, uin
         .key = newest_secret(&protect->running)->number};
     for (unsigned i = 0; i < node->workers; i++) {
         const struct seal_counters *counters = &protect->seal[i].seal->counters;
-#define TELL_SUM(name, text) stats.counters.name += COUNT_READ(counters->name);
-        SEAL_COUNTERS(TELL_SUM)
-#undef TELL_SUM
+#define ADD_COUNTER(name, text) stats.counters.name += COUNT_READ(counters->name);
+        SEAL_COUNTERS(ADD_COUNTER)
+#undef ADD_COUNTER
         account_refusals_add(&stats.refusals, &protect->seal[i].seal->refusals);
     }
     node_account_refusals(node->engine, &stats.refusals);
-    tell_refused_accounts(node, protect, &stats.refusals, now_ns);
+    log_refused_accounts(node, protect, &stats.refusals, now_ns);
     node_protect_stats(node->engine, &stats);
 }
 
@@ -214,15 +220,16 @@ void host_protect_tick(struct torc_node *node, uint64_t now_ns)
         return;
     protect->look_ns = now_ns + LOOK_NS;
     read_again(node, protect);
-    if (!protect->made && protect->wanted.mode != SEAL_NONE && !make_seals(node, protect)) {
+    if (protect->seal[0].seal == NULL && protect->wanted.mode != SEAL_NONE &&
+        !make_seals(node, protect)) {
         host_trace(&node->trace, "protect: there is no memory for it, so packets stay unsigned");
         protect->wanted.mode = SEAL_NONE;
     }
-    if (!protect->made)
+    if (protect->seal[0].seal == NULL)
         return;
     approach(node, protect);
-    tell_refused(node, protect, now_ns);
-    tell_stats(node, protect, now_ns);
+    log_refused(node, protect, now_ns);
+    report_stats(node, protect, now_ns);
 }
 
 /* ---- begin and end ---- */
@@ -234,20 +241,14 @@ int host_protect_open(struct torc_node *node, char *error, size_t error_bytes)
     if (node->keys_path[0] == 0)
         return 0;
     struct host_protect *protect = aligned_alloc(64, (sizeof *protect + 63) / 64 * 64);
-    if (protect == NULL) {
-        snprintf(error, error_bytes, "not enough memory for the node's keys");
-        return -TORC_ENOMEM;
-    }
+    if (protect == NULL)
+        return FAIL_WITH(-TORC_ENOMEM, error, error_bytes, "not enough memory for the node's keys");
     memset(protect, 0, sizeof *protect);
     snprintf(protect->watch.path, sizeof protect->watch.path, "%s", node->keys_path);
     node->protect = protect;
-    if (!keys_changed(protect, &result, &protect->wanted, why))
+    if (!keys_changed(protect, &result, &protect->wanted, why) || result == 0 ||
+        result == -TORC_ENOTFOUND)
         return 0;
-    if (result == 0 || result == -TORC_ENOTFOUND) {
-        if (result != 0)
-            protect->wanted = (struct seal_policy){0};
-        return 0;
-    }
     snprintf(error, error_bytes, "%s", why);
     host_protect_close(node);
     return result;
@@ -258,11 +259,10 @@ int host_protect_start(struct torc_node *node, char *error, size_t error_bytes)
     struct host_protect *protect = node->protect;
     if (protect == NULL || protect->wanted.mode == SEAL_NONE)
         return 0;
-    if (!make_seals(node, protect)) {
-        snprintf(error, error_bytes, "not enough memory to sign packets (protect)");
-        return -TORC_ENOMEM;
-    }
-    run(node, protect, protect->wanted);
+    if (!make_seals(node, protect))
+        return FAIL_WITH(
+            -TORC_ENOMEM, error, error_bytes, "not enough memory to sign packets (protect)");
+    use_policy(node, protect, protect->wanted);
     host_trace(&node->trace, "protect: signatures by %s", crypt_name(&protect->seal[0].crypt));
     return 0;
 }

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A node's key file, and the seals of its workers. The control thread reads the file again when it
- * changes; a running node gets to what it says by steps that lose no other member
+ * changes; a running node moves to the new policy in steps that cut off no other member
  * (seal_policy_next).
  */
 #ifndef HOST_PROTECT_H
 #define HOST_PROTECT_H
-
-#include <torc/account.h>
 
 #include "drivers/host/keys.h"
 #include "drivers/host/seal.h"
@@ -16,18 +14,17 @@ struct torc_node;
 
 struct host_protect {
     struct seal_keys keys;
-    struct host_keys_watch watch; /* no path: there is no file to look at */
-    struct seal_policy wanted;    /* as the file had it when it was last right */
-    struct seal_policy running;   /* what the seals do */
-    struct host_seal seal[TORC_WORKERS_MAX];
-    bool made;                       /* the seals are there */
-    uint64_t look_ns;                /* the next look at the file and at other members */
-    uint64_t refused;                /* seal.refused as it was last told */
-    uint64_t refuse_ns;              /* the next time that one is told */
-    uint64_t recent, recent_ns;      /* seal.refused of the last seconds, or 0; when it was found */
-    uint64_t told[ACCOUNT_TAKEN];    /* refusals of accounts when the log last named one */
-    uint64_t tell_ns[ACCOUNT_TAKEN]; /* the next time that it may */
-    char said[160];                  /* what the node waits for, as it was last told */
+    struct host_keys_watch watch;            /* no path: there is no file to look at */
+    struct seal_policy wanted;               /* as the file had it when it was last right */
+    struct seal_policy running;              /* what the seals do */
+    struct host_seal seal[TORC_WORKERS_MAX]; /* made for all workers, or for none */
+    uint64_t look_ns;                        /* the next check of the file and of other members */
+    uint64_t refused;                        /* seal.refused as it was last logged */
+    uint64_t refuse_ns;                      /* none is logged before this time */
+    uint64_t recent, recent_ns;     /* seal.refused of the last seconds, or 0; when it was found */
+    uint64_t logged[ACCOUNT_TAKEN]; /* refusals of accounts when the log last named one */
+    uint64_t log_ns[ACCOUNT_TAKEN]; /* none is logged before this time */
+    char waiting[160];              /* the last line about a member that this node waits for */
 };
 
 /*
@@ -39,14 +36,6 @@ int host_protect_open(struct torc_node *node, char *error, size_t error_bytes);
 int host_protect_start(struct torc_node *node, char *error, size_t error_bytes);
 /* Control's thread, now and then. */
 void host_protect_tick(struct torc_node *node, uint64_t now_ns);
-
-/* The question of torc_node_account. Control's thread answers it. */
-struct host_login {
-    const char *name, *secret;
-    struct torc_account *account; /* may be NULL */
-    int result;
-};
-void host_protect_login(const struct torc_node *node, struct host_login *login);
 
 /* No thread runs any more. */
 void host_protect_close(struct torc_node *node);

@@ -10,44 +10,43 @@
 #include "drivers/net/dpdk_eal.h"
 #include "drivers/net/dpdk_telemetry.h"
 #include "drivers/net/train.h"
-#include "engine/wire/messages.h"
 #endif
+#include "drivers/host/host.h"
 #include "drivers/net/socket.h"
+#include "engine/wire/messages.h"
 
-static int socket_provider_open(const struct host_port_request *request, struct host_port *port,
-    char *error, size_t error_bytes)
+static int socket_provider_open(struct torc_node *node, char *error, size_t error_bytes)
 {
-    const struct host_config *config = request->config;
+    const struct host_config *config = &node->config;
     const struct ring_member *self = &config->member[config->self];
     struct torc_socket_config socket = {
         .address = self->address,
         .ports = self->workers,
         .queues = (uint32_t)config->queues,
-        .packet_bytes = request->packet_bytes,
+        .packet_bytes = WIRE_PACKET_BYTES,
         .gathers = true,
     };
-    int result = torc_socket_open(&socket, &port->net, error, error_bytes);
+    int result = torc_socket_open(&socket, &node->port.net, error, error_bytes);
     if (result == 0)
-        port->receive_packets = torc_socket_receive_packets(port->net);
+        node->port.receive_packets = torc_socket_receive_packets(node->port.net);
     return result;
 }
 
-static void socket_provider_close(struct host_port *port)
+static void socket_provider_close(struct torc_net *net)
 {
-    port->net->ops->close(port->net);
+    net->ops->close(net);
 }
 
 #ifdef TORC_HAVE_DPDK
 
-/* A driver knows nothing of the engine, but where a train of packets is to be cut. */
+/* The driver cuts trains of packets without including the engine's headers. */
 static_assert(TRAIN_MAGIC == WIRE_MAGIC && TRAIN_PACKET_MIN == WIRE_PACKET_MIN &&
                   TRAIN_LENGTH_AT == offsetof(struct wire_packet, length),
     "what drivers/net/train.h knows of packets");
 
-static int dpdk_port_open(const struct host_port_request *request, struct host_port *port,
-    char *error, size_t error_bytes)
+static int dpdk_port_open(struct torc_node *node, char *error, size_t error_bytes)
 {
-    const struct host_config *config = request->config;
+    const struct host_config *config = &node->config;
     const struct ring_member *self = &config->member[config->self];
     struct torc_dpdk_config dpdk = {
         .device = config->dpdk.device,
@@ -58,13 +57,13 @@ static int dpdk_port_open(const struct host_port_request *request, struct host_p
         .base_port = self->address.port,
         .ports = self->workers,
         .queues = (uint16_t)config->queues,
-        .packet_bytes = request->packet_bytes,
+        .packet_bytes = WIRE_PACKET_BYTES,
     };
-    int result = torc_dpdk_open(&dpdk, &port->net, error, error_bytes);
+    int result = torc_dpdk_open(&dpdk, &node->port.net, error, error_bytes);
     /* Workers that share a queue share what it holds. */
     if (result == 0)
-        port->receive_packets =
-            torc_dpdk_receive_packets(port->net) * port->net->queues / self->workers;
+        node->port.receive_packets =
+            torc_dpdk_receive_packets(node->port.net) * node->port.net->queues / self->workers;
     return result;
 }
 
@@ -83,45 +82,44 @@ static int telemetry_ring(void *context, char *text, size_t bytes)
     return torc_node_ring(context, text, bytes);
 }
 
-static int dpdk_provider_open(const struct host_port_request *request, struct host_port *port,
-    char *error, size_t error_bytes)
+static int dpdk_provider_open(struct torc_node *node, char *error, size_t error_bytes)
 {
-    const char *device = request->config->dpdk.device;
+    const char *device = node->config.dpdk.device;
     char name[32];
-    snprintf(name, sizeof name, "torc-%u", (unsigned)request->config->node);
+    snprintf(name, sizeof name, "torc-%u", (unsigned)node->config.node);
     struct torc_dpdk_eal_config eal = {
         .device = &device,
         .devices = 1,
-        .hugepages = request->config->dpdk.hugepages != 0,
+        .hugepages = node->config.dpdk.hugepages != 0,
         /* A service has a directory of its own, in which monitoring finds this name after a
            restart. */
         .file_prefix = getenv("RUNTIME_DIRECTORY") != NULL ? name : NULL,
-        .extra = request->arguments,
+        .extra = node->eal_arguments,
         .log = dpdk_provider_log,
-        .log_context = request->trace,
+        .log_context = &node->trace,
     };
     int result = torc_dpdk_eal_start(&eal, error, error_bytes);
     if (result != 0)
         return result;
-    result = dpdk_port_open(request, port, error, error_bytes);
+    result = dpdk_port_open(node, error, error_bytes);
     if (result != 0) {
         torc_dpdk_eal_stop();
         return result;
     }
     const struct torc_dpdk_telemetry telemetry = {
-        .stats = telemetry_stats, .ring = telemetry_ring, .context = request->node};
+        .stats = telemetry_stats, .ring = telemetry_ring, .context = node};
     torc_dpdk_telemetry_start(&telemetry);
     return 0;
 }
 
-static void dpdk_provider_close(struct host_port *port)
+static void dpdk_provider_close(struct torc_net *net)
 {
     torc_dpdk_telemetry_stop();
-    port->net->ops->close(port->net);
+    net->ops->close(net);
     torc_dpdk_eal_stop();
 }
 
-/* There are never more workers than EAL can count; and one that it does not is only slower. */
+/* Ignores a failure: a worker that EAL does not register is only slower. */
 static void dpdk_provider_thread_start(void)
 {
     torc_dpdk_thread_start();

@@ -8,32 +8,27 @@
 
 #include <pthread.h>
 #include <stdbool.h>
-#include <stddef.h>
 
 struct torc_node;
 
-enum host_question_about {
-    HOST_QUESTION_STATS,
-    HOST_QUESTION_STATUS,
-    HOST_QUESTION_RING,
-    HOST_QUESTION_LOGIN /* `text` is a struct host_login */
-};
+/* Runs in the control thread. Its result is that of the question. */
+typedef int host_answer_fn(struct torc_node *node, void *context);
 
 struct host_question {
     pthread_mutex_t turn; /* held by the thread that asks */
     pthread_mutex_t lock; /* guards the fields below */
     pthread_cond_t answered;
     bool is_open; /* asked and not answered yet; control also reads it without the lock */
-    enum host_question_about about;
-    char *text; /* for the answer */
-    size_t room, bytes;
+    host_answer_fn *answer;
+    void *context;
+    int result;
 };
 
 void host_question_init(struct host_question *question);
 
-/* Returns the length of the answer, without the final 0, or -TORC_ETIMEDOUT, -TORC_ETOOBIG. */
-int host_question_ask(
-    struct host_question *question, enum host_question_about about, char *text, size_t room);
+/* Has the control thread call `answer`, and returns the result. -TORC_EINVAL: the node does not
+ * run; -TORC_ETIMEDOUT. */
+int host_question_ask(struct torc_node *node, host_answer_fn *answer, void *context);
 
 /* The control thread answers, between two steps. Never waits. */
 void host_question_answer(struct torc_node *node);

@@ -5,30 +5,21 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is_digit(char letter)
-{
-    return letter >= '0' && letter <= '9';
-}
-
-/* The number at the start of `text`, in bytes: decimal, or hexadecimal as in names of files. */
-static size_t number_length(const char *text)
-{
-    return is_digit(*text) ? strspn(text, "0123456789abcdef") : 0;
-}
-
-/* FNV-1a of the line, in which every number counts as 0. */
+/* FNV-1a of the line, in which every number counts as 0: decimal, or hexadecimal as in names of
+ * files. */
 static uint64_t kind_hash(const char *line)
 {
     uint64_t hash = UINT64_C(14695981039346656037);
     while (*line != 0) {
-        const size_t number = number_length(line);
+        const size_t number = *line >= '0' && *line <= '9' ? strspn(line, "0123456789abcdef") : 0;
         hash = (hash ^ (number > 0 ? '0' : (uint8_t)*line)) * UINT64_C(1099511628211);
         line += number > 0 ? number : 1;
     }
     return hash != 0 ? hash : 1;
 }
 
-/* The line's kind, or the one to give up for it: better one that holds nothing back, and oldest. */
+/* Returns the line's kind, or else the one to replace: the oldest, preferably one that holds no
+ * lines back. */
 static struct repeats_kind *kind_find(struct repeats *repeats, uint64_t hash)
 {
     struct repeats_kind *oldest = repeats->kind;

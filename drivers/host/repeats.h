@@ -39,15 +39,15 @@ struct repeats {
     uint64_t forgotten; /* lines that will never be counted in a text: too many kinds at once */
 };
 
-/* Is this line to be written? If not, repeats_text counts it later. */
+/* True if the line is to be written. Otherwise repeats_text counts it later. */
 bool repeats_take(struct repeats *repeats, const char *line, uint64_t now_ns);
 
-/* When there is something to be said of lines held back; UINT64_MAX: there are none. */
+/* Returns when repeats_text is due; UINT64_MAX: no line is held back. */
 uint64_t repeats_due_ns(const struct repeats *repeats);
 
 /*
- * Once that time has come, until it returns false: the next line to write, with how often it came;
- * the one that came last is the last.
+ * Call from that time on, until it returns false. Writes the next line that was held back, with
+ * how often it came. The newest line comes last.
  */
 bool repeats_text(struct repeats *repeats, uint64_t now_ns, char *text, size_t bytes);
 

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/host/seal.h"
 
-#include <sys/mman.h>
-
 #include "drivers/crypt/crypt.h"
+#include "drivers/os.h"
 
 bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t life, uint16_t core)
 {
@@ -17,13 +16,8 @@ bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t lif
     arena_init(&arena, NULL, 0);
     (void)seal_create(&arena, &config);
     made->bytes = arena.used;
-    made->memory = mmap(NULL, made->bytes, PROT_READ | PROT_WRITE,
-        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (made->memory == MAP_FAILED) {
-        made->memory = NULL;
-        return false;
-    }
-    if (!crypt_create(&made->crypt, SEAL_CRYPT_PLACES(HOST_SEAL_SENDERS))) {
+    made->memory = os_map(made->bytes);
+    if (made->memory == NULL || !crypt_create(&made->crypt, SEAL_CRYPT_PLACES(HOST_SEAL_SENDERS))) {
         host_seal_free(made);
         return false;
     }

@@ -16,7 +16,7 @@ struct host_seal {
     size_t bytes;
 };
 
-/* A seal for that end, where pages that are not used take no memory. False: there is none. */
+/* Creates the seal of one worker or client. Unused pages take no memory. False: no memory. */
 bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t life, uint16_t core);
 /* `made` may be all 0. */
 void host_seal_free(struct host_seal *made);

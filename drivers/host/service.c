@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 #include "drivers/host/host.h"
+#include "drivers/os.h"
 #include "engine/services/kv.h"
 #include "engine/services/service.h"
 
@@ -28,20 +29,15 @@ static int add(struct torc_node *node, const struct torc_service_type *type, con
     char *error, size_t error_bytes)
 {
     const char *wrong = service_wrong(type);
-    if (wrong != NULL) {
-        snprintf(error, error_bytes, "%s: the service %s", from, wrong);
-        return -TORC_EINVAL;
-    }
-    if (find(node, type->name) != NULL) {
-        snprintf(error, error_bytes,
+    if (wrong != NULL)
+        return FAIL_WITH(-TORC_EINVAL, error, error_bytes, "%s: the service %s", from, wrong);
+    if (find(node, type->name) != NULL)
+        return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
             "%s: this node already has a service with the name %s; give one of them another name",
             from, type->name);
-        return -TORC_EINVAL;
-    }
-    if (node->services.count == HOST_SERVICES_MAX) {
-        snprintf(error, error_bytes, "%s: a node has at most %u services", from, HOST_SERVICES_MAX);
-        return -TORC_ENOMEM;
-    }
+    if (node->services.count == HOST_SERVICES_MAX)
+        return FAIL_WITH(-TORC_ENOMEM, error, error_bytes, "%s: a node has at most %u services",
+            from, HOST_SERVICES_MAX);
     node->services.type[node->services.count++] = type;
     return 0;
 }
@@ -49,21 +45,17 @@ static int add(struct torc_node *node, const struct torc_service_type *type, con
 static int load(struct torc_node *node, const char *path, char *error, size_t error_bytes)
 {
     void *object = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-    if (object == NULL) {
-        snprintf(error, error_bytes,
+    if (object == NULL)
+        return FAIL_WITH(-TORC_ECONFIG, error, error_bytes,
             "services: cannot load %s; name a shared object, made with cc -shared -fPIC",
             dlerror());
-        return -TORC_ECONFIG;
-    }
     node->services.object[node->services.objects++] = object;
     const struct torc_service_type *type = dlsym(object, EXPORTED);
-    if (type == NULL) {
-        snprintf(error, error_bytes,
+    if (type == NULL)
+        return FAIL_WITH(-TORC_ECONFIG, error, error_bytes,
             "%s: has no symbol " EXPORTED "; define the service with TORC_SERVICE of "
             "torc/service.h",
             path);
-        return -TORC_ECONFIG;
-    }
     return add(node, type, path, error, error_bytes);
 }
 
@@ -87,9 +79,8 @@ int host_services_check(const struct torc_node *node, char *error, size_t error_
     const char *name = node->config.cluster.service;
     if (find(node, name) != NULL)
         return 0;
-    snprintf(error, error_bytes,
+    return FAIL_WITH(-TORC_ECONFIG, error, error_bytes,
         "cluster.service: this node has no service %s; add its shared object to services", name);
-    return -TORC_ECONFIG;
 }
 
 /* Members with another service, or another revision of it, would not reach the same state. */
@@ -110,10 +101,8 @@ int torc_node_add_service(struct torc_node *node, const struct torc_service_type
 {
     char unread[TORC_NODE_ERROR_BYTES];
     error = error != NULL ? error : unread;
-    if (torc_node_state(node) != TORC_NODE_CREATED) {
-        snprintf(error, TORC_NODE_ERROR_BYTES,
+    if (torc_node_state(node) != TORC_NODE_CREATED)
+        return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES,
             "services must be added before the node is started: call torc_node_add_service first");
-        return -TORC_EINVAL;
-    }
     return add(node, type, "torc_node_add_service", error, TORC_NODE_ERROR_BYTES);
 }

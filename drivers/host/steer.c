@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
+#include "engine/base/counters.h"
 #include "engine/wire/wire.h"
 
 struct steer_worker {
@@ -32,11 +33,6 @@ void steer_init(
         steer->worker[i].collect = i + queues;
 }
 
-static void count(uint64_t *counter, uint64_t more)
-{
-    __atomic_store_n(counter, *counter + more, __ATOMIC_RELAXED);
-}
-
 static struct mailbox *in_box(const struct steer *steer, unsigned queue, unsigned worker)
 {
     return &steer->in[queue * steer->workers + worker];
@@ -48,7 +44,7 @@ uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
     uint32_t passed = 0;
     for (uint32_t i = 0; i < packets; i++) {
         unsigned to = wire_peek_worker(rx[i].data, rx[i].bytes);
-        /* A worker that does not exist: the engine counts it as what it is. */
+        /* The engine drops and counts a packet for a worker that does not exist. */
         if (to == worker || to >= steer->workers) {
             rx[kept++] = rx[i];
             continue;
@@ -56,7 +52,7 @@ uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
         passed += mailbox_put(in_box(steer, worker, to), rx[i].data, rx[i].bytes, rx[i].from);
     }
     if (passed > 0)
-        count(&steer->worker[worker].passed, passed);
+        COUNT_ADD(steer->worker[worker].passed, passed);
     return kept;
 }
 
@@ -111,7 +107,7 @@ uint32_t steer_collect(struct steer *steer, unsigned worker, struct torc_tx *tx,
                 tx[used].bytes = packet->bytes;
                 tx[used++].to = packet->address;
             } else {
-                count(&own->too_short, 1);
+                COUNT(own->too_short);
             }
             mailbox_pop(box, 1);
         }
@@ -125,10 +121,10 @@ uint32_t steer_collect(struct steer *steer, unsigned worker, struct torc_tx *tx,
 void steer_stats(const struct steer *steer, struct torc_net_stats *stats)
 {
     for (unsigned i = 0; i < steer->queues * steer->workers; i++)
-        stats->rx_mailbox_full += __atomic_load_n(&steer->in[i].full, __ATOMIC_RELAXED);
+        stats->rx_mailbox_full += COUNT_READ(steer->in[i].full);
     for (unsigned i = 0; i < steer->workers; i++) {
-        stats->rx_steered += __atomic_load_n(&steer->worker[i].passed, __ATOMIC_RELAXED);
-        stats->tx_dropped += __atomic_load_n(&steer->out[i].full, __ATOMIC_RELAXED) +
-                             __atomic_load_n(&steer->worker[i].too_short, __ATOMIC_RELAXED);
+        stats->rx_steered += COUNT_READ(steer->worker[i].passed);
+        stats->tx_dropped +=
+            COUNT_READ(steer->out[i].full) + COUNT_READ(steer->worker[i].too_short);
     }
 }

@@ -34,7 +34,7 @@ void steer_init(
 
 /*
  * Worker with a queue, after its receive: passes on what belongs to others and closes the gaps.
- * Returns how many of rx[0..count) are its own. What finds no room is counted and lost.
+ * Returns how many of rx[0..count) are its own. A packet whose mailbox is full is counted and lost.
  */
 uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, uint32_t count);
 

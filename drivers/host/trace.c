@@ -4,37 +4,35 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <pthread.h>
 #include <semaphore.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "drivers/host/repeats.h"
+#include "drivers/os.h"
 
 #define TRACE_LINES  256u /* that wait to be written; a power of two */
 #define TRACE_LAST_S 1    /* that the end of a node waits for standard error */
 
 struct trace_line {
-    uint64_t turn; /* its place in the ring's order: free for that line; one more: it is there */
+    uint64_t turn; /* n: free for line number n; n + 1: holds line number n */
     struct timespec at;
     char text[HOST_TRACE_LINE];
 };
 
 /* Lines from any thread to the one that writes. It outlives a node whose writer hangs. */
 struct trace_log {
-    uint64_t next __attribute__((aligned(64)));  /* to be said */
+    uint64_t next __attribute__((aligned(64)));  /* number of the next line */
     uint64_t dropped;                            /* the ring was full */
     uint64_t taken __attribute__((aligned(64))); /* the writer's, as all below */
-    uint64_t lost;                               /* of those dropped, so many were told of */
-    uint64_t failed;                             /* standard error took them not */
-    bool cut;                                    /* it took the last line in part */
+    uint64_t lost;                               /* dropped lines that the log has reported */
+    uint64_t failed;                             /* lines whose write failed */
+    bool cut;                                    /* the last line was written only in part */
     bool stop;
-    sem_t said;
+    sem_t posted;
     pthread_t thread;
     void (*write)(void *context, const char *line);
     void *context;
@@ -43,9 +41,9 @@ struct trace_log {
     struct trace_line line[TRACE_LINES];
 };
 
-/* ---- who says something ---- */
+/* ---- any thread ---- */
 
-/* A place in the ring; NULL: there is none. */
+/* Returns the next free entry of the ring; NULL: the ring is full. */
 static struct trace_line *log_claim(struct trace_log *log)
 {
     uint64_t next = __atomic_load_n(&log->next, __ATOMIC_RELAXED);
@@ -62,22 +60,22 @@ static struct trace_line *log_claim(struct trace_log *log)
     }
 }
 
-/* ---- who writes ---- */
+/* ---- the writing thread ---- */
 
-/* Blocks for as long as standard error does; cancelled there alone. */
+/* Blocks for as long as standard error does. The thread can be cancelled only here. */
 static ssize_t write_some(const char *text, size_t bytes)
 {
     struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
     int before;
     (void)pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, &before);
     ssize_t count = write(STDERR_FILENO, text, bytes);
-    if (count < 0 && errno == EAGAIN) /* others share it, and made it so */
+    if (count < 0 && errno == EAGAIN) /* another process made it non-blocking */
         count = poll(&out, 1, -1) < 0 ? -1 : 0;
     (void)pthread_setcancelstate(before, NULL);
     return count < 0 && errno == EINTR ? 0 : count;
 }
 
-/* False: it failed; `cut`: in the middle of a line. */
+/* False: the write failed. Sets *cut if it failed in the middle of the line. */
 static bool write_stderr(const char *name, const struct timespec *at, const char *line, bool *cut)
 {
     struct tm utc;
@@ -107,34 +105,25 @@ static bool log_write(struct trace_log *log, const struct timespec *at, const ch
     return true;
 }
 
-static void log_write_now(struct trace_log *log, const char *line)
+/* Writes a line that has no time of its own. False: standard error failed. */
+static bool log_write_now(struct trace_log *log, const char *line)
 {
-    struct timespec at;
-    (void)clock_gettime(CLOCK_REALTIME, &at);
-    log->failed += !log_write(log, &at, line);
+    const struct timespec at = os_timespec(os_clock_ns(CLOCK_REALTIME));
+    return log_write(log, &at, line);
 }
 
-static uint64_t log_now_ns(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
-
-static void log_tell_lost(struct trace_log *log)
+static void log_report_lost(struct trace_log *log)
 {
     char text[128];
     const uint64_t dropped = __atomic_load_n(&log->dropped, __ATOMIC_RELAXED);
     const uint64_t lost = dropped - log->lost + log->failed + log->repeats.forgotten;
     if (lost == 0)
         return;
-    struct timespec at;
-    (void)clock_gettime(CLOCK_REALTIME, &at);
     (void)snprintf(text, sizeof text,
         "trace: %" PRIu64
         " lines before this one were dropped, since standard error did not take them in time",
         lost);
-    if (!log_write(log, &at, text))
+    if (!log_write_now(log, text))
         return;
     log->lost = dropped;
     log->failed = log->repeats.forgotten = 0;
@@ -146,31 +135,19 @@ static void log_write_all(struct trace_log *log)
         struct trace_line *line = &log->line[log->taken % TRACE_LINES];
         if (__atomic_load_n(&line->turn, __ATOMIC_ACQUIRE) != log->taken + 1)
             break;
-        if (repeats_take(&log->repeats, line->text, log_now_ns()))
+        if (repeats_take(&log->repeats, line->text, os_clock_ns(CLOCK_MONOTONIC)))
             log->failed += !log_write(log, &line->at, line->text);
         __atomic_store_n(&line->turn, log->taken + TRACE_LINES, __ATOMIC_RELEASE);
         log->taken++;
     }
-    log_tell_lost(log);
+    log_report_lost(log);
 }
 
 static void log_write_repeated(struct trace_log *log)
 {
     char text[REPEATS_TEXT];
-    while (repeats_text(&log->repeats, log_now_ns(), text, sizeof text))
-        log_write_now(log, text);
-}
-
-/* Until somebody says something, or held lines are due. */
-static void log_sleep(struct trace_log *log)
-{
-    const uint64_t due_ns = repeats_due_ns(&log->repeats);
-    const struct timespec until = {
-        .tv_sec = (time_t)(due_ns / 1000000000u), .tv_nsec = (long)(due_ns % 1000000000u)};
-    if (due_ns == UINT64_MAX)
-        (void)sem_wait(&log->said);
-    else
-        (void)sem_clockwait(&log->said, CLOCK_MONOTONIC, &until);
+    while (repeats_text(&log->repeats, os_clock_ns(CLOCK_MONOTONIC), text, sizeof text))
+        log->failed += !log_write_now(log, text);
 }
 
 static void *log_main(void *argument)
@@ -179,9 +156,15 @@ static void *log_main(void *argument)
     bool stop;
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     do {
-        log_sleep(log);
+        /* Sleeps until a line comes, or repeated lines are due. */
+        const uint64_t due_ns = repeats_due_ns(&log->repeats);
+        const struct timespec until = os_timespec(due_ns);
+        if (due_ns == UINT64_MAX)
+            (void)sem_wait(&log->posted);
+        else
+            (void)sem_clockwait(&log->posted, CLOCK_MONOTONIC, &until);
         stop = __atomic_load_n(&log->stop, __ATOMIC_ACQUIRE);
-        if (stop || log_now_ns() >= repeats_due_ns(&log->repeats))
+        if (stop || os_clock_ns(CLOCK_MONOTONIC) >= repeats_due_ns(&log->repeats))
             log_write_repeated(log);
         log_write_all(log);
     } while (!stop);
@@ -189,7 +172,7 @@ static void *log_main(void *argument)
     return NULL;
 }
 
-/* ---- life ---- */
+/* ---- start and end ---- */
 
 void host_trace_init(
     struct host_trace *trace, void (*write)(void *context, const char *line), void *context)
@@ -199,7 +182,6 @@ void host_trace_init(
 
 int host_trace_start(struct host_trace *trace)
 {
-    sigset_t all, before;
     struct trace_log *log = aligned_alloc(64, sizeof *log);
     if (log == NULL)
         return ENOMEM;
@@ -209,25 +191,22 @@ int host_trace_start(struct host_trace *trace)
     log->write = trace->write;
     log->context = trace->context;
     memcpy(log->name, trace->name, sizeof log->name);
-    (void)sem_init(&log->said, 0, 0);
-    (void)sigfillset(&all); /* SIGPIPE too: a write to a closed pipe fails, and that is all */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    const int result = pthread_create(&log->thread, NULL, log_main, log);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    (void)sem_init(&log->posted, 0, 0);
+    /* SIGPIPE is blocked, too: a write to a closed pipe only fails. */
+    const int result = os_thread_start(&log->thread, NULL, "trace", log_main, log);
     if (result != 0) {
         free(log);
         return result;
     }
-    (void)pthread_setname_np(log->thread, "trace");
     trace->log = log;
     return 0;
 }
 
-static bool log_join(const struct trace_log *log, int seconds)
+/* False: the thread has not ended within TRACE_LAST_S. */
+static bool log_join(const struct trace_log *log)
 {
-    struct timespec until;
-    (void)clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += seconds;
+    struct timespec until = os_timespec(os_clock_ns(CLOCK_REALTIME));
+    until.tv_sec += TRACE_LAST_S;
     return pthread_timedjoin_np(log->thread, NULL, &until) == 0;
 }
 
@@ -238,29 +217,18 @@ void host_trace_end(struct host_trace *trace)
         return;
     trace->log = NULL;
     __atomic_store_n(&log->stop, true, __ATOMIC_RELEASE);
-    (void)sem_post(&log->said);
+    (void)sem_post(&log->posted);
     if (log->write != NULL) {
         (void)pthread_join(log->thread, NULL);
-    } else if (!log_join(log, TRACE_LAST_S)) {
+    } else if (!log_join(log)) {
         (void)pthread_cancel(log->thread);
-        if (!log_join(log, TRACE_LAST_S)) { /* a disk that hangs: not even a signal ends that */
+        if (!log_join(log)) { /* a disk that hangs: not even a signal ends that */
             (void)pthread_detach(log->thread);
             return;
         }
     }
-    (void)sem_destroy(&log->said);
+    (void)sem_destroy(&log->posted);
     free(log);
-}
-
-static void write_in_place(const struct host_trace *trace, const char *text)
-{
-    struct timespec at;
-    bool cut = false;
-    (void)clock_gettime(CLOCK_REALTIME, &at);
-    if (trace->write != NULL)
-        trace->write(trace->context, text);
-    else
-        (void)write_stderr(trace->name, &at, text, &cut);
 }
 
 void host_trace(struct host_trace *trace, const char *format, ...)
@@ -272,9 +240,14 @@ void host_trace(struct host_trace *trace, const char *format, ...)
     /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized) */
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    const struct timespec at = os_timespec(os_clock_ns(CLOCK_REALTIME));
     struct trace_log *log = trace->log;
     if (log == NULL) {
-        write_in_place(trace, text);
+        bool cut = false;
+        if (trace->write != NULL)
+            trace->write(trace->context, text);
+        else
+            (void)write_stderr(trace->name, &at, text, &cut);
         return;
     }
     struct trace_line *line = log_claim(log);
@@ -282,11 +255,11 @@ void host_trace(struct host_trace *trace, const char *format, ...)
         (void)__atomic_fetch_add(&log->dropped, 1, __ATOMIC_RELAXED);
         return;
     }
-    (void)clock_gettime(CLOCK_REALTIME, &line->at);
+    line->at = at;
     memcpy(line->text, text, sizeof text);
     const uint64_t turn = __atomic_load_n(&line->turn, __ATOMIC_RELAXED);
     __atomic_store_n(&line->turn, turn + 1, __ATOMIC_RELEASE);
-    (void)sem_post(&log->said);
+    (void)sem_post(&log->posted);
 }
 
 void host_trace_last(const char *line)

@@ -27,7 +27,7 @@ void host_trace_init(
 /* Starts the thread, with all signals blocked. 0 or an errno. */
 int host_trace_start(struct host_trace *trace);
 /*
- * Writes what is left and ends the thread, if it was started; nobody says anything meanwhile. Waits
+ * Writes what is left and ends the thread, if it was started; no thread may log meanwhile. Waits
  * for `write` to return, but for standard error only a moment: then the rest is lost.
  */
 void host_trace_end(struct host_trace *trace);

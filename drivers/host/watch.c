@@ -2,9 +2,9 @@
 #include "drivers/host/host.h"
 
 #include <poll.h>
-#include <signal.h>
 #include <sys/eventfd.h>
-#include <time.h>
+
+#include "drivers/os.h"
 
 #define ADOPT_SLEEP_NS   50000u     /* until control looks again whether workers use a new ring */
 #define CONTROL_SLEEP_NS 10000000u  /* maximum time between two steps */
@@ -37,18 +37,18 @@ static void watch_port(struct torc_node *node)
     if (node->steered)
         steer_stats(&node->steer, &stats);
     node_net_stats(node->engine, &stats, link);
-    if (link != node->link)
+    if (link != node->logged_link)
         host_trace(&node->trace, "%s", link_text(link));
-    node->link = link;
+    node->logged_link = link;
 }
 
 static void watch_state(struct torc_node *node)
 {
     enum node_state state = node_state(node->engine);
     const char *news;
-    if (state != node->said)
+    if (state != node->logged_state)
         host_trace(&node->trace, "%s", torc_node_state_name(host_state(state)));
-    node->said = state;
+    node->logged_state = state;
     while ((news = node_news(node->engine)) != NULL)
         host_trace(&node->trace, "%s", news);
 }
@@ -73,17 +73,7 @@ static void control_sleep(const struct torc_node *node, uint64_t ns)
         (void)eventfd_read(called.fd, &count);
 }
 
-/* As this machine has it. A clock that is set anew moves on or back; time in the logs never does.
- */
-static void tell_time(struct torc_node *node, uint64_t now_ns)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    node_time_of_day(
-        node->engine, now_ns, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000);
-}
-
-static void *control_main(void *argument)
+void *host_control_main(void *argument)
 {
     struct torc_node *node = argument;
     uint64_t watch_ns = 0;
@@ -94,12 +84,13 @@ static void *control_main(void *argument)
     while (!__atomic_load_n(&node->stop_control, __ATOMIC_RELAXED)) {
         uint64_t now_ns = host_now_ns();
         __atomic_store_n(&node->stepped_ns, now_ns, __ATOMIC_RELAXED);
-        tell_time(node, now_ns);
+        /* The machine's clock may be set back; the engine's time never goes back. */
+        node_time_of_day(node->engine, now_ns, os_clock_ns(CLOCK_REALTIME) / 1000000);
         uint64_t next_ns = node_control_step(node->engine, now_ns);
         wake_workers(node);
-        if (now_ns >= watch_ns || node_state(node->engine) != node->said) {
+        if (now_ns >= watch_ns || node_state(node->engine) != node->logged_state) {
             watch_state(node);
-            host_live_tick(node, now_ns);
+            host_data_dir_tick(node, now_ns);
             host_protect_tick(node, now_ns);
             host_disk_watch(node);
             watch_ns = now_ns + WATCH_NS;
@@ -128,17 +119,4 @@ uint64_t host_still_ns(const struct torc_node *node)
     }
     const uint64_t now_ns = host_now_ns();
     return now_ns > oldest_ns ? now_ns - oldest_ns : 0;
-}
-
-int host_control_start(struct torc_node *node)
-{
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int result = pthread_create(&node->control, NULL, control_main, node);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (result == 0)
-        pthread_setname_np(node->control, "control");
-    return result;
 }

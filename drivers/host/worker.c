@@ -2,12 +2,11 @@
 #include "drivers/host/worker.h"
 
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
-#include <time.h>
 
 #include "drivers/host/crash.h"
+#include "drivers/os.h"
 #include "engine/base/assert.h"
 #include "engine/node/protect.h"
 #include "engine/ring/publish.h"
@@ -18,9 +17,7 @@
 /* Both clocks need no system call and cost the same (since Linux 5.3). */
 uint64_t host_now_ns(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+    return os_clock_ns(CLOCK_BOOTTIME);
 }
 
 /* Wakes control if there is something for it. */
@@ -111,26 +108,8 @@ static bool loop_guest(struct host_worker *worker)
     return rx_count > 0 || worker->burst.tx_used > 0;
 }
 
-static void sleep_ns(const struct host_worker *worker, uint64_t ns)
-{
-    const struct timespec pause = {.tv_nsec = (long)ns};
-    struct pollfd disk = {.fd = worker->disk.wake_fd, .events = POLLIN};
-    /* A sleeping worker holds no ring, so old ones can be freed. */
-    ring_offline();
-    if (worker->queue)
-        worker->net->ops->wait(worker->net, worker->number, ns);
-    else
-        ppoll(&disk, 1, &pause, NULL);
-    if (disk.fd >= 0)
-        host_disk_woken(&worker->disk);
-    ring_online();
-}
-
-/*
- * Sleeps for as long as the engine can do without a step. Where a packet ends a sleep, that is
- * asked for at once, since the kernel looks for packets first; else only after some loops without
- * work.
- */
+/* Sleeps for as long as the engine needs no step. If a packet ends the sleep, it sleeps at once,
+ * since the kernel looks for packets first. Otherwise it first runs some loops without work. */
 static void idle(struct host_worker *worker, bool busy)
 {
     const bool woken = worker->provider->wakes && worker->steer == NULL;
@@ -146,7 +125,17 @@ static void idle(struct host_worker *worker, bool busy)
         pause_ns = HOST_IDLE_SLEEP_NS;
     worker->asleep_ns = now_ns;
     worker->until_ns = now_ns + pause_ns;
-    sleep_ns(worker, pause_ns);
+    const struct timespec pause = {.tv_nsec = (long)pause_ns};
+    struct pollfd disk = {.fd = worker->disk.wake_fd, .events = POLLIN};
+    /* A sleeping worker holds no ring, so old ones can be freed. */
+    ring_offline();
+    if (worker->queue)
+        worker->net->ops->wait(worker->net, worker->number, pause_ns);
+    else
+        ppoll(&disk, 1, &pause, NULL);
+    if (disk.fd >= 0)
+        host_disk_woken(&worker->disk);
+    ring_online();
 }
 
 static void *worker_main(void *argument)
@@ -175,26 +164,13 @@ static void *worker_main(void *argument)
 int host_worker_start(struct host_worker *worker)
 {
     pthread_attr_t attributes;
-    sigset_t all;
-    sigset_t before;
     char name[16];
     int result = pthread_attr_init(&attributes);
     if (result != 0)
         return result;
     pthread_attr_setaffinity_np(&attributes, sizeof worker->cores, &worker->cores);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    result = pthread_create(&worker->thread, &attributes, worker_main, worker);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    snprintf(name, sizeof name, "worker-%u", worker->number);
+    result = os_thread_start(&worker->thread, &attributes, name, worker_main, worker);
     pthread_attr_destroy(&attributes);
-    if (result == 0) {
-        snprintf(name, sizeof name, "worker-%u", worker->number);
-        pthread_setname_np(worker->thread, name);
-    }
     return result;
-}
-
-void host_worker_join(struct host_worker *worker)
-{
-    pthread_join(worker->thread, NULL);
 }

@@ -15,11 +15,11 @@
 #include "engine/seal/seal.h"
 
 /*
- * A worker of `idle: adaptive` sleeps until the engine wants a step, a packet comes, or control or
- * the disk has something for it: each end of a sleep costs as much as a few packets. Where the port
- * cannot end one, it goes through so many loops without work before; where other workers' packets
- * come by mailbox, it sleeps for so long at most. There is no yielding: on cores that are shared,
- * who yields gets its next turn after everybody else's time slice, while who sleeps comes first.
+ * A worker of `idle: adaptive` sleeps until the engine needs a step, a packet comes, or control or
+ * the disk wakes it. Each wake-up costs as much as a few packets. If the port cannot wake it, the
+ * worker first runs HOST_IDLE_SPINS loops without work. If packets also come through mailboxes, it
+ * sleeps for HOST_IDLE_SLEEP_NS at most. It never yields: on a shared core, a thread that yields
+ * runs after all others, and a thread that sleeps runs first.
  */
 #define HOST_IDLE_SPINS    3u
 #define HOST_IDLE_SLEEP_NS 100000u
@@ -47,11 +47,8 @@ struct host_worker {
     pthread_t thread;
 } __attribute__((aligned(64)));
 
-/* Starts the thread, with all signals blocked. 0 or an errno. */
+/* Starts the thread, which runs until `stop` is set. 0 or an errno. */
 int host_worker_start(struct host_worker *worker);
-
-/* Ends it: *stop is set. */
-void host_worker_join(struct host_worker *worker);
 
 /*
  * The monotonic clock that goes on while the machine is suspended: a node that was resumed knows

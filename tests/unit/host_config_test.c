@@ -3,7 +3,7 @@
  * What a configuration becomes, however it is written.
  */
 #include "drivers/host/config.h"
-#include "drivers/host/config_schema.h"
+#include "drivers/host/config_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

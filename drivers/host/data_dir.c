@@ -9,6 +9,7 @@
 
 #include "drivers/disk/open.h"
 #include "drivers/host/host.h"
+#include "drivers/os.h"
 #include "engine/membership/control.h"
 
 /* Opens the eventfds that wake threads: control for workers and its disk, workers for theirs. */
@@ -17,45 +18,23 @@ static int open_wakers(struct torc_node *node, char *error, size_t error_bytes)
     const unsigned sleepers = node->config.idle == HOST_IDLE_POLL ? 0 : node->workers;
     for (unsigned i = 0; i < TORC_DISK_STREAM_WORKER + sleepers; i++) {
         node->wake_fd[i] = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-        if (node->wake_fd[i] < 0) {
-            snprintf(error, error_bytes,
+        if (node->wake_fd[i] < 0)
+            return FAIL_WITH(-TORC_EIO, error, error_bytes,
                 "an eventfd cannot be created: %s; raise the limit of open files (ulimit -n)",
                 strerror(errno));
-            return -TORC_EIO;
-        }
     }
     node->port.net->wake_fd = &node->wake_fd[TORC_DISK_STREAM_WORKER];
     return 0;
 }
 
-static void close_wakers(struct torc_node *node)
-{
-    for (unsigned i = 0; i < TORC_DISK_STREAMS_MAX; i++) {
-        if (node->wake_fd[i] >= 0)
-            (void)close(node->wake_fd[i]);
-        node->wake_fd[i] = -1;
-    }
-}
-
-/*
- * io_uring spares workers that poll every system call but one. Those that sleep it wakes for each
- * step of a write, where a thread wakes them once: with three nodes on two cores threads made twice
- * as many puts durable.
- */
-static enum disk_driver choose_driver(const struct host_config *config)
-{
-    const bool uring = config->disk.driver == HOST_DISK_URING ||
-                       (config->disk.driver == HOST_DISK_AUTO && config->idle == HOST_IDLE_POLL);
-    return uring ? DISK_DRIVER_AUTO : DISK_DRIVER_POSIX; /* AUTO also works without io_uring */
-}
-
-static void tell_disk_error(void *context, const char *what)
+static void log_disk_error(void *context, const char *what)
 {
     host_trace(context, "disk: %s", what);
 }
 
-static int open_driver(struct torc_node *node, char *why, size_t why_bytes)
+static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
 {
+    char why[256];
     const struct host_disk *disk = &node->config.disk;
     struct disk_posix_config config = {.path = node->config.data_dir,
         .cluster = node->config.cluster_id,
@@ -64,33 +43,31 @@ static int open_driver(struct torc_node *node, char *why, size_t why_bytes)
         .streams = 1,
         .direct = true,
         .sqpoll = disk->sqpoll != 0,
-        .failed = tell_disk_error,
+        .spare_bytes = RAFT_STORE_SEGMENT_BYTES, /* also a reserve for a full disk */
+        .failed = log_disk_error,
         .failed_context = &node->trace,
         .wake_fd = node->wake_fd};
-    config.spare_bytes = RAFT_STORE_SEGMENT_BYTES; /* also a reserve for a full disk */
     if (host_keeps_logs(&node->config)) {
         config.streams += node->workers;
         config.spare_bytes = disk->segment_bytes;
     }
-    return disk_open(choose_driver(&node->config), &config, &node->disk, why, why_bytes);
-}
-
-static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
-{
-    char why[256];
-    int result = open_driver(node, why, sizeof why);
+    /* io_uring spares polling workers every system call but one. But it wakes a sleeping worker for
+     * each step of a write, where a thread wakes it once. With three nodes on two cores, threads
+     * made twice as many puts durable. DISK_DRIVER_AUTO also works without io_uring. */
+    const bool uring = disk->driver == HOST_DISK_URING ||
+                       (disk->driver == HOST_DISK_AUTO && node->config.idle == HOST_IDLE_POLL);
+    const int result = disk_open(
+        uring ? DISK_DRIVER_AUTO : DISK_DRIVER_POSIX, &config, &node->disk, why, sizeof why);
     if (result != 0) {
         node->disk = NULL;
-        snprintf(error, error_bytes, "data_dir: %s", why);
-        return result;
+        return FAIL_WITH(result, error, error_bytes, "data_dir: %s", why);
     }
     host_trace(&node->trace, "data_dir: %s, by %s%s%s", node->config.data_dir,
         node->disk->ops->name, why[0] != 0 ? ": " : "", why);
     node->storage = host_storage_create(node->disk);
-    if (node->storage == NULL) {
-        snprintf(error, error_bytes, "data_dir: not enough memory to open it");
-        return -TORC_ENOMEM;
-    }
+    if (node->storage == NULL)
+        return FAIL_WITH(
+            -TORC_ENOMEM, error, error_bytes, "data_dir: not enough memory to open it");
     node->store = (struct membership_store){.context = node->storage,
         .restore = host_storage_restore,
         .proven = host_storage_proven,
@@ -99,7 +76,7 @@ static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
     return 0;
 }
 
-int host_live_open(struct torc_node *node, char *error, size_t error_bytes)
+int host_data_dir_open(struct torc_node *node, char *error, size_t error_bytes)
 {
     struct membership_config *membership = &node->engine_config.membership;
     int result = open_wakers(node, error, error_bytes);
@@ -122,7 +99,7 @@ int host_live_open(struct torc_node *node, char *error, size_t error_bytes)
     return 0;
 }
 
-void host_live_close(struct torc_node *node)
+void host_data_dir_close(struct torc_node *node)
 {
     if (node->disk != NULL)
         node->disk->ops->close(node->disk);
@@ -130,11 +107,19 @@ void host_live_close(struct torc_node *node)
         host_storage_destroy(node->storage);
     node->disk = NULL;
     node->storage = NULL;
-    close_wakers(node);
+    for (unsigned i = 0; i < TORC_DISK_STREAMS_MAX; i++) {
+        if (node->wake_fd[i] >= 0)
+            (void)close(node->wake_fd[i]);
+        node->wake_fd[i] = -1;
+    }
 }
 
-static void tell_disk_stats(struct torc_node *node)
+void host_data_dir_tick(struct torc_node *node, uint64_t now_ns)
 {
+    if (node->storage == NULL)
+        return;
+    if (__atomic_exchange_n(&node->scrub.renew_raft, false, __ATOMIC_RELAXED))
+        host_storage_renew(node->storage);
     const struct host_scrub *scrub = &node->scrub;
     struct control_disk stats = {.there = true,
         .driver = node->disk->ops->name,
@@ -143,20 +128,11 @@ static void tell_disk_stats(struct torc_node *node)
         .unreadable_blocks = COUNT_READ(node->disk->unreadable)};
     host_storage_stats(node->storage, &stats.raft_damaged, &stats.raft_failures);
     node_disk_stats(node->engine, &stats);
-}
-
-void host_live_tick(struct torc_node *node, uint64_t now_ns)
-{
-    if (node->storage == NULL)
-        return;
-    if (__atomic_exchange_n(&node->scrub.renew_raft, false, __ATOMIC_RELAXED))
-        host_storage_renew(node->storage);
-    tell_disk_stats(node);
     (void)host_storage_tick(node->storage, now_ns);
     const char *why = host_storage_why(node->storage);
-    if (strcmp(why, node->storage_said) == 0)
+    if (strcmp(why, node->logged_storage) == 0)
         return;
     if (why[0] != 0)
         host_trace(&node->trace, "%s", why);
-    snprintf(node->storage_said, sizeof node->storage_said, "%s", why);
+    snprintf(node->logged_storage, sizeof node->logged_storage, "%s", why);
 }

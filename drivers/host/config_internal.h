@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The shape of the configuration file: every key once, with its range and its default. From this
- * come the reader (config_read.c), and what error messages say is expected.
+ * The steps by which config.c turns a text into a struct host_config:
+ *
+ *   config_syntax.c  loads the YAML document
+ *   config_read.c    reads each key by the tables of config_schema.c, which have its range and
+ * default config_check.c   checks that the keys fit together, and computes what follows from them
  */
-#ifndef HOST_CONFIG_SCHEMA_H
-#define HOST_CONFIG_SCHEMA_H
+#ifndef HOST_CONFIG_INTERNAL_H
+#define HOST_CONFIG_INTERNAL_H
 
+#include "drivers/host/config.h"
+#include "drivers/host/config_report.h"
 #include "drivers/host/config_value.h"
 
 /* Ends the messages about a file that lacks much. It is YAML, although on one line. */
@@ -45,5 +50,13 @@ bool config_section_is_in(
 
 /* "the keys id, name, address": what may stand in a section. */
 void config_section_expected(const struct config_section *section, char *text, size_t bytes);
+
+/* Both return 0, or an error with its line in the report. The caller frees `config->member`. */
+int config_read(const struct config_report *report, struct host_config *config);
+int config_check(struct host_config *config, const struct config_report *report);
+
+/* Returns how many of its node's vnodes one worker may hold: its share, and a few that are leaving.
+ */
+uint32_t config_worker_vnodes(uint32_t vnodes, uint16_t workers);
 
 #endif
