@@ -2,23 +2,20 @@
 #include "drivers/crypt/certificate.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "drivers/os.h"
 #include "engine/base/mutant.h"
 
 #define FILE_BYTES_MAX (1 << 20)
 
-/* A file that was written, replaced or given other rights has another inode or time of change. */
 static bool has_changed(const char *path, struct stat *seen)
 {
     struct stat now;
     if (path == NULL || stat(path, &now) != 0)
         now = (struct stat){0};
-    const bool is_same =
-        now.st_ino == seen->st_ino && now.st_dev == seen->st_dev && now.st_size == seen->st_size &&
-        now.st_ctim.tv_sec == seen->st_ctim.tv_sec && now.st_ctim.tv_nsec == seen->st_ctim.tv_nsec;
+    const bool is_same = os_file_is_same(&now, seen);
     *seen = now;
     return !is_same;
 }

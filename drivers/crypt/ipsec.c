@@ -6,12 +6,12 @@
 
 #ifdef TORC_HAVE_IPSEC_MB
 
+#include "drivers/os.h"
 #include <assert.h>
 #include <intel-ipsec-mb.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 
 struct places {
     const struct crypt_library *library;
@@ -52,7 +52,7 @@ static void seal(void *context, uint32_t place, const uint8_t nonce[TORC_CRYPT_N
         signed_bytes, signed_count, tag, TORC_CRYPT_TAG_BYTES);
 }
 
-/* In a time that says nothing of where they differ. */
+/* Compares two tags in constant time. */
 static bool same(const uint8_t *one, const uint8_t *other)
 {
     uint64_t a[2], b[2];
@@ -77,8 +77,7 @@ static bool open(void *context, uint32_t place, const uint8_t nonce[TORC_CRYPT_N
 static void destroy(void *context)
 {
     struct places *places = context;
-    if (places->place != NULL)
-        munmap(places->place, places->bytes);
+    munmap(places->place, places->bytes);
     free(places);
 }
 
@@ -91,12 +90,9 @@ bool crypt_create_ipsec(struct torc_crypt *crypt, uint32_t places)
         return false;
     made->library = &library;
     made->bytes = places * sizeof made->place[0];
-    made->place = mmap(NULL, made->bytes, PROT_READ | PROT_WRITE,
-        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (made->place == MAP_FAILED)
-        made->place = NULL;
+    made->place = os_map(made->bytes);
     if (made->place == NULL) {
-        destroy(made);
+        free(made);
         return false;
     }
     *crypt = (struct torc_crypt){.context = made,

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * By libcrypto. Each place is a context of its own, made when the place is used first: to give one
- * another nonce takes a fraction of what it takes to give it another key.
+ * By libcrypto. Each key has a context of its own, made at its first use: a new nonce for a
+ * context costs a fraction of a new key.
  */
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "drivers/crypt/crypt.h"
 
@@ -16,8 +17,7 @@ struct places {
     EVP_CIPHER_CTX *place[];
 };
 
-/* libcrypto fails only where there is no memory, and then no packet may pass for a protected one.
- */
+/* libcrypto fails only without memory. No packet may then pass for a protected one. */
 static void need(int done)
 {
     if (done != 1)
@@ -66,8 +66,7 @@ static bool open(void *context, uint32_t place, const uint8_t nonce[TORC_CRYPT_N
     uint8_t copy[TORC_CRYPT_TAG_BYTES];
     int done;
     start(at, 0, nonce, signed_bytes, signed_count, text, text_bytes);
-    for (unsigned i = 0; i < sizeof copy; i++)
-        copy[i] = tag[i]; /* the call takes no const */
+    memcpy(copy, tag, sizeof copy); /* the call takes no const */
     need(EVP_CIPHER_CTX_ctrl(at, EVP_CTRL_AEAD_SET_TAG, sizeof copy, copy));
     return EVP_CipherFinal_ex(at, copy, &done) == 1;
 }

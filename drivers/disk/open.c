@@ -25,11 +25,11 @@ int disk_open(enum disk_driver driver, const struct disk_posix_config *config,
     const int error = disk_uring_open(config, disk, why, why_bytes);
     if (error != -TORC_ENODEV || driver == DISK_DRIVER_URING)
         return error;
-    char reason[160], said[256];
+    char reason[160], posix_why[256];
     (void)snprintf(reason, sizeof reason, "%s", why);
-    const int result = disk_posix_open(config, disk, said, sizeof said);
+    const int result = disk_posix_open(config, disk, posix_why, sizeof posix_why);
     if (result != 0)
-        (void)snprintf(why, why_bytes, "%s", said);
+        (void)snprintf(why, why_bytes, "%s", posix_why);
     else
         (void)snprintf(why, why_bytes, "%s: using plain system calls (disk.driver: posix)", reason);
     return result;

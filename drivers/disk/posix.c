@@ -4,18 +4,17 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
+#include <sys/eventfd.h>
 #include <torc/error.h>
 #include <unistd.h>
 
 #include "drivers/disk/posix_calls.h"
 #include "drivers/disk/posix_directory.h"
 #include "drivers/disk/posix_segment.h"
+#include "drivers/os.h"
 
 #define POSIX_QUEUE 128u /* requests of a stream, from submit to complete */
 /* The share of its time that the disk may spend on the next segment. With more, some syncs take
@@ -46,14 +45,13 @@ struct posix_stream {
 struct posix {
     struct torc_disk disk;
     struct disk_posix_config config;
-    const struct disk_posix_faults *faults;
     struct directory directory;
     struct segment_folder folder; /* the same */
     uint32_t slots;
     struct posix_stream stream[]; /* by slot */
 };
 
-static void posix_tell(const struct posix *posix)
+static void posix_report(const struct posix *posix)
 {
     if (posix->config.failed != NULL)
         posix->config.failed(posix->config.failed_context, disk_posix_error());
@@ -68,7 +66,7 @@ void disk_posix_failed(const struct torc_disk *disk, const struct torc_disk_requ
     (void)calls_note(call, error);
     (void)segment_describe(
         &posix->folder, request->stream, request->segment, stream->first_batch, error);
-    posix_tell(posix);
+    posix_report(posix);
 }
 
 /* ---- what the thread does ---- */
@@ -103,8 +101,8 @@ static int stream_write(struct posix_stream *stream, const struct torc_disk_requ
         return stream->dead;
     if (stream->fd < 0 || stream->segment != request->segment)
         return (int)calls_note(DISK_POSIX_pwrite, -EBADF);
-    return calls_write(
-        stream->posix->faults, stream->fd, request->data, request->bytes, (off_t)request->offset);
+    return calls_write(stream->posix->config.faults, stream->fd, request->data, request->bytes,
+        (off_t)request->offset);
 }
 
 /* Writes that go to one segment share a sync and its outcome. Returns their number. */
@@ -120,29 +118,16 @@ static uint32_t stream_write_group(struct posix_stream *stream,
         group++;
     }
     if (error == 0)
-        error = calls_sync_data(stream->posix->faults, stream->fd);
+        error = calls_sync_data(stream->posix->config.faults, stream->fd);
     if (error != 0 && stream->dead == 0 && stream->segment == request[0].segment) {
         stream->dead = error;
         (void)segment_describe(
             &stream->posix->folder, stream->number, stream->segment, stream->first_batch, error);
-        posix_tell(stream->posix);
+        posix_report(stream->posix);
     }
     for (uint32_t i = 0; i < group; i++)
         done[i] = calls_completion(&request[i], error);
     return group;
-}
-
-static int stream_carry_out_one(
-    struct posix_stream *stream, const struct torc_disk_request *request)
-{
-    switch (request->what) {
-    case TORC_DISK_START:
-        return stream_start(stream, request);
-    case TORC_DISK_DELETE:
-        return segment_delete(&stream->posix->folder, request->stream, request->segment);
-    default:
-        return -EINVAL;
-    }
 }
 
 static void stream_carry_out(struct posix_stream *stream, const struct torc_disk_request *request,
@@ -153,31 +138,19 @@ static void stream_carry_out(struct posix_stream *stream, const struct torc_disk
             i += stream_write_group(stream, &request[i], count - i, &done[i]);
             continue;
         }
-        const int error = stream_carry_out_one(stream, &request[i]);
+        int error = -EINVAL;
+        if (request[i].what == TORC_DISK_START)
+            error = stream_start(stream, &request[i]);
+        else if (request[i].what == TORC_DISK_DELETE)
+            error = segment_delete(&stream->posix->folder, request[i].stream, request[i].segment);
         if (error != 0)
-            posix_tell(stream->posix);
+            posix_report(stream->posix);
         done[i] = calls_completion(&request[i], error);
         i++;
     }
 }
 
-static uint64_t stream_now_ns(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
-
-/* Leaves the disk to other requests for a while. The mutex is held. */
-static void stream_pause(struct posix_stream *stream, uint64_t worked_ns)
-{
-    const uint64_t until_ns = stream_now_ns() + (POSIX_SHARE - 1) * worked_ns;
-    const struct timespec until = {
-        .tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
-    (void)pthread_cond_timedwait(&stream->work, &stream->mutex, &until);
-}
-
-/* Waits for a request, or for the end of the thread. The mutex is held. */
+/* Prepares the next segment until a request comes, or the thread is to end. The mutex is held. */
 static void stream_await(struct posix_stream *stream)
 {
     bool spare = true;
@@ -187,21 +160,15 @@ static void stream_await(struct posix_stream *stream)
             continue;
         }
         (void)pthread_mutex_unlock(&stream->mutex);
-        const uint64_t begun_ns = stream_now_ns();
+        const uint64_t begun_ns = os_clock_ns(CLOCK_MONOTONIC);
         spare = segment_spare_step(&stream->posix->folder, stream->number, &stream->spare);
-        const uint64_t worked_ns = stream_now_ns() - begun_ns;
+        const uint64_t worked_ns = os_clock_ns(CLOCK_MONOTONIC) - begun_ns;
         (void)pthread_mutex_lock(&stream->mutex);
+        /* Leave the disk to other requests for a while. */
+        const struct timespec until = os_timespec(begun_ns + POSIX_SHARE * worked_ns);
         if (spare && stream->asked_count == 0 && !stream->stop)
-            stream_pause(stream, worked_ns);
+            (void)pthread_cond_timedwait(&stream->work, &stream->mutex, &until);
     }
-}
-
-static void stream_tell(const struct posix_stream *stream)
-{
-    const int fd = disk_posix_wake_fd(&stream->posix->config, stream->number);
-    const uint64_t one = 1;
-    if (fd >= 0 && write(fd, &one, sizeof one) < 0)
-        return; /* the eventfd is full, so its reader is awake */
 }
 
 static void *stream_thread(void *context)
@@ -225,7 +192,9 @@ static void *stream_thread(void *context)
         stream->done_count += count;
         stream->busy = 0;
         (void)pthread_mutex_unlock(&stream->mutex);
-        stream_tell(stream);
+        const int wake_fd = disk_posix_wake_fd(&stream->posix->config, stream->number);
+        if (wake_fd >= 0)
+            (void)eventfd_write(wake_fd, 1); /* fails only if its reader is awake */
         (void)pthread_mutex_lock(&stream->mutex);
     }
     (void)pthread_mutex_unlock(&stream->mutex);
@@ -233,14 +202,6 @@ static void *stream_thread(void *context)
 }
 
 /* ---- the driver's functions ---- */
-
-static void stream_carry_out_in_place(
-    struct posix_stream *stream, const struct torc_disk_request *request)
-{
-    stream_carry_out(stream, request, 1, &stream->done[stream->done_count++]);
-    while (segment_spare_step(&stream->posix->folder, stream->number, &stream->spare))
-        ;
-}
 
 static uint32_t posix_submit(
     struct torc_disk *disk, const struct torc_disk_request *request, uint32_t count)
@@ -253,14 +214,18 @@ static uint32_t posix_submit(
             break;
         struct posix_stream *stream = &posix->stream[queue];
         (void)pthread_mutex_lock(&stream->mutex);
-        const bool room = stream->asked_count + stream->busy + stream->done_count < POSIX_QUEUE;
-        if (room && stream->threaded)
+        const bool has_space =
+            stream->asked_count + stream->busy + stream->done_count < POSIX_QUEUE;
+        if (has_space && stream->threaded)
             stream->asked[stream->asked_count++] = request[taken];
-        else if (room)
-            stream_carry_out_in_place(stream, &request[taken]);
+        else if (has_space) {
+            stream_carry_out(stream, &request[taken], 1, &stream->done[stream->done_count++]);
+            while (segment_spare_step(&stream->posix->folder, stream->number, &stream->spare))
+                ;
+        }
         (void)pthread_cond_signal(&stream->work);
         (void)pthread_mutex_unlock(&stream->mutex);
-        if (!room)
+        if (!has_space)
             break;
         taken++;
     }
@@ -290,7 +255,7 @@ static int posix_list(
     const struct posix *posix = (const struct posix *)disk;
     const int count = segment_list(&posix->folder, stream, segment, max);
     if (count < 0)
-        posix_tell(posix);
+        posix_report(posix);
     return count;
 }
 
@@ -328,52 +293,28 @@ static void posix_close(struct torc_disk *disk)
     free(posix);
 }
 
-/* Signals go to the program's own threads. */
-static bool stream_start_thread(struct posix_stream *stream)
+/* Returns 0, or the errno with which the thread failed to start. */
+static int stream_begin(struct posix *posix, uint32_t number)
 {
-    sigset_t all;
-    sigset_t before;
     char name[16];
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    const int error = pthread_create(&stream->thread, NULL, stream_thread, stream);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (error != 0) {
-        errno = error;
-        return false;
-    }
-    (void)snprintf(name, sizeof name, "disk-%" PRIu32, stream->number);
-    (void)pthread_setname_np(stream->thread, name);
-    return true;
-}
-
-static void stream_init_locks(struct posix_stream *stream)
-{
-    pthread_condattr_t attributes;
-    (void)pthread_condattr_init(&attributes);
-    (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    (void)pthread_mutex_init(&stream->mutex, NULL);
-    (void)pthread_cond_init(&stream->work, &attributes);
-    (void)pthread_condattr_destroy(&attributes);
-}
-
-static bool stream_begin(struct posix *posix, uint32_t number)
-{
     struct posix_stream *stream = &posix->stream[posix->slots++];
     stream->posix = posix;
     stream->number = number;
     stream->fd = -1;
     stream->spare.fd = -1;
-    stream_init_locks(stream);
+    (void)pthread_mutex_init(&stream->mutex, NULL);
+    os_condition_init(&stream->work);
     if (posix->config.spare_bytes != 0) {
         segment_spare_drop(&posix->folder, number, &stream->spare); /* left by an earlier process */
         const bool raft = number == TORC_DISK_STREAM_RAFT || number == TORC_DISK_STREAM_COPY;
         stream->spare.bytes = raft ? 0 : posix->config.spare_bytes;
     }
     if (posix->config.in_place)
-        return true;
-    stream->threaded = stream_start_thread(stream);
-    return stream->threaded;
+        return 0;
+    (void)snprintf(name, sizeof name, "disk-%" PRIu32, number);
+    const int error = os_thread_start(&stream->thread, NULL, name, stream_thread, stream);
+    stream->threaded = error == 0;
+    return error;
 }
 
 static int posix_convert(struct torc_disk *disk, char *why, size_t why_bytes)
@@ -396,8 +337,8 @@ static const struct torc_disk_ops posix_ops = {.name = "posix",
 /* Not every file system supports writes past the page cache. */
 static void posix_choose_direct(struct posix *posix, char *why, size_t why_bytes)
 {
-    const int fd =
-        calls_open(posix->faults, posix->directory.fd, DIRECTORY_IDENTITY, O_RDONLY | O_DIRECT);
+    const int fd = calls_open(
+        posix->config.faults, posix->directory.fd, DIRECTORY_IDENTITY, O_RDONLY | O_DIRECT);
     posix->folder.direct = fd >= 0;
     if (fd >= 0)
         (void)close(fd);
@@ -423,7 +364,6 @@ int disk_posix_open(
     if (posix == NULL)
         return -TORC_ENOMEM;
     posix->config = *config;
-    posix->faults = config->faults;
     posix->disk.ops = &posix_ops;
     const int error = directory_open(&posix->directory, config, &posix->disk, why, why_bytes);
     if (error != 0) {
@@ -437,11 +377,11 @@ int disk_posix_open(
     if (config->spare_bytes != 0)
         segment_spares_forget(&posix->folder, config->streams);
     for (uint32_t i = 0; i < slots; i++) {
-        if (!stream_begin(posix, disk_posix_stream(i, slots))) {
+        const int cause = stream_begin(posix, disk_posix_stream(i, slots));
+        if (cause != 0) {
             posix_close(&posix->disk);
-            (void)snprintf(
-                why, why_bytes, "the disk's thread cannot be started: %s", strerror(errno));
-            return -TORC_EIO;
+            return FAIL_WITH(-TORC_EIO, why, why_bytes, "the disk's thread cannot be started: %s",
+                strerror(cause));
         }
     }
     *disk = &posix->disk;

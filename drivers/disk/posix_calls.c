@@ -52,11 +52,10 @@ const char *disk_posix_error(void)
     return calls_text;
 }
 
-static int calls_fault(const struct disk_posix_faults *faults, enum disk_posix_call call)
+int calls_fault(const struct disk_posix_faults *faults, enum disk_posix_call call, size_t *bytes)
 {
-    size_t bytes = 0;
-    const int fault = faults == NULL ? 0 : -faults->before(faults->context, call, &bytes);
-    return (int)calls_note(call, fault);
+    return faults == NULL ? 0
+                          : (int)calls_note(call, -faults->before(faults->context, call, bytes));
 }
 
 int64_t calls_answer(
@@ -72,16 +71,20 @@ static int calls_result(enum disk_posix_call call, int result)
     return (int)calls_note(call, result < 0 ? -errno : result);
 }
 
+/* Makes a system call, unless a test makes it fail. Has its result, or a negative errno. */
+#define CALL(faults, name, call)                                                                   \
+    (calls_fault(faults, DISK_POSIX_##name, &(size_t){0}) ?: calls_result(DISK_POSIX_##name, call))
+
 int calls_mkdir(const struct disk_posix_faults *faults, const char *path)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_mkdir);
-    return fault != 0 ? fault : calls_result(DISK_POSIX_mkdir, mkdir(path, 0700));
+    return CALL(faults, mkdir, mkdir(path, 0700));
 }
 
 int calls_open(const struct disk_posix_faults *faults, int folder, const char *name, int flags)
 {
     const bool direct = (flags & O_DIRECT) != 0;
-    const int fault = calls_fault(faults, direct ? DISK_POSIX_open_direct : DISK_POSIX_open);
+    const int fault =
+        calls_fault(faults, direct ? DISK_POSIX_open_direct : DISK_POSIX_open, &(size_t){0});
     return fault != 0
                ? fault
                : calls_result(DISK_POSIX_open, openat(folder, name, flags | O_CLOEXEC, 0600));
@@ -89,19 +92,8 @@ int calls_open(const struct disk_posix_faults *faults, int folder, const char *n
 
 int calls_lock(const struct disk_posix_faults *faults, int fd, bool shared)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_flock);
     const int how = (shared ? LOCK_SH : LOCK_EX) | LOCK_NB;
-    return fault != 0 ? fault : calls_result(DISK_POSIX_flock, flock(fd, how));
-}
-
-static int calls_read_fault(const struct disk_posix_faults *faults, uint64_t offset, size_t *bytes)
-{
-    if (faults == NULL)
-        return 0;
-    const int fault = faults->before(faults->context, DISK_POSIX_pread, bytes);
-    if (fault != 0 || faults->unreadable == NULL)
-        return fault;
-    return faults->unreadable(faults->context, offset, *bytes) ? EIO : 0;
+    return CALL(faults, flock, flock(fd, how));
 }
 
 ssize_t calls_read(
@@ -110,9 +102,12 @@ ssize_t calls_read(
     size_t done = 0;
     while (done < bytes) {
         size_t part = bytes - done;
-        const int fault = calls_read_fault(faults, (uint64_t)offset + done, &part);
+        const int fault = calls_fault(faults, DISK_POSIX_pread, &part);
         if (fault != 0)
-            return calls_note(DISK_POSIX_pread, -fault);
+            return fault;
+        if (faults != NULL && faults->unreadable != NULL &&
+            faults->unreadable(faults->context, (uint64_t)offset + done, part))
+            return calls_note(DISK_POSIX_pread, -EIO);
         const ssize_t count = pread(fd, (char *)data + done, part, offset + (off_t)done);
         if (count < 0 && errno != EINTR)
             return calls_note(DISK_POSIX_pread, -errno);
@@ -129,10 +124,9 @@ int calls_write(
     size_t done = 0;
     while (done < bytes) {
         size_t part = bytes - done;
-        const int fault =
-            faults == NULL ? 0 : faults->before(faults->context, DISK_POSIX_pwrite, &part);
+        const int fault = calls_fault(faults, DISK_POSIX_pwrite, &part);
         if (fault != 0)
-            return (int)calls_note(DISK_POSIX_pwrite, -fault);
+            return fault;
         ssize_t count = pwrite(fd, (const char *)data + done, part, offset + (off_t)done);
         count = calls_answer(faults, DISK_POSIX_pwrite, count < 0 ? -errno : count);
         if (count < 0 && count != -EINTR)
@@ -147,7 +141,7 @@ int calls_write(
 /* Never retry after an error: the kernel may have dropped the data that it could not write. */
 int calls_sync(const struct disk_posix_faults *faults, int fd)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_fsync);
+    const int fault = calls_fault(faults, DISK_POSIX_fsync, &(size_t){0});
     return fault != 0 ? fault
                       : (int)calls_answer(
                             faults, DISK_POSIX_fsync, calls_result(DISK_POSIX_fsync, fsync(fd)));
@@ -155,7 +149,7 @@ int calls_sync(const struct disk_posix_faults *faults, int fd)
 
 int calls_sync_data(const struct disk_posix_faults *faults, int fd)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_fdatasync);
+    const int fault = calls_fault(faults, DISK_POSIX_fdatasync, &(size_t){0});
     return fault != 0 ? fault
                       : (int)calls_answer(faults, DISK_POSIX_fdatasync,
                             calls_result(DISK_POSIX_fdatasync, fdatasync(fd)));
@@ -163,7 +157,7 @@ int calls_sync_data(const struct disk_posix_faults *faults, int fd)
 
 int calls_reserve(const struct disk_posix_faults *faults, int fd, off_t bytes)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_fallocate);
+    const int fault = calls_fault(faults, DISK_POSIX_fallocate, &(size_t){0});
     int result;
     do
         result =
@@ -174,32 +168,28 @@ int calls_reserve(const struct disk_posix_faults *faults, int fd, off_t bytes)
 
 int calls_truncate(const struct disk_posix_faults *faults, int fd)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_ftruncate);
-    return fault != 0 ? fault : calls_result(DISK_POSIX_ftruncate, ftruncate(fd, 0));
+    return CALL(faults, ftruncate, ftruncate(fd, 0));
 }
 
 int calls_rename(
     const struct disk_posix_faults *faults, int folder, const char *from, const char *to)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_rename);
-    return fault != 0 ? fault : calls_result(DISK_POSIX_rename, renameat(folder, from, folder, to));
+    return CALL(faults, rename, renameat(folder, from, folder, to));
 }
 
 int calls_link(const struct disk_posix_faults *faults, int folder, const char *from, const char *to)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_link);
-    return fault != 0 ? fault : calls_result(DISK_POSIX_link, linkat(folder, from, folder, to, 0));
+    return CALL(faults, link, linkat(folder, from, folder, to, 0));
 }
 
 int calls_unlink(const struct disk_posix_faults *faults, int folder, const char *name)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_unlink);
-    return fault != 0 ? fault : calls_result(DISK_POSIX_unlink, unlinkat(folder, name, 0));
+    return CALL(faults, unlink, unlinkat(folder, name, 0));
 }
 
 int calls_random(const struct disk_posix_faults *faults, void *data, size_t bytes)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_getrandom);
+    const int fault = calls_fault(faults, DISK_POSIX_getrandom, &(size_t){0});
     if (fault != 0)
         return fault;
     const ssize_t count = getrandom(data, bytes, 0);
@@ -208,25 +198,10 @@ int calls_random(const struct disk_posix_faults *faults, void *data, size_t byte
                                                                           : -EIO);
 }
 
-static int calls_each_name(
-    DIR *stream, bool (*each)(void *context, const char *name), void *context)
-{
-    for (;;) {
-        errno = 0;
-        const struct dirent *entry = readdir(stream);
-        if (entry == NULL)
-            return (int)calls_note(DISK_POSIX_opendir, -errno);
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-            continue;
-        if (!each(context, entry->d_name))
-            return 0;
-    }
-}
-
 int calls_names(const struct disk_posix_faults *faults, int folder,
     bool (*each)(void *context, const char *name), void *context)
 {
-    const int fault = calls_fault(faults, DISK_POSIX_opendir);
+    const int fault = calls_fault(faults, DISK_POSIX_opendir, &(size_t){0});
     if (fault != 0)
         return fault;
     const int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -238,7 +213,14 @@ int calls_names(const struct disk_posix_faults *faults, int folder,
         (void)close(fd);
         return (int)calls_note(DISK_POSIX_opendir, -error);
     }
-    const int result = calls_each_name(stream, each, context);
+    const struct dirent *entry;
+    do {
+        errno = 0;
+        entry = readdir(stream);
+    } while (
+        entry != NULL && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                             each(context, entry->d_name)));
+    const int result = entry == NULL ? (int)calls_note(DISK_POSIX_opendir, -errno) : 0;
     (void)closedir(stream);
     return result;
 }

@@ -25,6 +25,8 @@ const char *calls_describe(const char *folder, const char *name, int error);
 /* Makes the completion of a request from 0 or a negative errno. */
 struct torc_disk_completion calls_completion(const struct torc_disk_request *request, int error);
 
+/* Returns 0, or the error with which a test makes a call fail: see disk_posix_faults.before. */
+int calls_fault(const struct disk_posix_faults *faults, enum disk_posix_call call, size_t *bytes);
 /* Returns the result that the driver uses instead of the kernel's: see disk_posix_faults.after. */
 int64_t calls_answer(
     const struct disk_posix_faults *faults, enum disk_posix_call call, int64_t result);

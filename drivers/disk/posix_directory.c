@@ -135,7 +135,7 @@ static int identity_make(const struct opening *opening, struct directory_identit
 }
 
 /* Searches a directory without an identity for files that are not torc's. */
-static bool find_stranger(void *context, const char *name)
+static bool find_foreign(void *context, const char *name)
 {
     bool *found = context;
     *found = strcmp(name, DIRECTORY_LOCK) != 0 && strcmp(name, DIRECTORY_NEW) != 0 &&
@@ -146,7 +146,7 @@ static bool find_stranger(void *context, const char *name)
 static int directory_check_empty(const struct opening *opening)
 {
     bool found = false;
-    const int error = calls_names(opening->faults, opening->directory->fd, find_stranger, &found);
+    const int error = calls_names(opening->faults, opening->directory->fd, find_foreign, &found);
     if (error != 0)
         return opening_failed(opening, error, "cannot be listed");
     if (found)
@@ -155,45 +155,31 @@ static int directory_check_empty(const struct opening *opening)
     return 0;
 }
 
-static int directory_in_use(const struct opening *opening, int fd)
-{
-    char pid[16] = "";
-    const ssize_t bytes = pread(fd, pid, sizeof pid - 1, 0);
-    pid[bytes > 0 ? strcspn(pid, "\n") : 0] = '\0';
-    return opening_refused(opening, -TORC_EINUSE,
-        "is in use by process %s: stop that process, or choose another directory",
-        pid[0] != '\0' ? pid : "(unknown)");
-}
-
+/* Locks the directory: shared to inspect it, else exclusively, with this process's id in the file.
+ * A copy that is inspected may have no lock file. */
 static int directory_lock(const struct opening *opening)
 {
-    char pid[16];
-    struct directory *directory = opening->directory;
-    const int fd = calls_open(opening->faults, directory->fd, DIRECTORY_LOCK, O_RDWR | O_CREAT);
+    char pid[16] = "";
+    const bool inspect = opening->config->inspect;
+    const int fd = calls_open(opening->faults, opening->directory->fd, DIRECTORY_LOCK,
+        inspect ? O_RDONLY : O_RDWR | O_CREAT);
     if (fd < 0)
-        return opening_failed(opening, fd, "cannot be locked");
-    directory->lock_fd = fd;
-    int error = calls_lock(opening->faults, fd, false);
-    if (error == -EWOULDBLOCK)
-        return directory_in_use(opening, fd);
+        return inspect && fd == -ENOENT ? 0 : opening_failed(opening, fd, "cannot be locked");
+    opening->directory->lock_fd = fd;
+    int error = calls_lock(opening->faults, fd, inspect);
+    if (error == -EWOULDBLOCK) {
+        const ssize_t bytes = pread(fd, pid, sizeof pid - 1, 0);
+        pid[bytes > 0 ? strcspn(pid, "\n") : 0] = '\0';
+        return opening_refused(opening, -TORC_EINUSE,
+            "is in use by process %s: stop that process, or choose another directory",
+            pid[0] != '\0' ? pid : "(unknown)");
+    }
     const int length = snprintf(pid, sizeof pid, "%ld\n", (long)getpid());
-    if (error == 0)
+    if (error == 0 && !inspect)
         error = calls_truncate(opening->faults, fd);
-    if (error == 0)
+    if (error == 0 && !inspect)
         error = calls_write(opening->faults, fd, pid, (size_t)length, 0);
     return error == 0 ? 0 : opening_failed(opening, error, "cannot be locked");
-}
-
-/* Syncs the parent folder, which has the directory's name. */
-static int directory_sync_parent(const struct opening *opening)
-{
-    const int fd =
-        calls_open(opening->faults, opening->directory->fd, "..", O_RDONLY | O_DIRECTORY);
-    if (fd < 0)
-        return fd;
-    const int error = calls_sync(opening->faults, fd);
-    (void)close(fd);
-    return error;
 }
 
 static int directory_enter(const struct opening *opening)
@@ -206,30 +192,14 @@ static int directory_enter(const struct opening *opening)
     if (fd < 0)
         return opening_failed(opening, fd, "cannot be opened");
     opening->directory->fd = fd;
-    const int error = made == 0 ? directory_sync_parent(opening) : 0;
-    return error == 0 ? 0 : opening_failed(opening, error, "cannot be created");
-}
-
-/* No other process may write meanwhile. A copy has no lock file. */
-static int directory_inspect(const struct opening *opening, struct directory_identity *identity)
-{
-    struct directory *directory = opening->directory;
-    const int found = identity_read(opening, identity);
-    if (found < 0)
-        return found;
-    if (found == 0)
-        return opening_refused(
-            opening, -TORC_ECONFIG, "has no identity: it is not a torc data directory");
-    const int fd = calls_open(opening->faults, directory->fd, DIRECTORY_LOCK, O_RDONLY);
-    if (fd == -ENOENT)
+    if (made != 0)
         return 0;
-    if (fd < 0)
-        return opening_failed(opening, fd, "cannot be locked");
-    directory->lock_fd = fd;
-    const int error = calls_lock(opening->faults, fd, true);
-    if (error == -EWOULDBLOCK)
-        return directory_in_use(opening, fd);
-    return error == 0 ? 0 : opening_failed(opening, error, "cannot be locked");
+    /* The parent folder has the new directory's name. */
+    const int parent = calls_open(opening->faults, fd, "..", O_RDONLY | O_DIRECTORY);
+    const int error = parent < 0 ? parent : calls_sync(opening->faults, parent);
+    if (parent >= 0)
+        (void)close(parent);
+    return error == 0 ? 0 : opening_failed(opening, error, "cannot be created");
 }
 
 /* Checks the directory before it locks it, so that a wrong one is not changed. */
@@ -239,10 +209,13 @@ static int directory_claim(
     int found = identity_read(opening, identity);
     if (found < 0)
         return found;
+    if (opening->config->inspect && found == 0)
+        return opening_refused(
+            opening, -TORC_ECONFIG, "has no identity: it is not a torc data directory");
     int error = found == 0 ? directory_check_empty(opening) : 0;
     if (error == 0)
         error = directory_lock(opening);
-    if (error != 0)
+    if (error != 0 || opening->config->inspect)
         return error;
     found = identity_read(opening, identity);
     if (found < 0)
@@ -296,9 +269,7 @@ int directory_open(struct directory *directory, const struct disk_posix_config *
     *directory = (struct directory){.fd = -1, .lock_fd = -1};
     struct directory_identity *stored = &directory->identity;
     int error = directory_enter(&opening);
-    if (error == 0 && config->inspect)
-        error = directory_inspect(&opening, stored);
-    else if (error == 0)
+    if (error == 0)
         error = directory_claim(&opening, stored, &disk->fresh);
     if (error == 0)
         error = directory_check_rights(&opening);

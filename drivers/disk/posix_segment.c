@@ -93,39 +93,25 @@ void segment_spares_forget(const struct segment_folder *folder, uint32_t first)
     (void)calls_names(folder->faults, folder->fd, forget_spare, &forget);
 }
 
-static int spare_make(
-    const struct segment_folder *folder, uint32_t stream, struct segment_spare *spare)
-{
-    char name[SEGMENT_NAME];
-    spare_name(name, stream);
-    spare->filled = 0;
-    spare->synced = false;
-    spare->fd = segment_open_new(folder, name);
-    if (spare->fd < 0)
-        return spare->fd;
-    return calls_reserve(folder->faults, spare->fd, (off_t)spare->bytes);
-}
-
-static int spare_fill(const struct segment_folder *folder, struct segment_spare *spare)
-{
-    static uint8_t zeros[SPARE_BYTES] __attribute__((aligned(TORC_DISK_BLOCK)));
-    const uint64_t left = spare->bytes - spare->filled;
-    const size_t bytes = left < sizeof zeros ? (size_t)left : sizeof zeros;
-    const int error = calls_write(folder->faults, spare->fd, zeros, bytes, (off_t)spare->filled);
-    spare->filled += bytes;
-    return error;
-}
-
 bool segment_spare_step(
     const struct segment_folder *folder, uint32_t stream, struct segment_spare *spare)
 {
+    static uint8_t zeros[SPARE_BYTES] __attribute__((aligned(TORC_DISK_BLOCK)));
     int error = 0;
     if (spare->bytes == 0 || spare->synced)
         return false;
     if (spare->fd < 0) {
-        error = spare_make(folder, stream, spare);
+        char name[SEGMENT_NAME];
+        spare_name(name, stream);
+        spare->filled = 0;
+        spare->fd = segment_open_new(folder, name);
+        error = spare->fd < 0 ? spare->fd
+                              : calls_reserve(folder->faults, spare->fd, (off_t)spare->bytes);
     } else if (spare->filled < spare->bytes) {
-        error = spare_fill(folder, spare);
+        const uint64_t left = spare->bytes - spare->filled;
+        const size_t bytes = left < sizeof zeros ? (size_t)left : sizeof zeros;
+        error = calls_write(folder->faults, spare->fd, zeros, bytes, (off_t)spare->filled);
+        spare->filled += bytes;
     } else {
         error = calls_sync(folder->faults, spare->fd);
         spare->synced = true;
@@ -137,63 +123,41 @@ bool segment_spare_step(
 
 /* ---- creation, removal ---- */
 
-/* Links the spare to the segment's name. An existing file with this name is not replaced. */
-static int segment_take_spare(const struct segment_folder *folder,
-    const struct torc_disk_request *request, struct segment_spare *spare, const char *name)
+int segment_start(const struct segment_folder *folder, const struct torc_disk_request *request,
+    struct segment_spare *spare)
 {
-    char old[SEGMENT_NAME];
-    const int fd = spare->fd;
-    spare_name(old, request->stream);
-    int error = calls_write(folder->faults, fd, request->data, request->bytes, 0);
+    char name[SEGMENT_NAME], old[SEGMENT_NAME];
+    segment_name(name, request->stream, request->segment, request->batch);
+    const bool takes_spare = spare->fd >= 0 && spare->bytes == request->reserve;
+    const int fd = takes_spare ? spare->fd : segment_open_new(folder, name);
+    if (fd < 0)
+        return segment_failed(folder, name, fd);
+    int error = takes_spare ? 0 : calls_reserve(folder->faults, fd, (off_t)request->reserve);
+    if (error == 0)
+        error = calls_write(folder->faults, fd, request->data, request->bytes, 0);
     if (error == 0)
         error = calls_sync(folder->faults, fd);
-    if (error == 0)
-        error = calls_link(folder->faults, folder->fd, old, name);
-    if (error != 0) {
-        (void)segment_failed(folder, name, error);
-        segment_spare_drop(folder, request->stream, spare);
-        return error;
+    if (takes_spare) {
+        /* Unlike a rename, a link does not replace an existing file with the segment's name. */
+        spare_name(old, request->stream);
+        if (error == 0)
+            error = calls_link(folder->faults, folder->fd, old, name);
+        if (error != 0) {
+            (void)segment_failed(folder, name, error);
+            segment_spare_drop(folder, request->stream, spare);
+            return error;
+        }
+        error = calls_unlink(folder->faults, folder->fd, old);
+        *spare = (struct segment_spare){.fd = -1};
     }
-    error = calls_unlink(folder->faults, folder->fd, old);
-    *spare = (struct segment_spare){.fd = -1};
     if (error == 0)
         error = calls_sync(folder->faults, folder->fd);
     if (error == 0)
         return fd;
     (void)segment_failed(folder, name, error);
     (void)close(fd);
+    /* If this fails, too, the file stays and holds no batch. */
     (void)calls_unlink(folder->faults, folder->fd, name);
-    return error;
-}
-
-static int segment_fill(
-    const struct segment_folder *folder, const struct torc_disk_request *request, int fd)
-{
-    int error = calls_reserve(folder->faults, fd, (off_t)request->reserve);
-    if (error == 0)
-        error = calls_write(folder->faults, fd, request->data, request->bytes, 0);
-    if (error == 0)
-        error = calls_sync(folder->faults, fd);
-    return error == 0 ? calls_sync(folder->faults, folder->fd) : error;
-}
-
-int segment_start(const struct segment_folder *folder, const struct torc_disk_request *request,
-    struct segment_spare *spare)
-{
-    char name[SEGMENT_NAME];
-    segment_name(name, request->stream, request->segment, request->batch);
-    if (spare->fd >= 0 && spare->bytes == request->reserve)
-        return segment_take_spare(folder, request, spare, name);
-    const int fd = segment_open_new(folder, name);
-    if (fd < 0)
-        return segment_failed(folder, name, fd);
-    const int error = segment_fill(folder, request, fd);
-    if (error == 0)
-        return fd;
-    (void)segment_failed(folder, name, error);
-    (void)close(fd);
-    (void)calls_unlink(folder->faults, folder->fd, name); /* it holds nothing; if it stays, so it
-                                                             says */
     return error;
 }
 
@@ -313,9 +277,9 @@ struct salvage {
 static bool salvage_read(const struct salvage *salvage, uint64_t at, uint64_t bytes)
 {
     const uint64_t wanted = bytes < salvage->end - at ? bytes : salvage->end - at;
-    const uint64_t room = bytes < salvage->bytes - at ? bytes : salvage->bytes - at;
+    const uint64_t capacity = bytes < salvage->bytes - at ? bytes : salvage->bytes - at;
     const ssize_t count =
-        calls_read(salvage->folder->faults, salvage->fd, salvage->data + at, room, (off_t)at);
+        calls_read(salvage->folder->faults, salvage->fd, salvage->data + at, capacity, (off_t)at);
     return count >= 0 && (uint64_t)count >= wanted;
 }
 

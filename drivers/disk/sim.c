@@ -24,7 +24,7 @@ struct sim_file {
 struct sim_request {
     struct torc_disk_request asked;
     uint8_t *copy; /* of the data as it was asked for */
-    uint64_t at_ns, order;
+    uint64_t at_ns;
     enum torc_disk_outcome outcome;
     bool done;
 };
@@ -45,13 +45,13 @@ struct sim {
     struct disk_sim_faults faults;
     struct disk_sim_counters counters;
     struct prng prng;
-    uint64_t now_ns, orders, hangs_ns, more_ns; /* the last two: as disk_sim_sick was told */
+    uint64_t now_ns, hangs_ns, more_ns; /* the last two: as disk_sim_sick was told */
     struct sim_file *file;
-    struct sim_request *request;
+    struct sim_request *request; /* in the order of submit */
     struct sim_range *range;
     struct sim_unreadable *unreadable;
-    uint32_t files, file_room, requests, request_room, ranges, range_room;
-    uint32_t unreadables, unreadable_room;
+    uint32_t files, file_capacity, requests, request_capacity, ranges, range_capacity;
+    uint32_t unreadables, unreadable_capacity;
     struct {
         uint32_t stream, what, skip;
         enum torc_disk_outcome outcome; /* OK: nothing planned */
@@ -68,13 +68,13 @@ static bool sim_chance(struct sim *sim, uint32_t of_65536)
     return of_65536 > 0 && sim_random(sim, 65536) < of_65536;
 }
 
-/* Room for one more of `size` bytes. */
-static void *sim_grow(void *array, uint32_t count, uint32_t *room, size_t size)
+/* Returns the array, with space for one more element of `size` bytes. */
+static void *sim_grow(void *array, uint32_t count, uint32_t *capacity, size_t size)
 {
-    if (count < *room)
+    if (count < *capacity)
         return array;
-    *room = *room == 0 ? 16 : *room * 2;
-    void *grown = realloc(array, *room * size);
+    *capacity = *capacity == 0 ? 16 : *capacity * 2;
+    void *grown = realloc(array, *capacity * size);
     if (grown == NULL)
         abort();
     return grown;
@@ -129,7 +129,7 @@ static void sim_remove_file(struct sim *sim, struct sim_file *file)
 
 static struct sim_file *sim_make_file(struct sim *sim, const struct torc_disk_request *asked)
 {
-    sim->file = sim_grow(sim->file, sim->files, &sim->file_room, sizeof *sim->file);
+    sim->file = sim_grow(sim->file, sim->files, &sim->file_capacity, sizeof *sim->file);
     struct sim_file *file = &sim->file[sim->files++];
     *file = (struct sim_file){.stream = asked->stream,
         .segment = asked->segment,
@@ -141,7 +141,8 @@ static struct sim_file *sim_make_file(struct sim *sim, const struct torc_disk_re
 
 /* ---- requests ---- */
 
-/* What no engine should ask for: a place outside, one written before, one not begun. */
+/* False for what no engine should request: a write outside a segment, over earlier data, or to a
+ * segment that was not started. */
 static bool sim_sensible(struct sim *sim, const struct torc_disk_request *asked)
 {
     const struct sim_file *file = sim_find(sim, asked->stream, asked->segment);
@@ -197,10 +198,9 @@ static uint32_t sim_submit(
     struct sim *sim = (struct sim *)disk;
     for (uint32_t i = 0; i < count; i++) {
         sim->request =
-            sim_grow(sim->request, sim->requests, &sim->request_room, sizeof *sim->request);
+            sim_grow(sim->request, sim->requests, &sim->request_capacity, sizeof *sim->request);
         struct sim_request *under_way = &sim->request[sim->requests++];
         *under_way = (struct sim_request){.asked = request[i],
-            .order = sim->orders++,
             .outcome = sim_outcome(sim, &request[i]),
             .at_ns = sim->now_ns + sim->faults.delay_ns + sim_random(sim, sim->faults.jitter_ns)};
         if (sim_chance(sim, sim->faults.straggle))
@@ -308,9 +308,7 @@ void disk_sim_now(struct torc_disk *disk, uint64_t now_ns)
         struct sim_request *next = NULL;
         for (uint32_t i = 0; i < sim->requests; i++) {
             struct sim_request *one = &sim->request[i];
-            if (!one->done && one->at_ns <= now_ns &&
-                (next == NULL || one->at_ns < next->at_ns ||
-                    (one->at_ns == next->at_ns && one->order < next->order)))
+            if (!one->done && one->at_ns <= now_ns && (next == NULL || one->at_ns < next->at_ns))
                 next = one;
         }
         if (next == NULL)
@@ -328,14 +326,6 @@ uint64_t disk_sim_next_ns(const struct torc_disk *disk)
             next_ns = sim->request[i].at_ns;
     }
     return next_ns;
-}
-
-static void sim_forget(struct sim *sim, uint32_t position)
-{
-    free(sim->request[position].copy);
-    sim->requests--;
-    memmove(&sim->request[position], &sim->request[position + 1],
-        (sim->requests - position) * sizeof *sim->request);
 }
 
 static uint32_t sim_complete(
@@ -357,21 +347,14 @@ static uint32_t sim_complete(
             .error = one->outcome == TORC_DISK_OK       ? 0
                      : one->outcome == TORC_DISK_FAILED ? EIO
                                                         : ENOSPC};
-        sim_forget(sim, i);
+        free(sim->request[i].copy);
+        sim->requests--;
+        memmove(&sim->request[i], &sim->request[i + 1], (sim->requests - i) * sizeof *sim->request);
     }
     return count;
 }
 
 /* ---- crashes ---- */
-
-static void sim_remember_range(struct sim *sim, const struct torc_disk_request *asked)
-{
-    sim->range = sim_grow(sim->range, sim->ranges, &sim->range_room, sizeof *sim->range);
-    sim->range[sim->ranges++] = (struct sim_range){.stream = asked->stream,
-        .segment = asked->segment,
-        .offset = asked->what == TORC_DISK_START ? 0 : asked->offset,
-        .bytes = asked->bytes};
-}
 
 static void sim_crash_request(
     struct sim *sim, struct sim_request *request, enum disk_sim_crash crash)
@@ -395,11 +378,16 @@ static void sim_crash_request(
     else
         sim_write(sim, file, request, crash);
     sim->counters.torn++;
-    if (crash == DISK_SIM_PROCESS)
-        sim_remember_range(sim, asked);
+    if (crash == DISK_SIM_PROCESS) {
+        sim->range = sim_grow(sim->range, sim->ranges, &sim->range_capacity, sizeof *sim->range);
+        sim->range[sim->ranges++] = (struct sim_range){.stream = asked->stream,
+            .segment = asked->segment,
+            .offset = asked->what == TORC_DISK_START ? 0 : asked->offset,
+            .bytes = asked->bytes};
+    }
 }
 
-/* What a dead process had written and nobody synced since. */
+/* Loses random sectors of what a crashed process wrote and no later one synced. */
 static void sim_lose_ranges(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->ranges; i++) {
@@ -466,8 +454,8 @@ bool disk_sim_flip(
 void disk_sim_unreadable(struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset)
 {
     struct sim *sim = (struct sim *)disk;
-    sim->unreadable =
-        sim_grow(sim->unreadable, sim->unreadables, &sim->unreadable_room, sizeof *sim->unreadable);
+    sim->unreadable = sim_grow(
+        sim->unreadable, sim->unreadables, &sim->unreadable_capacity, sizeof *sim->unreadable);
     sim->unreadable[sim->unreadables++] = (struct sim_unreadable){
         .stream = stream, .segment = segment, .offset = offset - offset % TORC_DISK_BLOCK};
 }
@@ -498,17 +486,7 @@ static int sim_list(
     }
 }
 
-static void sim_sync_ranges(struct sim *sim, uint32_t stream, uint64_t segment)
-{
-    for (uint32_t i = 0; i < sim->ranges;) {
-        if (sim->range[i].stream == stream && sim->range[i].segment == segment)
-            sim->range[i] = sim->range[--sim->ranges];
-        else
-            i++;
-    }
-}
-
-/* Puts in what is said of unreadable blocks. Returns how far there is something to be read. */
+/* Fills unreadable blocks with their pattern. Returns how many bytes of `data` are set. */
 static uint64_t sim_mark_unreadable(
     struct sim *sim, const struct sim_file *file, uint8_t *data, uint64_t bytes, uint64_t end)
 {
@@ -534,7 +512,12 @@ static int64_t sim_read(struct torc_disk *disk, uint32_t stream,
     const struct sim_file *file = sim_find(sim, stream, segment->segment);
     if (file == NULL)
         return -TORC_EIO;
-    sim_sync_ranges(sim, stream, segment->segment);
+    for (uint32_t i = 0; i < sim->ranges;) {
+        if (sim->range[i].stream == stream && sim->range[i].segment == segment->segment)
+            sim->range[i] = sim->range[--sim->ranges];
+        else
+            i++;
+    }
     /* there may be megabytes of zeros behind a few batches */
     const uint64_t end = bytes < file->end ? bytes : file->end;
     memcpy(data, file->data, end);

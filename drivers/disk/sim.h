@@ -5,7 +5,7 @@
  * flipped bits, unreadable blocks and an emptied disk come on demand. The same seed and the same
  * calls give the same disk, on every machine.
  *
- * Whoever changes memory before its request completed is found out: `unpinned` counts.
+ * `unpinned` counts the requests whose memory changed before they completed.
  *
  * Context: one thread. It is a struct torc_disk (include/torc/disk.h); its clock is the caller's.
  */

@@ -23,7 +23,7 @@ struct uring_write {
     uint32_t written;    /* bytes written so far; whole blocks until all are written */
     uint32_t awaited;    /* completions of the chain that have not come yet */
     int32_t write, sync; /* their results */
-    bool severed;        /* the kernel took the write without its linked sync */
+    bool is_split;       /* the kernel took the write without its linked sync */
 };
 
 /* Only used by the stream's owner. */
@@ -70,8 +70,8 @@ static void uring_prepare_write(const struct uring_stream *stream, const struct 
 {
     const uint8_t *data = (const uint8_t *)write->request.data + write->written;
     const uint64_t offset = write->request.offset + write->written;
-    const uint64_t place = (uint64_t)((uintptr_t)data - (uintptr_t)stream->lent);
-    if (place < stream->lent_bytes && bytes <= stream->lent_bytes - place)
+    const uint64_t lent_offset = (uint64_t)((uintptr_t)data - (uintptr_t)stream->lent);
+    if (lent_offset < stream->lent_bytes && bytes <= stream->lent_bytes - lent_offset)
         io_uring_prep_write_fixed(entry, stream->fd, data, bytes, offset, 0);
     else
         io_uring_prep_write(entry, stream->fd, data, bytes, offset);
@@ -81,12 +81,10 @@ static void uring_prepare_write(const struct uring_stream *stream, const struct 
 static int uring_prepare(struct uring *uring, struct uring_stream *stream, uint32_t slot)
 {
     const struct uring_write *write = &stream->write[slot];
-    const struct disk_posix_faults *faults = uring->faults;
     size_t bytes = uring_left(write);
-    const int fault =
-        faults == NULL ? 0 : faults->before(faults->context, DISK_POSIX_uring_write, &bytes);
+    const int fault = calls_fault(uring->faults, DISK_POSIX_uring_write, &bytes);
     if (fault != 0)
-        return -fault;
+        return fault;
     if (bytes < uring_left(write)) /* a test makes it short */
         bytes = (bytes + TORC_DISK_BLOCK - 1) & ~(size_t)(TORC_DISK_BLOCK - 1);
     struct io_uring_sqe *entry = io_uring_get_sqe(&stream->ring);
@@ -99,18 +97,18 @@ static int uring_prepare(struct uring *uring, struct uring_stream *stream, uint3
     io_uring_prep_fsync(sync, stream->fd, IORING_FSYNC_DATASYNC);
     io_uring_sqe_set_data64(sync, slot | URING_SYNC);
     stream->write[slot].awaited = 2;
-    stream->write[slot].severed = false;
+    stream->write[slot].is_split = false;
     return 0;
 }
 
 /* Reports the first error of a segment, from which all others follow. */
-static void uring_die(struct uring *uring, struct uring_stream *stream,
+static void uring_fail_segment(struct uring *uring, struct uring_stream *stream,
     const struct torc_disk_request *request, enum disk_posix_call call, int error)
 {
-    if (stream->dead == 0 && error != 0)
-        disk_posix_failed(uring->files, request, call, error);
-    if (stream->dead == 0)
-        stream->dead = error;
+    if (stream->dead != 0 || error == 0)
+        return;
+    disk_posix_failed(uring->files, request, call, error);
+    stream->dead = error;
 }
 
 static void uring_end(struct uring_stream *stream, uint32_t slot)
@@ -119,38 +117,30 @@ static void uring_end(struct uring_stream *stream, uint32_t slot)
     uring_done(stream, &stream->write[slot].request, stream->dead);
 }
 
-/*
- * Returns the result of a chain's sync: 0, or the negative errno that ends the segment. After a
- * short write the kernel cancels the sync. After a complete one, a cancelled sync is an error.
- */
-static int uring_sync_outcome(const struct uring_write *write)
-{
-    const bool is_short = (uint32_t)write->write < uring_left(write);
-    return is_short && write->sync == -ECANCELED ? 0 : write->sync;
-}
-
 /* Both completions have come: completes the request, or submits the rest of it. */
 static void uring_chain_ended(struct uring *uring, struct uring_stream *stream, uint32_t slot)
 {
     struct uring_write *write = &stream->write[slot];
+    /* After a short write the kernel cancels the sync. After a complete one, that is an error. */
+    const bool is_short = (uint32_t)write->write < uring_left(write);
     if (write->write <= 0)
-        uring_die(uring, stream, &write->request, DISK_POSIX_uring_write,
+        uring_fail_segment(uring, stream, &write->request, DISK_POSIX_uring_write,
             write->write < 0 ? write->write : -EIO);
-    else
-        uring_die(uring, stream, &write->request, DISK_POSIX_fdatasync, uring_sync_outcome(write));
-    if (stream->dead == 0 && !write->severed) {
+    else if (!is_short || write->sync != -ECANCELED)
+        uring_fail_segment(uring, stream, &write->request, DISK_POSIX_fdatasync, write->sync);
+    if (stream->dead == 0 && !write->is_split) {
         uint32_t written = (uint32_t)write->write;
         if (written < uring_left(write))
             written &= ~(TORC_DISK_BLOCK - 1); /* the rest begins with a whole block */
         write->written += written;
         if (written == 0)
-            uring_die(uring, stream, &write->request, DISK_POSIX_uring_write, -EIO);
+            uring_fail_segment(uring, stream, &write->request, DISK_POSIX_uring_write, -EIO);
     }
     if (stream->dead == 0 && uring_left(write) > 0) {
         const int error = uring_prepare(uring, stream, slot);
         if (error == 0)
             return;
-        uring_die(uring, stream, &write->request, DISK_POSIX_uring_write, error);
+        uring_fail_segment(uring, stream, &write->request, DISK_POSIX_uring_write, error);
     }
     uring_end(stream, slot);
 }
@@ -180,7 +170,8 @@ static void uring_write(
     const uint32_t slot = (uint32_t)__builtin_ctzll(~stream->under_way);
     stream->under_way |= UINT64_C(1) << slot;
     stream->write[slot] = (struct uring_write){.request = *request};
-    uring_die(uring, stream, request, DISK_POSIX_uring_write, uring_prepare(uring, stream, slot));
+    uring_fail_segment(
+        uring, stream, request, DISK_POSIX_uring_write, uring_prepare(uring, stream, slot));
     if (stream->dead != 0)
         uring_end(stream, slot);
 }
@@ -196,7 +187,7 @@ static uint64_t uring_prepared(const struct uring_stream *stream, unsigned left)
 static void uring_break(struct uring *uring, struct uring_stream *stream, int error)
 {
     const uint32_t any = (uint32_t)__builtin_ctzll(stream->under_way);
-    uring_die(uring, stream, &stream->write[any].request, DISK_POSIX_uring_enter, error);
+    uring_fail_segment(uring, stream, &stream->write[any].request, DISK_POSIX_uring_enter, error);
     stream->broken = error;
     for (unsigned left = io_uring_sq_ready(&stream->ring); left > 0; left--)
         uring_completed(uring, stream, uring_prepared(stream, left), error);
@@ -207,24 +198,22 @@ static void uring_break(struct uring *uring, struct uring_stream *stream, int er
  * submission (io_uring_enter(2), IOSQE_IO_LINK), so a sync in the next one does not wait for its
  * write and proves nothing. Then the same bytes are written again, with another sync.
  */
-static void uring_look_for_severed(struct uring_stream *stream)
+static void uring_look_for_split(struct uring_stream *stream)
 {
     const unsigned left = io_uring_sq_ready(&stream->ring);
     const uint64_t next = left > 0 ? uring_prepared(stream, left) : 0;
     if ((next & URING_SYNC) != 0)
-        stream->write[next & (URING_SYNC - 1)].severed = true;
+        stream->write[next & (URING_SYNC - 1)].is_split = true;
 }
 
 /* Submits the prepared entries. If the kernel has too little memory, tries again later. */
 static void uring_enter(struct uring *uring, struct uring_stream *stream, bool wait)
 {
-    const struct disk_posix_faults *faults = uring->faults;
     const unsigned ready = io_uring_sq_ready(&stream->ring);
     size_t entries = ready;
     if (stream->broken != 0 || (ready == 0 && !wait))
         return;
-    int result =
-        faults == NULL ? 0 : -faults->before(faults->context, DISK_POSIX_uring_enter, &entries);
+    int result = calls_fault(uring->faults, DISK_POSIX_uring_enter, &entries);
     const unsigned kept = ready - (unsigned)entries; /* held back by a test */
     stream->ring.sq.sqe_tail -= kept;
     if (result == 0)
@@ -233,7 +222,7 @@ static void uring_enter(struct uring *uring, struct uring_stream *stream, bool w
     if (result < 0 && result != -EAGAIN && result != -EBUSY && result != -EINTR)
         uring_break(uring, stream, result);
     else if (!uring->sqpoll)
-        uring_look_for_severed(stream);
+        uring_look_for_split(stream);
 }
 
 static void uring_fetch(struct uring *uring, struct uring_stream *stream)
@@ -261,6 +250,7 @@ static void uring_settle(struct uring *uring, struct uring_stream *stream)
 
 /* ---- starts and removals ---- */
 
+/* Passes a request on to the stream's thread. False: it cannot be taken yet. */
 static bool uring_pass(
     struct uring *uring, struct uring_stream *stream, const struct torc_disk_request *request)
 {
@@ -276,19 +266,6 @@ static bool uring_pass(
         stream->dead = stream->broken;
     }
     return true;
-}
-
-static uint32_t uring_passed(
-    struct uring *uring, uint32_t number, struct torc_disk_completion *completion, uint32_t max)
-{
-    struct uring_stream *stream = &uring->stream[disk_posix_slot(number, uring->slots)];
-    const uint32_t count = uring->files->ops->complete(uring->files, number, completion, max);
-    for (uint32_t i = 0; i < count; i++) {
-        if (completion[i].what == TORC_DISK_START && completion[i].outcome == TORC_DISK_OK)
-            stream->fd = disk_posix_descriptor(uring->files, number);
-    }
-    stream->files_asked -= count;
-    return count;
 }
 
 /* ---- the driver's functions ---- */
@@ -329,8 +306,13 @@ static uint32_t uring_complete(
     if (slot == UINT32_MAX)
         return 0;
     struct uring_stream *stream = &uring->stream[slot];
-    if (stream->files_asked > 0)
-        count = uring_passed(uring, number, completion, max);
+    if (stream->files_asked > 0) {
+        count = uring->files->ops->complete(uring->files, number, completion, max);
+        stream->files_asked -= count;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        if (completion[i].what == TORC_DISK_START && completion[i].outcome == TORC_DISK_OK)
+            stream->fd = disk_posix_descriptor(uring->files, number);
     if (stream->under_way != 0)
         uring_fetch(uring, stream);
     const uint32_t more = stream->done_count < max - count ? stream->done_count : max - count;
@@ -425,14 +407,12 @@ static int uring_begin(struct uring *uring, const struct disk_posix_config *conf
     struct uring_stream *stream = &uring->stream[uring->slots];
     struct io_uring_params setup = {
         .flags = config->sqpoll ? IORING_SETUP_SQPOLL : 0, .sq_thread_idle = URING_SQPOLL_IDLE_MS};
-    const struct disk_posix_faults *faults = config->faults;
     size_t bytes = 0;
     if (config->sqpoll && uring->slots > 0) { /* all rings share one thread of the kernel */
         setup.flags |= IORING_SETUP_ATTACH_WQ;
         setup.wq_fd = (uint32_t)uring->stream[0].ring.ring_fd;
     }
-    int error =
-        faults == NULL ? 0 : -faults->before(faults->context, DISK_POSIX_uring_setup, &bytes);
+    int error = calls_fault(config->faults, DISK_POSIX_uring_setup, &bytes);
     if (error == 0)
         error = io_uring_queue_init_params(2 * URING_WRITES, &stream->ring, &setup);
     if (error != 0)

@@ -29,8 +29,8 @@ struct http_options {
     struct torc_node *node; /* that runs */
     struct torc_addr address;
     const char *version; /* torc's */
-    const char *certificate,
-        *key; /* files; both NULL: no TLS. One server of a process may use it */
+    /* Files; both NULL: no TLS. Only one server of a process may use TLS. */
+    const char *certificate, *key;
     bool needs_login;
     void (*log)(struct torc_node *node, const char *line); /* called by the server's thread */
 };

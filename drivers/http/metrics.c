@@ -70,15 +70,21 @@ static void head(FILE *out, const char *name, const char *type, const char *help
     fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
-/* A metric with one value, if the node says it. */
-static void one(FILE *out, const struct facts *facts, const char *fact, const char *name,
-    const char *type, const char *help)
+/* A metric that has the value of one fact. */
+struct metric {
+    const char *fact, *name, *type, *help; /* fact NULL ends a table */
+};
+
+/* Leaves out the metrics whose fact is missing. */
+static void write_metrics(FILE *out, const struct facts *facts, const struct metric *metric)
 {
-    const char *value = facts_find(facts, fact);
-    if (value == NULL || *value < '0' || *value > '9')
-        return;
-    head(out, name, type, help);
-    fprintf(out, "%s %s\n", name, value);
+    for (; metric->fact != NULL; metric++) {
+        const char *value = facts_find(facts, metric->fact);
+        if (value == NULL || *value < '0' || *value > '9')
+            continue;
+        head(out, metric->name, metric->type, metric->help);
+        fprintf(out, "%s %s\n", metric->name, value);
+    }
 }
 
 /* Counters of workers. Names that begin alike become one metric with a reason. */
@@ -107,18 +113,26 @@ static const char *worker_value(const struct facts *facts, uint64_t worker, cons
     return facts_find(facts, name);
 }
 
+/* Reads a name such as "worker.3.busy_log". Returns what follows the number, or NULL if the name
+ * has another prefix. */
+static const char *numbered(const char *name, const char *prefix, uint64_t *number)
+{
+    char *end = NULL;
+    if (strncmp(name, prefix, strlen(prefix)) != 0)
+        return NULL;
+    *number = strtoull(name + strlen(prefix), &end, 10);
+    return *end == '.' ? end + 1 : NULL;
+}
+
 static void write_family(FILE *out, const struct facts *facts, const struct family *family)
 {
     head(out, family->name, "counter", family->help);
     for (size_t i = 0; i < facts->count; i++) {
-        const char *name = facts->fact[i].name;
-        char *end = NULL;
-        if (strncmp(name, "worker.", 7) != 0)
-            continue;
-        const uint64_t worker = strtoull(name + 7, &end, 10);
-        if (*end == '.' && family_of(end + 1) == family)
+        uint64_t worker;
+        const char *counter = numbered(facts->fact[i].name, "worker.", &worker);
+        if (counter != NULL && family_of(counter) == family)
             fprintf(out, "%s{worker=\"%" PRIu64 "\",reason=\"%s\"} %s\n", family->name, worker,
-                end + 1 + strlen(family->prefix), facts->fact[i].value);
+                counter + strlen(family->prefix), facts->fact[i].value);
     }
 }
 
@@ -194,6 +208,36 @@ static void write_duration(
 
 /* ---- the node and its cluster ---- */
 
+static const struct metric cluster_metrics[] = {
+    {"chains.short", "torc_partitions_short", "gauge",
+        "Partitions with fewer replicas than configured."},
+    {"chains.waiting", "torc_partitions_waiting", "gauge",
+        "Partitions without a replica that serves them."},
+    {"digests.compared", "torc_comparisons_total", "counter",
+        "Comparisons of a partition's replicas that this node completed as leader."},
+    {"digests.no_majority", "torc_partitions_no_majority", "gauge",
+        "Partitions whose replicas differ without a majority; only the leader has it."},
+    {"digests.needs_restart", "torc_partitions_needs_restart", "gauge",
+        "Partitions in which min_members keeps a replica that differs; only the leader has it."},
+    {0},
+};
+
+static const struct metric node_metrics[] = {
+    {"store.keys", "torc_keys", "gauge", "Keys in all replicas on the node."},
+    {"store.bytes", "torc_memory_used_bytes", "gauge", "Memory that those keys use."},
+    {"store.quota", "torc_memory_limit_bytes", "gauge", "Memory that they may use, of memory.kv."},
+    {"store.fullest_percent", "torc_fullest_partition_percent", "gauge",
+        "How much of its share of memory the fullest partition uses."},
+    {"net.rx_bytes", "torc_net_received_bytes_total", "counter",
+        "Bytes that the network port received."},
+    {"net.tx_bytes", "torc_net_sent_bytes_total", "counter", "Bytes that the network port sent."},
+    {"net.rx_missed", "torc_net_missed_packets_total", "counter",
+        "Packets that were lost because no receive buffer was free."},
+    {"disk.damaged_segments", "torc_disk_damaged_segments_total", "counter",
+        "Log segments with damage that were found on disk."},
+    {0},
+};
+
 static void write_state(FILE *out, const struct facts *stats, const char *version)
 {
     static const char *const states[] = {"starting", "serving", "degraded", "refused"};
@@ -238,16 +282,7 @@ static void write_cluster(FILE *out, const struct facts *stats, const struct fac
     head(out, "torc_transfers_paused", "gauge",
         "1 if transfers are paused: no replica is replaced.");
     fprintf(out, "torc_transfers_paused %d\n", facts_find(status, "cluster.transfers") != NULL);
-    one(out, status, "chains.short", "torc_partitions_short", "gauge",
-        "Partitions with fewer replicas than configured.");
-    one(out, status, "chains.waiting", "torc_partitions_waiting", "gauge",
-        "Partitions without a replica that serves them.");
-    one(out, status, "digests.compared", "torc_comparisons_total", "counter",
-        "Comparisons of a partition's replicas that this node completed as leader.");
-    one(out, status, "digests.no_majority", "torc_partitions_no_majority", "gauge",
-        "Partitions whose replicas differ without a majority; only the leader has it.");
-    one(out, status, "digests.needs_restart", "torc_partitions_needs_restart", "gauge",
-        "Partitions in which min_members keeps a replica that differs; only the leader has it.");
+    write_metrics(out, status, cluster_metrics);
     write_members(out, status);
 }
 
@@ -255,9 +290,7 @@ static void write_cluster(FILE *out, const struct facts *stats, const struct fac
  */
 static void write_groups(FILE *out, const struct facts *stats)
 {
-    static const struct {
-        const char *fact, *name, *type, *help;
-    } metrics[] = {
+    static const struct metric metrics[] = {
         {"keys", "torc_group_keys", "gauge",
             "Keys in each group of buckets, in partitions whose head is on this node."},
         {"bytes", "torc_group_memory_used_bytes", "gauge", "Memory that those keys use."},
@@ -268,12 +301,9 @@ static void write_groups(FILE *out, const struct facts *stats)
     for (size_t m = 0; m < sizeof metrics / sizeof metrics[0]; m++) {
         bool is_first = true;
         for (size_t i = 0; i < stats->count; i++) {
-            const char *name = stats->fact[i].name;
-            char *end = NULL;
-            if (strncmp(name, "class.", 6) != 0)
-                continue;
-            const uint64_t group = strtoull(name + 6, &end, 10);
-            if (*end != '.' || strcmp(end + 1, metrics[m].fact) != 0)
+            uint64_t group;
+            const char *fact = numbered(stats->fact[i].name, "class.", &group);
+            if (fact == NULL || strcmp(fact, metrics[m].fact) != 0)
                 continue;
             if (is_first)
                 head(out, metrics[m].name, metrics[m].type, metrics[m].help);
@@ -284,37 +314,16 @@ static void write_groups(FILE *out, const struct facts *stats)
     }
 }
 
-static void write_rest(FILE *out, const struct facts *stats)
-{
-    one(out, stats, "store.keys", "torc_keys", "gauge", "Keys in all replicas on the node.");
-    one(out, stats, "store.bytes", "torc_memory_used_bytes", "gauge",
-        "Memory that those keys use.");
-    one(out, stats, "store.quota", "torc_memory_limit_bytes", "gauge",
-        "Memory that they may use, of memory.kv.");
-    one(out, stats, "store.fullest_percent", "torc_fullest_partition_percent", "gauge",
-        "How much of its share of memory the fullest partition uses.");
-    one(out, stats, "net.rx_bytes", "torc_net_received_bytes_total", "counter",
-        "Bytes that the network port received.");
-    one(out, stats, "net.tx_bytes", "torc_net_sent_bytes_total", "counter",
-        "Bytes that the network port sent.");
-    one(out, stats, "net.rx_missed", "torc_net_missed_packets_total", "counter",
-        "Packets that were lost because no receive buffer was free.");
-    one(out, stats, "disk.damaged_segments", "torc_disk_damaged_segments_total", "counter",
-        "Log segments with damage that were found on disk.");
-}
-
 int metrics_write(FILE *out, char *stats, char *status, const char *version)
 {
     struct facts node, cluster = {0};
-    if (!facts_read(&node, stats))
-        return -TORC_ENOMEM;
-    if (!facts_read(&cluster, status)) {
+    if (!facts_read(&node, stats) || !facts_read(&cluster, status)) {
         free(node.fact);
         return -TORC_ENOMEM;
     }
     write_state(out, &node, version);
     write_cluster(out, &node, &cluster);
-    write_rest(out, &node);
+    write_metrics(out, &node, node_metrics);
     write_groups(out, &node);
 #define WRITE_DURATION(name, help) write_duration(out, &node, #name, help);
     DURATIONS(WRITE_DURATION)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/http/http.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
@@ -17,6 +16,7 @@
 #include "drivers/http/page.h"
 #include "drivers/http/status_json.h"
 #include "drivers/http/tls.h"
+#include "drivers/os.h"
 #include "engine/base/mutant.h"
 
 #define CONNECTIONS    32u
@@ -48,11 +48,11 @@ static char *ask(const struct http *http, ask_node *question)
 {
     int result = -TORC_ETOOBIG;
     char *text = NULL;
-    for (size_t room = TEXT_BYTES_MIN; result == -TORC_ETOOBIG && room <= TEXT_BYTES_MAX;
-         room *= 4) {
+    for (size_t bytes = TEXT_BYTES_MIN; result == -TORC_ETOOBIG && bytes <= TEXT_BYTES_MAX;
+         bytes *= 4) {
         free(text);
-        text = malloc(room);
-        result = text != NULL ? question(http->options.node, text, room) : -TORC_ENOMEM;
+        text = malloc(bytes);
+        result = text != NULL ? question(http->options.node, text, bytes) : -TORC_ENOMEM;
     }
     if (result >= 0)
         return text;
@@ -112,18 +112,19 @@ static struct answer answer_metrics(const struct http *http)
 
 static struct answer answer_status(const struct http *http)
 {
-    char trouble[1024];
+    struct torc_node *node = http->options.node;
+    char health[1024];
     char *text = ask(http, torc_node_status);
     if (text == NULL)
         return no_answer();
     json_t *status = status_json(text);
     free(text);
-    torc_node_trouble(http->options.node, trouble, sizeof trouble);
-    json_object_set_new(status, "node.id", json_integer(torc_node_id(http->options.node)));
-    json_object_set_new(status, "node.name", json_string(torc_node_name(http->options.node)));
-    json_object_set_new(status, "node.state",
-        json_string(torc_node_state_name(torc_node_state(http->options.node))));
-    json_object_set_new(status, "node.trouble", json_string(trouble));
+    torc_node_trouble(node, health, sizeof health);
+    json_object_set_new(status, "node.id", json_integer(torc_node_id(node)));
+    json_object_set_new(status, "node.name", json_string(torc_node_name(node)));
+    json_object_set_new(
+        status, "node.state", json_string(torc_node_state_name(torc_node_state(node))));
+    json_object_set_new(status, "node.trouble", json_string(health));
     json_object_set_new(status, "node.version", json_string(http->options.version));
     return json_answer(status);
 }
@@ -151,16 +152,16 @@ static struct answer answer_health(const struct http *http)
     return plain(MHD_HTTP_OK, "ok\n");
 }
 
-/* A node that is degraded serves: what is wrong is told elsewhere. */
+/* A degraded node serves, so it is ready. The page and the metrics show what is wrong. */
 static struct answer answer_ready(const struct http *http)
 {
-    char text[1100], trouble[1024];
+    char text[1100], health[1024];
     const enum torc_node_state state = torc_node_state(http->options.node);
     if (state == TORC_NODE_SERVING || state == TORC_NODE_DEGRADED)
         return plain(MHD_HTTP_OK, "ok\n");
-    torc_node_trouble(http->options.node, trouble, sizeof trouble);
-    snprintf(text, sizeof text, "%s%s%s\n", torc_node_state_name(state),
-        trouble[0] != 0 ? ": " : "", trouble);
+    torc_node_trouble(http->options.node, health, sizeof health);
+    snprintf(text, sizeof text, "%s%s%s\n", torc_node_state_name(state), health[0] != 0 ? ": " : "",
+        health);
     return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
 }
 
@@ -301,8 +302,7 @@ static bool open_tls(const struct http_options *options, char *error, size_t err
     char why[CERTIFICATE_ERROR_BYTES];
     if (options->certificate == NULL || http_tls_open(options, why))
         return true;
-    snprintf(error, error_bytes, "tls: %s", why);
-    return false;
+    return FAIL_WITH(false, error, error_bytes, "tls: %s", why);
 }
 
 bool http_check(const struct http_options *options, char *error, size_t error_bytes)
@@ -331,21 +331,17 @@ static struct MHD_Daemon *start_daemon(struct http *http)
 
 struct http *http_start(const struct http_options *options, char *error, size_t error_bytes)
 {
-    const uint32_t ip = options->address.ip;
     struct http *http = malloc(sizeof *http);
-    if (http == NULL) {
-        snprintf(error, error_bytes, "not enough memory");
-        return NULL;
-    }
+    if (http == NULL)
+        return FAIL_WITH(NULL, error, error_bytes, "not enough memory");
     *http = (struct http){.options = *options};
     if (open_tls(&http->options, error, error_bytes)) {
         errno = 0;
         http->daemon = start_daemon(http);
         if (http->daemon != NULL)
             return http;
-        snprintf(error, error_bytes, "cannot listen on %u.%u.%u.%u:%u: %s", ip >> 24,
-            ip >> 16 & 255, ip >> 8 & 255, ip & 255, options->address.port,
-            errno != 0 ? strerror(errno) : "no thread or socket");
+        snprintf(error, error_bytes, "cannot listen on " ADDRESS_FORMAT ": %s",
+            ADDRESS_PARTS(options->address), errno != 0 ? strerror(errno) : "no thread or socket");
     }
     http_tls_close();
     free(http);

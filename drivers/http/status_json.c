@@ -75,18 +75,6 @@ static void take_difference(json_t *status, const char *number, char *fields)
     json_array_append_new(json_object_get(status, "differences"), one);
 }
 
-static void take_line(json_t *status, char *name, char *value)
-{
-    if (strncmp(name, "member.", 7) == 0)
-        take_member(status, name + 7, value);
-    else if (strncmp(name, "chain.", 6) == 0)
-        take_chains(status, name + 6, value);
-    else if (strncmp(name, "differs.", 8) == 0)
-        take_difference(status, name + 8, value);
-    else
-        json_object_set_new(status, name, status_json_value(value));
-}
-
 /* Nodes of torc 0.1.0 and before name the first 24 chains, and do not say how many are left out. */
 static json_t *count_unlisted(const json_t *status)
 {
@@ -109,7 +97,14 @@ json_t *status_json(char *text)
         if (value == NULL)
             continue;
         *value++ = 0;
-        take_line(status, line, value);
+        if (strncmp(line, "member.", 7) == 0)
+            take_member(status, line + 7, value);
+        else if (strncmp(line, "chain.", 6) == 0)
+            take_chains(status, line + 6, value);
+        else if (strncmp(line, "differs.", 8) == 0)
+            take_difference(status, line + 8, value);
+        else
+            json_object_set_new(status, line, status_json_value(value));
     }
     if (json_object_get(status, "chains.unlisted") == NULL)
         json_object_set_new(status, "chains.unlisted", count_unlisted(status));

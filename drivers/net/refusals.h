@@ -20,22 +20,22 @@ struct refusals {
     } peer[REFUSALS];
 };
 
-static inline uint32_t refusals_place(uint32_t ip)
+static inline uint32_t refusals_index(uint32_t ip)
 {
     return (ip ^ ip >> 8 ^ ip >> 16) & (REFUSALS - 1);
 }
 
 static inline void refusals_add(struct refusals *refusals, uint32_t ip, uint64_t now_ns)
 {
-    refusals->peer[refusals_place(ip)].ip = ip;
-    refusals->peer[refusals_place(ip)].until_ns = now_ns + REFUSAL_NS;
+    refusals->peer[refusals_index(ip)].ip = ip;
+    refusals->peer[refusals_index(ip)].until_ns = now_ns + REFUSAL_NS;
 }
 
 /* Was a train to the peer refused, within REFUSAL_NS? */
 static inline bool refusals_has(const struct refusals *refusals, uint32_t ip, uint64_t now_ns)
 {
-    const uint32_t place = refusals_place(ip);
-    return refusals->peer[place].ip == ip && now_ns < refusals->peer[place].until_ns;
+    const uint32_t entry = refusals_index(ip);
+    return refusals->peer[entry].ip == ip && now_ns < refusals->peer[entry].until_ns;
 }
 
 #endif

@@ -26,7 +26,7 @@ struct net_sim {
     struct prng prng;
     uint64_t orders;
     struct sim_slot *heap;
-    size_t count, room;
+    size_t count, capacity;
     struct net_sim_packet *free;
     struct sim_chunk *chunks;
     unsigned fresh;                  /* of the first chunk: never used, nor touched */
@@ -70,11 +70,6 @@ void net_sim_faults(struct net_sim *net, const struct net_sim_faults *faults)
     net->faults = *faults;
     net->fair = (faults->loss | faults->trains | faults->duplication | faults->corruption |
                     faults->straggle | faults->jitter_ns) == 0;
-}
-
-const struct net_sim_faults *net_sim_faults_now(const struct net_sim *net)
-{
-    return &net->faults;
 }
 
 void net_sim_cut(struct net_sim *net, unsigned from_host, unsigned to_host, bool cut)
@@ -121,7 +116,7 @@ void net_sim_done(struct net_sim *net, struct net_sim_packet *packet)
 
 /* ---- the heap ---- */
 
-/* One number of both, so that nothing has to be guessed. */
+/* Time and order as one number, so that a comparison needs no branch. */
 static inline unsigned __int128 slot_key(const struct sim_slot *slot)
 {
     return (unsigned __int128)slot->at_ns << 64 | slot->order;
@@ -134,8 +129,8 @@ static inline bool slot_before(const struct sim_slot *a, const struct sim_slot *
 
 __attribute__((cold, noinline)) static void heap_grow(struct net_sim *net)
 {
-    net->room = net->room * 2 + SIM_CHUNK;
-    struct sim_slot *heap = realloc(net->heap, net->room * sizeof *heap);
+    net->capacity = net->capacity * 2 + SIM_CHUNK;
+    struct sim_slot *heap = realloc(net->heap, net->capacity * sizeof *heap);
     if (heap == NULL)
         abort();
     net->heap = heap;
@@ -143,7 +138,7 @@ __attribute__((cold, noinline)) static void heap_grow(struct net_sim *net)
 
 static inline void heap_put(struct net_sim *net, uint64_t at_ns, struct net_sim_packet *packet)
 {
-    if (net->count == net->room)
+    if (net->count == net->capacity)
         heap_grow(net);
     const struct sim_slot slot = {at_ns, net->orders++, packet};
     size_t i = net->count++;
@@ -174,18 +169,6 @@ static struct net_sim_packet *heap_take(struct net_sim *net)
 
 /* ---- sending and receiving ---- */
 
-static struct net_sim_packet *sim_put(struct net_sim *net, uint64_t at_ns, struct torc_addr from,
-    struct torc_addr to, const void *data, uint32_t bytes)
-{
-    struct net_sim_packet *packet = net_sim_blank(net);
-    packet->from = from;
-    packet->to = to;
-    packet->bytes = bytes;
-    memcpy(packet->data, data, bytes);
-    heap_put(net, at_ns, packet);
-    return packet;
-}
-
 /* One copy, with its own delay and its own damage. */
 static void sim_send_copy(struct net_sim *net, uint64_t now_ns, struct torc_addr from,
     struct torc_addr to, const void *data, uint32_t bytes)
@@ -196,7 +179,12 @@ static void sim_send_copy(struct net_sim *net, uint64_t now_ns, struct torc_addr
         at_ns += net_sim_random(net, faults->jitter_ns);
     if (sim_chance(net, faults->straggle))
         at_ns += net_sim_random(net, faults->straggle_ns);
-    struct net_sim_packet *packet = sim_put(net, at_ns, from, to, data, bytes);
+    struct net_sim_packet *packet = net_sim_blank(net);
+    packet->from = from;
+    packet->to = to;
+    packet->bytes = bytes;
+    memcpy(packet->data, data, bytes);
+    heap_put(net, at_ns, packet);
     if (!sim_chance(net, faults->corruption))
         return;
     packet->data[net_sim_random(net, bytes)] ^= (uint8_t)(1u << net_sim_random(net, 8));

@@ -45,7 +45,6 @@ void net_sim_destroy(struct net_sim *net);
 
 /* From now on; packets under way keep their fate. */
 void net_sim_faults(struct net_sim *net, const struct net_sim_faults *faults);
-const struct net_sim_faults *net_sim_faults_now(const struct net_sim *net);
 
 /* Nothing passes from one host to the other (in that direction) until undone. */
 void net_sim_cut(struct net_sim *net, unsigned from_host, unsigned to_host, bool cut);

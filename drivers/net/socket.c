@@ -9,7 +9,6 @@
 #include <netinet/in.h>
 #include <netinet/udp.h>
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -20,18 +19,21 @@
 #include "drivers/net/socket_train.h"
 #include <torc/error.h>
 
+#include "drivers/os.h"
+#include "engine/base/counters.h"
+
 #define SOCKET_BATCH          64u
 #define SOCKET_RX_BYTES       2048u /* longer datagrams are cut by the kernel, and dropped here */
 #define SOCKET_PACKET_BYTES   1472u
-#define SOCKET_GATHERED_BYTES 65600u /* most that the kernel gathers, and no power of 2 */
+#define SOCKET_GATHERED_BYTES 65600u /* above the longest message of UDP_GRO; no power of 2 */
 #define SOCKET_RECEIVE_BYTES  (4u << 20)
 #define SOCKET_TRUESIZE       2304u /* what the kernel charges for a full packet in a buffer */
 #define SOCKET_IP_UDP_BYTES   28u
 
-/* Room for the one word that says where to cut. */
+/* A control message with the length of each packet in a train. */
 union socket_cut {
     struct cmsghdr head; /* aligns it */
-    uint8_t room[CMSG_SPACE(sizeof(int))];
+    uint8_t bytes[CMSG_SPACE(sizeof(int))];
 };
 
 struct socket_queue {
@@ -72,17 +74,6 @@ static struct socket_net *socket_of(struct torc_net *net)
     return (struct socket_net *)net;
 }
 
-static const struct socket_net *socket_const(const struct torc_net *net)
-{
-    return (const struct socket_net *)net;
-}
-
-/* One thread writes a counter, others read it whole. */
-static void count(uint64_t *counter, uint64_t more)
-{
-    __atomic_store_n(counter, *counter + more, __ATOMIC_RELAXED);
-}
-
 /* ---- receiving ---- */
 
 /* How long each packet of a message is, but for the last: the kernel may put a peer's into one. */
@@ -107,7 +98,7 @@ static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uin
     const uint32_t each = message_cut(queue, queue->rx_next);
     uint32_t taken = 0;
     if (each > SOCKET_RX_BYTES || (message->msg_hdr.msg_flags & MSG_TRUNC) != 0) {
-        count(&queue->stats.rx_malformed, 1);
+        COUNT_ADD(queue->stats.rx_malformed, 1);
         queue->rx_offset = message->msg_len;
     }
     for (; taken < max && queue->rx_offset < message->msg_len; taken++) {
@@ -121,20 +112,6 @@ static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uin
         queue->rx_next++;
         queue->rx_offset = 0;
     }
-    return taken;
-}
-
-/* Hands out what was received and not handed out yet. */
-static uint32_t take_messages(struct socket_queue *queue, struct torc_rx *rx, uint32_t max)
-{
-    uint32_t taken = 0;
-    uint64_t bytes = 0;
-    while (taken < max && queue->rx_next < queue->rx_count)
-        taken += take_message(queue, rx + taken, max - taken);
-    for (uint32_t i = 0; i < taken; i++)
-        bytes += rx[i].bytes;
-    count(&queue->stats.rx_packets, taken);
-    count(&queue->stats.rx_bytes, bytes);
     return taken;
 }
 
@@ -164,7 +141,16 @@ static uint32_t socket_receive(
     struct socket_queue *queue = &net->queue[number];
     if (queue->rx_next == queue->rx_count)
         read_messages(net, queue, max < SOCKET_BATCH ? max : SOCKET_BATCH);
-    return take_messages(queue, rx, max);
+    /* Hands out what was received and not handed out yet. */
+    uint32_t taken = 0;
+    uint64_t bytes = 0;
+    while (taken < max && queue->rx_next < queue->rx_count)
+        taken += take_message(queue, rx + taken, max - taken);
+    for (uint32_t i = 0; i < taken; i++)
+        bytes += rx[i].bytes;
+    COUNT_ADD(queue->stats.rx_packets, taken);
+    COUNT_ADD(queue->stats.rx_bytes, bytes);
+    return taken;
 }
 
 /* The buffers are the queue's own and are read into again by the next receive. */
@@ -201,7 +187,7 @@ static void cut_message(struct msghdr *message, uint32_t packets, uint32_t bytes
     message->msg_controllen = packets > 1 ? sizeof(union socket_cut) : 0;
     if (packets == 1)
         return;
-    /* CMSG_FIRSTHDR, which some compilers take to be NULL here: the union has room for one. */
+    /* CMSG_FIRSTHDR, which some compilers take to be NULL here: the union holds one header. */
     struct cmsghdr *cut = message->msg_control;
     cut->cmsg_level = SOL_UDP;
     cut->cmsg_type = UDP_SEGMENT;
@@ -243,10 +229,10 @@ static bool send_messages(struct socket_queue *queue, int fd, uint32_t messages,
     while (*done < messages) {
         int sent = sendmmsg(fd, &queue->tx_message[*done], messages - *done, MSG_DONTWAIT);
         if (sent > 0) {
-            count(&queue->stats.tx_packets, packets_of(queue, *done, *done + (uint32_t)sent));
+            COUNT_ADD(queue->stats.tx_packets, packets_of(queue, *done, *done + (uint32_t)sent));
             *done += (uint32_t)sent;
         } else if (errno == EAGAIN || errno == ENOBUFS || errno == ENOMEM) {
-            count(&queue->stats.tx_dropped, packets_of(queue, *done, messages));
+            COUNT_ADD(queue->stats.tx_dropped, packets_of(queue, *done, messages));
             return true;
         } else if (queue->tx_message[*done].msg_hdr.msg_iovlen > 1 &&
                    (errno == EIO || errno == EINVAL || errno == EMSGSIZE || errno == EOPNOTSUPP)) {
@@ -254,7 +240,7 @@ static bool send_messages(struct socket_queue *queue, int fd, uint32_t messages,
         } else if (errno != EINTR) {
             /* These only: an unreachable peer must not cost the others their packets. */
             queue->too_long_to = errno == EMSGSIZE ? queue->tx_to[*done] : queue->too_long_to;
-            count(&queue->stats.tx_dropped, packets_of(queue, *done, *done + 1));
+            COUNT_ADD(queue->stats.tx_dropped, packets_of(queue, *done, *done + 1));
             ++*done;
         }
     }
@@ -289,7 +275,7 @@ static void socket_send(
         bytes += tx[i].bytes;
         tx[i].data = NULL;
     }
-    count(&queue->stats.tx_bytes, bytes);
+    COUNT_ADD(queue->stats.tx_bytes, bytes);
 }
 
 /* ---- waiting, state, counters ---- */
@@ -305,8 +291,7 @@ static void socket_wait(struct torc_net *base, unsigned number, uint64_t timeout
         poll_fd[fds++] = (struct pollfd){.fd = net->fd[i], .events = POLLIN};
     if (base->wake_fd != NULL) /* a negative one is passed over */
         poll_fd[fds++] = (struct pollfd){.fd = base->wake_fd[number], .events = POLLIN};
-    struct timespec timeout = {
-        .tv_sec = (time_t)(timeout_ns / 1000000000u), .tv_nsec = (long)(timeout_ns % 1000000000u)};
+    const struct timespec timeout = os_timespec(timeout_ns);
     ppoll(poll_fd, fds, &timeout, NULL);
 }
 
@@ -357,16 +342,16 @@ static uint64_t kernel_drops(const struct socket_net *net)
 
 static void socket_stats(struct torc_net *base, struct torc_net_stats *stats)
 {
-    const struct socket_net *net = socket_const(base);
+    const struct socket_net *net = socket_of(base);
     memset(stats, 0, sizeof *stats);
     for (unsigned i = 0; i < base->queues; i++) {
         const struct torc_net_stats *one = &net->queue[i].stats;
-        stats->rx_packets += __atomic_load_n(&one->rx_packets, __ATOMIC_RELAXED);
-        stats->rx_bytes += __atomic_load_n(&one->rx_bytes, __ATOMIC_RELAXED);
-        stats->tx_packets += __atomic_load_n(&one->tx_packets, __ATOMIC_RELAXED);
-        stats->tx_bytes += __atomic_load_n(&one->tx_bytes, __ATOMIC_RELAXED);
-        stats->tx_dropped += __atomic_load_n(&one->tx_dropped, __ATOMIC_RELAXED);
-        stats->rx_malformed += __atomic_load_n(&one->rx_malformed, __ATOMIC_RELAXED);
+        stats->rx_packets += COUNT_READ(one->rx_packets);
+        stats->rx_bytes += COUNT_READ(one->rx_bytes);
+        stats->tx_packets += COUNT_READ(one->tx_packets);
+        stats->tx_bytes += COUNT_READ(one->tx_bytes);
+        stats->tx_dropped += COUNT_READ(one->tx_dropped);
+        stats->rx_malformed += COUNT_READ(one->rx_malformed);
     }
     stats->rx_missed = kernel_drops(net);
 }
@@ -461,8 +446,7 @@ static struct socket_net *allocate(const struct torc_socket_config *config)
 static int open_failed(
     const struct socket_net *net, unsigned number, int cause, char *error, size_t error_bytes)
 {
-    uint32_t ip = net->address.ip;
-    unsigned port = net->address.port + number;
+    const struct torc_addr at = {net->address.ip, (uint16_t)(net->address.port + number)};
     static const struct {
         int cause, error;
         const char *advice;
@@ -477,16 +461,12 @@ static int open_failed(
         {ENOMEM, -TORC_ENOMEM, "the kernel has no memory for it"},
         {ENOBUFS, -TORC_ENOMEM, "the kernel has no memory for it"},
     };
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-        if (known[i].cause != cause)
-            continue;
-        snprintf(error, error_bytes, "UDP %u.%u.%u.%u:%u: %s", ip >> 24, ip >> 16 & 255,
-            ip >> 8 & 255, ip & 255, port, known[i].advice);
-        return known[i].error;
-    }
-    snprintf(error, error_bytes, "UDP %u.%u.%u.%u:%u: %s", ip >> 24, ip >> 16 & 255, ip >> 8 & 255,
-        ip & 255, port, strerror(cause));
-    return -TORC_EIO;
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (known[i].cause == cause)
+            return FAIL_WITH(known[i].error, error, error_bytes, "UDP " ADDRESS_FORMAT ": %s",
+                ADDRESS_PARTS(at), known[i].advice);
+    return FAIL_WITH(-TORC_EIO, error, error_bytes, "UDP " ADDRESS_FORMAT ": %s", ADDRESS_PARTS(at),
+        strerror(cause));
 }
 
 /* A buffer as large as wanted where that is permitted, else as large as the system's limit. */
@@ -515,7 +495,7 @@ static int open_port(struct socket_net *net, unsigned number, uint32_t receive_b
         return errno;
     set_buffers(fd, receive_bytes);
     setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover, sizeof discover);
-    if (net->gathers) /* a kernel that cannot hands each packet out by itself */
+    if (net->gathers) /* a kernel without UDP_GRO delivers single packets */
         setsockopt(fd, SOL_UDP, UDP_GRO, &gathers, sizeof gathers);
     if (bind(fd, (const struct sockaddr *)&in, sizeof in) != 0 ||
         getsockname(fd, (struct sockaddr *)&in, &in_bytes) != 0 ||
@@ -533,18 +513,15 @@ int torc_socket_open(
     *out = NULL;
     if (config->ports == 0 || config->ports > TORC_WORKERS_MAX || config->queues > config->ports ||
         config->address.port + config->ports > 65536 ||
-        (config->address.port == 0 && config->ports != 1)) {
-        snprintf(error, error_bytes,
+        (config->address.port == 0 && config->ports != 1))
+        return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
             "sockets: %u ports from %u on and %u queues; 1 to %u ports up to 65535, and no more "
             "queues than ports, are possible",
             config->ports, config->address.port, config->queues, TORC_WORKERS_MAX);
-        return -TORC_EINVAL;
-    }
     struct socket_net *net = allocate(config);
-    if (net == NULL) {
-        snprintf(error, error_bytes, "sockets: no memory for %u packet buffers", config->ports);
-        return -TORC_ENOMEM;
-    }
+    if (net == NULL)
+        return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
+            "sockets: no memory for %u packet buffers", config->ports);
     uint32_t receive_bytes =
         config->receive_bytes != 0 ? config->receive_bytes : SOCKET_RECEIVE_BYTES;
     for (unsigned i = 0; i < net->ports; i++) {
@@ -561,17 +538,17 @@ int torc_socket_open(
 
 uint16_t torc_socket_port(const struct torc_net *net, unsigned number)
 {
-    return (uint16_t)(socket_const(net)->address.port + number);
+    return (uint16_t)(((const struct socket_net *)net)->address.port + number);
 }
 
 uint32_t torc_socket_receive_packets(const struct torc_net *net)
 {
-    return socket_const(net)->receive_packets;
+    return ((const struct socket_net *)net)->receive_packets;
 }
 
 int torc_socket_descriptor(const struct torc_net *net, unsigned number)
 {
-    return socket_const(net)->fd[number];
+    return ((const struct socket_net *)net)->fd[number];
 }
 
 bool torc_socket_too_long(struct torc_net *net, struct torc_addr *to)

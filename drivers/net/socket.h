@@ -20,8 +20,7 @@ struct torc_socket_config {
     uint32_t queues;          /* 1..ports; 0: as many as ports */
     uint32_t packet_bytes;    /* largest UDP payload to send; 0: 1472 */
     uint32_t receive_bytes;   /* wanted kernel buffer of one socket; 0: 4 MiB */
-    bool gathers; /* takes packets that a peer sent in a row as one message (UDP_GRO): 4 MiB a queue
-                   */
+    bool gathers;             /* receives a peer's trains whole (UDP_GRO): 4 MiB a queue */
 };
 
 /*
