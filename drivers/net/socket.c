@@ -15,10 +15,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "drivers/net/refusals.h"
-#include "drivers/net/socket_train.h"
 #include <torc/error.h>
 
+#include "drivers/net/refusals.h"
+#include "drivers/net/socket_train.h"
 #include "drivers/os.h"
 #include "engine/base/counters.h"
 

@@ -63,18 +63,15 @@ static void reply_hello(struct command *command)
         return;
     connection->is_resp3 = reply->is_resp3 = hello.version == 3;
     reply_map(reply, 7);
-    reply_text(reply, "server");
-    reply_text(reply, "redis");
-    reply_text(reply, "version");
-    reply_text(reply, DOOR_REDIS_VERSION);
+    reply_pair(reply, "server", "redis");
+    reply_pair(reply, "version", DOOR_REDIS_VERSION);
     reply_text(reply, "proto");
     reply_number(reply, hello.version);
     reply_text(reply, "id");
     reply_number(reply, (int64_t)connection->id);
-    reply_text(reply, "mode");
-    reply_text(reply, connection->door->settings->cluster.count != 0 ? "cluster" : "standalone");
-    reply_text(reply, "role");
-    reply_text(reply, "master");
+    reply_pair(
+        reply, "mode", connection->door->settings->cluster.count != 0 ? "cluster" : "standalone");
+    reply_pair(reply, "role", "master");
     reply_text(reply, "modules");
     reply_array(reply, 0);
 }
@@ -113,7 +110,7 @@ void answer_auth(struct command *command)
 {
     const struct words *words = &command->words;
     if (words->count > 3)
-        reply_error(&command->reply, "ERR syntax error");
+        reply_error(&command->reply, ERROR_SYNTAX);
     else if (words->count == 2 && door_open_login(command->connection->door) != NULL)
         reply_error(&command->reply,
             "ERR AUTH <password> called without any password configured for the default user. "
@@ -130,8 +127,8 @@ void answer_hello(struct command *command)
     if (wrong == 1)
         reply_error(&command->reply, "NOPROTO unsupported protocol version");
     else if (wrong != 0)
-        reply_error(&command->reply, "ERR Syntax error in HELLO option '%.*s'",
-            word.bytes < 64 ? (int)word.bytes : 64, (const char *)word.at);
+        reply_error(
+            &command->reply, "ERR Syntax error in HELLO option '%.*s'", WORD_UP_TO(word, 64));
     else if (hello.user != 0)
         log_in_default(command, word_at(&command->words, hello.user + 1));
     else if (command->connection->login != NULL)

@@ -13,7 +13,7 @@ uint8_t *change_make_empty(struct change *change, size_t bytes)
     }
     uint8_t *made = bytes == 0 ? nothing : buffer_add(change->made, bytes);
     if (made == NULL) {
-        reply_error(change->reply, "OOM torc-redis has no memory left for this command");
+        reply_error(change->reply, ERROR_NO_MEMORY);
         return NULL;
     }
     const uint64_t expiry = change->record.exists ? change->record.expiry : TORC_EXPIRY_NEVER;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/redis/cluster.h"
 
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +18,6 @@ static int compare(const void *one, const void *other)
 /* Reads HOST:PORT. */
 static bool read_door(const char *text, size_t bytes, struct cluster_door *door)
 {
-    uint8_t hash[20];
     const char *colon = memrchr(text, ':', bytes);
     if (colon == NULL || colon == text || (size_t)(colon - text) >= sizeof door->host)
         return false;
@@ -29,9 +27,7 @@ static bool read_door(const char *text, size_t bytes, struct cluster_door *door)
         return false;
     *door = (struct cluster_door){.port = (uint16_t)port};
     memcpy(door->host, text, (size_t)(colon - text));
-    EVP_Digest(text, bytes, hash, NULL, EVP_sha1(), NULL);
-    for (unsigned i = 0; i < sizeof hash; i++)
-        snprintf(door->id + 2 * i, 3, "%02x", hash[i]);
+    word_sha1((struct word){(const uint8_t *)text, bytes}, door->id);
     return true;
 }
 
@@ -52,7 +48,7 @@ bool cluster_read(const char *text, struct cluster *cluster)
         text += bytes + (text[bytes] == ',');
     }
     const struct cluster_door self = cluster->door[0];
-    /* All doors name the same slots for each of them, whoever stands first. */
+    /* Sorted, so that all doors assign the same slots, whichever address comes first. */
     qsort(cluster->door, cluster->count, sizeof *cluster->door, compare);
     while (strcmp(cluster->door[cluster->self].id, self.id) != 0)
         cluster->self++;
@@ -79,12 +75,6 @@ static void answer_slots(const struct cluster *cluster, struct reply *reply)
         reply_number(reply, cluster->door[i].port);
         reply_text(reply, cluster->door[i].id);
     }
-}
-
-static void reply_pair(struct reply *reply, const char *name, const char *text)
-{
-    reply_text(reply, name);
-    reply_text(reply, text);
 }
 
 static void answer_shards(const struct cluster *cluster, struct reply *reply)
@@ -155,7 +145,5 @@ void answer_cluster(struct command *command)
     else if (word_is(verb, "myid"))
         reply_text(reply, cluster->door[cluster->self].id);
     else
-        reply_error(reply,
-            "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try CLUSTER HELP.",
-            verb.bytes < 64 ? (int)verb.bytes : 64, (const char *)verb.at);
+        command_reply_unknown_verb(command, word_of("CLUSTER"));
 }

@@ -6,8 +6,7 @@
 #ifndef REDIS_CLUSTER_H
 #define REDIS_CLUSTER_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "drivers/redis/words.h"
 
 #define CLUSTER_SLOTS      16384u
 #define CLUSTER_DOORS_MAX  64u
@@ -16,7 +15,7 @@
 struct cluster_door {
     char host[CLUSTER_HOST_BYTES];
     uint16_t port;
-    char id[41]; /* of its address, alike on all doors */
+    char id[WORD_SHA1_BYTES]; /* of its address, alike on all doors */
 };
 
 struct cluster {

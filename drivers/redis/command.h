@@ -8,8 +8,6 @@
 
 #include "drivers/redis/change.h"
 
-struct command;
-
 enum command_flag {
     COMMAND_WRITE = 1,
     COMMAND_READONLY = 2,
@@ -84,10 +82,19 @@ const struct command_kind *command_find(struct word name);
  */
 void command_reply_unknown(const struct words *words, struct reply *reply);
 
+/* The error for a command whose second word is not known. `name` is the command's. */
+void command_reply_unknown_verb(struct command *command, struct word name);
+
 /* False, after an error to `reply`: the request has too few or too many words. */
 bool command_fits(const struct command_kind *kind, const struct words *words, struct reply *reply);
 
 /* Number of keys in a request that fits. */
 uint32_t command_keys(const struct command_kind *kind, const struct words *words);
+
+/* Returns the number of the word that is a request's key number `i`. */
+static inline uint32_t command_key(const struct command_kind *kind, uint32_t i)
+{
+    return (uint32_t)kind->first + i * (uint32_t)kind->step;
+}
 
 #endif

@@ -7,8 +7,11 @@
 
 #include <stdio.h>
 
+#include "drivers/redis/connection.h"
+
 #define READ    (COMMAND_READONLY | COMMAND_FAST)
 #define WRITE   COMMAND_WRITE
+#define UPDATE  (COMMAND_WRITE | COMMAND_FAST)
 #define CONTROL (COMMAND_FAST | COMMAND_AT_ONCE | COMMAND_ALONE)
 #define OPEN    (COMMAND_NO_AUTH | COMMAND_FAST)
 
@@ -30,16 +33,15 @@ const struct command_kind command_kinds[] = {
         .answer = answer_config},
     {"dbsize", 1, COMMAND_READONLY, .group = "server", .summary = "counts all keys",
         .run = run_dbsize},
-    {"decr", 2, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string", .summary = "subtracts 1",
+    {"decr", 2, UPDATE, 1, 1, 1, .group = "string", .summary = "subtracts 1", .change = change_incr,
+        .begin = begin_incr, .called = called_incr},
+    {"decrby", 3, UPDATE, 1, 1, 1, .group = "string", .summary = "subtracts a whole number",
         .change = change_incr, .begin = begin_incr, .called = called_incr},
-    {"decrby", 3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
-        .summary = "subtracts a whole number", .change = change_incr, .begin = begin_incr,
-        .called = called_incr},
     {"del", -2, WRITE, 1, -1, 1, .group = "generic", .summary = "deletes keys", .join = JOIN_SUM,
         .change = change_del, .begin = begin_del, .called = called_del},
-    {"delex", -2, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
+    {"delex", -2, UPDATE, 1, 1, 1, .group = "string",
         .summary = "deletes a key, if it has or lacks a value", .change = change_delex},
-    {"delifeq", 3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
+    {"delifeq", 3, UPDATE, 1, 1, 1, .group = "string",
         .summary = "deletes a key that has this value", .change = change_delifeq},
     {"discard", 1, CONTROL, .group = "transactions", .summary = "forgets what MULTI has queued",
         .answer = answer_discard},
@@ -53,12 +55,12 @@ const struct command_kind command_kinds[] = {
         .run = run_exec},
     {"exists", -2, READ, 1, -1, 1, .group = "generic", .summary = "counts keys that exist",
         .join = JOIN_SUM, .needs = NEEDS_LOOK, .change = change_exists},
-    {"expire", -3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "generic",
+    {"expire", -3, UPDATE, 1, 1, 1, .group = "generic",
         .summary = "lets a key expire in some seconds", .needs = NEEDS_LOOK,
-        .change = change_expire, .begin = begin_expire, .called = called_expire},
-    {"expireat", -3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "generic",
+        .change = change_expire, .begin = begin_expire, .called = called_flag},
+    {"expireat", -3, UPDATE, 1, 1, 1, .group = "generic",
         .summary = "lets a key expire at a time in seconds", .needs = NEEDS_LOOK,
-        .change = change_expire, .begin = begin_expire, .called = called_expire},
+        .change = change_expire, .begin = begin_expire, .called = called_flag},
     {"expiretime", 2, READ, 1, 1, 1, .group = "generic",
         .summary = "tells at which second a key expires", .needs = NEEDS_LOOK,
         .change = change_expiretime},
@@ -67,23 +69,22 @@ const struct command_kind command_kinds[] = {
     {"flushdb", -1, WRITE | COMMAND_ALONE, .group = "server",
         .summary = "deletes the keys of the database", .run = run_flush},
     {"get", 2, READ, 1, 1, 1, .group = "string", .summary = "reads a value", .change = change_get},
-    {"getdel", 2, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
+    {"getdel", 2, UPDATE, 1, 1, 1, .group = "string",
         .summary = "reads a value and deletes the key", .change = change_getdel},
-    {"getex", -2, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
+    {"getex", -2, UPDATE, 1, 1, 1, .group = "string",
         .summary = "reads a value and changes when the key expires", .change = change_getex},
     {"getrange", 4, COMMAND_READONLY, 1, 1, 1, .group = "string",
         .summary = "reads a part of a value", .change = change_getrange},
-    {"getset", 3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
+    {"getset", 3, UPDATE, 1, 1, 1, .group = "string",
         .summary = "writes a value and answers with the old one", .change = change_getset},
     {"hello", -1, OPEN | COMMAND_ALONE, .group = "connection",
         .summary = "chooses the protocol version", .answer = answer_hello},
-    {"incr", 2, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string", .summary = "adds 1",
+    {"incr", 2, UPDATE, 1, 1, 1, .group = "string", .summary = "adds 1", .change = change_incr,
+        .begin = begin_incr, .called = called_incr},
+    {"incrby", 3, UPDATE, 1, 1, 1, .group = "string", .summary = "adds a whole number",
         .change = change_incr, .begin = begin_incr, .called = called_incr},
-    {"incrby", 3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
-        .summary = "adds a whole number", .change = change_incr, .begin = begin_incr,
-        .called = called_incr},
-    {"incrbyfloat", 3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
-        .summary = "adds a number with decimals", .change = change_incrbyfloat},
+    {"incrbyfloat", 3, UPDATE, 1, 1, 1, .group = "string", .summary = "adds a number with decimals",
+        .change = change_incrbyfloat},
     {"info", -1, 0, .group = "server", .summary = "describes the server", .answer = answer_info},
     {"keys", 2, COMMAND_READONLY, .group = "generic", .summary = "lists the keys that match",
         .run = run_keys},
@@ -97,14 +98,14 @@ const struct command_kind command_kinds[] = {
         .join = JOIN_OK, .change = change_mset, .begin = begin_mset, .called = called_mset},
     {"multi", 1, CONTROL, .group = "transactions", .summary = "queues commands until EXEC",
         .answer = answer_multi},
-    {"persist", 2, WRITE | COMMAND_FAST, 1, 1, 1, .group = "generic",
-        .summary = "keeps a key from expiring", .needs = NEEDS_LOOK, .change = change_persist},
-    {"pexpire", -3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "generic",
+    {"persist", 2, UPDATE, 1, 1, 1, .group = "generic", .summary = "keeps a key from expiring",
+        .needs = NEEDS_LOOK, .change = change_persist},
+    {"pexpire", -3, UPDATE, 1, 1, 1, .group = "generic",
         .summary = "lets a key expire in some milliseconds", .needs = NEEDS_LOOK,
-        .change = change_expire, .begin = begin_expire, .called = called_expire},
-    {"pexpireat", -3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "generic",
+        .change = change_expire, .begin = begin_expire, .called = called_flag},
+    {"pexpireat", -3, UPDATE, 1, 1, 1, .group = "generic",
         .summary = "lets a key expire at a time in milliseconds", .needs = NEEDS_LOOK,
-        .change = change_expire, .begin = begin_expire, .called = called_expire},
+        .change = change_expire, .begin = begin_expire, .called = called_flag},
     {"pexpiretime", 2, READ, 1, 1, 1, .group = "generic",
         .summary = "tells at which millisecond a key expires", .needs = NEEDS_LOOK,
         .change = change_pexpiretime},
@@ -135,9 +136,9 @@ const struct command_kind command_kinds[] = {
     {"setex", 4, WRITE, 1, 1, 1, .group = "string",
         .summary = "writes a value that expires in some seconds", .change = change_setex,
         .begin = begin_setex, .called = called_set},
-    {"setnx", 3, WRITE | COMMAND_FAST, 1, 1, 1, .group = "string",
+    {"setnx", 3, UPDATE, 1, 1, 1, .group = "string",
         .summary = "writes a value if the key does not exist", .change = change_setnx,
-        .begin = begin_setnx, .called = called_setnx},
+        .begin = begin_setnx, .called = called_flag},
     {"setrange", 4, WRITE, 1, 1, 1, .group = "string", .summary = "writes a part of a value",
         .change = change_setrange},
     {"slowlog", -2, 0, .group = "server", .summary = "answers that nothing was slow",
@@ -151,7 +152,7 @@ const struct command_kind command_kinds[] = {
         .summary = "reads a part of a value", .change = change_getrange},
     {"time", 1, COMMAND_FAST, .group = "server", .summary = "tells the time",
         .answer = answer_time},
-    {"touch", -2, WRITE | COMMAND_FAST, 1, -1, 1, .group = "generic",
+    {"touch", -2, UPDATE, 1, -1, 1, .group = "generic",
         .summary = "counts keys that exist, and keeps them in a cache", .join = JOIN_SUM,
         .needs = NEEDS_LOOK, .change = change_touch},
     {"ttl", 2, READ, 1, 1, 1, .group = "generic",
@@ -159,7 +160,7 @@ const struct command_kind command_kinds[] = {
         .change = change_ttl},
     {"type", 2, READ, 1, 1, 1, .group = "generic", .summary = "tells the type of a value",
         .needs = NEEDS_LOOK, .change = change_type},
-    {"unlink", -2, WRITE | COMMAND_FAST, 1, -1, 1, .group = "generic", .summary = "deletes keys",
+    {"unlink", -2, UPDATE, 1, -1, 1, .group = "generic", .summary = "deletes keys",
         .join = JOIN_SUM, .change = change_del, .begin = begin_del, .called = called_del},
     {"unwatch", 1, COMMAND_FAST | COMMAND_ALONE, .group = "transactions",
         .summary = "forgets what WATCH has noted", .answer = answer_unwatch},
@@ -216,7 +217,15 @@ void command_reply_unknown(const struct words *words, struct reply *reply)
             arguments + used, sizeof arguments - used, "'%.*s' ", bytes, (const char *)word.at);
     }
     reply_error(reply, "ERR unknown command '%.*s', with args beginning with: %s",
-        name.bytes < 128 ? (int)name.bytes : 128, (const char *)name.at, arguments);
+        WORD_UP_TO(name, 128), arguments);
+}
+
+void command_reply_unknown_verb(struct command *command, struct word name)
+{
+    const struct word verb = word_at(&command->words, 1);
+    reply_error(&command->reply,
+        "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try %.*s HELP.",
+        WORD_UP_TO(verb, 64), WORD_UP_TO(name, 64));
 }
 
 bool command_fits(const struct command_kind *kind, const struct words *words, struct reply *reply)

@@ -24,7 +24,8 @@ void change_setex(struct change *change);
 enum command_begin begin_setex(struct change *change, struct torc_call *call);
 void change_setnx(struct change *change);
 enum command_begin begin_setnx(struct change *change, struct torc_call *call);
-void called_setnx(struct change *change, const struct torc_called *called);
+/* Answers 1 if the call changed the record, else 0. */
+void called_flag(struct change *change, const struct torc_called *called);
 void change_setrange(struct change *change);
 void change_strlen(struct change *change);
 
@@ -37,7 +38,6 @@ void change_incrbyfloat(struct change *change);
 /* expiry_commands.c */
 void change_expire(struct change *change);
 enum command_begin begin_expire(struct change *change, struct torc_call *call);
-void called_expire(struct change *change, const struct torc_called *called);
 void change_expiretime(struct change *change);
 void change_persist(struct change *change);
 void change_pexpiretime(struct change *change);
@@ -99,6 +99,9 @@ void run_randomkey(struct command *command);
 void run_scan(struct command *command);
 
 /* script.c */
+struct scripts;
+/* As flush_free. */
+void scripts_free(struct scripts *scripts);
 void answer_script(struct command *command);
 void run_eval(struct command *command);
 
@@ -106,8 +109,6 @@ void run_eval(struct command *command);
 void answer_cluster(struct command *command);
 
 /* server_commands.c */
-/* True if keys of the connection's database go when its memory is full. */
-bool database_evicts(const struct command *command);
 void answer_command(struct command *command);
 void answer_config(struct command *command);
 void answer_info(struct command *command);

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "drivers/redis/commands.h"
-#include "drivers/redis/trouble.h"
+#include "drivers/redis/errors.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 
@@ -61,6 +61,15 @@ void connection_use(struct connection *connection, struct login *login)
     connection->login = login_hold(login);
 }
 
+struct torc_bucket_info connection_bucket(const struct connection *connection)
+{
+    struct torc_bucket_info bucket;
+    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
+        if (bucket.id == connection->bucket)
+            return bucket;
+    return (struct torc_bucket_info){0};
+}
+
 void connection_touch(struct connection *connection)
 {
     struct door *door = connection->door;
@@ -94,15 +103,15 @@ bool connection_wants_bytes(const struct connection *connection)
     return !connection->has_finished && !is_logging_in && wants_requests(connection);
 }
 
-/* Moves the request under way to an input that has `least` bytes more. False: no memory. */
-static bool enlarge(struct connection *connection, size_t least)
+/* Moves the request under way to an input that has `more` bytes more. False: no memory. */
+static bool enlarge(struct connection *connection, size_t more)
 {
     const size_t held = connection->end - connection->begin;
     /* Requests whose length is not known yet grow in ever larger steps. */
-    const size_t wanted = held + (least > held ? least : held);
+    const size_t wanted = held + (more > held ? more : held);
     struct input *input = input_create(&connection->door->budget, wanted);
     if (input == NULL)
-        input = input_create(&connection->door->budget, held + least);
+        input = input_create(&connection->door->budget, held + more);
     if (input == NULL)
         return false;
     if (connection->input != NULL && held != 0)
@@ -119,20 +128,20 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
 {
     struct request_parser *parser = &connection->parser;
     struct input *input = connection->input;
-    const size_t least = parser->wanted != 0 ? parser->wanted : 1;
+    const size_t more = parser->wanted != 0 ? parser->wanted : 1;
     *bytes = 0;
     if (!connection_wants_bytes(connection))
         return NULL;
     if (input != NULL && input->holders == 1 && connection->begin == connection->end)
         connection->begin = connection->end = 0;
     const bool may_grow =
-        connection->login != NULL || connection->end - connection->begin + least <= INPUT_BYTES;
-    if ((input == NULL || input->capacity - connection->end < least) &&
-        !(may_grow && enlarge(connection, least))) {
+        connection->login != NULL || connection->end - connection->begin + more <= INPUT_BYTES;
+    if ((input == NULL || input->capacity - connection->end < more) &&
+        !(may_grow && enlarge(connection, more))) {
         if (may_grow)
             request_refuse(parser);
         else
-            request_refuse_stranger(parser);
+            request_refuse_anonymous(parser);
         work(connection);
         if (!enlarge(connection, 1))
             return NULL;
@@ -270,16 +279,12 @@ static bool is_write(const struct command *command)
     return (command->kind->flags & (COMMAND_WRITE | COMMAND_ALONE)) != 0;
 }
 
-static bool has_one_key(const struct command *command)
-{
-    return command_keys(command->kind, &command->words) == 1;
-}
-
-/* Both are under way at the same time only if nobody can tell. Commands with several keys are
- * taken to have all of them. */
+/* True if two commands may use the same key. A command that has not exactly one key counts as using
+ * all. */
 static bool shares_key(const struct command *one, const struct command *other)
 {
-    return !has_one_key(one) || !has_one_key(other) ||
+    return command_keys(one->kind, &one->words) != 1 ||
+           command_keys(other->kind, &other->words) != 1 ||
            word_equals(word_at(&one->words, (uint32_t)one->kind->first),
                word_at(&other->words, (uint32_t)other->kind->first));
 }
@@ -306,7 +311,7 @@ static bool is_allowed(struct command *command)
         (command->kind->flags & COMMAND_NO_AUTH) != 0)
         return true;
     reply_error(&command->reply, "%s",
-        login == NULL ? "NOAUTH Authentication required." : TROUBLE_ACCOUNT_GONE);
+        login == NULL ? "NOAUTH Authentication required." : ERROR_ACCOUNT_GONE);
     connection->is_ending |= login != NULL; /* its client connects again, and logs in */
     return false;
 }
@@ -368,6 +373,21 @@ void connection_answered(struct command *command)
     work(connection);
 }
 
+void command_refuse(struct command *command, const char *error)
+{
+    reply_error(&command->reply, "%s", error);
+    connection_answered(command);
+}
+
+void connection_answer_part(struct connection *connection, const struct command_kind *kind,
+    const struct words *words, struct reply *reply)
+{
+    struct command part = {
+        .connection = connection, .kind = kind, .words = *words, .reply = *reply};
+    kind->answer(&part);
+    *reply = part.reply;
+}
+
 /* ---- answers ---- */
 
 /* Moves the reply to what is sent. False: there is no memory until the client has taken more. */
@@ -419,20 +439,20 @@ static bool end_commands(struct connection *connection)
 
 /* ---- all of it ---- */
 
-/* Does what can be done now. Where a call of it leads here again, the outer one goes on. */
+/* Does what can be done now. If a call from here leads here again, the outer one repeats its loop.
+ */
 static void work(struct connection *connection)
 {
-    connection->is_worked_up = true;
+    connection->has_work = true;
     if (connection->is_working)
         return;
     connection->is_working = true;
-    while (connection->is_worked_up) {
-        connection->is_worked_up = false;
-        if (connection->input != NULL)
-            take_requests(connection);
+    while (connection->has_work) {
+        connection->has_work = false;
+        take_requests(connection);
         begin_commands(connection);
-        /* What ended made place for more requests. */
-        connection->is_worked_up |= end_commands(connection) && connection->input != NULL;
+        /* Commands that ended leave space for more requests. */
+        connection->has_work |= end_commands(connection) && connection->input != NULL;
     }
     connection->is_working = false;
 }

@@ -49,8 +49,7 @@ struct connection {
     uint64_t origin; /* the same for all connections from one host */
     /* Scripts without a key have computed for so long in the turn that began at script_turn_ns. */
     uint64_t script_ns, script_turn_ns;
-    struct login
-        *login; /* NULL: the client has to log in. It changes only while nothing else runs */
+    struct login *login; /* NULL: the client has to log in. Changes only while nothing runs */
 
     /* What comes in: `input` holds the request under way from `begin` to `end`. */
     struct input *input;
@@ -79,8 +78,8 @@ struct connection {
     bool has_finished; /* the client sends no more; ends once all that came is answered */
     bool is_lost;      /* the client takes no answers any more */
     bool is_touched;   /* on door->touched */
-    bool is_working;   /* see work() */
-    bool is_worked_up; /* likewise */
+    bool is_working;   /* work() runs */
+    bool has_work;     /* work() has to run once more */
 };
 
 /* Puts the connection on door->touched: server.c has something to do for it. */
@@ -126,5 +125,15 @@ void command_free(struct command *command);
 
 /* A command that was running has its reply. */
 void connection_answered(struct command *command);
+
+/* Answers a running command with an error. */
+void command_refuse(struct command *command, const char *error);
+
+/* Answers a command without keys that is a part of an EXEC or a script. */
+void connection_answer_part(struct connection *connection, const struct command_kind *kind,
+    const struct words *words, struct reply *reply);
+
+/* Describes the bucket of the connection's database. All 0 if the client's ring lacks it. */
+struct torc_bucket_info connection_bucket(const struct connection *connection);
 
 #endif

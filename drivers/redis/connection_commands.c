@@ -41,8 +41,7 @@ void answer_reset(struct command *command)
     struct connection *connection = command->connection;
     connection->is_resp3 = command->reply.is_resp3 = false;
     connection_use(connection, door_open_login(connection->door));
-    transaction_free(connection->transaction);
-    connection->transaction = NULL;
+    transaction_discard(connection);
     connection->name[0] = 0;
     connection->database = 0;
     connection->bucket = 0;
@@ -120,9 +119,7 @@ void answer_client(struct command *command)
                ((word_is(verb, "no-evict") || word_is(verb, "no-touch")) && count == 3)) {
         answer_ok(command);
     } else {
-        reply_error(reply,
-            "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try CLIENT HELP.",
-            verb.bytes < 64 ? (int)verb.bytes : 64, (const char *)verb.at);
+        command_reply_unknown_verb(command, word_of("CLIENT"));
     }
 }
 
@@ -132,9 +129,7 @@ void answer_client(struct command *command)
 void answer_subscribe(struct command *command)
 {
     const struct word channel = word_at(&command->words, 1);
-    static const char silent[] = "__Booksleeve_MasterChanged";
-    if (command->words.count != 2 || channel.bytes != sizeof silent - 1 ||
-        memcmp(channel.at, silent, channel.bytes) != 0) {
+    if (command->words.count != 2 || !word_equals(channel, word_of("__Booksleeve_MasterChanged"))) {
         command_reply_unknown(&command->words, &command->reply);
         return;
     }
@@ -147,11 +142,6 @@ void answer_subscribe(struct command *command)
 /* A write is answered only once all replicas have it, so there is nothing to wait for. */
 void answer_wait(struct command *command)
 {
-    const struct connection *connection = command->connection;
-    struct torc_bucket_info bucket;
-    uint32_t others = 0;
-    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
-        if (bucket.id == connection->bucket)
-            others = bucket.replicas - 1u;
-    reply_number(&command->reply, others);
+    const uint32_t replicas = connection_bucket(command->connection).replicas;
+    reply_number(&command->reply, replicas != 0 ? replicas - 1 : 0);
 }

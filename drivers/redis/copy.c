@@ -31,7 +31,7 @@ static uint32_t run_on_key(struct copy *copy, const struct command_kind *kind,
         /* It lies in the words, which a script does not keep. */
         if (!buffer_append(made, value->at, value->bytes)) {
             reply_rewind(reply, 0);
-            reply_error(reply, "OOM torc-redis has no memory left for this command");
+            reply_error(reply, ERROR_NO_MEMORY);
             return 0;
         }
         value->at = made->bytes;
@@ -47,21 +47,19 @@ void copy_run(struct copy *copy, const struct command_kind *kind, const struct w
     const uint32_t keys = command_keys(kind, words);
     int64_t sum = 0;
     for (uint32_t i = 0; i < keys; i++) {
-        const struct word key = word_at(words, (uint32_t)kind->first + i * (uint32_t)kind->step);
+        const struct word key = word_at(words, command_key(kind, i));
         if (!word_equals(key, copy->key)) {
             reply_error(reply,
                 "ERR torc runs scripts and transactions on one key, which is '%.*s' "
                 "and not '%.*s'",
-                copy->key.bytes < 64 ? (int)copy->key.bytes : 64, (const char *)copy->key.at,
-                key.bytes < 64 ? (int)key.bytes : 64, (const char *)key.at);
+                WORD_UP_TO(copy->key, 64), WORD_UP_TO(key, 64));
             return;
         }
     }
     if (kind->join == JOIN_ARRAY)
         reply_array(reply, keys);
     for (uint32_t i = 0; i < keys; i++)
-        sum +=
-            run_on_key(copy, kind, words, (uint32_t)kind->first + i * (uint32_t)kind->step, reply);
+        sum += run_on_key(copy, kind, words, command_key(kind, i), reply);
     if (kind->join == JOIN_SUM)
         reply_number(reply, sum);
     else if (kind->join == JOIN_OK)

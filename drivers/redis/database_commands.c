@@ -9,7 +9,7 @@
 
 #include "drivers/redis/commands.h"
 #include "drivers/redis/connection.h"
-#include "drivers/redis/trouble.h"
+#include "drivers/redis/errors.h"
 
 #define DATABASES     256u
 #define SELECT_NS     300000000u /* that SELECT waits for a ring with a bucket that was just made */
@@ -60,7 +60,7 @@ void run_select(struct command *command)
     uint16_t bucket;
     int64_t number;
     if (!word_number(word_at(&command->words, 1), &number)) {
-        reply_error(&command->reply, "ERR value is not an integer or out of range");
+        reply_error(&command->reply, ERROR_NOT_A_NUMBER);
     } else if (number < 0 || number >= DATABASES) {
         reply_error(&command->reply, "ERR DB index is out of range");
     } else if (find_bucket(client, (uint32_t)number, &bucket)) {
@@ -118,12 +118,10 @@ static void listed(void *context, const struct torc_scanned *piece)
         is_whole = buffer_append(&flush->keys, &bytes, sizeof bytes) &&
                    buffer_append(&flush->keys, key.key, bytes);
     }
-    if (is_whole) {
+    if (is_whole)
         go_on(flush->command);
-        return;
-    }
-    reply_error(&flush->command->reply, "OOM torc-redis has no memory left for this command");
-    connection_answered(flush->command);
+    else
+        command_refuse(flush->command, ERROR_NO_MEMORY);
 }
 
 static void deleted(void *context, const struct torc_called *called)
@@ -176,7 +174,7 @@ static void go_on(struct command *command)
     const uint64_t now_ns = command->connection->door->now_ns;
     const bool has_keys = flush->submitted < flush->keys.used;
     if (flush->failure.outcome != TORC_DONE) {
-        reply_scan_trouble(&command->reply, command, &flush->failure);
+        reply_failure(&command->reply, command, NULL, &flush->failure);
     } else if (!has_keys && flush->is_listed && !next_database(flush)) {
         answer_ok(command);
     } else if (now_ns + FLUSH_LAST_NS >= command->deadline_ns) {
@@ -205,12 +203,12 @@ void run_flush(struct command *command)
     const bool is_all = word_is(word_at(words, 0), "flushall");
     if (words->count > 2 || (words->count == 2 && !word_is(word_at(words, 1), "async") &&
                                 !word_is(word_at(words, 1), "sync"))) {
-        reply_error(&command->reply, "ERR syntax error");
+        reply_error(&command->reply, ERROR_SYNTAX);
     } else if (!command->connection->door->settings->may_flush) {
         reply_error(&command->reply,
             "ERR torc-redis empties databases only with the setting \"flush: true\"");
     } else if ((command->flush = budget_take(budget, sizeof *command->flush)) == NULL) {
-        reply_error(&command->reply, "OOM torc-redis has no memory left for this command");
+        reply_error(&command->reply, ERROR_NO_MEMORY);
     } else {
         *command->flush = (struct flush){.command = command,
             .last_database = is_all ? DATABASES - 1 : 0,

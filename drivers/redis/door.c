@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/redis/door.h"
 
+#include "drivers/redis/commands.h"
 #include "drivers/redis/connection.h"
-#include "drivers/redis/script.h"
 
 void door_init(struct door *door, const struct door_settings *settings, struct torc_client *client)
 {
     door->settings = settings;
     door->budget.max = settings->memory_max;
-    login_init_default(&door->own, client);
+    door->own =
+        (struct login){.client = client, .name = "default", .delayed_last = &door->own.delayed};
     door->logins = client != NULL ? &door->own : NULL;
 }
 
@@ -32,17 +33,6 @@ void door_wait(struct command *command, void (*resume)(struct command *command))
     door->waiting = command;
 }
 
-static void resume_commands(struct door *door)
-{
-    struct command *command = door->waiting;
-    door->waiting = NULL;
-    while (command != NULL) {
-        struct command *next = command->next_waiting;
-        command->resume(command);
-        command = next;
-    }
-}
-
 static void resume_tasks(struct login *login)
 {
     while (login->delayed != NULL) {
@@ -63,7 +53,13 @@ static void resume_tasks(struct login *login)
 void door_step(struct door *door)
 {
     logins_check(door);
-    resume_commands(door);
+    struct command *command = door->waiting;
+    door->waiting = NULL;
+    while (command != NULL) {
+        struct command *next = command->next_waiting;
+        command->resume(command);
+        command = next;
+    }
     for (struct login *i = door->logins; i != NULL; i = i->next)
         resume_tasks(i);
     logins_close_unused(door);

@@ -3,8 +3,8 @@
  * The door: Redis connections in front of a torc cluster. It makes no system calls. server.c gives
  * it the bytes that came in and the time, and sends what it answers.
  *
- *   request.c -> connection.c -> command.c -> task.c -> torc_client_call
- *   bytes        order           keys         one key
+ *   request.c -> connection.c -> commands.c -> task.c -> torc_client_call
+ *   bytes        order           keys          one key
  *
  * Context: one thread, the one of the event loop. A door has a torc client for each user (login.h).
  */

@@ -10,14 +10,8 @@
 enum expiry_unit { EXPIRY_SECONDS = 1000, EXPIRY_MS = 1 };
 enum expiry_from { EXPIRY_FROM_NOW, EXPIRY_AT };
 
-/*
- * Reads a time. Sets *expiry as torc/client.h has it, and *left_ms to the milliseconds from now,
- * which may be negative. False, after an error to change->reply: no number, or out of range.
- */
-bool expiry_read(struct change *change, struct word word, enum expiry_unit unit,
-    enum expiry_from from, uint64_t *expiry, int64_t *left_ms);
-
-/* As expiry_read, for commands that refuse times of 0 and below. */
+/* Reads a time, and sets *expiry as torc/client.h has it. False, after an error to change->reply:
+ * it is no number, not above 0, or too large. */
 bool expiry_read_positive(struct change *change, struct word word, enum expiry_unit unit,
     enum expiry_from from, uint64_t *expiry);
 

@@ -19,12 +19,13 @@ static void refuse_time(struct change *change)
     reply_error(change->reply, "ERR invalid expire time in '%s' command", small);
 }
 
-bool expiry_read(struct change *change, struct word word, enum expiry_unit unit,
+/* As expiry_read_positive, for any time. Sets *left_ms to the milliseconds from now. */
+static bool expiry_read(struct change *change, struct word word, enum expiry_unit unit,
     enum expiry_from from, uint64_t *expiry, int64_t *left_ms)
 {
     int64_t ms;
     if (!word_number(word, &ms)) {
-        reply_error(change->reply, "ERR value is not an integer or out of range");
+        reply_error(change->reply, ERROR_NOT_A_NUMBER);
         return false;
     }
     const int64_t now = (int64_t)change->now_ms;
@@ -76,7 +77,7 @@ int expiry_option(struct change *change, uint32_t *i, uint64_t *expiry)
     if (option == NULL)
         return 0;
     if (*i + 1 == change->words->count) {
-        reply_error(change->reply, "ERR syntax error");
+        reply_error(change->reply, ERROR_SYNTAX);
         return -1;
     }
     *i += 1;
@@ -91,22 +92,22 @@ enum condition { ALWAYS = 0, IF_NONE = 1, IF_ANY = 2, IF_LATER = 4, IF_EARLIER =
 /* The words behind the time. -1 after an error. */
 static int read_conditions(struct change *change)
 {
-    static const struct {
-        const char *name;
-        enum condition condition;
-    } known[] = {{"nx", IF_NONE}, {"xx", IF_ANY}, {"gt", IF_LATER}, {"lt", IF_EARLIER}};
     unsigned conditions = ALWAYS;
     for (uint32_t i = 3; i < change->words->count; i++) {
         const struct word word = change_word(change, i);
-        unsigned found = 0;
-        while (found < 4 && !word_is(word, known[found].name))
-            found++;
-        if (found == 4) {
+        if (word_is(word, "nx")) {
+            conditions |= IF_NONE;
+        } else if (word_is(word, "xx")) {
+            conditions |= IF_ANY;
+        } else if (word_is(word, "gt")) {
+            conditions |= IF_LATER;
+        } else if (word_is(word, "lt")) {
+            conditions |= IF_EARLIER;
+        } else {
             reply_error(change->reply, "ERR Unsupported option %.*s", (int)word.bytes,
                 (const char *)word.at);
             return -1;
         }
-        conditions |= known[found].condition;
     }
     if ((conditions & IF_NONE) != 0 && conditions != IF_NONE)
         reply_error(
@@ -169,11 +170,6 @@ enum command_begin begin_expire(struct change *change, struct torc_call *call)
     call->operation = left_ms <= 0 ? TORC_OPERATION_DELETE : TORC_OPERATION_EXPIRE;
     call->expiry = left_ms <= 0 ? TORC_EXPIRY_NEVER : expiry;
     return BEGIN_CALL;
-}
-
-void called_expire(struct change *change, const struct torc_called *called)
-{
-    reply_number(change->reply, called->result.status == TORC_STATUS_OK);
 }
 
 /* ---- the others ---- */

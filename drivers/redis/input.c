@@ -5,11 +5,11 @@
 
 #define SMALL_BYTES (BUFFER_SMALL_BYTES - sizeof(struct input))
 
-struct input *input_create(struct buffer_budget *budget, size_t least)
+struct input *input_create(struct buffer_budget *budget, size_t bytes_min)
 {
-    size_t capacity = least > INPUT_BYTES ? least : INPUT_BYTES;
+    size_t capacity = bytes_min > INPUT_BYTES ? bytes_min : INPUT_BYTES;
     struct input *input = budget_take(budget, sizeof *input + capacity);
-    if (input == NULL && least <= SMALL_BYTES) {
+    if (input == NULL && bytes_min <= SMALL_BYTES) {
         capacity = SMALL_BYTES;
         input = budget_take(budget, sizeof *input + capacity);
     }

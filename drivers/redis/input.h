@@ -17,9 +17,9 @@ struct input {
     uint8_t bytes[];
 };
 
-/* An input with one holder. If the budget is used up, it is a small one, or NULL where `least`
+/* An input with one holder. If the budget is used up, it is a small one, or NULL where `bytes_min`
  * bytes do not fit that. */
-struct input *input_create(struct buffer_budget *budget, size_t least);
+struct input *input_create(struct buffer_budget *budget, size_t bytes_min);
 
 static inline struct input *input_hold(struct input *input)
 {

@@ -36,7 +36,8 @@ void change_exists(struct change *change)
 void change_touch(struct change *change)
 {
     change->count = change->record.exists;
-    if (change->record.exists && database_evicts(change->command))
+    if (change->record.exists &&
+        connection_bucket(change->command->connection).eviction != TORC_EVICTION_NONE)
         record_move(&change->record, change->record.expiry);
 }
 
@@ -90,11 +91,9 @@ static void change_usage(struct change *change)
 void run_memory(struct command *command)
 {
     const struct words *words = &command->words;
-    if ((words->count == 3 || words->count == 5) && word_is(word_at(words, 1), "usage")) {
+    if ((words->count == 3 || words->count == 5) && word_is(word_at(words, 1), "usage"))
         command_begin_on(command, words, 2, change_usage);
-        return;
-    }
-    reply_error(
-        &command->reply, "ERR only MEMORY USAGE key is possible; torc status shows all memory");
-    connection_answered(command);
+    else
+        command_refuse(
+            command, "ERR only MEMORY USAGE key is possible; torc status shows all memory");
 }

@@ -7,10 +7,10 @@
 #include "drivers/redis/login.h"
 
 #include <openssl/crypto.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/os.h"
 #include "drivers/redis/door.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
@@ -21,11 +21,6 @@
 #define LARGE_VALUES 8u    /* of them with values that need several packets */
 #define SEEDS_MAX    16u
 #define SEED_BYTES   sizeof ",255.255.255.255:65535"
-
-void login_init_default(struct login *login, struct torc_client *client)
-{
-    *login = (struct login){.client = client, .name = "default", .delayed_last = &login->delayed};
-}
 
 struct login *login_hold(struct login *login)
 {
@@ -78,18 +73,15 @@ static const char *find_seeds(const struct door *door, char text[SEEDS_MAX * SEE
     struct torc_member_info member;
     for (const struct login *i = door->logins; i != NULL; i = i->next) {
         char *end = text;
-        for (uint32_t j = 0; j < SEEDS_MAX && torc_client_member(i->client, j, &member) == 0; j++) {
-            const uint32_t ip = member.address.ip;
-            end += snprintf(end, SEED_BYTES, ",%u.%u.%u.%u:%u", ip >> 24, ip >> 16 & 255,
-                ip >> 8 & 255, ip & 255, member.address.port);
-        }
+        for (uint32_t j = 0; j < SEEDS_MAX && torc_client_member(i->client, j, &member) == 0; j++)
+            end += snprintf(end, SEED_BYTES, "," ADDRESS_FORMAT, ADDRESS_PARTS(member.address));
         if (end != text && i->state == LOGIN_VALID)
             return text + 1;
     }
     return door->settings->seeds;
 }
 
-static bool has_place(const struct door *door, uint64_t origin)
+static bool is_within_limits(const struct door *door, uint64_t origin)
 {
     uint32_t all = 0, checking = 0, of_host = 0;
     for (const struct login *i = door->logins; i != NULL; i = i->next) {
@@ -108,7 +100,7 @@ static struct login *create(struct door *door, const struct login *wanted, int *
         .keys = "",
         .account = wanted->name,
         .secret = wanted->secret};
-    struct login *login = has_place(door, wanted->origin) ? malloc(sizeof *login) : NULL;
+    struct login *login = is_within_limits(door, wanted->origin) ? malloc(sizeof *login) : NULL;
     if (login == NULL) {
         *error = -TORC_EAGAIN;
         return NULL;

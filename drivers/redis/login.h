@@ -43,9 +43,6 @@ struct login {
     bool is_readable; /* server.c: epoll has reported it */
 };
 
-/* Makes `login` the door's own one. */
-void login_init_default(struct login *login, struct torc_client *client);
-
 /*
  * Returns a login for a name and a secret, and holds it. It is VALID if a node accepted them within
  * the last second, else CHECKING. NULL, with *error -TORC_EPERM: they have not the form of an

@@ -16,8 +16,11 @@
 #define PATTERN_STEPS_MAX 1e8 /* that a pattern may take at worst */
 
 struct run {
-    const struct lua_script *script;
-    size_t memory; /* bytes in use */
+    struct command *command;
+    struct word text;
+    struct copy *copy;
+    uint64_t (*processor_ns)(void); /* processor time, in ns */
+    size_t memory;                  /* bytes in use */
     uint64_t end_ns;
     struct buffer words; /* of a command that the script calls */
     struct reply reply;  /* to it */
@@ -60,7 +63,7 @@ static void look_at_clock(lua_State *lua, lua_Debug *debug)
 {
     (void)debug;
     const struct run *run = run_of(lua);
-    if (run->script->clock() < run->end_ns)
+    if (run->processor_ns() < run->end_ns)
         return;
     lua_sethook(lua, look_at_clock, LUA_MASKCOUNT, 1);
     luaL_error(lua, "the script took longer than %d ms", (int)(LUA_TIME_NS / 1000000));
@@ -166,7 +169,6 @@ static struct words collect(lua_State *lua, struct run *run)
 
 static void run_command(struct run *run, const struct words *words)
 {
-    const struct lua_script *script = run->script;
     struct reply *reply = &run->reply;
     const struct command_kind *kind = command_find(word_at(words, 0));
     if (kind == NULL) {
@@ -174,18 +176,13 @@ static void run_command(struct run *run, const struct words *words)
     } else if (!command_fits(kind, words, reply)) {
         return;
     } else if (kind->change != NULL && kind->run == NULL && kind->change != change_watch) {
-        if (script->copy != NULL)
-            copy_run(script->copy, kind, words, reply);
+        if (run->copy != NULL)
+            copy_run(run->copy, kind, words, reply);
         else
             reply_error(reply, "ERR torc runs scripts on one key: name it as KEYS[1]");
     } else if (kind->answer == answer_time || kind->answer == answer_ping ||
                kind->answer == answer_echo) {
-        struct command command = {.connection = script->command->connection,
-            .kind = kind,
-            .words = *words,
-            .reply = *reply};
-        kind->answer(&command);
-        *reply = command.reply;
+        connection_answer_part(run->command->connection, kind, words, reply);
     } else {
         reply_error(reply, "ERR This Redis command is not allowed from script");
     }
@@ -269,19 +266,16 @@ static void open_libraries(lua_State *lua)
 static void open_redis(lua_State *lua)
 {
     static const char *const levels[] = {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"};
+    static const luaL_Reg functions[] = {
+        {"call", redis_call}, {"pcall", redis_pcall}, {"log", do_nothing}, {NULL, NULL}};
     lua_createtable(lua, 0, 9);
-    lua_pushcfunction(lua, redis_call);
-    lua_setfield(lua, -2, "call");
-    lua_pushcfunction(lua, redis_pcall);
-    lua_setfield(lua, -2, "pcall");
+    luaL_register(lua, NULL, functions);
     lua_pushstring(lua, "ok");
     lua_pushcclosure(lua, make_reply, 1);
     lua_setfield(lua, -2, "status_reply");
     lua_pushstring(lua, "err");
     lua_pushcclosure(lua, make_reply, 1);
     lua_setfield(lua, -2, "error_reply");
-    lua_pushcfunction(lua, do_nothing);
-    lua_setfield(lua, -2, "log");
     for (int i = 0; i < 4; i++) {
         lua_pushinteger(lua, i);
         lua_setfield(lua, -2, levels[i]);
@@ -359,16 +353,16 @@ static void write_value(lua_State *lua, struct reply *reply, unsigned depth)
 /* In protected mode: an error ends it anywhere. The argument is where the answer goes. */
 static int run_protected(lua_State *lua)
 {
-    const struct lua_script *script = run_of(lua)->script;
+    const struct run *run = run_of(lua);
+    const struct words *words = &run->command->words;
     struct reply *reply = lua_touserdata(lua, 1); /* of lua_cpcall */
-    const uint32_t first = script->first + script->keys;
+    const uint32_t keys = run->copy != NULL, first = LUA_KEY_WORD + keys;
     open_libraries(lua);
     open_redis(lua);
-    set_words(lua, "KEYS", script->words, script->first, script->keys);
-    set_words(lua, "ARGV", script->words, first, script->words->count - first);
+    set_words(lua, "KEYS", words, LUA_KEY_WORD, keys);
+    set_words(lua, "ARGV", words, first, words->count - first);
     lua_settop(lua, 0);
-    if (luaL_loadbuffer(lua, (const char *)script->text.at, script->text.bytes, "@user_script") !=
-        0)
+    if (luaL_loadbuffer(lua, (const char *)run->text.at, run->text.bytes, "@user_script") != 0)
         return lua_error(lua);
     lua_sethook(lua, look_at_clock, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
     lua_call(lua, 0, 1);
@@ -391,15 +385,19 @@ static void write_failure(lua_State *lua, struct reply *reply)
     }
 }
 
-bool lua_run(const struct lua_script *script, struct reply *reply)
+bool lua_run(struct command *command, struct word text, struct copy *copy, struct reply *reply)
 {
+    uint64_t (*processor_ns)(void) = command->connection->door->settings->processor_ns;
     struct buffer_budget *budget = reply->buffer.budget;
     const size_t before = reply->buffer.used;
-    struct run run = {.script = script,
-        .end_ns = script->clock() + LUA_TIME_NS,
+    struct run run = {.command = command,
+        .text = text,
+        .copy = copy,
+        .processor_ns = processor_ns,
+        .end_ns = processor_ns() + LUA_TIME_NS,
         .words.budget = budget,
         .reply.buffer.budget = budget};
-    if (script->text.bytes != 0 && script->text.at[0] == LUA_SIGNATURE[0]) {
+    if (text.bytes != 0 && text.at[0] == LUA_SIGNATURE[0]) {
         reply_error(reply, "ERR a script is text, not compiled code");
         return false;
     }

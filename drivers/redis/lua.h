@@ -11,17 +11,10 @@
 #define LUA_MEMORY_MAX (8u << 20) /* bytes that a script may use */
 #define LUA_TIME_NS    10000000u  /* processor time that it may take */
 
-struct lua_script {
-    struct command *command; /* that runs the script */
-    struct word text;
-    const struct words *words; /* of the command: the key, if there is one, then the arguments */
-    uint32_t keys;             /* 0 or 1 */
-    uint32_t first;            /* number of the key's word, or of the first argument */
-    struct copy *copy;         /* of the key's record; NULL without a key */
-    uint64_t (*clock)(void);   /* processor time, in ns */
-};
+#define LUA_KEY_WORD 3u /* of EVAL and EVALSHA: the key, if there is one; then the arguments */
 
-/* Writes what the script returns, or why it failed. False: it failed, and is to change nothing. */
-bool lua_run(const struct lua_script *script, struct reply *reply);
+/* Runs `text` for an EVAL or EVALSHA. `copy` has the record of its key; NULL: it names none. Writes
+ * what the script returns, or why it failed. False: it failed, and is to change nothing. */
+bool lua_run(struct command *command, struct word text, struct copy *copy, struct reply *reply);
 
 #endif

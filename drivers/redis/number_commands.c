@@ -14,7 +14,6 @@
 #define NUMBER_BYTES 24u
 #define FLOAT_BYTES  5120u /* of the longest long double with 17 decimals */
 
-static const char not_a_number[] = "ERR value is not an integer or out of range";
 static const char out_of_range[] = "ERR increment or decrement would overflow";
 
 /* ---- INCR, DECR, INCRBY, DECRBY ---- */
@@ -25,7 +24,7 @@ static bool read_addend(struct change *change, int64_t *addend)
     const bool is_minus = (change_word(change, 0).at[0] | 0x20) == 'd';
     *addend = 1;
     if (change->words->count > 2 && !word_number(change_word(change, 2), addend)) {
-        reply_error(change->reply, not_a_number);
+        reply_error(change->reply, ERROR_NOT_A_NUMBER);
         return false;
     }
     if (is_minus && *addend == INT64_MIN) {
@@ -42,7 +41,7 @@ void change_incr(struct change *change)
     if (!read_addend(change, &addend))
         return;
     if (change->record.exists && !word_number(change->record.value, &number)) {
-        reply_error(change->reply, not_a_number);
+        reply_error(change->reply, ERROR_NOT_A_NUMBER);
         return;
     }
     if (__builtin_add_overflow(number, addend, &number)) {
@@ -69,7 +68,7 @@ enum command_begin begin_incr(struct change *change, struct torc_call *call)
 void called_incr(struct change *change, const struct torc_called *called)
 {
     if (called->result.status == TORC_STATUS_NOT_A_NUMBER)
-        reply_error(change->reply, not_a_number);
+        reply_error(change->reply, ERROR_NOT_A_NUMBER);
     else if (called->result.status == TORC_STATUS_OUT_OF_RANGE)
         reply_error(change->reply, out_of_range);
     else

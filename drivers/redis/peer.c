@@ -17,11 +17,11 @@
 #include "drivers/redis/listen.h"
 
 #define SECOND_NS     UINT64_C(1000000000)
-#define STRANGER_NS   (10 * SECOND_NS) /* for the handshake and the login */
+#define ANONYMOUS_NS  (10 * SECOND_NS) /* for the handshake and the login */
 #define LEAVING_NS    (2 * SECOND_NS)
 #define UNREAD_NS     (10 * SECOND_NS)
-#define COMPLAINT_NS  (10 * SECOND_NS) /* between two lines about failed handshakes */
-#define STRANGERS_MAX 512u             /* at a time; a client can make one take 200 KiB */
+#define LOG_NS        (10 * SECOND_NS) /* between two lines about failed handshakes */
+#define ANONYMOUS_MAX 512u             /* at a time; a client can make one take 200 KiB */
 #define DISCARD_BYTES 65536u           /* at a time */
 
 enum peer_phase {
@@ -51,7 +51,7 @@ enum transfer { TRANSFER_DONE, TRANSFER_LATER, TRANSFER_END, TRANSFER_FAILED };
 void peers_init(struct peers *peers, struct door *door, int epoll)
 {
     *peers = (struct peers){.door = door, .epoll = epoll};
-    TAILQ_INIT(&peers->strangers.list);
+    TAILQ_INIT(&peers->anonymous.list);
     TAILQ_INIT(&peers->leaving.list);
 }
 
@@ -61,7 +61,7 @@ static struct peer_queue *queue_of(const struct peer *peer)
 {
     if (peer->phase == PEER_HANDSHAKE ||
         (peer->phase == PEER_SERVING && peer->connection->login == NULL))
-        return &peer->peers->strangers;
+        return &peer->peers->anonymous;
     return peer->phase == PEER_LEAVING ? &peer->peers->leaving : NULL;
 }
 
@@ -215,9 +215,9 @@ static void count_failed_handshake(struct peers *peers, const char *why)
 {
     struct door *door = peers->door;
     door->counters.failed_handshakes++;
-    if (door->now_ns < peers->next_complaint_ns)
+    if (door->now_ns < peers->next_log_ns)
         return;
-    peers->next_complaint_ns = door->now_ns + COMPLAINT_NS;
+    peers->next_log_ns = door->now_ns + LOG_NS;
     fprintf(stderr, "torc-redis: a client's TLS handshake failed: %s (%llu have failed so far)\n",
         why, (unsigned long long)door->counters.failed_handshakes);
 }
@@ -272,20 +272,20 @@ static struct peer *overdue(const struct peer_queue *queue, uint64_t limit_ns)
     return peer != NULL && peer->peers->door->now_ns - peer->queued_ns >= limit_ns ? peer : NULL;
 }
 
-static void drop_stranger(struct peer *peer)
+static void drop_anonymous(struct peer *peer)
 {
     if (peer->phase == PEER_HANDSHAKE)
         count_failed_handshake(peer->peers, "it took too long");
     peer_lose(peer);
 }
 
-bool peers_make_place(struct peers *peers)
+bool peers_make_space(struct peers *peers)
 {
-    if (peers->strangers.count < STRANGERS_MAX)
+    if (peers->anonymous.count < ANONYMOUS_MAX)
         return true;
-    struct peer *oldest = overdue(&peers->strangers, SECOND_NS);
+    struct peer *oldest = overdue(&peers->anonymous, SECOND_NS);
     if (oldest != NULL)
-        drop_stranger(oldest);
+        drop_anonymous(oldest);
     return oldest != NULL;
 }
 
@@ -398,8 +398,8 @@ void peers_settle(struct peers *peers)
 {
     struct door *door = peers->door;
     struct peer *peer;
-    while ((peer = overdue(&peers->strangers, STRANGER_NS)) != NULL)
-        drop_stranger(peer);
+    while ((peer = overdue(&peers->anonymous, ANONYMOUS_NS)) != NULL)
+        drop_anonymous(peer);
     while ((peer = overdue(&peers->leaving, LEAVING_NS)) != NULL)
         peer_lose(peer);
     drop_clients_that_do_not_read(peers);
@@ -414,6 +414,6 @@ void peers_settle(struct peers *peers)
 bool peers_have_deadline(const struct peers *peers)
 {
     const struct buffer_budget *budget = &peers->door->budget;
-    return peers->strangers.count != 0 || peers->leaving.count != 0 ||
+    return peers->anonymous.count != 0 || peers->leaving.count != 0 ||
            budget->used >= budget->max / 2;
 }

@@ -26,19 +26,19 @@ struct peer_queue {
 struct peers {
     struct door *door;
     int epoll;                   /* its events for a peer have the peer as their pointer */
-    struct peer_queue strangers; /* in their handshake, or without a login that they need */
+    struct peer_queue anonymous; /* in their handshake, or without a login that they need */
     struct peer_queue leaving;
-    uint64_t next_look_ns;      /* for clients that take no answers */
-    uint64_t next_complaint_ns; /* about a failed handshake */
+    uint64_t next_look_ns; /* for clients that take no answers */
+    uint64_t next_log_ns;  /* no failed handshake is logged before */
 };
 
 void peers_init(struct peers *peers, struct door *door, int epoll);
 
 /*
- * True if there is a place for another stranger. If all are taken, it closes the oldest stranger,
- * provided that this has had a second.
+ * True if another anonymous peer is allowed. At the limit it closes the oldest one, provided that
+ * this has had a second.
  */
-bool peers_make_place(struct peers *peers);
+bool peers_make_space(struct peers *peers);
 
 /* Takes a socket that was accepted, or refuses and closes it. `tls` NULL: the client uses none. */
 void peers_admit(struct peers *peers, int descriptor, struct tls *tls);

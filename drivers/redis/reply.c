@@ -77,6 +77,12 @@ void reply_text(struct reply *reply, const char *text)
     reply_string(reply, text, strlen(text));
 }
 
+void reply_pair(struct reply *reply, const char *name, const char *text)
+{
+    reply_text(reply, name);
+    reply_text(reply, text);
+}
+
 void reply_verbatim(struct reply *reply, const void *text, size_t count)
 {
     if (!reply->is_resp3) {

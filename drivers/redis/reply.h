@@ -8,6 +8,11 @@
 
 #include "drivers/redis/buffer.h"
 
+/* Errors of many commands. */
+#define ERROR_SYNTAX       "ERR syntax error"
+#define ERROR_NOT_A_NUMBER "ERR value is not an integer or out of range"
+#define ERROR_NO_MEMORY    "OOM torc-redis has no memory left for this command"
+
 struct reply {
     struct buffer buffer;
     bool is_resp3;
@@ -22,6 +27,8 @@ void reply_error(struct reply *reply, const char *format, ...)
 void reply_number(struct reply *reply, int64_t number);
 void reply_string(struct reply *reply, const void *bytes, size_t count);
 void reply_text(struct reply *reply, const char *text);
+/* Two texts: a key of a map, and its value. */
+void reply_pair(struct reply *reply, const char *name, const char *text);
 /* A string that people read: RESP3 marks it as such. */
 void reply_verbatim(struct reply *reply, const void *text, size_t count);
 void reply_null(struct reply *reply);

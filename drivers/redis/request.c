@@ -27,7 +27,7 @@ void request_refuse(struct request_parser *parser)
     REFUSE(parser, "OOM torc-redis has no memory left for this request: send fewer at once");
 }
 
-void request_refuse_stranger(struct request_parser *parser)
+void request_refuse_anonymous(struct request_parser *parser)
 {
     REFUSE(parser, "NOAUTH Authentication required.");
 }

@@ -63,7 +63,7 @@ enum request_state request_parse(struct request_parser *parser, uint8_t *bytes, 
 void request_refuse(struct request_parser *parser);
 
 /* The same if the client has not logged in, and so gets no more memory. */
-void request_refuse_stranger(struct request_parser *parser);
+void request_refuse_anonymous(struct request_parser *parser);
 
 /* Forgets the request, but keeps the memory for words. */
 void request_next(struct request_parser *parser);

@@ -16,7 +16,7 @@
 
 #include "drivers/redis/commands.h"
 #include "drivers/redis/connection.h"
-#include "drivers/redis/trouble.h"
+#include "drivers/redis/errors.h"
 
 #define SCAN_COUNT       10u        /* keys that a SCAN looks for if its client does not say */
 #define SCAN_STEP_NS     100000000u /* after this time a SCAN answers with what it has */
@@ -48,11 +48,6 @@ void scan_free(struct scan *scan)
     budget_return(budget, scan, sizeof *scan);
 }
 
-static void end(struct scan *scan)
-{
-    connection_answered(scan->command);
-}
-
 /* ---- pieces ---- */
 
 static void take_keys(struct scan *scan, const struct torc_scanned *piece)
@@ -77,16 +72,11 @@ static void fail(struct scan *scan, const struct torc_result *result)
     if (scan->may_be_partial && scan->has_moved)
         scan->finish(scan);
     else
-        reply_scan_trouble(&command->reply, command, result);
-    end(scan);
+        reply_failure(&command->reply, command, NULL, result);
+    connection_answered(command);
 }
 
-static void ask(struct scan *scan);
-
-static void ask_again(struct command *command)
-{
-    ask(command->scan);
-}
+static void ask(struct command *command);
 
 static void take_piece(void *context, const struct torc_scanned *piece)
 {
@@ -103,17 +93,17 @@ static void take_piece(void *context, const struct torc_scanned *piece)
     scan->wraps &= piece->cursor != 0;
     if (goes_on && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
         connection->door->now_ns < scan->until_ns && !connection->is_lost) {
-        ask(scan);
+        ask(scan->command);
         return;
     }
     scan->finish(scan);
-    end(scan);
+    connection_answered(scan->command);
 }
 
 /* Asks for the next piece, or lets the scan wait until the torc client takes it. */
-static void ask(struct scan *scan)
+static void ask(struct command *command)
 {
-    struct command *command = scan->command;
+    struct scan *scan = command->scan;
     const struct door *door = command->connection->door;
     struct torc_client *client = command->connection->login->client;
     struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
@@ -124,12 +114,10 @@ static void ask(struct scan *scan)
     scan->piece.timeout_ns = command->deadline_ns - door->now_ns;
     torc_client_use(client, command->bucket);
     const int status = torc_client_scan(client, &scan->piece, take_piece, scan);
-    if (status == -TORC_EAGAIN) {
-        door_wait(command, ask_again);
-    } else if (status != 0) { /* the client of the door made the cursor up */
-        reply_error(&scan->command->reply, "ERR invalid cursor");
-        end(scan);
-    }
+    if (status == -TORC_EAGAIN)
+        door_wait(command, ask);
+    else if (status != 0) /* the client of the door made the cursor up */
+        command_refuse(command, "ERR invalid cursor");
 }
 
 /* ---- beginning ---- */
@@ -140,8 +128,7 @@ static struct scan *begin(struct command *command, void (*finish)(struct scan *s
     struct buffer_budget *budget = command->reply.buffer.budget;
     struct scan *scan = budget_take(budget, sizeof *scan);
     if (scan == NULL) {
-        reply_error(&command->reply, "OOM torc-redis has no memory left for this command");
-        connection_answered(command);
+        command_refuse(command, ERROR_NO_MEMORY);
         return NULL;
     }
     *scan = (struct scan){.command = command,
@@ -198,10 +185,10 @@ static bool read_options(struct scan *scan, bool *has_other_type)
         } else if (i + 1 < words->count && word_is(name, "type")) {
             *has_other_type = !word_is(value, "string");
         } else if (i + 1 < words->count && word_is(name, "count") && !word_number(value, &count)) {
-            reply_error(reply, "ERR value is not an integer or out of range");
+            reply_error(reply, ERROR_NOT_A_NUMBER);
             return false;
         } else if (i + 1 == words->count || !word_is(name, "count") || count < 1) {
-            reply_error(reply, "ERR syntax error");
+            reply_error(reply, ERROR_SYNTAX);
             return false;
         } else {
             scan->keys_wanted = count < SCAN_KEYS_MAX ? (uint64_t)count : SCAN_KEYS_MAX;
@@ -226,13 +213,13 @@ void run_scan(struct command *command)
     } else if (read_options(scan, &has_other_type)) {
         scan->piece.cursor = (uint64_t)cursor;
         if (!has_other_type) {
-            ask(scan);
+            ask(command);
             return;
         }
         scan->piece.cursor = 0; /* all values are strings: there is nothing to find */
         finish_scan(scan);
     }
-    end(scan);
+    connection_answered(command);
 }
 
 /* ---- KEYS ---- */
@@ -258,9 +245,9 @@ void run_keys(struct command *command)
         return;
     scan->keys_wanted = SCAN_KEYS_MAX;
     if (match(scan, word_at(&command->words, 1)))
-        ask(scan);
+        ask(command);
     else
-        end(scan);
+        connection_answered(command);
 }
 
 /* ---- DBSIZE ---- */
@@ -281,7 +268,7 @@ void run_dbsize(struct command *command)
     if (scan == NULL)
         return;
     scan->piece.count = true;
-    ask(scan);
+    ask(command);
 }
 
 /* ---- RANDOMKEY ---- */
@@ -301,16 +288,15 @@ static void finish_randomkey(struct scan *scan)
 void run_randomkey(struct command *command)
 {
     const struct connection *connection = command->connection;
+    const uint32_t partitions = connection_bucket(connection).partitions;
     struct scan *scan = begin(command, finish_randomkey);
-    struct torc_bucket_info bucket;
     if (scan == NULL)
         return;
     const uint64_t count = connection->door->counters.commands + command->deadline_ns;
     const uint64_t random = XXH3_64bits(&count, sizeof count);
-    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
-        if (bucket.id == command->bucket && bucket.partitions != 0)
-            scan->piece.cursor = random % (bucket.partitions * TORC_SCAN_PARTITION);
+    if (partitions != 0)
+        scan->piece.cursor = random % (partitions * TORC_SCAN_PARTITION);
     scan->keys_wanted = 1;
     scan->takes_one = scan->wraps = true;
-    ask(scan);
+    ask(command);
 }

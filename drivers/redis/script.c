@@ -1,7 +1,8 @@
-/* SPDX-License-Identifier: BSD-3-Clause */
-#include "drivers/redis/script.h"
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * EVAL, EVALSHA and SCRIPT: scripts on one key, and those that the door remembers.
+ */
 
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,47 +10,35 @@
 #include "drivers/redis/connection.h"
 #include "drivers/redis/lua.h"
 
+#define SCRIPTS_MAX   500u
 #define SCRIPTS_SHARE 8u        /* remembered scripts take at most this part of the door's memory */
 #define TURN_NS       10000000u /* that the scripts of a connection compute before others are served */
 
-/* ---- scripts that are remembered ---- */
+/* ---- scripts that are remembered; clients send those again that were forgotten ---- */
 
-static void hash_of(struct word text, uint8_t hash[SCRIPT_HASH_BYTES])
-{
-    EVP_Digest(text.at, text.bytes, hash, NULL, EVP_sha1(), NULL);
-}
+struct script {
+    char hash[WORD_SHA1_BYTES]; /* "": none */
+    struct buffer text;
+};
 
-/* Reads a hash as clients write it. False: it is none. */
-static bool read_hash(struct word word, uint8_t hash[SCRIPT_HASH_BYTES])
-{
-    static const char digits[] = "0123456789abcdef";
-    if (word.bytes != 2 * SCRIPT_HASH_BYTES)
-        return false;
-    memset(hash, 0, SCRIPT_HASH_BYTES);
-    for (unsigned i = 0; i < word.bytes; i++) {
-        const uint8_t letter = word.at[i] >= 'A' ? word.at[i] | 0x20 : word.at[i];
-        const char *digit = letter != 0 ? strchr(digits, letter) : NULL;
-        if (digit == NULL)
-            return false;
-        hash[i / 2] = (uint8_t)(hash[i / 2] << 4 | (digit - digits));
-    }
-    return true;
-}
+struct scripts {
+    struct script script[SCRIPTS_MAX];
+    uint32_t next; /* the next script is put there */
+};
 
 /* NULL: the door does not know it. */
-static const struct script *find(const struct door *door, const uint8_t *hash)
+static const struct script *find(const struct door *door, struct word hash)
 {
-    for (uint32_t i = 0; door->scripts != NULL && i < door->scripts->count; i++)
-        if (memcmp(door->scripts->script[i].hash, hash, SCRIPT_HASH_BYTES) == 0)
+    for (uint32_t i = 0; door->scripts != NULL && hash.bytes != 0 && i < SCRIPTS_MAX; i++)
+        if (word_is(hash, door->scripts->script[i].hash))
             return &door->scripts->script[i];
     return NULL;
 }
 
 static void forget(struct script *script)
 {
-    if (script->text.bytes != NULL)
-        buffer_free(&script->text);
-    memset(script->hash, 0, sizeof script->hash);
+    buffer_free(&script->text);
+    script->hash[0] = 0;
 }
 
 /* Forgets the oldest scripts until the others take at most `bytes_max`. */
@@ -64,10 +53,12 @@ static void shrink(struct scripts *scripts, size_t bytes_max)
     }
 }
 
-/* Remembers a script, in the place of the oldest if need be. Without memory it is forgotten. */
-static void remember(struct door *door, struct word text, const uint8_t *hash)
+/* Sets `hash`, and remembers the script, instead of the oldest if necessary. Without memory it is
+ * not remembered. */
+static void remember(struct door *door, struct word text, char hash[WORD_SHA1_BYTES])
 {
-    if (find(door, hash) != NULL)
+    word_sha1(text, hash);
+    if (find(door, word_of(hash)) != NULL)
         return;
     if (door->scripts == NULL)
         door->scripts = calloc(1, sizeof *door->scripts);
@@ -81,91 +72,57 @@ static void remember(struct door *door, struct word text, const uint8_t *hash)
         return;
     memcpy(script->hash, hash, sizeof script->hash);
     scripts->next = (scripts->next + 1) % SCRIPTS_MAX;
-    if (scripts->count < SCRIPTS_MAX)
-        scripts->count++;
     shrink(scripts, door->budget.max / SCRIPTS_SHARE);
 }
 
 void scripts_free(struct scripts *scripts)
 {
     for (uint32_t i = 0; scripts != NULL && i < SCRIPTS_MAX; i++)
-        if (scripts->script[i].text.bytes != NULL)
-            buffer_free(&scripts->script[i].text);
+        forget(&scripts->script[i]);
     free(scripts);
 }
 
 /* ---- SCRIPT ---- */
-
-static void load(struct command *command)
-{
-    uint8_t hash[SCRIPT_HASH_BYTES];
-    char text[2 * SCRIPT_HASH_BYTES + 1];
-    const struct word script = word_at(&command->words, 2);
-    hash_of(script, hash);
-    remember(command->connection->door, script, hash);
-    for (unsigned i = 0; i < sizeof hash; i++) {
-        text[2 * i] = "0123456789abcdef"[hash[i] >> 4];
-        text[2 * i + 1] = "0123456789abcdef"[hash[i] & 15];
-    }
-    reply_string(&command->reply, text, 2 * sizeof hash);
-}
 
 void answer_script(struct command *command)
 {
     struct door *door = command->connection->door;
     const struct words *words = &command->words;
     const struct word verb = word_at(words, 1);
-    uint8_t hash[SCRIPT_HASH_BYTES];
+    char hash[WORD_SHA1_BYTES];
     if (word_is(verb, "load") && words->count == 3) {
-        load(command);
+        remember(door, word_at(words, 2), hash);
+        reply_text(&command->reply, hash);
     } else if (word_is(verb, "exists") && words->count > 2) {
         reply_array(&command->reply, words->count - 2);
         for (uint32_t i = 2; i < words->count; i++)
-            reply_number(
-                &command->reply, read_hash(word_at(words, i), hash) && find(door, hash) != NULL);
+            reply_number(&command->reply, find(door, word_at(words, i)) != NULL);
     } else if (word_is(verb, "flush")) {
         scripts_free(door->scripts);
         door->scripts = NULL;
         answer_ok(command);
     } else {
-        reply_error(&command->reply,
-            "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try SCRIPT HELP.",
-            verb.bytes < 64 ? (int)verb.bytes : 64, (const char *)verb.at);
+        command_reply_unknown_verb(command, word_of("SCRIPT"));
     }
 }
 
 /* ---- EVAL, EVALSHA ---- */
 
-/* The script that the command names. False, after an error. */
-static bool find_text(struct command *command, struct word *text)
-{
-    struct door *door = command->connection->door;
-    uint8_t hash[SCRIPT_HASH_BYTES];
-    *text = word_at(&command->words, 1);
-    if (command->words.count > 0 && word_is(word_at(&command->words, 0), "eval")) {
-        hash_of(*text, hash);
-        remember(door, *text, hash);
-        return true;
-    }
-    const struct script *script = read_hash(*text, hash) ? find(door, hash) : NULL;
-    if (script == NULL) {
-        reply_error(&command->reply, "NOSCRIPT No matching script. Please use EVAL.");
-        return false;
-    }
-    *text = (struct word){script->text.bytes, script->text.used};
-    return true;
-}
-
 /* Runs the script once, on a copy of the key's record, or without a key. */
 static bool run(struct command *command, struct copy *copy, struct reply *reply)
 {
-    struct lua_script script = {.command = command,
-        .words = &command->words,
-        .keys = copy != NULL,
-        .first = 3,
-        .copy = copy,
-        .clock = command->connection->door->settings->processor_ns};
-    return find_text(command, &script.text) && lua_run(&script, reply);
+    struct door *door = command->connection->door;
+    const struct word given = word_at(&command->words, 1);
+    char hash[WORD_SHA1_BYTES];
+    if (word_is(word_at(&command->words, 0), "eval")) {
+        remember(door, given, hash);
+        return lua_run(command, given, copy, reply);
+    }
+    const struct script *script = find(door, given);
+    if (script != NULL)
+        return lua_run(command, (struct word){script->text.bytes, script->text.used}, copy, reply);
+    reply_error(reply, "NOSCRIPT No matching script. Please use EVAL.");
+    return false;
 }
 
 static void change_eval(struct change *change)
@@ -205,21 +162,19 @@ void run_eval(struct command *command)
 {
     const struct words *words = &command->words;
     int64_t keys;
-    if (!word_number(word_at(words, 2), &keys))
-        reply_error(&command->reply, "ERR value is not an integer or out of range");
-    else if (keys < 0)
-        reply_error(&command->reply, "ERR Number of keys can't be negative");
-    else if (keys > words->count - 3)
-        reply_error(&command->reply, "ERR Number of keys can't be greater than number of args");
-    else if (keys > 1)
+    if (!word_number(word_at(words, 2), &keys)) {
+        command_refuse(command, ERROR_NOT_A_NUMBER);
+    } else if (keys < 0) {
+        command_refuse(command, "ERR Number of keys can't be negative");
+    } else if (keys > words->count - LUA_KEY_WORD) {
+        command_refuse(command, "ERR Number of keys can't be greater than number of args");
+    } else if (keys == 0) {
+        run_without_key(command);
+    } else if (keys == 1) {
+        command_begin_on(command, words, LUA_KEY_WORD, change_eval);
+    } else {
         reply_error(
             &command->reply, "ERR torc runs scripts on one key, not on %lld", (long long)keys);
-    else {
-        if (keys == 0)
-            run_without_key(command);
-        else
-            command_begin_on(command, words, 3, change_eval);
-        return;
+        connection_answered(command);
     }
-    connection_answered(command);
 }

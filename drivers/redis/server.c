@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "drivers/os.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/peer.h"
 
@@ -39,17 +39,10 @@ struct server {
     uint64_t stop_ns;       /* when it ends at the latest, if is_stopping */
 };
 
-static uint64_t clock_ns(clockid_t clock)
-{
-    struct timespec now;
-    clock_gettime(clock, &now);
-    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
-}
-
 static void read_clocks(struct door *door)
 {
-    door->now_ns = clock_ns(CLOCK_MONOTONIC);
-    door->now_ms = clock_ns(CLOCK_REALTIME) / 1000000;
+    door->now_ns = os_clock_ns(CLOCK_MONOTONIC);
+    door->now_ms = os_clock_ns(CLOCK_REALTIME) / 1000000;
 }
 
 static bool watch(
@@ -75,7 +68,7 @@ static bool accept_from(struct server *server, const struct listener *listener)
 {
     const bool is_tls = listener->protocol == LISTEN_TLS;
     for (unsigned i = 0; i < (is_tls ? ACCEPTS_TLS_MAX : ACCEPTS_MAX); i++) {
-        if ((is_tls || door_open_login(&server->door) == NULL) && !peers_make_place(&server->peers))
+        if ((is_tls || door_open_login(&server->door) == NULL) && !peers_make_space(&server->peers))
             return false;
         const int descriptor =
             accept4(listener->descriptor, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -84,14 +77,6 @@ static bool accept_from(struct server *server, const struct listener *listener)
         peers_admit(&server->peers, descriptor, is_tls ? server->tls : NULL);
     }
     return true;
-}
-
-static void accept_clients(struct server *server, const struct listener *listener)
-{
-    if (accept_from(server, listener))
-        return;
-    server->rest_until_ns = server->door.now_ns + REST_NS;
-    watch(server, EPOLL_CTL_MOD, listener->descriptor, 0, SOURCE_LISTENER);
 }
 
 /* ---- the loop ---- */
@@ -131,9 +116,13 @@ static void take_event(struct server *server, const struct epoll_event *event)
         begin_to_stop(server);
         return;
     case SOURCE_LISTENER:
-        for (uint32_t i = 0; i < server->listeners->count; i++)
-            if (server->listeners->listener[i].descriptor == descriptor)
-                accept_clients(server, &server->listeners->listener[i]);
+        for (uint32_t i = 0; i < server->listeners->count; i++) {
+            const struct listener *listener = &server->listeners->listener[i];
+            if (listener->descriptor != descriptor || accept_from(server, listener))
+                continue;
+            server->rest_until_ns = server->door.now_ns + REST_NS;
+            watch(server, EPOLL_CTL_MOD, descriptor, 0, SOURCE_LISTENER);
+        }
         return;
     case SOURCE_TORC:
         for (struct login *i = server->door.logins; i != NULL; i = i->next)
@@ -162,7 +151,7 @@ static void turn(struct server *server)
     struct door *door = &server->door;
     struct epoll_event events[EVENTS_MAX];
     const uint64_t wait_ns = idle_ns(server);
-    const struct timespec timeout = {(time_t)(wait_ns / SECOND_NS), (long)(wait_ns % SECOND_NS)};
+    const struct timespec timeout = os_timespec(wait_ns);
     const int count = epoll_pwait2(server->epoll, events, EVENTS_MAX, &timeout, NULL);
     read_clocks(door);
     for (int i = 0; i < count; i++)
@@ -176,7 +165,7 @@ static void turn(struct server *server)
     }
 }
 
-/* The calls under way end, and nobody learns of it. */
+/* Closes all connections and ends the calls under way, without answers. */
 static void close_all(struct server *server)
 {
     struct door *door = &server->door;

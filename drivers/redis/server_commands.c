@@ -4,19 +4,9 @@
  */
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "drivers/redis/commands.h"
 #include "drivers/redis/connection.h"
-
-static void reply_unknown_verb(struct command *command)
-{
-    const struct word name = word_at(&command->words, 0), verb = word_at(&command->words, 1);
-    reply_error(&command->reply,
-        "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try %.*s HELP.",
-        verb.bytes < 64 ? (int)verb.bytes : 64, (const char *)verb.at, (int)name.bytes,
-        (const char *)name.at);
-}
 
 /* ---- INFO ---- */
 
@@ -143,48 +133,36 @@ void answer_command(struct command *command)
     } else if (word_is(verb, "docs")) {
         reply_map(reply, 0);
     } else {
-        reply_unknown_verb(command);
+        command_reply_unknown_verb(command, word_at(&command->words, 0));
     }
 }
 
 /* ---- CONFIG ---- */
 
-struct setting {
-    const char *name;
-    char value[24];
-};
-
 static bool is_asked_for(const struct words *words, const char *name)
 {
-    const struct word word = {(const uint8_t *)name, strlen(name)};
     for (uint32_t i = 2; i < words->count; i++)
-        if (word_matches(word, word_at(words, i)))
+        if (word_matches(word_of(name), word_at(words, i)))
             return true;
-    return false;
-}
-
-bool database_evicts(const struct command *command)
-{
-    const struct connection *connection = command->connection;
-    struct torc_bucket_info bucket;
-    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
-        if (bucket.id == connection->bucket)
-            return bucket.eviction != TORC_EVICTION_NONE;
     return false;
 }
 
 void answer_config(struct command *command)
 {
     const struct door *door = command->connection->door;
-    struct setting settings[] = {{"appendonly", "no"}, {"databases", "16"}, {"maxclients", ""},
-        {"maxmemory", ""}, {"maxmemory-policy", "noeviction"}, {"save", ""}, {"timeout", "0"}};
+    const bool evicts = connection_bucket(command->connection).eviction != TORC_EVICTION_NONE;
+    char clients[24], memory[24];
+    const struct {
+        const char *name, *value;
+    } settings[] = {{"appendonly", "no"}, {"databases", "16"}, {"maxclients", clients},
+        {"maxmemory", memory},
+        {"maxmemory-policy", evicts ? "allkeys-lru" /* the nearest name */ : "noeviction"},
+        {"save", ""}, {"timeout", "0"}};
     const unsigned count = sizeof settings / sizeof *settings;
     const struct word verb = word_at(&command->words, 1);
     size_t asked = 0;
-    snprintf(settings[2].value, sizeof settings[2].value, "%u", door->settings->clients_max);
-    if (database_evicts(command)) /* as near as the names of Redis come */
-        snprintf(settings[4].value, sizeof settings[4].value, "allkeys-lru");
-    snprintf(settings[3].value, sizeof settings[3].value, "%zu", door->budget.max);
+    snprintf(clients, sizeof clients, "%u", door->settings->clients_max);
+    snprintf(memory, sizeof memory, "%zu", door->budget.max);
     if (!word_is(verb, "get") || command->words.count < 3) {
         reply_error(&command->reply,
             "ERR torc-redis takes its settings from its options and its file when it starts; only "
@@ -194,12 +172,9 @@ void answer_config(struct command *command)
     for (unsigned i = 0; i < count; i++)
         asked += is_asked_for(&command->words, settings[i].name);
     reply_map(&command->reply, asked);
-    for (unsigned i = 0; i < count; i++) {
-        if (!is_asked_for(&command->words, settings[i].name))
-            continue;
-        reply_text(&command->reply, settings[i].name);
-        reply_text(&command->reply, settings[i].value);
-    }
+    for (unsigned i = 0; i < count; i++)
+        if (is_asked_for(&command->words, settings[i].name))
+            reply_pair(&command->reply, settings[i].name, settings[i].value);
 }
 
 /* ---- the others ---- */
@@ -226,7 +201,7 @@ void answer_slowlog(struct command *command)
     else if (word_is(verb, "reset"))
         answer_ok(command);
     else
-        reply_unknown_verb(command);
+        command_reply_unknown_verb(command, word_at(&command->words, 0));
 }
 
 void answer_latency(struct command *command)

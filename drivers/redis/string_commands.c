@@ -7,12 +7,24 @@
 #include "drivers/redis/commands.h"
 #include "drivers/redis/expiry.h"
 
-static void reply_value(struct change *change)
+/* GET, MGET */
+void change_get(struct change *change)
 {
     if (change->record.exists)
         reply_string(change->reply, change->record.value.at, change->record.value.bytes);
     else
         reply_null(change->reply);
+}
+
+/* Makes the command one call that writes word number `i` as the value. */
+static enum command_begin call_with_value(
+    const struct change *change, struct torc_call *call, uint8_t operation, uint32_t i)
+{
+    const struct word value = change_word(change, i);
+    call->operation = operation;
+    call->value = value.at;
+    call->value_bytes = value.bytes;
+    return BEGIN_CALL;
 }
 
 /* ---- SET ---- */
@@ -35,9 +47,8 @@ static bool read_set_options(struct change *change, struct set_options *options)
         const int is_expiry = expiry_option(change, &i, &options->expiry);
         if (is_expiry < 0)
             return false;
-        expiries += is_expiry > 0;
         if (is_expiry > 0) {
-            continue;
+            expiries++;
         } else if (word_is(word, "nx")) {
             options->if_new = true;
         } else if (word_is(word, "xx")) {
@@ -56,7 +67,7 @@ static bool read_set_options(struct change *change, struct set_options *options)
     }
     if (expiries <= 1 && options->if_new + options->if_exists + options->if_equal <= 1)
         return true;
-    reply_error(change->reply, "ERR syntax error");
+    reply_error(change->reply, ERROR_SYNTAX);
     return false;
 }
 
@@ -70,7 +81,7 @@ void change_set(struct change *change)
         !(options.if_new && record->exists) && !(options.if_exists && !record->exists) &&
         !(options.if_equal && !(record->exists && word_equals(record->value, options.equal)));
     if (options.answers_old)
-        reply_value(change);
+        change_get(change);
     else if (is_met)
         reply_simple(change->reply, "OK");
     else
@@ -87,12 +98,9 @@ enum command_begin begin_set(struct change *change, struct torc_call *call)
         return BEGIN_ANSWERED;
     if (options.answers_old || options.if_exists || options.if_equal)
         return BEGIN_READ;
-    const struct word value = change_word(change, 2);
-    call->operation = options.if_new ? TORC_OPERATION_CAS : TORC_OPERATION_PUT;
-    call->value = value.at;
-    call->value_bytes = value.bytes;
     call->expiry = options.expiry;
-    return BEGIN_CALL;
+    return call_with_value(
+        change, call, options.if_new ? TORC_OPERATION_CAS : TORC_OPERATION_PUT, 2);
 }
 
 void called_set(struct change *change, const struct torc_called *called)
@@ -115,14 +123,10 @@ void change_setnx(struct change *change)
 
 enum command_begin begin_setnx(struct change *change, struct torc_call *call)
 {
-    const struct word value = change_word(change, 2);
-    call->operation = TORC_OPERATION_CAS;
-    call->value = value.at;
-    call->value_bytes = value.bytes;
-    return BEGIN_CALL;
+    return call_with_value(change, call, TORC_OPERATION_CAS, 2);
 }
 
-void called_setnx(struct change *change, const struct torc_called *called)
+void called_flag(struct change *change, const struct torc_called *called)
 {
     reply_number(change->reply, called->result.status == TORC_STATUS_OK);
 }
@@ -145,13 +149,9 @@ void change_setex(struct change *change)
 
 enum command_begin begin_setex(struct change *change, struct torc_call *call)
 {
-    const struct word value = change_word(change, 3);
     if (!read_setex(change, &call->expiry))
         return BEGIN_ANSWERED;
-    call->operation = TORC_OPERATION_PUT;
-    call->value = value.at;
-    call->value_bytes = value.bytes;
-    return BEGIN_CALL;
+    return call_with_value(change, call, TORC_OPERATION_PUT, 3);
 }
 
 void change_mset(struct change *change)
@@ -161,11 +161,7 @@ void change_mset(struct change *change)
 
 enum command_begin begin_mset(struct change *change, struct torc_call *call)
 {
-    const struct word value = change_word(change, change->key + 1);
-    call->operation = TORC_OPERATION_PUT;
-    call->value = value.at;
-    call->value_bytes = value.bytes;
-    return BEGIN_CALL;
+    return call_with_value(change, call, TORC_OPERATION_PUT, change->key + 1);
 }
 
 void called_mset(struct change *change, const struct torc_called *called)
@@ -176,21 +172,15 @@ void called_mset(struct change *change, const struct torc_called *called)
 
 void change_getset(struct change *change)
 {
-    reply_value(change);
+    change_get(change);
     record_write(&change->record, change_word(change, 2), TORC_EXPIRY_NEVER);
 }
 
 /* ---- reading ---- */
 
-/* GET, MGET */
-void change_get(struct change *change)
-{
-    reply_value(change);
-}
-
 void change_getdel(struct change *change)
 {
-    reply_value(change);
+    change_get(change);
     record_remove(&change->record);
 }
 
@@ -203,12 +193,12 @@ void change_getex(struct change *change)
     uint64_t expiry = TORC_EXPIRY_NEVER;
     uint32_t i = 2;
     if (count != 2 && !persists && !(count == 4 && expiry_is_option(option))) {
-        reply_error(change->reply, "ERR syntax error");
+        reply_error(change->reply, ERROR_SYNTAX);
         return;
     }
     if (change->record.exists && count == 4 && expiry_option(change, &i, &expiry) < 0)
         return;
-    reply_value(change);
+    change_get(change);
     if (change->record.exists && count != 2)
         record_move(&change->record, expiry);
 }
@@ -223,7 +213,7 @@ static bool read_range(struct change *change, int64_t *first, int64_t *last)
 {
     const int64_t bytes = change->record.exists ? (int64_t)change->record.value.bytes : 0;
     if (!word_number(change_word(change, 2), first) || !word_number(change_word(change, 3), last)) {
-        reply_error(change->reply, "ERR value is not an integer or out of range");
+        reply_error(change->reply, ERROR_NOT_A_NUMBER);
         return false;
     }
     const bool is_empty = *first < 0 && *last < 0 && *first > *last;
@@ -263,7 +253,7 @@ void change_setrange(struct change *change)
     const struct word part = change_word(change, 3);
     int64_t at;
     if (!word_number(change_word(change, 2), &at)) {
-        reply_error(change->reply, "ERR value is not an integer or out of range");
+        reply_error(change->reply, ERROR_NOT_A_NUMBER);
         return;
     }
     if (at < 0) {

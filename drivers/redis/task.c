@@ -9,18 +9,13 @@
 #include "drivers/redis/task.h"
 
 #include "drivers/redis/connection.h"
-#include "drivers/redis/trouble.h"
+#include "drivers/redis/errors.h"
 #include "engine/base/assert.h"
 
 #define TASKS_MAX 256u /* of one command that are under way */
 
 static void submit(struct task *task);
 static void go_on(struct command *command);
-
-static struct door *door_of(const struct task *task)
-{
-    return task->command->connection->door;
-}
 
 /* ---- the end of a task ---- */
 
@@ -32,7 +27,7 @@ static void end(struct task *task)
 static void fail(struct task *task, const struct torc_result *result)
 {
     reply_rewind(task->change.reply, 0);
-    reply_trouble(task->change.reply, task->command, &task->call, result);
+    reply_failure(task->change.reply, task->command, &task->call, result);
     task->has_failed = true;
     end(task);
 }
@@ -95,7 +90,7 @@ static void change_record(struct task *task, const struct record *record)
 {
     struct change *change = &task->change;
     change->record = *record;
-    change->now_ms = door_of(task)->now_ms;
+    change->now_ms = task->command->connection->door->now_ms;
     task->command->tasks.change(change);
     const bool is_changed = change->record.exists
                                 ? change->record.is_written || change->record.is_moved
@@ -139,7 +134,7 @@ static void take_record(struct task *task, const struct torc_result *result)
 
 /* ---- calls ---- */
 
-/* The command may go on: the record is what it was, or refused the one call. */
+/* True if the result tells something of the record, and so is no failure of the cluster. */
 static bool is_answer(const struct torc_result *result)
 {
     return result->outcome == TORC_DONE ||
@@ -170,7 +165,7 @@ static void called(void *context, const struct torc_called *called)
 /* False: the torc client has no place for another call. */
 static bool try_to_submit(struct task *task)
 {
-    struct door *door = door_of(task);
+    struct door *door = task->command->connection->door;
     const uint64_t deadline_ns = task->command->deadline_ns;
     struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
     if (deadline_ns <= door->now_ns) {
@@ -221,18 +216,18 @@ static void begin_task(struct command *command, uint32_t number)
     const struct command_kind *kind = command->kind;
     const struct task_group *tasks = &command->tasks;
     struct task *task = &tasks->task[number];
+    struct buffer_budget *budget = command->reply.buffer.budget;
     const bool is_alone = kind->join == JOIN_NONE;
     *task = (struct task){.command = command,
-        .made.budget = command->reply.buffer.budget,
-        .value.budget = command->reply.buffer.budget,
-        .reply = {
-            .buffer.budget = command->reply.buffer.budget, .is_resp3 = command->reply.is_resp3}};
+        .made.budget = budget,
+        .value.budget = budget,
+        .reply = {.buffer.budget = budget, .is_resp3 = command->reply.is_resp3}};
     task->change = (struct change){.command = command,
         .words = tasks->words,
         .key = tasks->first + number * tasks->step,
         .reply = is_alone ? &command->reply : &task->reply,
         .made = &task->made,
-        .now_ms = door_of(task)->now_ms};
+        .now_ms = command->connection->door->now_ms};
     const struct word word = change_word(&task->change, task->change.key);
     enum command_begin begin = BEGIN_READ;
     if (tasks->is_repeated != NULL && tasks->is_repeated[number]) {

@@ -47,7 +47,7 @@ void transaction_free(struct transaction *transaction)
     free(transaction);
 }
 
-static void forget(struct connection *connection)
+void transaction_discard(struct connection *connection)
 {
     transaction_free(connection->transaction);
     connection->transaction = NULL;
@@ -106,7 +106,7 @@ void answer_discard(struct command *command)
     if (transaction == NULL || !transaction->is_open) {
         reply_error(&command->reply, "ERR DISCARD without MULTI");
     } else {
-        forget(command->connection);
+        transaction_discard(command->connection);
         reply_simple(&command->reply, "OK");
     }
 }
@@ -147,17 +147,6 @@ void answer_unwatch(struct command *command)
 
 /* ---- EXEC on one key ---- */
 
-/* Answers a command without keys within an EXEC. */
-static void answer_queued(struct command *exec, const struct queued *queued)
-{
-    struct command command = {.connection = exec->connection,
-        .kind = queued->kind,
-        .words = queued->words,
-        .reply = exec->reply};
-    queued->kind->answer(&command);
-    exec->reply = command.reply;
-}
-
 static void change_exec(struct change *change)
 {
     struct command *exec = change->command;
@@ -173,19 +162,11 @@ static void change_exec(struct change *change)
     copy_begin(&copy, change);
     for (const struct queued *i = transaction->first; i != NULL; i = i->next) {
         if (i->kind->answer != NULL)
-            answer_queued(exec, i);
+            connection_answer_part(exec->connection, i->kind, &i->words, &exec->reply);
         else
             copy_run(&copy, i->kind, &i->words, change->reply);
     }
     copy_end(&copy, change);
-}
-
-/* The first command with keys; NULL: there is none. */
-static const struct queued *find_keyed(const struct queued *queued)
-{
-    while (queued != NULL && queued->kind->step == 0)
-        queued = queued->next;
-    return queued;
 }
 
 /* True if all commands have the same key, and nothing else is watched. */
@@ -194,8 +175,7 @@ static bool has_one_key(const struct transaction *transaction, struct word key, 
     for (const struct queued *i = transaction->first; i != NULL; i = i->next) {
         const uint32_t keys = command_keys(i->kind, &i->words);
         for (uint32_t j = 0; j < keys; j++)
-            if (!word_equals(key,
-                    word_at(&i->words, (uint32_t)i->kind->first + j * (uint32_t)i->kind->step)))
+            if (!word_equals(key, word_at(&i->words, command_key(i->kind, j))))
                 return false;
         if (i->kind->run != NULL)
             return false;
@@ -215,7 +195,7 @@ static void begin_part(struct command *exec)
     struct command *part = calloc(1, sizeof *part);
     transaction->first = queued->next;
     if (part == NULL) {
-        reply_error(&exec->reply, "OOM torc-redis has no memory left for this command");
+        reply_error(&exec->reply, ERROR_NO_MEMORY);
     } else {
         *part = (struct command){.connection = exec->connection,
             .parent = exec,
@@ -257,23 +237,19 @@ void transaction_part_answered(struct command *part)
 
 /* ---- EXEC ---- */
 
-static void refuse(struct command *exec, const char *error)
-{
-    reply_error(&exec->reply, "%s", error);
-    connection_answered(exec);
-}
-
 void run_exec(struct command *exec)
 {
     struct connection *connection = exec->connection;
     struct transaction *transaction = connection->transaction;
     if (transaction == NULL || !transaction->is_open) {
-        refuse(exec, "ERR EXEC without MULTI");
+        command_refuse(exec, "ERR EXEC without MULTI");
         return;
     }
     connection->transaction = NULL;
     exec->transaction = transaction;
-    const struct queued *keyed = find_keyed(transaction->first);
+    const struct queued *keyed = transaction->first; /* the first command with keys, or NULL */
+    while (keyed != NULL && keyed->kind->step == 0)
+        keyed = keyed->next;
     const struct watched *watched = transaction->watched;
     const struct words *words = &transaction->watched_key;
     uint32_t key = 0;
@@ -286,14 +262,14 @@ void run_exec(struct command *exec)
     }
     const bool has_key = keyed != NULL || watched != NULL;
     if (transaction->is_broken) {
-        refuse(exec, "EXECABORT Transaction discarded because of previous errors.");
+        command_refuse(exec, "EXECABORT Transaction discarded because of previous errors.");
     } else if (has_key && has_one_key(transaction, word_at(words, key), connection->bucket)) {
         command_begin_on(exec, words, key, change_exec);
     } else if (watched != NULL) {
-        refuse(
+        command_refuse(
             exec, "ERR torc-redis can WATCH only the one key that the commands of the MULTI use");
     } else if (keyed != NULL && !connection->door->settings->exec_splits) {
-        refuse(exec,
+        command_refuse(exec,
             "ERR torc-redis runs a MULTI on one key only. With the setting \"exec: split\" "
             "it runs others command by command, which is not atomic. Clients that use MULTI "
             "for pipelines can do without: in redis-py, pipeline(transaction=False)");

@@ -49,6 +49,9 @@ void transaction_break(struct connection *connection);
 /* A command that ran as a part of an EXEC has its reply. */
 void transaction_part_answered(struct command *part);
 
+/* Frees the connection's transaction, if it has one. */
+void transaction_discard(struct connection *connection);
+
 /* NULL is allowed. */
 void transaction_free(struct transaction *transaction);
 

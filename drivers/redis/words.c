@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/redis/words.h"
 
+#include <openssl/evp.h>
 #include <string.h>
 
 #include <xxhash.h>
@@ -63,29 +64,40 @@ bool word_number(struct word word, int64_t *number)
     return true;
 }
 
+void word_sha1(struct word word, char digits[WORD_SHA1_BYTES])
+{
+    uint8_t hash[WORD_SHA1_BYTES / 2];
+    EVP_Digest(word.at, word.bytes, hash, NULL, EVP_sha1(), NULL);
+    for (size_t i = 0; i < sizeof hash; i++) {
+        *digits++ = "0123456789abcdef"[hash[i] >> 4];
+        *digits++ = "0123456789abcdef"[hash[i] & 15];
+    }
+    *digits = 0;
+}
+
 /* ---- words that occur twice ---- */
 
 bool words_find_repeated(
     const struct words *words, uint32_t first, uint32_t step, uint32_t count, bool *is_repeated)
 {
-    uint32_t places = 2;
-    while (places < 2 * count)
-        places *= 2;
+    uint32_t slots = 2;
+    while (slots < 2 * count)
+        slots *= 2;
     /* A table of the words that were seen, from the last on: their numbers from 1; 0: free. */
-    const size_t bytes = places * sizeof(uint32_t);
+    const size_t bytes = slots * sizeof(uint32_t);
     uint32_t *seen = budget_take(words->input->budget, bytes);
     if (seen == NULL)
         return false;
     memset(seen, 0, bytes);
-    const uint64_t seed = (uintptr_t)seen; /* clients cannot choose words that share a place */
+    const uint64_t seed = (uintptr_t)seen; /* clients cannot choose words that share a slot */
     for (uint32_t i = count; i-- != 0;) {
         const struct word word = word_at(words, first + i * step);
-        uint32_t place = (uint32_t)XXH3_64bits_withSeed(word.at, word.bytes, seed) & (places - 1);
-        while (seen[place] != 0 &&
-               !word_equals(word, word_at(words, first + (seen[place] - 1) * step)))
-            place = (place + 1) & (places - 1);
-        is_repeated[i] = seen[place] != 0;
-        seen[place] = i + 1;
+        uint32_t slot = (uint32_t)XXH3_64bits_withSeed(word.at, word.bytes, seed) & (slots - 1);
+        while (
+            seen[slot] != 0 && !word_equals(word, word_at(words, first + (seen[slot] - 1) * step)))
+            slot = (slot + 1) & (slots - 1);
+        is_repeated[i] = seen[slot] != 0;
+        seen[slot] = i + 1;
     }
     budget_return(words->input->budget, seen, bytes);
     return true;

@@ -13,7 +13,12 @@ struct word {
     size_t bytes;
 };
 
-#define WORDS_FEW 6u
+/* The arguments of "%.*s" for the first `max` bytes of a word. */
+#define WORD_UP_TO(word, max)                                                                      \
+    (word).bytes < (max) ? (int)(word).bytes : (max), (const char *)(word).at
+
+#define WORD_SHA1_BYTES 41u /* hexadecimal digits, and the final 0 */
+#define WORDS_FEW       6u
 
 /* Valid while `input` is held. The struct may be copied; one of the copies is released. */
 struct words {
@@ -41,6 +46,11 @@ static inline struct word word_at(const struct words *words, uint32_t i)
     return (struct word){words->base + word[i].at, word[i].bytes};
 }
 
+static inline struct word word_of(const char *text)
+{
+    return (struct word){(const uint8_t *)text, __builtin_strlen(text)};
+}
+
 static inline bool word_equals(struct word one, struct word other)
 {
     return one.bytes == other.bytes &&
@@ -53,6 +63,8 @@ bool word_is(struct word word, const char *name);
 /* Reads a number as Redis does: decimal, in the one shortest way. False: it is none, or too large.
  */
 bool word_number(struct word word, int64_t *number);
+
+void word_sha1(struct word word, char digits[WORD_SHA1_BYTES]);
 
 /*
  * Looks at `count` words from number `first` on, each `step` behind the other. Sets is_repeated[i]

@@ -2,7 +2,7 @@
  *
  * AUTH and HELLO with accounts of the cluster.
  */
-#include "drivers/redis/trouble.h"
+#include "drivers/redis/errors.h"
 #include "tests/redis/table.h"
 
 #define WRONG     "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
@@ -119,8 +119,8 @@ static void test_a_renewed_account_is_logged_out(void **state)
     table->door.now_ns += SECOND_NS;
     check(table, "AUTH shop torc-1\r\nAUTH shop torc-2\r\nPING\r\n", WRONG "+OK\r\n+PONG\r\n");
     played_trouble(TORC_REFUSED, TORC_STATUS_DENIED, 1);
-    check(table, "GET k\r\n", "-" TROUBLE_ACCOUNT_GONE "\r\n");
-    check(table, "PING\r\n", "-" TROUBLE_ACCOUNT_GONE "\r\n");
+    check(table, "GET k\r\n", "-" ERROR_ACCOUNT_GONE "\r\n");
+    check(table, "PING\r\n", "-" ERROR_ACCOUNT_GONE "\r\n");
     assert_true(connection_is_over(table->connection));
     clear(table);
 }

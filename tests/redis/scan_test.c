@@ -6,11 +6,6 @@
 
 /* ---- patterns ---- */
 
-static struct word word_of(const char *text)
-{
-    return (struct word){(const uint8_t *)text, strlen(text)};
-}
-
 static void test_patterns(void **state)
 {
     (void)state;
