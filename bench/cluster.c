@@ -350,7 +350,7 @@ void cluster_turn(struct cluster *cluster)
 static bool cluster_serves(const struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->config.nodes; i++)
-        if (node_state(cluster->node[i]) != NODE_SERVING)
+        if (node_state(cluster->node[i]) != TORC_NODE_SERVING)
             return false;
     return true;
 }

@@ -141,12 +141,9 @@ static void time_text(
 /* Stages that every tenth member is drained, and commits the plan. */
 static void drain_tenth(struct cluster *cluster)
 {
-    uint8_t command[COMMAND_BYTES];
-    const uint16_t bytes = command_start(command, COMMAND_PLAN, 0);
     for (uint32_t id = cluster->nodes; id > CONFIGURED; id -= id < 10 ? id : 10) {
-        ((struct command_member *)command)->id = id;
-        ((struct command_member *)command)->on = COMMAND_STAGE_DRAIN;
-        while (!consensus_propose(leader_now(cluster), command, bytes))
+        const struct command_member drain = command_member(COMMAND_PLAN, id, COMMAND_STAGE_DRAIN);
+        while (!consensus_propose(leader_now(cluster), &drain))
             tick(cluster);
     }
     while (leader_now(cluster)->consensus.inflight != 0)

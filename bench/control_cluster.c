@@ -139,12 +139,12 @@ static void state_settle(struct state *state)
     for (uint32_t p = 0; p < state->places; p++) {
         chain[p] = (struct plan_chain){.length = in.replicas, .joiner = RING_NO_MEMBER};
         for (unsigned i = 0; i < in.replicas; i++)
-            chain[p].member[i] = state_places(state, p)[i].member;
+            chain[p].member[i] = state_replicas(state, p)[i].member;
     }
     plan_target(&in, memory_of(plan_scratch_bytes(in.partitions, in.members)), target, &report);
     for (uint32_t p = 0; p < state->places; p++)
         for (unsigned i = 0; i < in.replicas; i++)
-            state_places(state, p)[i].member = target[p].member[i];
+            state_replicas(state, p)[i].member = target[p].member[i];
     printf("the first chains need %u joins and %u rotations, which count as done\n", report.joins,
         report.rotations);
 }
@@ -312,7 +312,7 @@ static void work(struct cluster *cluster, struct node *node)
     for (uint32_t i = 0; i < cluster->changing_count; i++) {
         const uint32_t p = cluster->changing[i];
         const struct state_chain *chain = &state->chain[p];
-        const struct ring_replica *replica = state_places(state, p);
+        const struct ring_replica *replica = state_replicas(state, p);
         if (chain->joined != 0 && replica[chain->length - 1].member == self)
             report(node, &used, p, chain->epoch, 0);
         if (chain->leaver != 0 && replica[chain->leaver - 1].member == self)

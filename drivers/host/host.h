@@ -79,9 +79,9 @@ struct torc_node {
     struct host_question question;
     bool stop_control; /* set by stop, read by control; each worker has one of its own */
     int state;         /* enum torc_node_state; STARTING stands for all in which it runs */
-    enum node_state logged_state;     /* control: the last state that it logged */
-    enum torc_link_state logged_link; /* the same of the port */
-    cpu_set_t cores;                  /* that the starting thread may run on */
+    enum torc_node_state logged_state; /* control: the last state that it logged */
+    enum torc_link_state logged_link;  /* the same of the port */
+    cpu_set_t cores;                   /* that the starting thread may run on */
 };
 
 /* Functions with `error` return 0, or an error with its line. */
@@ -109,8 +109,6 @@ void host_services_config(const struct torc_node *node, struct node_config *conf
 uint64_t host_random(void);
 /* True from the end of torc_node_start until torc_node_stop begins. Any thread. */
 bool host_is_running(const struct torc_node *node);
-/* The engine's state as the embedding program knows it. */
-enum torc_node_state host_state(enum node_state state);
 
 /* watch.c: control's thread, whose argument is the node. Ends once stop_control is set. */
 void *host_control_main(void *argument);

@@ -183,6 +183,7 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
         node->workers_running += cause == 0;
     }
     if (cause == 0) {
+        node->logged_state = TORC_NODE_STARTING;
         cause = os_thread_start(&node->control, NULL, "control", host_control_main, node);
         node->control_running = cause == 0;
     }
@@ -371,27 +372,12 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
 
 /* ---- questions ---- */
 
-enum torc_node_state host_state(enum node_state state)
-{
-    switch (state) {
-    case NODE_STARTING:
-        return TORC_NODE_STARTING;
-    case NODE_SERVING:
-        return TORC_NODE_SERVING;
-    case NODE_DEGRADED:
-        return TORC_NODE_DEGRADED;
-    case NODE_REFUSED:
-        return TORC_NODE_REFUSED;
-    }
-    return TORC_NODE_STARTING;
-}
-
 enum torc_node_state torc_node_state(const struct torc_node *node)
 {
     int state = state_get(node);
     if (state != TORC_NODE_STARTING)
         return (enum torc_node_state)state;
-    return host_state(node_state(node->engine));
+    return node_state(node->engine);
 }
 
 const char *torc_node_state_name(enum torc_node_state state)

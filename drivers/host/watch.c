@@ -44,10 +44,10 @@ static void watch_port(struct torc_node *node)
 
 static void watch_state(struct torc_node *node)
 {
-    enum node_state state = node_state(node->engine);
+    enum torc_node_state state = node_state(node->engine);
     const char *news;
     if (state != node->logged_state)
-        host_trace(&node->trace, "%s", torc_node_state_name(host_state(state)));
+        host_trace(&node->trace, "%s", torc_node_state_name(state));
     node->logged_state = state;
     while ((news = node_news(node->engine)) != NULL)
         host_trace(&node->trace, "%s", news);

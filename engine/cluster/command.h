@@ -19,7 +19,7 @@
 #include "engine/wire/control.h"
 
 #define COMMAND_BYTES 1024u
-#define COMMAND_NAME  32u /* a member's name with its terminating 0 */
+#define COMMAND_NAME  32u /* a member's or service's name with its terminating 0 */
 
 #define COMMAND_PACKED __attribute__((packed))
 
@@ -87,7 +87,7 @@ static_assert(sizeof(struct command_form) == 52, "form");
 /* Behind a FORM whose head has count 1: the service that has the keys of class 0, unless it is the
  * key-value store. */
 struct COMMAND_PACKED command_service {
-    char name[32]; /* with a terminating 0 */
+    char name[COMMAND_NAME]; /* with a terminating 0 */
 };
 
 struct COMMAND_PACKED command_add {
@@ -127,9 +127,8 @@ static_assert(
     sizeof(struct command_down) + COMMAND_DOWN_MAX * sizeof(struct command_lease) <= COMMAND_BYTES,
     "down");
 
-/*
- * CLAIM: 0: in each chain of a head the same member is second, and gets all of its heads if it is
- * lost (what logs of older clusters hold). SPREADS: each of the others is second in turn.
+/* The count of CLAIM. With 0, as in logs of older clusters, the same member is second in all chains
+ * of a head, and gets all of them if that head fails. With SPREADS the others are second in turn.
  */
 #define COMMAND_CLAIM_SPREADS 1u
 
@@ -157,22 +156,21 @@ struct COMMAND_PACKED command_member {
 };
 static_assert(sizeof(struct command_member) == 16, "member");
 
-/* Its lease has surely ended, and will not be renewed before this is applied. */
+/* The member's lease has ended, and is not renewed before this command is applied. */
 struct COMMAND_PACKED command_isolate {
     struct command_head head;
     uint32_t id;
-    uint32_t on; /* 0: it is within reach again */
+    uint32_t on; /* 0: the isolation ends */
     uint64_t incarnation;
 };
-static_assert(sizeof(struct command_isolate) == 24, "sever");
+static_assert(sizeof(struct command_isolate) == 24, "isolate");
 
-/*
- * Why a member is isolated: told to people, and what a leader goes by when it decides who returns
- * and who votes. Chains never depend on it, and it is a command of its own: a release that does not
- * know this command refuses it and has the same chains.
+/* Why a member is isolated. Operators read it, and the leader uses it to decide which member
+ * returns and which one votes. Chains never depend on it, so a release that refuses the command
+ * REASON still has the same chains.
  */
 enum command_why {
-    COMMAND_WHY_DATA = 0,     /* packets of data do not pass; also where nothing was said */
+    COMMAND_WHY_DATA = 0,     /* packets of data do not pass; the default */
     COMMAND_WHY_DISK = 1,     /* its disk hangs or is slow */
     COMMAND_WHY_RESTARTS = 2, /* it went down shortly after it had got its chains back */
     COMMAND_WHYS
@@ -185,7 +183,7 @@ struct COMMAND_PACKED command_reason {
 };
 static_assert(sizeof(struct command_reason) == 24, "reason");
 
-struct COMMAND_PACKED command_place {
+struct COMMAND_PACKED command_address {
     uint32_t id;
     uint32_t ip;
     uint16_t port;
@@ -194,10 +192,10 @@ struct COMMAND_PACKED command_place {
 #define COMMAND_MOVE_MAX 80u
 struct COMMAND_PACKED command_move {
     struct command_head head;
-    struct command_place place[];
+    struct command_address place[];
 };
-static_assert(
-    sizeof(struct command_move) + COMMAND_MOVE_MAX * sizeof(struct command_place) <= COMMAND_BYTES,
+static_assert(sizeof(struct command_move) + COMMAND_MOVE_MAX * sizeof(struct command_address) <=
+                  COMMAND_BYTES,
     "move");
 
 struct COMMAND_PACKED command_tune {
@@ -222,7 +220,7 @@ struct COMMAND_PACKED command_class {
     uint8_t on_loss;     /* enum command_on_loss */
     uint8_t min_members; /* of a chain that takes writes */
     uint8_t reserved[9];
-    char service[32]; /* its name, with a terminating 0 */
+    char service[COMMAND_NAME]; /* its name, with a terminating 0 */
 };
 static_assert(sizeof(struct command_class) == 64, "class");
 
@@ -239,7 +237,7 @@ struct COMMAND_PACKED command_transfers {
 };
 static_assert(sizeof(struct command_transfers) == 40, "transfers");
 
-/* The leader's own, beside those of enum wire_bucket_verb: the bucket of that id has no keys. */
+/* Beside enum wire_bucket_verb, and only from the leader: a removed bucket has no keys left. */
 #define COMMAND_BUCKET_CLEARED 4u
 
 /* The bucket is known by its name, but for CLEARED. */
@@ -297,16 +295,15 @@ struct COMMAND_PACKED command_reset {
 };
 static_assert(sizeof(struct command_reset) == 24, "reset");
 
-/*
- * A command of that type and length, at `out`, its head filled in and the rest zero. `count` as in
- * command_head. Returns its bytes.
- */
+/* The head of a command of that type. `count` is as in struct command_head. */
+struct command_head command_head(enum command_type type, unsigned count);
+/* A DRAIN, REMOVE or PLAN. */
+struct command_member command_member(enum command_type type, uint32_t id, uint32_t on);
+/* Writes the head to `out`, and zeros for the rest of the command. Returns the command's bytes. */
 uint16_t command_start(void *out, enum command_type type, unsigned count);
 
-/*
- * Is it a command whose length and reserved fields are those of its type? What it asks for may
- * still be impossible. The bytes may lie at any address; COMMAND_BYTES at most.
- */
+/* True if length and reserved fields are those of the command's type. The state may still refuse
+ * the command. The bytes may lie at any address. */
 bool command_sound(const void *bytes, size_t count);
 
 static inline uint8_t command_type(const void *command)

@@ -3,61 +3,59 @@
 
 #include "engine/base/mutant.h"
 
-static bool claims(const struct severing_member *member, uint16_t of)
+static bool has_reported(const struct isolation_member *member, uint16_t of)
 {
-    for (unsigned i = 0; i < member->claims; i++)
-        if (member->claim[i].of == of)
+    for (unsigned i = 0; i < member->reports; i++)
+        if (member->report[i].of == of)
             return true;
     return false;
 }
 
-/* The other of a pair that claim `i` of a member makes; SEVERING_NOBODY: it makes none, or the
- * other's claim stands for both. */
-static uint16_t pair(const struct severing_member *member, uint16_t index, unsigned i)
+/* Returns the other member of a member's report `i`. ISOLATION_NOBODY if one of the two is down, or
+ * if the other member's report counts for both. */
+static uint16_t pair(const struct isolation_member *member, uint16_t index, unsigned i)
 {
-    const struct severing_claim *claim = &member[index].claim[i];
-    if (!member[index].up || !member[claim->of].up ||
-        (claim->of < index && claims(&member[claim->of], index)))
-        return SEVERING_NOBODY;
-    return claim->of;
+    const struct isolation_report *report = &member[index].report[i];
+    if (!member[index].up || !member[report->of].up ||
+        (report->of < index && has_reported(&member[report->of], index)))
+        return ISOLATION_NOBODY;
+    return report->of;
 }
 
-static bool stays(const struct severing_member *member)
+static bool stays(const struct isolation_member *member)
 {
-    return !member->severed && !member->picked;
+    return !member->isolated && !member->picked;
 }
 
-/* Do the two need each other? */
-static bool is_open(const struct severing_member *member, uint16_t index, unsigned i)
+/* True if the two members of the report still share a chain. */
+static bool is_open(const struct isolation_member *member, uint16_t index, unsigned i)
 {
-    const struct severing_claim *claim = &member[index].claim[i];
-    return claim->together && member[claim->of].up && stays(&member[index]) &&
-           stays(&member[claim->of]);
+    const struct isolation_report *report = &member[index].report[i];
+    return report->together && member[report->of].up && stays(&member[index]) &&
+           stays(&member[report->of]);
 }
 
-/*
- * Has anybody waited for too long? Then all count who wait already: of what happened at one moment
- * one hears a little sooner than another.
- */
-static bool is_late(const struct severing_member *member, uint16_t members)
+/* True if some silence has lasted too long. Then shorter ones count, too, since reports of one
+ * failure arrive at different times. */
+static bool is_late(const struct isolation_member *member, uint16_t members)
 {
     for (uint16_t i = 0; i < members; i++)
-        for (unsigned c = 0; member[i].up && c < member[i].claims; c++)
-            if (member[i].claim[c].late && is_open(member, i, c))
+        for (unsigned c = 0; member[i].up && c < member[i].reports; c++)
+            if (member[i].report[c].late && is_open(member, i, c))
                 return true;
     return false;
 }
 
-/* How many others each does not get on with: of all, and of those whom it needs. */
-static void count(struct severing_member *member, uint16_t members)
+/* Counts the edges of each member: `pairs` are all of them, `open` those within a chain. */
+static void count(struct isolation_member *member, uint16_t members)
 {
     for (uint16_t i = 0; i < members; i++)
         member[i].open = member[i].pairs = member[i].accused = 0;
     for (uint16_t i = 0; i < members; i++) {
-        for (unsigned c = 0; c < member[i].claims; c++) {
+        for (unsigned c = 0; c < member[i].reports; c++) {
             const uint16_t other = pair(member, i, c);
-            member[member[i].claim[c].of].accused++;
-            if (other == SEVERING_NOBODY)
+            member[member[i].report[c].of].accused++;
+            if (other == ISOLATION_NOBODY)
                 continue;
             const bool open = is_open(member, i, c);
             member[i].pairs++;
@@ -68,8 +66,8 @@ static void count(struct severing_member *member, uint16_t members)
     }
 }
 
-/* Is it rather this one's fault than the other's? */
-static bool worse(const struct severing_member *one, const struct severing_member *other)
+/* True if `one` is more likely the cause than `other`. */
+static bool worse(const struct isolation_member *one, const struct isolation_member *other)
 {
     if (one->open != other->open)
         return one->open > other->open;
@@ -82,43 +80,43 @@ static bool worse(const struct severing_member *one, const struct severing_membe
     return one->answered < other->answered;
 }
 
-static uint16_t pick(struct severing_member *member, uint16_t members)
+static uint16_t pick(struct isolation_member *member, uint16_t members)
 {
-    uint16_t worst = SEVERING_NOBODY;
+    uint16_t worst = ISOLATION_NOBODY;
     count(member, members);
     for (uint16_t i = members; i-- > 0;)
-        if (member[i].open > 0 && (worst == SEVERING_NOBODY || worse(&member[i], &member[worst])))
+        if (member[i].open > 0 && (worst == ISOLATION_NOBODY || worse(&member[i], &member[worst])))
             worst = i;
     return worst;
 }
 
-uint16_t severing_next(struct severing_member *member, uint16_t members)
+uint16_t isolation_next(struct isolation_member *member, uint16_t members)
 {
     unsigned up = 0, gone = 0;
-    uint16_t first = SEVERING_NOBODY, next;
+    uint16_t first = ISOLATION_NOBODY, next;
     for (uint16_t i = 0; i < members; i++) {
         member[i].picked = false;
         up += member[i].up;
-        gone += member[i].up && member[i].severed;
+        gone += member[i].up && member[i].isolated;
     }
     if (!is_late(member, members))
-        return SEVERING_NOBODY;
-    while ((next = pick(member, members)) != SEVERING_NOBODY) {
+        return ISOLATION_NOBODY;
+    while ((next = pick(member, members)) != ISOLATION_NOBODY) {
         member[next].picked = true;
-        first = first == SEVERING_NOBODY ? next : first;
+        first = first == ISOLATION_NOBODY ? next : first;
         gone++;
     }
-    return 2 * gone <= up || MUTANT(severed_by_net) ? first : SEVERING_NOBODY;
+    return 2 * gone <= up || MUTANT(severed_by_net) ? first : ISOLATION_NOBODY;
 }
 
-bool severing_is_over(const struct severing_member *member, uint16_t members, uint16_t index)
+bool isolation_is_over(const struct isolation_member *member, uint16_t members, uint16_t index)
 {
     for (uint16_t i = 0; i < members; i++) {
-        if (!member[i].up || (member[i].severed && i != index))
+        if (!member[i].up || (member[i].isolated && i != index))
             continue;
-        for (unsigned c = 0; c < member[i].claims; c++) {
-            const uint16_t of = member[i].claim[c].of;
-            if (of == index || (i == index && member[of].up && !member[of].severed))
+        for (unsigned c = 0; c < member[i].reports; c++) {
+            const uint16_t of = member[i].report[c].of;
+            if (of == index || (i == index && member[of].up && !member[of].isolated))
                 return false;
         }
     }

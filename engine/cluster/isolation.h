@@ -23,32 +23,32 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SEVERING_CLAIMS 8u /* of one member */
-#define SEVERING_NOBODY UINT16_MAX
+#define ISOLATION_REPORTS 8u /* of one member */
+#define ISOLATION_NOBODY  UINT16_MAX
 
-/* One who has left a member without an answer for some time. */
-struct severing_claim {
-    uint16_t of;   /* its index */
-    bool late;     /* for so long that somebody has to go */
-    bool together; /* they are in one chain */
+/* A member's report that another one has not answered it for some time. */
+struct isolation_report {
+    uint16_t of;   /* index of the silent member */
+    bool late;     /* silent for so long that one of the two has to be isolated */
+    bool together; /* the two share a chain */
 };
 
-struct severing_member {
-    bool up;      /* control hears it */
-    bool severed; /* it was taken out already */
-    bool alone;   /* it is the only full member of a chain: that one it keeps */
-    uint8_t claims;
+struct isolation_member {
+    bool up;       /* its heartbeats arrive */
+    bool isolated; /* already */
+    bool alone;    /* the only full member of a chain, which it keeps even if isolated */
+    uint8_t reports;
     uint16_t answered; /* members that answer it */
-    struct severing_claim claim[SEVERING_CLAIMS];
-    /* the functions' own */
+    struct isolation_report report[ISOLATION_REPORTS];
+    /* Scratch of isolation_next. */
     bool picked;
     uint16_t open, pairs, accused;
 };
 
-/* Who is to go next; SEVERING_NOBODY. */
-uint16_t severing_next(struct severing_member *member, uint16_t members);
+/* Returns the index of the member to isolate next, or ISOLATION_NOBODY. */
+uint16_t isolation_next(struct isolation_member *member, uint16_t members);
 
-/* Do all that are not severed themselves hear this one again, and it them? */
-bool severing_is_over(const struct severing_member *member, uint16_t members, uint16_t index);
+/* True if no silence is left between this member and those that are not isolated. */
+bool isolation_is_over(const struct isolation_member *member, uint16_t members, uint16_t index);
 
 #endif

@@ -21,10 +21,8 @@ void lease_book_clock(struct lease_book *book, uint64_t now_ns)
     book->now_ns = now_ns;
 }
 
-/*
- * A lease's length as the fastest clock counts it while the slowest counts it once, and what one
- * leap of the clock within it may gain.
- */
+/* How long the leader waits for a lease of that length: as the fastest clock measures what the
+ * slowest one counts, and one stride more for a jump of the clock. */
 static uint64_t lease_span(const struct lease_config *config, uint64_t length_ns)
 {
     return length_ns + config->stride_ns + length_ns / 1000000 * 2 * config->drift_ppm +
@@ -55,7 +53,7 @@ void lease_book_follow(struct lease_book *book)
     book->leading = false;
 }
 
-void lease_book_ask(
+void lease_book_request(
     struct lease_book *book, uint16_t slot, uint64_t incarnation, uint64_t serial, uint64_t round)
 {
     struct lease_holder *holder = &book->holder[slot];
@@ -63,21 +61,21 @@ void lease_book_ask(
         return;
     bool open = holder->incarnation == incarnation && holder->serial != 0;
     if (open && book->at - holder->asked_at < book->config.length_ns / 2)
-        return; /* let its round end: an ask that replaced it would wait for the next */
+        return; /* let its round end: a request that replaced it would wait for the next */
     holder->incarnation = incarnation;
     holder->serial = serial;
     holder->round = round;
     holder->asked_at = book->at;
 }
 
-void lease_book_doom(struct lease_book *book, uint16_t slot)
+void lease_book_block(struct lease_book *book, uint16_t slot)
 {
-    book->holder[slot].doomed = true;
+    book->holder[slot].blocked = true;
 }
 
-void lease_book_spare(struct lease_book *book, uint16_t slot)
+void lease_book_unblock(struct lease_book *book, uint16_t slot)
 {
-    book->holder[slot].doomed = false;
+    book->holder[slot].blocked = false;
 }
 
 uint64_t lease_book_grant(
@@ -86,8 +84,8 @@ uint64_t lease_book_grant(
     struct lease_holder *holder = &book->holder[slot];
     uint64_t serial = holder->serial;
     bool round = confirmed > holder->round || MUTANT(lease_without_round);
-    bool doomed = holder->doomed && !MUTANT(lease_to_doomed);
-    if (!book->leading || serial == 0 || !round || doomed || incarnation == 0 ||
+    bool blocked = holder->blocked && !MUTANT(lease_to_doomed);
+    if (!book->leading || serial == 0 || !round || blocked || incarnation == 0 ||
         incarnation != holder->incarnation)
         return 0;
     uint64_t end_at = holder->asked_at + lease_span(&book->config, book->config.length_ns);
@@ -124,10 +122,10 @@ bool lease_keep_clock(struct lease_keep *keep, uint64_t now_ns)
     return true;
 }
 
-uint64_t lease_keep_ask(struct lease_keep *keep)
+uint64_t lease_keep_request(struct lease_keep *keep)
 {
     keep->serial++;
-    keep->sent_ns[keep->serial % LEASE_ASKS] = keep->now_ns;
+    keep->sent_ns[keep->serial % LEASE_REQUESTS] = keep->now_ns;
     return keep->serial;
 }
 
@@ -135,10 +133,11 @@ bool lease_keep_granted(
     struct lease_keep *keep, uint64_t serial, uint64_t epoch, uint64_t length_ns)
 {
     bool known =
-        serial > keep->void_to && serial <= keep->serial && keep->serial - serial < LEASE_ASKS;
+        serial > keep->void_to && serial <= keep->serial && keep->serial - serial < LEASE_REQUESTS;
     if (!known)
         return false;
-    uint64_t from_ns = MUTANT(lease_from_grant) ? keep->now_ns : keep->sent_ns[serial % LEASE_ASKS];
+    uint64_t from_ns =
+        MUTANT(lease_from_grant) ? keep->now_ns : keep->sent_ns[serial % LEASE_REQUESTS];
     uint64_t until_ns = from_ns + length_ns;
     if (until_ns < from_ns || until_ns <= keep->until_ns || epoch < keep->epoch)
         return false;

@@ -27,7 +27,7 @@
 
 #include "engine/base/arena.h"
 
-#define LEASE_ASKS 32u /* asks that a member remembers; a power of 2 */
+#define LEASE_REQUESTS 32u /* requests that a member remembers; a power of 2 */
 
 struct lease_config {
     uint64_t length_ns; /* of the leases that this leader grants */
@@ -38,12 +38,12 @@ struct lease_config {
 /* ---- the leader's book ---- */
 
 struct lease_holder {
-    uint64_t incarnation; /* of who asked */
-    uint64_t serial;      /* of its newest ask; 0: none is open */
-    uint64_t round;       /* the ask needs a round after this one */
+    uint64_t incarnation; /* of the member that sent the request */
+    uint64_t serial;      /* of its newest request; 0: none is open */
+    uint64_t round;       /* the request needs a round after this one */
     uint64_t asked_at;    /* the book's time */
     uint64_t end_at;      /* all leases granted to the slot have ended then, drift counted */
-    bool doomed;          /* an entry of our log, not yet applied, removes it */
+    bool blocked;         /* a proposed command removes the member */
 };
 
 struct lease_book {
@@ -53,62 +53,62 @@ struct lease_book {
     bool leading;
     uint64_t at;      /* the book's time */
     uint64_t now_ns;  /* the clock when it was last looked at */
-    uint64_t led_at;  /* when it was elected */
+    uint64_t led_at;  /* the book's time at the election */
     uint64_t wait_at; /* leases that others granted, none longer than length_ns, have ended then */
 };
 
 void lease_book_create(struct lease_book *book, struct arena *arena,
     const struct lease_config *config, uint16_t slots);
 
-/* The time, at the start of each loop, before anything else. */
+/* Call at the start of each loop, before anything else. */
 void lease_book_clock(struct lease_book *book, uint64_t now_ns);
 
-/* Elected, in whatever term: nothing that was known counts, and leases unknown here may run. */
+/* Call after an election. Forgets all leases, and waits for those of earlier leaders. */
 void lease_book_lead(struct lease_book *book);
 void lease_book_follow(struct lease_book *book);
 /* The slot's member may have a lease of that length from a leader before this one. */
 void lease_book_inherit(struct lease_book *book, uint16_t slot, uint64_t length_ns);
 
-/* A member asks. `round`: the newest heartbeat round that was started. */
-void lease_book_ask(
+/* Notes a member's request. `round` is the newest heartbeat round that was started. */
+void lease_book_request(
     struct lease_book *book, uint16_t slot, uint64_t incarnation, uint64_t serial, uint64_t round);
 
-/* An entry that removes the slot's member was proposed; it was applied, or never will be. */
-void lease_book_doom(struct lease_book *book, uint16_t slot);
-void lease_book_spare(struct lease_book *book, uint16_t slot);
+/* Stops grants to a member whose removal is proposed; resumes them once that is decided. */
+void lease_book_block(struct lease_book *book, uint16_t slot);
+void lease_book_unblock(struct lease_book *book, uint16_t slot);
 
 /*
- * Grants what is asked for, once. `confirmed`: the newest round that a majority answered in this
+ * Grants an open request, once. `confirmed`: the newest round that a majority answered in this
  * term; `incarnation`: the slot's, as far as entries are applied, if it is up, else 0. Returns the
- * serial of the ask, 0: nothing to grant. Only for a leader that committed in its term.
+ * serial of the request, 0: nothing to grant. Only for a leader that committed in its term.
  */
 uint64_t lease_book_grant(
     struct lease_book *book, uint16_t slot, uint64_t confirmed, uint64_t incarnation);
 
-/* Has every lease of the slot surely ended? Only a leader knows. */
+/* True if this node leads and every lease of the slot has ended. */
 bool lease_book_ended(const struct lease_book *book, uint16_t slot);
 
-/* Until when, by the clock, if time goes on as it should; now_ns if it has. */
+/* Returns when the slot's leases end, by the clock; now_ns if they have ended. */
 uint64_t lease_book_ends_ns(const struct lease_book *book, uint16_t slot);
 
 /* ---- the member's side ---- */
 
 struct lease_keep {
-    uint64_t serial;              /* of the newest ask */
-    uint64_t void_to;             /* asks up to this one are void: the clock went back */
-    uint64_t sent_ns[LEASE_ASKS]; /* by serial */
+    uint64_t serial;                  /* of the newest request */
+    uint64_t void_to;                 /* requests up to this one are void: the clock went back */
+    uint64_t sent_ns[LEASE_REQUESTS]; /* by serial */
     uint64_t now_ns;
     uint64_t until_ns; /* of the best lease granted; 0: none */
     uint64_t epoch;    /* that it names */
 };
 
-/* The clock as it is given, not made steady. True if it went back: all leases are void. */
+/* Takes the host's clock, which may go back. True if it did: then all leases are void. */
 bool lease_keep_clock(struct lease_keep *keep, uint64_t now_ns);
 
-/* A new ask, sent now. Returns its serial. */
-uint64_t lease_keep_ask(struct lease_keep *keep);
+/* Notes a request that is sent now. Returns its serial. */
+uint64_t lease_keep_request(struct lease_keep *keep);
 
-/* A grant came. True if the lease is another one now: until_ns and epoch are to be published. */
+/* Notes a grant. True if the lease has changed: then publish until_ns and epoch. */
 bool lease_keep_granted(
     struct lease_keep *keep, uint64_t serial, uint64_t epoch, uint64_t length_ns);
 

@@ -16,10 +16,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define DISKS_SLOW_MS  100u
-#define DISKS_TOLD_MS  10u /* a member does not mention a disk that is faster */
-#define DISKS_LOOKS    8u  /* in a row, until a disk is slow for good */
-#define DISKS_NO_INDEX UINT16_MAX
+#define DISKS_SLOW_MS     100u
+#define DISKS_REPORTED_MS 10u /* a member does not mention a disk that is faster */
+#define DISKS_LOOKS       8u  /* in a row, until a disk is slow for good */
+#define DISKS_NO_INDEX    UINT16_MAX
 
 struct disks_member {
     bool up;
@@ -33,9 +33,9 @@ struct disks_member {
 bool disks_look(struct disks_member *member, uint16_t members);
 
 /*
- * The slowest disk that has been slow for DISKS_LOOKS, of a member that is neither isolated nor
- * needed; DISKS_NO_INDEX: there is none. `chosen` was returned at the last look, and stays as long
- * as that holds of it: its lease has to end before it can be isolated, and another one's would not.
+ * Returns the member whose disk is the slowest and has been slow for DISKS_LOOKS checks, unless it
+ * is isolated or needed; else DISKS_NO_INDEX. `chosen` is the last result. It is kept while it
+ * qualifies, since its lease has to end before it can be isolated.
  */
 uint16_t disks_slowest(const struct disks_member *member, uint16_t members, uint16_t chosen);
 

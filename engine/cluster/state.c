@@ -10,25 +10,24 @@ void state_create(struct state *state, struct arena *arena, uint32_t partitions,
     uint16_t members)
 {
     uint16_t stride = (uint16_t)(replicas + 2);
-    *state = (struct state){.partitions_room = partitions,
-        .replicas_room = replicas,
-        .members_room = members,
-        .stride = stride};
+    *state = (struct state){
+        .places_max = partitions, .replicas_max = replicas, .slots_max = members, .stride = stride};
     state->member = ARENA_ARRAY(arena, struct state_member, members);
     state->chain = ARENA_ARRAY(arena, struct state_chain, partitions);
-    state->place = ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * stride);
+    state->replica = ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * stride);
     state->bucket = ARENA_ARRAY(arena, struct ring_bucket, RING_BUCKETS_MAX);
     state->accounts.row = ARENA_ARRAY(arena, struct account, ACCOUNTS_MAX);
     state->owner = ARENA_ARRAY(arena, uint16_t, partitions);
     state->row = ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * replicas);
 }
 
-void state_refuse(struct state_result *result, uint16_t status, const char *text)
+void state_refuse(struct state_result *result, uint16_t status, const char *format, ...)
 {
-    struct text out;
+    va_list arguments;
     result->status = status;
-    text_init(&out, result->text, sizeof result->text);
-    text_add(&out, text);
+    va_start(arguments, format);
+    text_print_list(result->text, sizeof result->text, format, arguments);
+    va_end(arguments);
 }
 
 /* ---- form ---- */
@@ -52,8 +51,8 @@ const char *state_form_fault(const struct state *state, const struct command_for
         return "durability must be memory or disk";
     if (form->min_members < 1 || form->min_members > form->replicas)
         return "min_members must be from 1 to the number of replicas";
-    if (form->partitions > state->partitions_room || form->replicas > state->replicas_room ||
-        form->members_max > state->members_room)
+    if (form->partitions > state->places_max || form->replicas > state->replicas_max ||
+        form->members_max > state->slots_max)
         return "the cluster has more partitions, replicas or members than this node was configured "
                "for";
     return ring_shape_fault(&shape);
@@ -71,6 +70,10 @@ void state_shape_set(struct state *state, const struct command_form *form)
         .on_loss = form->on_loss,
         .min_members = form->min_members,
         .class = {.number = form->class_number,
+            .partitions = form->partitions,
+            .replicas = (uint8_t)form->replicas,
+            .hash = form->hash,
+            .service = "kv",
             .session_window = form->session_window,
             .sessions = form->sessions,
             .window = form->window,
@@ -81,11 +84,7 @@ void state_shape_set(struct state *state, const struct command_form *form)
             .durability = form->durability,
             .on_loss =
                 form->on_loss == COMMAND_LOSS_EMPTY ? RING_ON_LOSS_EMPTY : RING_ON_LOSS_WAIT}};
-    state->shape.class.partitions = form->partitions;
-    state->shape.class.replicas = (uint8_t)form->replicas;
-    state->shape.class.hash = form->hash;
     state->places = form->partitions;
-    memcpy(state->shape.class.service, "kv", sizeof "kv");
     state->more = 0;
     state->formed = true;
 }
@@ -102,7 +101,7 @@ static void form_apply(
     const char *fault =
         state->formed ? "the cluster exists already" : state_form_fault(state, form);
     if (fault != NULL) {
-        state_refuse(result, TORC_STATUS_INVALID, fault);
+        state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
         return;
     }
     state_shape_set(state, form);
@@ -144,11 +143,21 @@ static void quota_apply(
 
 /* ---- apply ---- */
 
-static void apply_formed(struct state *state, const void *command, struct state_result *result)
+void state_apply(
+    struct state *state, const void *command, size_t bytes, struct state_result *result)
 {
+    *result = (struct state_result){.status = TORC_STATUS_OK};
+    if (!command_sound(command, bytes)) {
+        state_refuse(result, TORC_STATUS_INVALID, "not a command");
+        return;
+    }
+    if (!state->formed && command_type(command) != COMMAND_FORM) {
+        state_refuse(result, TORC_STATUS_INVALID, "the cluster does not exist yet");
+        return;
+    }
     switch ((enum command_type)command_type(command)) {
     case COMMAND_FORM:
-        form_apply(state, command, result); /* says why not */
+        form_apply(state, command, result);
         break;
     case COMMAND_ADD:
         state_apply_add(state, command, result);
@@ -205,22 +214,6 @@ static void apply_formed(struct state *state, const void *command, struct state_
         state_apply_reason(state, command, result);
         break;
     }
-}
-
-void state_apply(
-    struct state *state, const void *command, size_t bytes, struct state_result *result)
-{
-    *result = (struct state_result){.status = TORC_STATUS_OK};
-    if (!command_sound(command, bytes)) {
-        state_refuse(result, TORC_STATUS_INVALID, "not a command");
-        return;
-    }
-    if (state->formed)
-        apply_formed(state, command, result);
-    else if (command_type(command) == COMMAND_FORM)
-        form_apply(state, command, result);
-    else
-        state_refuse(result, TORC_STATUS_INVALID, "the cluster does not exist yet");
     state->epoch += result->ring;
     result->changed |= result->ring;
     state->changes += result->changed;
@@ -234,20 +227,42 @@ uint16_t state_slot(const struct state *state, uint32_t id)
     return STATE_NO_SLOT;
 }
 
-/* ---- what must hold ---- */
+const struct state_member *state_member(const struct state *state, uint32_t id)
+{
+    const uint16_t slot = state_slot(state, id);
+    return slot != STATE_NO_SLOT ? &state->member[slot] : NULL;
+}
 
-static bool places_sound(const struct state *state, uint32_t partition)
+uint16_t state_members(const struct state *state)
+{
+    uint16_t count = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        count += state->member[i].state != STATE_FREE;
+    return count;
+}
+
+uint16_t state_members_up(const struct state *state)
+{
+    uint16_t count = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        count += state->member[i].state == STATE_UP;
+    return count;
+}
+
+/* ---- invariants ---- */
+
+static bool replicas_sound(const struct state *state, uint32_t partition)
 {
     const struct state_chain *chain = &state->chain[partition];
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replica = state_replicas(state, partition);
     for (unsigned i = 0; i < chain->length + chain->joined; i++) {
-        if (place[i].member >= state->slots)
+        if (replica[i].member >= state->slots)
             return false;
-        const struct state_member *member = &state->member[place[i].member];
-        if (member->state == STATE_FREE || place[i].worker >= member->workers)
+        const struct state_member *member = &state->member[replica[i].member];
+        if (member->state == STATE_FREE || replica[i].worker >= member->workers)
             return false;
         for (unsigned j = 0; j < i; j++)
-            if (place[j].member == place[i].member)
+            if (replica[j].member == replica[i].member)
                 return false;
     }
     return true;
@@ -269,7 +284,7 @@ static bool chain_sound(const struct state *state, uint32_t partition)
         return false;
     if (chain->leaver != 0 && chain->length < 2)
         return false;
-    return places_sound(state, partition);
+    return replicas_sound(state, partition);
 }
 
 static bool members_sound(const struct state *state)

@@ -11,6 +11,8 @@
  *   state_accounts.c accounts
  *   state_plan.c     changes of members that are staged, and committed together
  *   state_transfers.c  limits on transfers
+ * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
+ * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
  * A command that does not fit the state changes nothing and says why. Each command that changes the
  * ring raises the epoch by one. This becomes the chain epoch of every chain whose list of (node,
@@ -55,7 +57,7 @@ struct state_member {
     char name[COMMAND_NAME];
 };
 
-#define STATE_CHAIN_RESET 1u /* the operator, or on_loss: what nobody has is given up */
+#define STATE_CHAIN_RESET 1u /* lost data is given up, by an operator or by on_loss */
 #define STATE_CHAIN_SHORT                                                                          \
     2u /* a full member came back without its disk while all others were gone */
 
@@ -64,10 +66,10 @@ struct state_chain {
     uint64_t begun; /* epoch at which it began empty; 0: never claimed */
     uint8_t length; /* full members; 0: all were lost, or never claimed */
     uint8_t joined; /* 1: a joiner stands behind them */
-    uint8_t leaver; /* 1 + place of the full member that is to give the chain up; 0: none */
+    uint8_t leaver; /* 1 + position of the full member that is to give the chain up; 0: none */
     uint8_t flags;
-    uint16_t restarted; /* bit i: the full member at place i is another incarnation now, and serves
-                           nothing here; it may have kept its log (durability: disk) */
+    uint16_t restarted; /* bit i: the full member at position i is another incarnation now, and
+                           serves nothing here; it may have kept its log (durability: disk) */
     uint16_t lost;      /* slot of the last full member of a chain without one, or STATE_NO_SLOT */
 };
 
@@ -95,26 +97,26 @@ struct state {
     uint32_t places;          /* partitions of all classes: that many chains there are */
     uint16_t more;            /* classes beside class 0 */
     struct ring_class other[RING_CLASSES_MAX - 1]; /* [more] class 1 and so on */
-    uint32_t partitions_room;                      /* of all classes: what there is memory for */
-    uint16_t replicas_room;
-    uint16_t members_room;
+    uint32_t places_max;                           /* of all classes: what there is memory for */
+    uint16_t replicas_max;
+    uint16_t slots_max;
     bool formed, claimed;
-    uint16_t stride; /* of a chain in `place`: replicas_room + 2 */
+    uint16_t stride; /* of a chain in `replica`: replicas_max + 2 */
     uint16_t slots;  /* 1 + the highest slot in use */
     uint64_t epoch;
-    uint64_t changes;            /* commands that changed anything */
-    struct state_member *member; /* [members_room] a member's slot is its index in the ring */
-    struct state_chain *chain;   /* [partitions_room] */
-    struct ring_replica *place;  /* [partitions_room * (replicas_room + 2)] at `stride` */
-    struct ring_bucket *bucket;  /* [RING_BUCKETS_MAX] by rising id; the first is 0 */
+    uint64_t changes;             /* commands that changed anything */
+    struct state_member *member;  /* [slots_max] a member's slot is its index in the ring */
+    struct state_chain *chain;    /* [places_max] */
+    struct ring_replica *replica; /* [places_max * (replicas_max + 2)] at `stride` */
+    struct ring_bucket *bucket;   /* [RING_BUCKETS_MAX] by rising id; the first is 0 */
     uint16_t buckets;
     uint16_t bucket_next; /* id of the next one that is made */
     uint32_t committed;   /* number of the plan that was committed last; 0: none was */
     struct state_transfers transfers;
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
     uint16_t account_last;         /* id of the account that was added last */
-    uint16_t *owner;               /* [partitions_room] scratch of the claim */
-    struct ring_replica *row;      /* [partitions_room * replicas_room] likewise */
+    uint16_t *owner;               /* [places_max] scratch of the claim */
+    struct ring_replica *row;      /* [places_max * replicas_max] likewise */
 };
 
 /* What a command did. */
@@ -127,12 +129,14 @@ struct state_result {
     char text[STATE_TEXT];     /* why not, and what to do */
 };
 
-/* The class whose partition has that place, and its row by number; NULL: there is none. */
+/* ---- classes and buckets ---- */
+
+/* The class of the chain at that place; the class with that number, or NULL. */
 const struct ring_class *state_class_of(const struct state *state, uint32_t place);
 const struct ring_class *state_class(const struct state *state, uint32_t number);
 
-/* What stands against one more class like that, in a sentence for the operator; NULL: nothing. Its
- * number, `first` and limits of sessions and logs do not count. */
+/* Why such a class cannot be added, for the operator; NULL: it can. Ignores the class's number,
+ * `first`, and its limits of sessions and logs. */
 const char *state_class_fault(const struct state *state, const struct ring_class *class);
 
 /* The bucket of that name that serves; NULL: there is none. */
@@ -142,27 +146,24 @@ const struct ring_bucket *state_bucket_named(const struct state *state, const ch
 const struct ring_bucket *state_bucket_in(
     const struct state *state, uint16_t class, const struct ring_bucket *except);
 
-/* The most that any class has. */
-uint16_t state_replicas(const struct state *state);
+/* The highest value among all classes. */
+uint16_t state_max_replicas(const struct state *state);
 uint16_t state_min_members(const struct state *state);
 
-/*
- * Partitions as packets and people call them, class << 16 and the number in it, and the place of
- * their chains in the state, which is the one in the ring. RING_NO_PLACE: there is no such
- * partition.
- */
+/* Convert between a chain's place and the partition's name in packets: class << 16 | number in the
+ * class. RING_NO_PLACE: there is no such partition. */
 uint32_t state_name_of(const struct state *state, uint32_t place);
 uint32_t state_place_of(const struct state *state, uint32_t name);
 
-/* Room for clusters of at most that shape, cut from the arena. When it only counts, *state is left
- * without memory. */
+/* ---- commands ---- */
+
+/* Allocates a state for clusters of at most that shape. If the arena only counts, *state has no
+ * memory. */
 void state_create(struct state *state, struct arena *arena, uint32_t partitions, uint16_t replicas,
     uint16_t members);
 
-/*
- * Applies a command. Any bytes will do: what is no command, or does not fit the state, or what
- * there is no memory for, changes nothing and is refused.
- */
+/* Applies a command. Any bytes may be passed: a command that is malformed, does not fit the state,
+ * or needs more memory is refused and changes nothing. */
 void state_apply(
     struct state *state, const void *command, size_t bytes, struct state_result *result);
 
@@ -172,75 +173,116 @@ struct state_member state_member_committed(const struct state_member *member);
 /* True if an operator paused transfers, or set one of their limits to 0. */
 bool state_transfers_paused(const struct state *state);
 
-struct command_move;
-/* Would every member have an address and ports of its own after that? */
+/* True if every member would have an address and ports of its own after that command. */
 bool state_moves_fit(const struct state *state, const struct command_move *move);
+
+/* ---- members ---- */
 
 /* The slot of a member, or STATE_NO_SLOT. */
 uint16_t state_slot(const struct state *state, uint32_t id);
+/* The member with that id, or NULL. */
+const struct state_member *state_member(const struct state *state, uint32_t id);
+/* The number of members, and of those that are up. */
+uint16_t state_members(const struct state *state);
+uint16_t state_members_up(const struct state *state);
 /* True if the member ran under that incarnation before the one that the state has. */
 bool state_is_past(const struct state_member *member, uint64_t incarnation);
 
-/*
- * By what Raft names the member with that disk. A member whose disk was wiped has another one: as
- * a voter it is not the one that voted (rule 10).
- */
+/* True if the member may get replicas: it is up, and neither drained nor isolated. */
+static inline bool state_is_usable(const struct state_member *member)
+{
+    return member->state == STATE_UP && member->flags == 0;
+}
+
+/* True if the member is up and isolated. */
+static inline bool state_is_isolated(const struct state_member *member)
+{
+    return member->state == STATE_UP && (member->flags & STATE_ISOLATED) != 0;
+}
+
+/* Raft's id of the member with that disk. A member whose disk was erased gets another id, since it
+ * is not the voter that it was (rule 10). */
 static inline uint32_t state_raft_id(uint64_t disk)
 {
     uint32_t id = (uint32_t)(disk ^ disk >> 32);
     return id != 0 ? id : 1;
 }
 
-static inline struct ring_replica *state_places(const struct state *state, uint32_t partition)
+/* ---- chains ---- */
+
+/* The chain's full members from head to tail, then its joiner. */
+static inline struct ring_replica *state_replicas(const struct state *state, uint32_t place)
 {
-    return &state->place[(size_t)partition * state->stride];
+    return &state->replica[(size_t)place * state->stride];
 }
 
-/* The place of a slot among the full members of a chain, or -1. */
-int state_place(const struct state *state, uint32_t partition, uint16_t slot);
+/* The slot of the chain's joiner, or STATE_NO_SLOT. */
+static inline uint16_t state_joiner(const struct state *state, uint32_t place)
+{
+    const struct state_chain *chain = &state->chain[place];
+    return chain->joined != 0 ? state_replicas(state, place)[chain->length].member : STATE_NO_SLOT;
+}
 
-/* Is the slot the joiner of that chain? */
-bool state_is_joiner(const struct state *state, uint32_t partition, uint16_t slot);
+/* True if the full member at that position has restarted since it became one. */
+static inline bool state_restarted(const struct state *state, uint32_t place, int position)
+{
+    return (state->chain[place].restarted >> position & 1) != 0;
+}
 
-/* May a full member that is about to stop leave the chain, and the others serve it? */
-bool state_may_leave(const struct state *state, uint32_t partition, uint16_t slot);
-/* Chains that a member that is about to stop can leave, those that it joins included: now; or also
- * once another member has joined. */
+/* True if the full member at that position is up and has not restarted. */
+static inline bool state_serves(const struct state *state, uint32_t place, int position)
+{
+    return state->member[state_replicas(state, place)[position].member].state == STATE_UP &&
+           !state_restarted(state, place, position);
+}
+
+/* True if the chain waits for a log, since all its full members that are up have restarted. */
+static inline bool state_halted(const struct state *state, uint32_t place)
+{
+    return state->chain[place].restarted != 0;
+}
+
+/* True if the chain has no member, and may begin again without its data. */
+static inline bool state_may_restart(const struct state *state, uint32_t place)
+{
+    return state->chain[place].length == 0 && (state->chain[place].flags & STATE_CHAIN_RESET) != 0;
+}
+
+/* The position of a slot among the full members of a chain, or -1. */
+int state_position(const struct state *state, uint32_t place, uint16_t slot);
+bool state_is_joiner(const struct state *state, uint32_t place, uint16_t slot);
+/* The number of full members that serve the chain. 0: it waits. */
+unsigned state_full_up(const struct state *state, uint32_t place);
+
+/* True if a full member that is about to stop may leave the chain to the others. */
+bool state_may_leave(const struct state *state, uint32_t place, uint16_t slot);
+/* The number of chains that such a member can leave, those that it joins included. With
+ * STATE_LEAVES_SOON, chains count that it can leave once another member has joined. */
 enum state_leaving { STATE_LEAVES_NOW, STATE_LEAVES_SOON };
 uint32_t state_leavable_of(const struct state *state, uint16_t slot, enum state_leaving when);
 
-/* Did all full members that are there restart, so that the chain waits for a log? */
-static inline bool state_halted(const struct state *state, uint32_t partition)
-{
-    return state->chain[partition].restarted != 0;
-}
-
-/* Full members of a chain that are up, and what they were when they became that. 0: it waits. */
-unsigned state_full_up(const struct state *state, uint32_t partition);
-
-/* Replicas of a slot, joins included; and those chains that nobody who is up would hold but for it.
- */
+/* The number of the member's replicas, joins included. */
 uint32_t state_replicas_of(const struct state *state, uint16_t slot);
-uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list, uint32_t room);
-
 /* state_replicas_of for all slots, into replicas[slots], in one pass over the chains. */
 void state_count_replicas(const struct state *state, uint32_t *replicas);
+/* The number of the member's chains that no other member serves. Lists the first `max` of them. */
+uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list, uint32_t max);
 
-/* Is everything as it must be? For tests: looks at all. */
+/* For tests: true if all invariants of the state hold. */
 bool state_sound(const struct state *state);
 
 /* ---- state_image.c ---- */
 
-/* A number that is alike exactly where states are. */
+/* A hash of the whole state. */
 uint64_t state_digest(const struct state *state);
 
 /* The state as bytes, and back. */
 size_t state_image_bytes(const struct state *state);
-size_t state_image_bytes_max(const struct state *state); /* of any that there is room for */
+size_t state_image_bytes_max(const struct state *state); /* of any state that fits this memory */
 void state_image_write(const struct state *state, uint8_t *out);
 /* The command that formed the cluster of an image. False: the bytes are no image. */
 bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *form);
-/* False, and nothing changed, if the bytes are no image, or of a cluster without room here. */
+/* False, and nothing changed, if the bytes are no image, or the cluster is too large. */
 bool state_image_read(struct state *state, const uint8_t *image, size_t bytes);
 
 #endif

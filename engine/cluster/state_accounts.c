@@ -12,17 +12,6 @@
 
 /* ---- commands ---- */
 
-static void refuse_named(
-    struct state_result *result, uint16_t status, const char *name, const char *what)
-{
-    struct text text;
-    result->status = status;
-    text_init(&text, result->text, sizeof result->text);
-    text_add(&text, "account ");
-    text_add(&text, name);
-    text_add(&text, what);
-}
-
 /* Returns the next id whose slot is free; 0 if all slots are in use. Ids come round only after
  * 65,535 others, so a new account does not inherit the sessions of a removed one. */
 static uint16_t next_id(const struct state *state)
@@ -43,8 +32,9 @@ static void add(struct state *state, const struct account *wanted, struct state_
     const uint16_t id = next_id(state);
     if (named != NULL) {
         if (named->salt != wanted->salt)
-            refuse_named(result, TORC_STATUS_MISMATCH, wanted->name,
-                " exists already: torc account renew gives it a new secret");
+            state_refuse(result, TORC_STATUS_MISMATCH,
+                "account %s exists already: torc account renew gives it a new secret",
+                wanted->name);
         return;
     }
     if (id == 0) {
@@ -64,14 +54,14 @@ static void renew(struct state *state, const struct account *seen, struct state_
 {
     struct account *row = &state->accounts.row[seen->id % ACCOUNTS_MAX];
     if (account_find(&state->accounts, seen->id) == NULL) {
-        refuse_named(result, TORC_STATUS_NOT_FOUND, seen->name, " was removed meanwhile");
+        state_refuse(result, TORC_STATUS_NOT_FOUND, "account %s was removed meanwhile", seen->name);
     } else if (row->renewals == seen->renewals || MUTANT(old_renewal_taken)) {
         row->salt = seen->salt;
         row->renewals++;
         result->ring = true;
     } else if (row->salt != seen->salt) {
-        refuse_named(result, TORC_STATUS_MISMATCH, seen->name,
-            " was renewed by somebody else meanwhile: try again");
+        state_refuse(result, TORC_STATUS_MISMATCH,
+            "account %s was renewed by somebody else meanwhile: try again", seen->name);
     }
 }
 
@@ -92,7 +82,7 @@ void state_apply_account(
 {
     const char *fault = account_fault(&command->account);
     if (fault != NULL)
-        state_refuse(result, TORC_STATUS_INVALID, fault);
+        state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
     else if (command->what == WIRE_ACCOUNT_ADD)
         add(state, &command->account, result);
     else if (command->what == WIRE_ACCOUNT_RENEW)
@@ -110,11 +100,6 @@ struct COMMAND_PACKED accounts_tail {
     uint16_t last;
 };
 
-static size_t rows_bytes(uint32_t slots)
-{
-    return sizeof(struct account) * slots;
-}
-
 static struct accounts_tail tail_of(const struct state *state)
 {
     return (struct accounts_tail){.changes = state->accounts.changes,
@@ -126,13 +111,13 @@ static uint64_t digest_of(const void *rows, const struct accounts_tail *tail, ui
 {
     if (tail->changes == 0)
         return digest;
-    digest = XXH3_64bits_withSeed(rows, rows_bytes(tail->slots), digest);
+    digest = XXH3_64bits_withSeed(rows, sizeof(struct account) * tail->slots, digest);
     return XXH3_64bits_withSeed(tail, sizeof *tail, digest);
 }
 
 size_t state_accounts_bytes(uint32_t slots)
 {
-    return rows_bytes(slots) + sizeof(struct accounts_tail);
+    return sizeof(struct account) * slots + sizeof(struct accounts_tail);
 }
 
 uint64_t state_accounts_digest(const struct state *state, uint64_t digest)
@@ -144,8 +129,8 @@ uint64_t state_accounts_digest(const struct state *state, uint64_t digest)
 void state_accounts_write(const struct state *state, uint8_t *out)
 {
     const struct accounts_tail tail = tail_of(state);
-    memcpy(out, state->accounts.row, rows_bytes(tail.slots));
-    memcpy(out + rows_bytes(tail.slots), &tail, sizeof tail);
+    memcpy(out, state->accounts.row, sizeof(struct account) * tail.slots);
+    memcpy(out + sizeof(struct account) * tail.slots, &tail, sizeof tail);
 }
 
 size_t state_accounts_open(const uint8_t *image, size_t bytes)
@@ -181,7 +166,7 @@ uint64_t state_accounts_digest_of(const uint8_t *part, size_t bytes, uint64_t di
 void state_accounts_read(struct state *state, const uint8_t *part, size_t bytes)
 {
     const struct accounts_tail tail = tail_in(part, bytes);
-    memcpy(state->accounts.row, part, rows_bytes(tail.slots));
+    memcpy(state->accounts.row, part, sizeof(struct account) * tail.slots);
     state->accounts.slots = tail.slots;
     state->accounts.changes = tail.changes;
     state->account_last = tail.last;

@@ -1,23 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Buckets. Ids are never used again: whatever still names one that was removed, a client that slept
- * or a key that is not cleared yet, never means another.
+ * Buckets. Ids are never used again. So a paused client, or a key that is not cleared yet, never
+ * names another bucket with the id of a removed one.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"
-
-static void refuse_named(
-    struct state_result *result, uint16_t status, const char *name, const char *words)
-{
-    struct text text;
-    result->status = status;
-    text_init(&text, result->text, sizeof result->text);
-    text_add(&text, "bucket ");
-    text_add(&text, name);
-    text_add(&text, words);
-}
 
 const struct ring_bucket *state_bucket_named(const struct state *state, const char *name)
 {
@@ -40,22 +29,16 @@ const struct ring_bucket *state_bucket_in(
     return NULL;
 }
 
-/*
- * Would the bucket share its memory with one that loses keys where it does not, or the other way
- * round? Then a vnode would have to know its buckets to tell which keys may go.
- */
+/* True, and the command is refused, if only one of two buckets in a class would evict keys. A vnode
+ * does not know its buckets, so it could not tell which keys may go. */
 static bool is_mixed(const struct state *state, uint16_t class, const struct ring_bucket *bucket,
     uint8_t eviction, struct state_result *result)
 {
     const struct ring_bucket *other = state_bucket_in(state, class, bucket);
     if (other == NULL || other->eviction == eviction || MUTANT(eviction_mixed))
         return false;
-    struct text text;
-    result->status = TORC_STATUS_INVALID;
-    text_init(&text, result->text, sizeof result->text);
-    text_add(&text, "this bucket shares its memory with the bucket named ");
-    text_add(&text, other->name);
-    text_add(&text,
+    state_refuse(result, TORC_STATUS_INVALID,
+        "this bucket shares its memory with the bucket named %s%s", other->name,
         eviction == RING_EVICTION_NONE
             ? ", which evicts keys: for keys that must stay, create a new bucket"
             : ", which evicts no keys: for a cache, create a new bucket with --evict oldest");
@@ -69,10 +52,11 @@ static void create(
     struct ring_bucket bucket = *asked;
     bucket.id = same != NULL ? same->id : state->bucket_next;
     if (same != NULL && memcmp(same, &bucket, sizeof bucket) == 0)
-        refuse_named(result, TORC_STATUS_OK, asked->name, " exists already");
+        state_refuse(result, TORC_STATUS_OK, "bucket %s exists already", asked->name);
     else if (same != NULL)
-        refuse_named(result, TORC_STATUS_MISMATCH, asked->name,
-            " exists already with other settings: torc bucket show lists them");
+        state_refuse(result, TORC_STATUS_MISMATCH,
+            "bucket %s exists already with other settings: torc bucket show lists them",
+            asked->name);
     else if (is_mixed(state, asked->class, NULL, asked->eviction, result))
         return;
     else if (state->buckets == RING_BUCKETS_MAX || state->bucket_next == UINT16_MAX)
@@ -103,7 +87,7 @@ static void change(const struct state *state, const struct command_bucket *comma
     result->ring = memcmp(&before, bucket, sizeof before) != 0;
 }
 
-/* It has no keys anywhere. */
+/* Call when a removed bucket has no keys left. */
 static void forget(struct state *state, uint16_t id, struct state_result *result)
 {
     for (uint16_t i = 0; i < state->buckets; i++) {
@@ -126,7 +110,7 @@ void state_apply_bucket(
     }
     const char *fault = ring_bucket_fault(&command->bucket);
     if (fault != NULL || state_class(state, command->bucket.class) == NULL) {
-        state_refuse(result, TORC_STATUS_INVALID,
+        state_refuse(result, TORC_STATUS_INVALID, "%s",
             fault != NULL ? fault : "there is no class of that number");
         return;
     }
@@ -137,13 +121,14 @@ void state_apply_bucket(
     const struct ring_bucket *named = state_bucket_named(state, command->bucket.name);
     struct ring_bucket *bucket = named != NULL ? &state->bucket[named - state->bucket] : NULL;
     if (bucket == NULL)
-        refuse_named(result, TORC_STATUS_NOT_FOUND, command->bucket.name,
-            " does not exist: torc bucket list shows those that do");
+        state_refuse(result, TORC_STATUS_NOT_FOUND,
+            "bucket %s does not exist: torc bucket list shows those that do", command->bucket.name);
     else if (command->what == WIRE_BUCKET_CHANGE)
         change(state, command, bucket, result);
     else if (bucket->id == 0)
-        refuse_named(result, TORC_STATUS_INVALID, bucket->name,
-            " cannot be removed: it holds the keys of calls that name no bucket");
+        state_refuse(result, TORC_STATUS_INVALID,
+            "bucket %s cannot be removed: it holds the keys of calls that name no bucket",
+            bucket->name);
     else {
         bucket->state = RING_BUCKET_GOES;
         result->ring = true;

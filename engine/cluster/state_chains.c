@@ -5,19 +5,18 @@
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"
 
-int state_place(const struct state *state, uint32_t partition, uint16_t slot)
+int state_position(const struct state *state, uint32_t partition, uint16_t slot)
 {
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replica = state_replicas(state, partition);
     for (int i = 0; i < state->chain[partition].length; i++)
-        if (place[i].member == slot)
+        if (replica[i].member == slot)
             return i;
     return -1;
 }
 
 bool state_is_joiner(const struct state *state, uint32_t partition, uint16_t slot)
 {
-    const struct state_chain *chain = &state->chain[partition];
-    return chain->joined != 0 && state_places(state, partition)[chain->length].member == slot;
+    return slot != STATE_NO_SLOT && state_joiner(state, partition) == slot;
 }
 
 void state_touch(struct state *state, uint32_t partition, struct state_result *result)
@@ -29,24 +28,19 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
     result->ring = true;
 }
 
-/* ---- places ---- */
+/* ---- members of one chain ---- */
 
-static bool place_restarted(const struct state *state, uint32_t partition, int place)
-{
-    return (state->chain[partition].restarted >> place & 1) != 0;
-}
-
-/* Takes a full member out. Who was to leave may be needed now: that is decided anew. */
-static void chain_cut(struct state *state, uint32_t partition, int place)
+/* Takes a full member out. The leaver may be needed now, so the chain has none afterwards. */
+static void chain_cut(struct state *state, uint32_t partition, int position)
 {
     struct state_chain *chain = &state->chain[partition];
-    struct ring_replica *at = state_places(state, partition);
-    TORC_ASSERT(place >= 0 && place < chain->length);
-    for (int i = place; i + 1 < chain->length + chain->joined; i++)
+    struct ring_replica *at = state_replicas(state, partition);
+    TORC_ASSERT(position >= 0 && position < chain->length);
+    for (int i = position; i + 1 < chain->length + chain->joined; i++)
         at[i] = at[i + 1];
     at[chain->length + chain->joined - 1] = (struct ring_replica){0};
     chain->length--;
-    const unsigned before = (1u << place) - 1u;
+    const unsigned before = (1u << position) - 1u;
     chain->restarted = (uint16_t)((chain->restarted & before) | (chain->restarted >> 1 & ~before));
     chain->leaver = 0;
 }
@@ -56,151 +50,109 @@ static void chain_drop(struct state *state, uint32_t partition)
     struct state_chain *chain = &state->chain[partition];
     if (chain->joined == 0)
         return;
-    state_places(state, partition)[chain->length] = (struct ring_replica){0};
+    state_replicas(state, partition)[chain->length] = (struct ring_replica){0};
     chain->joined = 0;
 }
 
-/* No full member is left. `slot` was the last. */
-static void chain_lose(struct state *state, uint32_t partition, uint16_t slot)
+/* Takes all members out. The chain remembers its head as the member that had its data. */
+static void chain_lose(struct state *state, uint32_t partition)
 {
     struct state_chain *chain = &state->chain[partition];
+    chain->lost = state_replicas(state, partition)[0].member;
     chain_drop(state, partition);
     while (chain->length > 0)
         chain_cut(state, partition, 0);
     chain->flags &= (uint8_t)~STATE_CHAIN_SHORT;
-    chain->lost = slot;
+
     if (state_class_of(state, partition)->on_loss == RING_ON_LOSS_EMPTY)
         chain->flags |= STATE_CHAIN_RESET;
 }
 
 /* ---- members come and go ---- */
 
-/*
- * A full member restarted while no other is up. With its disk it may have kept its log, and stays
- * named; without, the others that are gone may still have theirs. False: the chain has nobody.
- */
-static bool strip_last(struct state *state, uint32_t partition, int place, bool disk)
+/* True if the member is a full member of the chain, and no other one serves it. */
+static bool is_last(const struct state *state, uint32_t partition, uint16_t slot)
 {
-    struct state_chain *chain = &state->chain[partition];
-    if (disk) {
-        chain_drop(state, partition);
-        chain->restarted |= (uint16_t)(1u << place);
-        state_places(state, partition)[place].worker = 0; /* it may have fewer now */
-        chain->leaver = 0;
-        return true;
-    }
-    if (chain->length == 1)
-        return false;
-    chain_cut(state, partition, place);
-    chain->flags |= STATE_CHAIN_SHORT;
-    return true;
+    const int position = state_position(state, partition, slot);
+    return position >= 0 &&
+           state_full_up(state, partition) <= state_serves(state, partition, position);
 }
 
 void state_strip(struct state *state, uint16_t slot, bool disk, struct state_result *result)
 {
     for (uint32_t p = 0; p < state->places; p++) {
-        const bool keeps = state_class_of(state, p)->durability == RING_DURABILITY_DISK;
-        int place = state_place(state, p, slot);
-        const bool alone =
-            place >= 0 && state_full_up(state, p) <= (state->member[slot].state == STATE_UP &&
-                                                         !place_restarted(state, p, place));
-        if (alone && keeps && strip_last(state, p, place, disk))
-            ;
-        else if (place >= 0 && state->chain[p].length == 1)
-            chain_lose(state, p, slot);
-        else if (place >= 0)
-            chain_cut(state, p, place);
-        else if (state_is_joiner(state, p, slot))
+        struct state_chain *chain = &state->chain[p];
+        const int position = state_position(state, p, slot);
+        const bool needs_log =
+            state_class_of(state, p)->durability == RING_DURABILITY_DISK && is_last(state, p, slot);
+        if (needs_log && disk) { /* it may have kept its log */
             chain_drop(state, p);
-        else
+            chain->restarted |= (uint16_t)(1u << position);
+            state_replicas(state, p)[position].worker = 0; /* it may have fewer workers now */
+            chain->leaver = 0;
+        } else if (position >= 0 && chain->length == 1) {
+            chain_lose(state, p);
+        } else if (position >= 0) {
+            chain_cut(state, p, position);
+            if (needs_log) /* the others may have kept theirs */
+                chain->flags |= STATE_CHAIN_SHORT;
+        } else if (state_is_joiner(state, p, slot)) {
+            chain_drop(state, p);
+        } else {
             continue;
+        }
         state_touch(state, p, result);
     }
 }
 
 unsigned state_full_up(const struct state *state, uint32_t partition)
 {
-    const struct ring_replica *place = state_places(state, partition);
     unsigned up = 0;
     for (int i = 0; i < state->chain[partition].length; i++)
-        up += state->member[place[i].member].state == STATE_UP &&
-              !place_restarted(state, partition, i);
+        up += state_serves(state, partition, i);
     return up;
-}
-
-static bool joiner_down(const struct state *state, uint32_t partition)
-{
-    const struct state_chain *chain = &state->chain[partition];
-    return chain->joined != 0 &&
-           state->member[state_places(state, partition)[chain->length].member].state != STATE_UP;
-}
-
-/*
- * One full member at least is up, and it did not restart, or it would have been stripped: it has
- * all that is committed, so those that are down can go.
- */
-static bool settle_shrink(struct state *state, uint32_t partition)
-{
-    bool changed = false;
-    const struct ring_replica *place = state_places(state, partition);
-    for (int i = state->chain[partition].length; i-- > 0;) {
-        if (state->member[place[i].member].state == STATE_UP &&
-            !place_restarted(state, partition, i))
-            continue;
-        chain_cut(state, partition, i);
-        changed = true;
-    }
-    state->chain[partition].flags &= (uint8_t) ~(STATE_CHAIN_SHORT | STATE_CHAIN_RESET);
-    return changed;
-}
-
-/* Nobody is left who could serve: the chain waits as it is, or starts empty elsewhere. */
-static bool settle_alone(struct state *state, uint32_t partition)
-{
-    if (state_class_of(state, partition)->on_loss != RING_ON_LOSS_EMPTY ||
-        state->chain[partition].length == 0)
-        return false;
-    chain_lose(state, partition, state_places(state, partition)[0].member);
-    return true;
 }
 
 void state_settle(struct state *state, struct state_result *result)
 {
     for (uint32_t p = 0; p < state->places; p++) {
-        bool changed = joiner_down(state, p);
-        if (changed)
+        struct state_chain *chain = &state->chain[p];
+        const int before = chain->length + chain->joined;
+        if (chain->joined != 0 && state->member[state_joiner(state, p)].state != STATE_UP)
             chain_drop(state, p);
-        if (state_full_up(state, p) > 0 ||
-            (state->chain[p].length > 1 && MUTANT(last_member_removed)))
-            changed |= settle_shrink(state, p);
-        else
-            changed |= settle_alone(state, p);
-        if (changed)
+        if (state_full_up(state, p) > 0 || (chain->length > 1 && MUTANT(last_member_removed))) {
+            /* A member that serves has all committed entries, so the others can go. */
+            for (int i = chain->length; i-- > 0;)
+                if (!state_serves(state, p, i))
+                    chain_cut(state, p, i);
+            chain->flags &= (uint8_t) ~(STATE_CHAIN_SHORT | STATE_CHAIN_RESET);
+        } else if (chain->length > 0 && state_class_of(state, p)->on_loss == RING_ON_LOSS_EMPTY) {
+            chain_lose(state, p); /* with on_loss `wait`, the chain waits as it is */
+        }
+        if (chain->length + chain->joined != before)
             state_touch(state, p, result);
     }
 }
 
-/* Does a full member stay that can go on without this one? */
-static bool sever_spares(const struct state *state, uint32_t partition, uint16_t slot)
+/* True if another member serves the chain and is not isolated. */
+static bool can_spare(const struct state *state, uint32_t partition, uint16_t slot)
 {
-    const struct ring_replica *place = state_places(state, partition);
-    for (int i = 0; i < state->chain[partition].length; i++) {
-        const struct state_member *member = &state->member[place[i].member];
-        if (place[i].member != slot && member->state == STATE_UP &&
-            (member->flags & STATE_ISOLATED) == 0 && !place_restarted(state, partition, i))
+    const struct ring_replica *replica = state_replicas(state, partition);
+    for (int i = 0; i < state->chain[partition].length; i++)
+        if (replica[i].member != slot && state_serves(state, partition, i) &&
+            !state_is_isolated(&state->member[replica[i].member]))
             return true;
-    }
     return MUTANT(severed_last);
 }
 
 void state_isolate(struct state *state, uint16_t slot, struct state_result *result)
 {
     for (uint32_t p = 0; p < state->places; p++) {
-        const int place = state_place(state, p, slot);
+        const int position = state_position(state, p, slot);
         if (state_is_joiner(state, p, slot))
             chain_drop(state, p);
-        else if (place >= 0 && !state_halted(state, p) && sever_spares(state, p, slot))
-            chain_cut(state, p, place);
+        else if (position >= 0 && !state_halted(state, p) && can_spare(state, p, slot))
+            chain_cut(state, p, position);
         else
             continue;
         state_touch(state, p, result);
@@ -211,7 +163,7 @@ uint32_t state_replicas_of(const struct state *state, uint16_t slot)
 {
     uint32_t count = 0;
     for (uint32_t p = 0; p < state->places; p++)
-        count += state_place(state, p, slot) >= 0 || state_is_joiner(state, p, slot);
+        count += state_position(state, p, slot) >= 0 || state_is_joiner(state, p, slot);
     return count;
 }
 
@@ -221,49 +173,41 @@ void state_count_replicas(const struct state *state, uint32_t *replicas)
         replicas[i] = 0;
     for (uint32_t p = 0; p < state->places; p++)
         for (unsigned i = 0; i < (unsigned)state->chain[p].length + state->chain[p].joined; i++)
-            replicas[state_places(state, p)[i].member]++;
+            replicas[state_replicas(state, p)[i].member]++;
 }
 
-uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list, uint32_t room)
+uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list, uint32_t max)
 {
     uint32_t count = 0;
     for (uint32_t p = 0; p < state->places; p++) {
-        const int place = state_place(state, p, slot);
-        const unsigned self = state->member[slot].state == STATE_UP && place >= 0 &&
-                              !place_restarted(state, p, place);
-        if (place < 0 || state_full_up(state, p) > self)
+        if (!is_last(state, p, slot))
             continue;
-        if (count < room)
+        if (count < max)
             list[count] = p;
         count++;
     }
     return count;
 }
 
-/* Full members of a chain of N replicas that must be up without one that stops. */
-static unsigned leave_needs(const struct state *state, unsigned replicas)
-{
-    unsigned most = 0;
-    for (uint16_t i = 0; i < state->slots && most < replicas; i++)
-        most += state->member[i].state != STATE_FREE;
-    return MUTANT(stop_leaves_one) ? 1 : (most + 1) / 2;
-}
-
 /*
- * May it leave the chain because it is about to stop, with `more` full members than there are? Half
- * of the replicas that there can be, rounded up, must go on without it: of members that are all
- * stopped at once more than one then has what was written last.
+ * True if a member that is about to stop may leave the chain once it has `more` full members than
+ * now. Half of the possible replicas, rounded up, must go on without it. So if all members are
+ * stopped at once, more than one of them has the last write.
  */
 static bool may_stop(const struct state *state, uint32_t partition, uint16_t slot, unsigned more)
 {
     const struct state_chain *chain = &state->chain[partition];
     const struct ring_class *class = state_class_of(state, partition);
-    const int place = state_place(state, partition, slot);
-    if (place < 0 || place_restarted(state, partition, place) ||
+    const int position = state_position(state, partition, slot);
+    if (position < 0 || state_restarted(state, partition, position) ||
         chain->length + more <= class->min_members)
         return false;
     const unsigned own = state->member[slot].state == STATE_UP;
-    return state_full_up(state, partition) + more >= own + leave_needs(state, class->replicas);
+    unsigned possible = 0;
+    for (uint16_t i = 0; i < state->slots && possible < class->replicas; i++)
+        possible += state->member[i].state != STATE_FREE;
+    const unsigned needed = MUTANT(stop_leaves_one) ? 1 : (possible + 1) / 2;
+    return state_full_up(state, partition) + more >= own + needed;
 }
 
 bool state_may_leave(const struct state *state, uint32_t partition, uint16_t slot)
@@ -271,12 +215,11 @@ bool state_may_leave(const struct state *state, uint32_t partition, uint16_t slo
     return may_stop(state, partition, slot, 0);
 }
 
-/* Is a member joining the chain, or about to: one that is up and may hold replicas? */
+/* True if a usable member is outside the chain: it is joining, or about to. */
 static bool gets_another(const struct state *state, uint32_t partition)
 {
     for (uint16_t i = 0; i < state->slots; i++)
-        if (state->member[i].state == STATE_UP && state->member[i].flags == 0 &&
-            state_place(state, partition, i) < 0)
+        if (state_is_usable(&state->member[i]) && state_position(state, partition, i) < 0)
             return true;
     return false;
 }
@@ -293,21 +236,19 @@ uint32_t state_leavable_of(const struct state *state, uint16_t slot, enum state_
 
 /* ---- reset ---- */
 
-/* Is somebody up who restarted, and may have kept its log? */
+/* True if a full member is up that has restarted, and may have kept its log. */
 static bool halted_up(const struct state *state, uint32_t partition)
 {
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replica = state_replicas(state, partition);
     for (int i = 0; i < state->chain[partition].length; i++)
-        if (place_restarted(state, partition, i) &&
-            state->member[place[i].member].state == STATE_UP)
+        if (state_restarted(state, partition, i) &&
+            state->member[replica[i].member].state == STATE_UP)
             return true;
     return false;
 }
 
-/*
- * The operator accepts the loss of what nobody who is up holds. A word that comes late, or again,
- * must not meet a chain that began anew meanwhile.
- */
+/* The operator accepts the loss of chains that no member serves. A command that comes late or twice
+ * must not reset a chain that has begun anew since. */
 void state_apply_reset(
     struct state *state, const struct command_reset *reset, struct state_result *result)
 {
@@ -328,7 +269,7 @@ void state_apply_reset(
             continue;
         }
         if (chain->length > 0 && !halted_up(state, p)) { /* else the best log there is counts */
-            chain_lose(state, p, state_places(state, p)[0].member);
+            chain_lose(state, p);
             state_touch(state, p, result);
         }
         chain->flags |= STATE_CHAIN_RESET;
@@ -348,100 +289,17 @@ void state_apply_reset(
 
 /* ---- steps ---- */
 
-static bool step_join(struct state *state, const struct command_step *step)
+/* True if the member is a full one, another one serves the chain, and min_members stay. */
+static bool may_leave(const struct state *state, uint32_t partition, uint16_t slot)
 {
-    struct state_chain *chain = &state->chain[step->partition];
-    if (chain->length == 0 || chain->joined != 0 || chain->restarted != 0 ||
-        chain->length > state_class_of(state, step->partition)->replicas ||
-        state->member[step->slot].flags != 0 ||
-        state_place(state, step->partition, step->slot) >= 0)
-        return false;
-    state_places(state, step->partition)[chain->length] =
-        (struct ring_replica){.member = step->slot, .worker = step->worker};
-    chain->joined = 1;
-    return true;
+    const unsigned length = state->chain[partition].length;
+    const unsigned own = state->member[slot].state == STATE_UP;
+    return state_position(state, partition, slot) >= 0 && length >= 2 &&
+           length > state_class_of(state, partition)->min_members &&
+           state_full_up(state, partition) > own;
 }
 
-static bool step_promote(struct state *state, const struct command_step *step)
-{
-    if (!state_is_joiner(state, step->partition, step->slot))
-        return false;
-    state->chain[step->partition].length++;
-    state->chain[step->partition].joined = 0;
-    return true;
-}
-
-static bool step_drop(struct state *state, const struct command_step *step)
-{
-    if (!state_is_joiner(state, step->partition, step->slot))
-        return false;
-    chain_drop(state, step->partition);
-    return true;
-}
-
-/* Another full member that is up must stay, and as many as must take writes. */
-static bool may_leave(const struct state *state, const struct command_step *step, int place)
-{
-    const struct state_chain *chain = &state->chain[step->partition];
-    unsigned up = state_full_up(state, step->partition);
-    unsigned own = state->member[step->slot].state == STATE_UP;
-    return place >= 0 && chain->length >= 2 &&
-           chain->length > state_class_of(state, step->partition)->min_members && up > own;
-}
-
-static bool step_leaver(
-    struct state *state, const struct command_step *step, struct state_result *result)
-{
-    struct state_chain *chain = &state->chain[step->partition];
-    int place = state_place(state, step->partition, step->slot);
-    if (chain->leaver == 0 && may_leave(state, step, place)) {
-        chain->leaver = (uint8_t)(place + 1);
-        result->ring = true;
-    }
-    return false; /* naming it is no change of the chain */
-}
-
-static bool step_leave(struct state *state, const struct command_step *step)
-{
-    int place = state_place(state, step->partition, step->slot);
-    if (!may_leave(state, step, place) || state->chain[step->partition].leaver != place + 1)
-        return false;
-    chain_cut(state, step->partition, place);
-    return true;
-}
-
-/* It goes on from the log that this member kept: what was committed is in it (rule 10). */
-static bool step_resume(struct state *state, const struct command_step *step)
-{
-    struct state_chain *chain = &state->chain[step->partition];
-    const int place = state_place(state, step->partition, step->slot);
-    if (place < 0 || !place_restarted(state, step->partition, place) ||
-        state_full_up(state, step->partition) > 0)
-        return false;
-    while (chain->length > 0)
-        chain_cut(state, step->partition, 0);
-    state_places(state, step->partition)[0] =
-        (struct ring_replica){.member = step->slot, .worker = step->worker};
-    chain->length = 1;
-    chain->flags = 0;
-    return true;
-}
-
-static bool step_restart(struct state *state, const struct command_step *step)
-{
-    struct state_chain *chain = &state->chain[step->partition];
-    if (chain->length != 0 || (chain->flags & STATE_CHAIN_RESET) == 0)
-        return false;
-    state_places(state, step->partition)[0] =
-        (struct ring_replica){.member = step->slot, .worker = step->worker};
-    chain->length = 1;
-    chain->begun = state->epoch + 1;
-    chain->flags &= (uint8_t)~STATE_CHAIN_RESET;
-    chain->lost = STATE_NO_SLOT;
-    return true;
-}
-
-/* Does the step name a chain and a member that there are, as they are now? */
+/* True if the chain still has the epoch that the step names, and the member can take the step. */
 static bool step_fits(
     const struct state *state, const struct command_step *step, uint64_t named_epoch)
 {
@@ -454,25 +312,63 @@ static bool step_fits(
                   : member->state == STATE_UP && step->worker < member->workers;
 }
 
-/* Whether the chain's list changed. */
+/* True if the chain's members have changed. A step that is not allowed changes nothing. */
 static bool step_apply(
     struct state *state, const struct command_step *step, struct state_result *result)
 {
+    const uint32_t p = step->partition;
+    const struct ring_replica named = {.member = step->slot, .worker = step->worker};
+    const int position = state_position(state, p, step->slot);
+    struct state_chain *chain = &state->chain[p];
     switch ((enum command_step_type)step->type) {
     case COMMAND_JOIN:
-        return step_join(state, step);
+        if (position >= 0 || chain->length == 0 || chain->joined != 0 || chain->restarted != 0 ||
+            chain->length > state_class_of(state, p)->replicas ||
+            state->member[step->slot].flags != 0)
+            return false;
+        state_replicas(state, p)[chain->length] = named;
+        chain->joined = 1;
+        return true;
     case COMMAND_PROMOTE:
-        return step_promote(state, step);
+        if (!state_is_joiner(state, p, step->slot))
+            return false;
+        chain->length++;
+        chain->joined = 0;
+        return true;
     case COMMAND_DROP:
-        return step_drop(state, step);
+        if (!state_is_joiner(state, p, step->slot))
+            return false;
+        chain_drop(state, p);
+        return true;
     case COMMAND_LEAVER:
-        return step_leaver(state, step, result);
+        if (chain->leaver == 0 && may_leave(state, p, step->slot)) {
+            chain->leaver = (uint8_t)(position + 1);
+            result->ring = true;
+        }
+        return false; /* the ring changes, but the chain keeps its epoch */
     case COMMAND_LEAVE:
-        return step_leave(state, step);
+        if (!may_leave(state, p, step->slot) || chain->leaver != position + 1)
+            return false;
+        chain_cut(state, p, position);
+        return true;
     case COMMAND_RESTART:
-        return step_restart(state, step);
-    case COMMAND_RESUME:
-        return step_resume(state, step);
+        if (!state_may_restart(state, p))
+            return false;
+        state_replicas(state, p)[0] = named;
+        chain->length = 1;
+        chain->begun = state->epoch + 1;
+        chain->flags &= (uint8_t)~STATE_CHAIN_RESET;
+        chain->lost = STATE_NO_SLOT;
+        return true;
+    case COMMAND_RESUME: /* this member's log has all committed entries (rule 10) */
+        if (position < 0 || !state_restarted(state, p, position) || state_full_up(state, p) > 0)
+            return false;
+        while (chain->length > 0)
+            chain_cut(state, p, 0);
+        state_replicas(state, p)[0] = named;
+        chain->length = 1;
+        chain->flags = 0;
+        return true;
     }
     return false;
 }

@@ -8,7 +8,7 @@
 #include "engine/cluster/state_internal.h"
 #include "engine/ring/table.h"
 
-/* There must be one of that number. */
+/* The class must exist. */
 static const struct ring_class *class_at(const struct state *state, uint32_t number)
 {
     return number == 0 ? &state->shape.class : &state->other[number - 1];
@@ -28,20 +28,20 @@ const struct ring_class *state_class_of(const struct state *state, uint32_t plac
     return class_at(state, number);
 }
 
-uint16_t state_replicas(const struct state *state)
+uint16_t state_max_replicas(const struct state *state)
 {
-    uint16_t most = 0;
+    uint16_t max = 0;
     for (uint16_t i = 0; i <= state->more; i++)
-        most = class_at(state, i)->replicas > most ? class_at(state, i)->replicas : most;
-    return most;
+        max = class_at(state, i)->replicas > max ? class_at(state, i)->replicas : max;
+    return max;
 }
 
 uint16_t state_min_members(const struct state *state)
 {
-    uint16_t most = 0;
+    uint16_t max = 0;
     for (uint16_t i = 0; i <= state->more; i++)
-        most = class_at(state, i)->min_members > most ? class_at(state, i)->min_members : most;
-    return most;
+        max = class_at(state, i)->min_members > max ? class_at(state, i)->min_members : max;
+    return max;
 }
 
 uint32_t state_name_of(const struct state *state, uint32_t place)
@@ -60,6 +60,7 @@ uint32_t state_place_of(const struct state *state, uint32_t name)
 
 /* ---- the first chains ---- */
 
+/* Gives the replicas at positions `from` to `to` - 1 to their members' workers in turn. */
 static void claim_pin(struct state *state, uint32_t partitions, uint16_t replicas, uint16_t from,
     uint16_t to, uint16_t next[TORC_NODES_MAX])
 {
@@ -73,7 +74,7 @@ static void claim_pin(struct state *state, uint32_t partitions, uint16_t replica
     }
 }
 
-/* From indexes into the members that are up to slots, and workers in turn: heads, tails, rest. */
+/* Turns indexes into `slot` into slots. Assigns workers to heads, then tails, then the rest. */
 static void claim_place(
     struct state *state, const uint16_t *slot, uint32_t partitions, uint16_t replicas)
 {
@@ -88,8 +89,9 @@ static void claim_place(
 }
 
 /*
- * Of the two behind a head the one that is last less often is last, or else each in turn: so both
- * are heads of as many once that head is lost. The plan keeps it so (ring/plan_seconds.c).
+ * Of the two members behind a head, makes the one with fewer tails the tail, or else each in turn.
+ * So both become heads equally often if that head fails. The plan keeps this
+ * (ring/plan_seconds.c).
  */
 static void claim_spread(struct state *state, uint32_t partitions, uint16_t replicas)
 {
@@ -116,15 +118,13 @@ static uint16_t claim_members(const struct state *state, uint16_t slot[TORC_NODE
 {
     uint16_t up = 0;
     for (uint16_t i = 0; i < state->slots; i++)
-        if (state->member[i].state == STATE_UP && state->member[i].flags == 0)
+        if (state_is_usable(&state->member[i]))
             slot[up++] = i;
     return up;
 }
 
-/*
- * The chains of one class, over `up` members. Each class begins at another member: those who have
- * one replica more than others are not the same in all.
- */
+/* Creates the chains of one class over `up` members. Each class begins at another member, so that
+ * the members with one replica more are not the same in all classes. */
 static void claim_class(struct state *state, const struct ring_class *class, const uint16_t *slot,
     uint16_t up, bool spreads, struct state_result *result)
 {
@@ -140,7 +140,7 @@ static void claim_class(struct state *state, const struct ring_class *class, con
     claim_place(state, turned, partitions, replicas);
     for (uint32_t p = 0; p < partitions; p++) {
         const uint32_t place = class->first + p;
-        memcpy(state_places(state, place), &state->row[(size_t)p * replicas],
+        memcpy(state_replicas(state, place), &state->row[(size_t)p * replicas],
             sizeof *state->row * replicas);
         state->chain[place].length = (uint8_t)replicas;
         state->chain[place].begun = state->epoch + 1;
@@ -206,8 +206,8 @@ const char *state_class_fault(const struct state *state, const struct ring_class
     if (state->more + 1u >= RING_CLASSES_MAX)
         return "the cluster has 64 groups of buckets with partitions of their own, the maximum: "
                "use the settings of an existing bucket";
-    if (class->replicas > state->replicas_room ||
-        class->partitions > state->partitions_room - state->places)
+    if (class->replicas > state->replicas_max ||
+        class->partitions > state->places_max - state->places)
         return "the cluster would have too many partitions: ask for fewer with --partitions";
     return NULL;
 }
@@ -225,7 +225,7 @@ void state_apply_class(
     if (fault == NULL && state->claimed && up == 0)
         fault = "no member is up that could hold partitions";
     if (fault != NULL) {
-        state_refuse(result, TORC_STATUS_INVALID, fault);
+        state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
         return;
     }
     if (command->number != state->more + 1u && !MUTANT(class_twice)) {

@@ -71,15 +71,16 @@ struct COMMAND_PACKED image_chain {
     struct image_replica place[]; /* [N + 2] of its class */
 };
 
-/* Replicas that a chain record has room for. */
-static unsigned chain_room(const struct ring_class *class)
+/* Replicas that a chain record can hold. */
+static unsigned chain_capacity(const struct ring_class *class)
 {
     return class->replicas + 2u;
 }
 
 static size_t chain_bytes(const struct ring_class *class)
 {
-    return sizeof(struct image_chain) + sizeof(struct image_replica) * (size_t)chain_room(class);
+    return sizeof(struct image_chain) +
+           sizeof(struct image_replica) * (size_t)chain_capacity(class);
 }
 #define CHAIN_BYTES_MAX                                                                            \
     (sizeof(struct image_chain) + sizeof(struct image_replica) * (TORC_REPLICAS_MAX + 2))
@@ -101,9 +102,9 @@ size_t state_image_bytes(const struct state *state)
 
 size_t state_image_bytes_max(const struct state *state)
 {
-    const struct ring_class longest = {.replicas = (uint8_t)state->replicas_room};
-    return rows_bytes(state->members_room, RING_CLASSES_MAX, RING_BUCKETS_MAX) +
-           chain_bytes(&longest) * state->partitions_room + state_accounts_bytes(ACCOUNTS_MAX);
+    const struct ring_class longest = {.replicas = (uint8_t)state->replicas_max};
+    return rows_bytes(state->slots_max, RING_CLASSES_MAX, RING_BUCKETS_MAX) +
+           chain_bytes(&longest) * state->places_max + state_accounts_bytes(ACCOUNTS_MAX);
 }
 
 /* ---- writing ---- */
@@ -111,7 +112,7 @@ size_t state_image_bytes_max(const struct state *state)
 /* The command that would form this cluster, without its head. */
 static struct command_form form_of(const struct state_shape *shape)
 {
-    struct command_form form = {.cluster = shape->cluster,
+    return (struct command_form){.cluster = shape->cluster,
         .config_hash = shape->config_hash,
         .partitions = shape->partitions,
         .replicas = shape->replicas,
@@ -127,7 +128,6 @@ static struct command_form form_of(const struct state_shape *shape)
         .session_window = shape->class.session_window,
         .sessions = shape->class.sessions,
         .window = shape->class.window};
-    return form;
 }
 
 static struct image_class class_of(const struct state *state, uint16_t number)
@@ -189,7 +189,7 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
 {
     const struct ring_class *class = state_class_of(state, partition);
     const struct state_chain *chain = &state->chain[partition];
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replicas = state_replicas(state, partition);
     struct image_chain record = {.epoch = chain->epoch,
         .begun = chain->begun,
         .length = chain->length,
@@ -199,10 +199,10 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
         .lost = chain->lost,
         .restarted = chain->restarted};
     memcpy(out, &record, sizeof record);
-    for (unsigned i = 0; i < chain_room(class); i++) {
+    for (unsigned i = 0; i < chain_capacity(class); i++) {
         struct image_replica replica = {0};
         if (i < (unsigned)chain->length + chain->joined)
-            replica = (struct image_replica){place[i].member, place[i].worker};
+            replica = (struct image_replica){replicas[i].member, replicas[i].worker};
         memcpy(out + sizeof record + i * sizeof replica, &replica, sizeof replica);
     }
     return chain_bytes(class);
@@ -256,9 +256,7 @@ struct image {
     struct image_head head; /* a copy */
     const uint8_t *members, *chains, *classes, *buckets, *accounts;
     size_t accounts_bytes;
-    uint16_t bucket_next;
-    uint32_t committed;
-    struct state_transfers transfers;
+    struct image_class first;                  /* the first class's record; zeros in version 1 */
     uint16_t count;                            /* classes, the first included */
     struct ring_class class[RING_CLASSES_MAX]; /* without what all have in common */
 };
@@ -295,7 +293,7 @@ static bool counts_sound(const struct image_head *head)
            head->buckets <= RING_BUCKETS_MAX && head->level == 0;
 }
 
-/* Has it nothing that only a later release knows? That one's members would act on it. */
+/* False if the record has something that only a later release knows, and would act on. */
 static bool class_is_known(const struct image_class *record)
 {
     static const struct image_class zero;
@@ -308,14 +306,13 @@ static bool class_is_known(const struct image_class *record)
            memcmp(record->reserved_too, zero.reserved_too, sizeof zero.reserved_too) == 0;
 }
 
-/* The class records, of which the first is that of the form. False: there is no such class. */
+/* Reads the class records, of which the first must agree with the form. False if one is invalid. */
 static bool classes_open(const struct state *state, struct image *image)
 {
     const struct command_form *form = &image->head.form;
     uint64_t places = 0;
     image->count = image->head.classes > 0 ? image->head.classes : 1;
-    image->committed = 0;
-    image->transfers = (struct state_transfers){0};
+    image->first = (struct image_class){0};
     image->class[0] = (struct ring_class){.partitions = form->partitions,
         .replicas = (uint8_t)form->replicas,
         .hash = form->hash,
@@ -325,7 +322,7 @@ static bool classes_open(const struct state *state, struct image *image)
         memcpy(&record, image->classes + i * sizeof record, sizeof record);
         if (!class_is_known(&record) || record.number != i || record.partitions < 1 ||
             record.partitions > RING_PLACES_MAX || record.replicas < 1 ||
-            record.replicas > state->replicas_room || record.kv_blocks > UINT32_MAX ||
+            record.replicas > state->replicas_max || record.kv_blocks > UINT32_MAX ||
             record.kv_first > UINT32_MAX ||
             memchr(record.service, 0, sizeof record.service) == NULL ||
             (i == 0 &&
@@ -343,14 +340,14 @@ static bool classes_open(const struct state *state, struct image *image)
             .first = (uint32_t)places};
         memcpy(image->class[i].service, record.service, sizeof record.service);
         places += record.partitions;
-        image->bucket_next = i == 0 ? record.bucket_next : image->bucket_next;
-        image->committed = i == 0 ? record.committed : image->committed;
-        image->transfers = i == 0 ? record.transfers : image->transfers;
+        if (i == 0)
+            image->first = record;
     }
-    return places <= state->partitions_room;
+    return places <= state->places_max;
 }
 
-/* Whole, as it was written, by a version that we know, and there is room for it. */
+/* Finds the parts of an image. False if it is damaged, of an unknown version, or too large for the
+ * state's memory. */
 static bool image_open(
     const struct state *state, const uint8_t *bytes, size_t count, struct image *image)
 {
@@ -415,7 +412,7 @@ static void read_chain(
     struct state *state, const struct ring_class *class, uint32_t partition, const uint8_t *at)
 {
     struct image_chain record;
-    struct ring_replica *place = state_places(state, partition);
+    struct ring_replica *replicas = state_replicas(state, partition);
     memcpy(&record, at, sizeof record);
     state->chain[partition] = (struct state_chain){.epoch = record.epoch,
         .begun = record.begun,
@@ -425,15 +422,15 @@ static void read_chain(
         .flags = record.flags,
         .lost = record.lost,
         .restarted = record.restarted};
-    memset(place, 0, sizeof *place * state->stride);
-    for (unsigned i = 0; i < chain_room(class); i++) {
+    memset(replicas, 0, sizeof *replicas * state->stride);
+    for (unsigned i = 0; i < chain_capacity(class); i++) {
         struct image_replica replica;
         memcpy(&replica, at + sizeof record + i * sizeof replica, sizeof replica);
-        place[i] = (struct ring_replica){.member = replica.member, .worker = replica.worker};
+        replicas[i] = (struct ring_replica){.member = replica.member, .worker = replica.worker};
     }
 }
 
-/* Classes beside that of the form, which is set, and what changed of it; buckets. */
+/* Reads classes and buckets. Call after state_shape_set. */
 static void read_rows(struct state *state, const struct image *image)
 {
     struct ring_class *first = &state->shape.class;
@@ -454,7 +451,7 @@ static void read_rows(struct state *state, const struct image *image)
         return;
     }
     state->buckets = image->head.buckets;
-    state->bucket_next = image->bucket_next;
+    state->bucket_next = image->first.bucket_next;
     memcpy(state->bucket, image->buckets, sizeof *state->bucket * state->buckets);
 }
 
@@ -465,8 +462,8 @@ static bool buckets_sound(const struct image *image)
     for (uint16_t i = 0; i < image->head.buckets; i++) {
         struct ring_bucket bucket;
         memcpy(&bucket, image->buckets + i * sizeof bucket, sizeof bucket);
-        if (bucket.id <= last || (i == 0 && bucket.id != 0) || bucket.id >= image->bucket_next ||
-            ring_bucket_fault(&bucket) != NULL)
+        if (bucket.id <= last || (i == 0 && bucket.id != 0) ||
+            bucket.id >= image->first.bucket_next || ring_bucket_fault(&bucket) != NULL)
             return false;
         last = bucket.id;
     }
@@ -478,7 +475,7 @@ static bool chain_sound(
 {
     struct image_chain record;
     memcpy(&record, at, sizeof record);
-    if (record.length + record.joined > (int)chain_room(class) || record.joined > 1 ||
+    if (record.length + record.joined > (int)chain_capacity(class) || record.joined > 1 ||
         record.leaver > record.length || record.epoch == 0 || record.epoch > head->epoch ||
         record.begun > record.epoch || (record.length > 0 && record.begun == 0) ||
         record.restarted >> record.length != 0)
@@ -492,7 +489,7 @@ static bool chain_sound(
     return true;
 }
 
-/* Could these bytes be read? Looks without changing anything. */
+/* True if all chains and buckets are valid. Changes nothing. */
 static bool records_sound(const struct image *image)
 {
     const uint8_t *at = image->chains;
@@ -511,10 +508,10 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     if (!image_open(state, bytes, count, &image) || !records_sound(&image))
         return false;
     const struct image_head *head = &image.head;
-    memset(state->member, 0, sizeof *state->member * state->members_room);
+    memset(state->member, 0, sizeof *state->member * state->slots_max);
     state_shape_set(state, &head->form);
-    state->committed = image.committed;
-    state->transfers = image.transfers;
+    state->committed = image.first.committed;
+    state->transfers = image.first.transfers;
     read_rows(state, &image);
     state_accounts_read(state, image.accounts, image.accounts_bytes);
     state->claimed = head->claimed != 0;

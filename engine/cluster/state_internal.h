@@ -5,34 +5,37 @@
 #ifndef CLUSTER_STATE_INTERNAL_H
 #define CLUSTER_STATE_INTERNAL_H
 
-#include "engine/base/text.h"
+#include "engine/cluster/format.h"
 #include "engine/cluster/state.h"
 
-/* What is wrong with a shape, or NULL; and its adoption. */
+/* Why no cluster can be formed so, or NULL. If it can, state_shape_set adopts the shape. */
 const char *state_form_fault(const struct state *state, const struct command_form *form);
 void state_shape_set(struct state *state, const struct command_form *form);
 
-/* The bucket that every cluster has, and no other. */
+/* Makes the bucket that every cluster has the only one. */
 void state_bucket_first(struct state *state);
 
-/* Ends a command without change. */
-void state_refuse(struct state_result *result, uint16_t status, const char *text);
-/* The same, or an answer, that begins with the member's id and name. */
+/* Sets the status and the text of a command's result. The status may be TORC_STATUS_OK. */
+FORMAT_AT(3)
+void state_refuse(struct state_result *result, uint16_t status, const char *format, ...);
+/* The same with a text that begins with the member's id and name. */
 void state_refuse_member(struct state_result *result, uint16_t status,
     const struct state_member *member, const char *what);
-void state_refuse_unknown(struct state_result *result, uint32_t id);
+/* The member that a command names. If there is none, refuses the command and returns NULL. */
+struct state_member *state_member_named(
+    struct state *state, uint32_t id, struct state_result *result);
 
-/* This chain's list changes with this command. */
-void state_touch(struct state *state, uint32_t partition, struct state_result *result);
+/* Call when a command changes the chain's members: gives it the next epoch. */
+void state_touch(struct state *state, uint32_t place, struct state_result *result);
 
-/* No vnode of the slot is what it was: out of every chain, the last full member too, but where it
- * came back with its disk and durability is `disk`. */
+/* Takes a member that restarted out of all chains. With durability `disk`, if it kept its disk, it
+ * stays in the chains that no other member serves. */
 void state_strip(struct state *state, uint16_t slot, bool disk, struct state_result *result);
 
-/* It leaves every chain in which another full member stays that is up and not severed. */
+/* Takes the member out of every chain that another member, which is not isolated, serves. */
 void state_isolate(struct state *state, uint16_t slot, struct state_result *result);
 
-/* Lets chains be rid of members that are down, where one that is up stays. */
+/* Takes members that are down out of every chain that another member serves. */
 void state_settle(struct state *state, struct state_result *result);
 
 void state_apply_add(
@@ -47,12 +50,12 @@ void state_apply_move(
 void state_apply_bucket(
     struct state *state, const struct command_bucket *command, struct state_result *result);
 void state_apply_isolate(
-    struct state *state, const struct command_isolate *sever, struct state_result *result);
+    struct state *state, const struct command_isolate *command, struct state_result *result);
 void state_apply_reason(
     struct state *state, const struct command_reason *reason, struct state_result *result);
 void state_apply_remove(
     struct state *state, const struct command_member *gone, struct state_result *result);
-/* An ADD of a member that there is already. */
+/* Applies an ADD of a member that exists already. */
 void state_add_again(struct state_member *member, bool staged, struct state_result *result);
 void state_apply_plan(
     struct state *state, const struct command_member *plan, struct state_result *result);

@@ -27,7 +27,7 @@ struct state_member state_member_committed(const struct state_member *member)
     return after;
 }
 
-/* As it was before it was staged. One that was only added for the plan goes again. */
+/* The member without its staged change. One that was added only for the plan is removed again. */
 static struct state_member cleared(const struct state_member *member)
 {
     struct state_member after = *member;
@@ -97,9 +97,7 @@ void state_apply_plan(
         end_all(state, plan, result);
         return;
     }
-    const uint16_t slot = state_slot(state, plan->id);
-    if (slot == STATE_NO_SLOT)
-        state_refuse_unknown(result, plan->id);
-    else
-        stage_one(&state->member[slot], (enum command_stage)plan->on, result);
+    struct state_member *member = state_member_named(state, plan->id, result);
+    if (member != NULL)
+        stage_one(member, (enum command_stage)plan->on, result);
 }

@@ -37,7 +37,7 @@ void state_apply_transfers(
     struct state_transfers limits = state->transfers;
     const char *fault = limits_fault(&wanted);
     if (fault != NULL) {
-        state_refuse(result, TORC_STATUS_INVALID, fault);
+        state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
         return;
     }
     if ((wanted.fields & WIRE_TRANSFERS_RESUME) != 0)

@@ -2,8 +2,6 @@
  *
  * What an account may ask of a node's control, and operators' changes of accounts.
  */
-#include <string.h>
-
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
@@ -51,8 +49,7 @@ bool accounts_exclude(const struct membership *m, const struct peer *peer)
 bool accounts_request_answered(
     struct membership *m, const struct operator_request *from, const struct wire_admin *admin)
 {
-    char buffer[WIRE_ANSWER_TEXT];
-    struct text text;
+    char words[WIRE_ANSWER_TEXT];
     if (from->account != 0 && !MUTANT(accounts_make_accounts)) {
         account_refuse(&m->control->refusals, ACCOUNT_REFUSED_right, from->account, from->from,
             m->control->now_ns);
@@ -67,22 +64,9 @@ bool accounts_request_answered(
             : NULL;
     if (older == NULL || MUTANT(older_gets_accounts))
         return false;
-    text_init(&text, buffer, sizeof buffer);
-    text_add(&text, "member ");
-    text_add_number(&text, older->id);
-    text_add(&text, " (");
-    text_add(&text, older->name);
-    text_add(&text, ") is down or runs a release without accounts: start or update it first");
-    operator_answer(m, from, TORC_STATUS_INVALID, buffer);
+    text_print(words, sizeof words,
+        "member %u (%s) is down or runs a release without accounts: start or update it first",
+        older->id, older->name);
+    operator_answer(m, from, TORC_STATUS_INVALID, words);
     return true;
-}
-
-uint16_t accounts_command_of(const struct wire_admin *admin, uint8_t *out)
-{
-    static_assert(sizeof(struct account) == WIRE_ACCOUNT_BYTES, "as wire_open has checked");
-    const uint16_t bytes = command_start(out, COMMAND_ACCOUNT, 0);
-    struct command_account *command = (struct command_account *)out;
-    command->what = admin->first;
-    memcpy(&command->account, admin + 1, sizeof command->account);
-    return bytes;
 }

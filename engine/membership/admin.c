@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Operators. A verb becomes a command, and is answered once that is applied; whoever does not lead
- * names who does. Every verb may come twice: it does what is left to do, and says so. No answer is
- * longer than its question.
+ * Operators' requests. The leader makes a command of each, and answers once that is applied. Other
+ * nodes answer with the leader's address. A request may come twice: then it does what is left to
+ * do, and says so. No answer is longer than its request.
  */
 #include <string.h>
 
@@ -16,30 +16,20 @@
 static void answer_send(
     struct membership *m, const struct operator_request *to, struct wire_answer *answer)
 {
-    uint8_t buffer[WIRE_PACKET_BYTES];
-    struct wire_builder builder;
     struct wire_packet header = control_header(m->control, WIRE_ANSWER);
     header.number = to->number;
     header.receiver_worker = to->worker;
     header.receiver_incarnation = to->account;
-    wire_start(&builder, buffer, sizeof buffer, &header);
-    struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_ANSWER, sizeof *answer);
-    answer->frame = *frame;
     answer->request = to->request;
-    memcpy(frame, answer, sizeof *answer);
     m->counters.admin_answered +=
-        control_send(m->control, buffer, wire_seal(&builder, m->control->cluster), to->from);
+        control_send(m->control, &header, WIRE_FRAME_ANSWER, answer, sizeof *answer, to->from);
 }
 
 void operator_answer(
     struct membership *m, const struct operator_request *to, uint16_t status, const char *words)
 {
     struct wire_answer answer = {.status = status};
-    struct text text;
-    char buffer[WIRE_ANSWER_TEXT];
-    text_init(&text, buffer, sizeof buffer);
-    text_add(&text, words);
-    memcpy(answer.text, buffer, text.bytes + 1);
+    text_print(answer.text, sizeof answer.text, "%s", words);
     answer_send(m, to, &answer);
 }
 
@@ -58,131 +48,118 @@ static void answer_elsewhere(struct membership *m, const struct operator_request
 
 /* ---- commands of verbs ---- */
 
-/* One who votes goes in the end, too, but first another takes its vote (voters.c). */
-static bool goes_later(const struct membership *m, uint32_t id)
+union admin_command {
+    struct command_head head;
+    struct command_add add;
+    struct command_member member;
+    struct command_reset reset;
+    struct command_bucket bucket;
+    struct command_transfers transfers;
+    struct command_account account;
+};
+
+/* The member with the id, name and address of a request to add one; NULL: there is none. */
+static const struct state_member *same_member(
+    const struct membership *m, const struct wire_admin *admin)
 {
-    uint16_t slot = state_slot(&m->state, id);
-    unsigned members = 0;
-    for (uint16_t i = 0; i < m->state.slots; i++)
-        members += m->state.member[i].state != STATE_FREE;
-    return slot != STATE_NO_SLOT && members > 1 && voters_has(m, slot) &&
-           state_replicas_of(&m->state, slot) == 0;
+    const struct state_member *member = state_member(&m->state, admin->id);
+    const bool is_same = member != NULL && member->address.ip == admin->ip &&
+                         member->address.port == admin->port &&
+                         strcmp(member->name, admin->name) == 0;
+    return is_same ? member : NULL;
 }
 
-static uint16_t command_member_of(
-    const struct membership *m, const struct wire_admin *admin, uint8_t *out)
-{
-    bool later = admin->verb == WIRE_VERB_REMOVE && goes_later(m, admin->id);
-    bool drain = admin->verb == WIRE_VERB_DRAIN;
-    uint16_t bytes = command_start(out, drain || later ? COMMAND_DRAIN : COMMAND_REMOVE, 0);
-    struct command_member *member = (struct command_member *)out;
-    member->id = admin->id;
-    if (later)
-        member->on = COMMAND_DRAIN_LEAVE;
-    else if (drain && admin->first != 0)
-        member->on = COMMAND_DRAIN_ON;
-    return bytes;
-}
-
-/* A member that is being removed, and is added as what it is: it stays. */
+/* True if the request adds a member that is being removed, which cancels the removal. */
 static bool stays_after_all(const struct membership *m, const struct wire_admin *admin)
 {
-    const uint16_t slot = state_slot(&m->state, admin->id);
-    if (admin->verb != WIRE_VERB_ADD || slot == STATE_NO_SLOT || MUTANT(removal_goes_on))
-        return false;
-    const struct state_member *member = &m->state.member[slot];
-    return (member->flags & STATE_LEAVING) != 0 && member->address.ip == admin->ip &&
-           member->address.port == admin->port && strcmp(member->name, admin->name) == 0;
+    const struct state_member *member = admin->verb == WIRE_VERB_ADD ? same_member(m, admin) : NULL;
+    return member != NULL && (member->flags & STATE_LEAVING) != 0 && !MUTANT(removal_goes_on);
 }
 
-static uint16_t command_add_of(
-    const struct membership *m, const struct wire_admin *admin, uint8_t *out)
-{
-    const uint16_t bytes = command_start(out, COMMAND_ADD, 0);
-    struct command_add *add = (struct command_add *)out;
-    add->id = admin->id;
-    add->capacity = admin->capacity != 0 ? admin->capacity : m->config.capacity;
-    add->ip = admin->ip;
-    add->port = admin->port;
-    add->workers = admin->workers;
-    add->rack = admin->rack;
-    add->staged = admin->verb == WIRE_VERB_PLAN_ADD;
-    memcpy(add->name, admin->name, sizeof add->name);
-    return bytes;
-}
-
-/* A staged change of a member that there is, or the end of all. */
-static uint16_t command_plan_of(uint32_t id, enum command_stage stage, uint8_t *out)
-{
-    const uint16_t bytes = command_start(out, COMMAND_PLAN, 0);
-    ((struct command_member *)out)->id = id;
-    ((struct command_member *)out)->on = stage;
-    return bytes;
-}
-
-static uint16_t command_bucket_of(const struct wire_admin *admin, uint8_t *out)
-{
-    const uint16_t bytes = command_start(out, COMMAND_BUCKET, 0);
-    struct command_bucket *command = (struct command_bucket *)out;
-    command->what = (uint8_t)admin->first;
-    command->fields = (uint8_t)admin->last;
-    memcpy(&command->bucket, admin->bucket, sizeof command->bucket);
-    return admin->first <= WIRE_BUCKET_REMOVE && admin->last <= UINT8_MAX ? bytes : 0;
-}
-
-/* Staged without an address: a member that there is may hold replicas again. */
+/* True if the request stages a member without an address: that member may hold replicas again. */
 static bool is_return(const struct membership *m, const struct wire_admin *admin)
 {
     return admin->verb == WIRE_VERB_PLAN_ADD && admin->port == 0 &&
            state_slot(&m->state, admin->id) != STATE_NO_SLOT;
 }
 
-static uint16_t command_of(const struct membership *m, const struct wire_admin *admin, uint8_t *out)
+/* The command that a request asks for; all zeros if there is none. `account` is what follows a
+ * request about one. */
+static union admin_command command_of(
+    const struct membership *m, const struct wire_admin *admin, const void *account)
 {
-    uint16_t bytes;
-    switch ((enum wire_verb)admin->verb) {
-    case WIRE_VERB_ADD: {
-        if (stays_after_all(m, admin)) {
-            bytes = command_start(out, COMMAND_DRAIN, 0);
-            ((struct command_member *)out)->id = admin->id;
-            ((struct command_member *)out)->on = COMMAND_DRAIN_OFF;
-            return bytes;
-        }
-        return command_add_of(m, admin, out);
-    }
+    const uint32_t id = admin->id;
+    const uint16_t slot = state_slot(&m->state, id);
+    union admin_command out = {0};
+    switch (admin->verb) {
+    case WIRE_VERB_ADD:
     case WIRE_VERB_PLAN_ADD:
-        return is_return(m, admin) ? command_plan_of(admin->id, COMMAND_STAGE_RETURN, out)
-                                   : command_add_of(m, admin, out);
+        if (stays_after_all(m, admin)) {
+            out.member = command_member(COMMAND_DRAIN, id, COMMAND_DRAIN_OFF);
+        } else if (is_return(m, admin)) {
+            out.member = command_member(COMMAND_PLAN, id, COMMAND_STAGE_RETURN);
+        } else {
+            out.add = (struct command_add){.head = command_head(COMMAND_ADD, 0),
+                .id = id,
+                .capacity = admin->capacity != 0 ? admin->capacity : m->config.capacity,
+                .ip = admin->ip,
+                .port = admin->port,
+                .workers = admin->workers,
+                .rack = admin->rack,
+                .staged = admin->verb == WIRE_VERB_PLAN_ADD};
+            memcpy(out.add.name, admin->name, sizeof out.add.name);
+        }
+        break;
     case WIRE_VERB_PLAN_DRAIN:
-        return command_plan_of(admin->id, COMMAND_STAGE_DRAIN, out);
+        out.member = command_member(COMMAND_PLAN, id, COMMAND_STAGE_DRAIN);
+        break;
     case WIRE_VERB_PLAN_REMOVE:
-        return command_plan_of(admin->id, COMMAND_STAGE_REMOVE, out);
+        out.member = command_member(COMMAND_PLAN, id, COMMAND_STAGE_REMOVE);
+        break;
     case WIRE_VERB_PLAN_CLEAR:
-        return command_plan_of(0, COMMAND_PLAN_CLEAR, out);
-    case WIRE_VERB_REMOVE:
+        out.member = command_member(COMMAND_PLAN, 0, COMMAND_PLAN_CLEAR);
+        break;
     case WIRE_VERB_DRAIN:
-        return command_member_of(m, admin, out);
+        out.member = command_member(
+            COMMAND_DRAIN, id, admin->first != 0 ? COMMAND_DRAIN_ON : COMMAND_DRAIN_OFF);
+        break;
+    case WIRE_VERB_REMOVE:
+        /* REMOVE would remove an empty voter at once. It has to lose its vote first (voters.c). */
+        if (slot != STATE_NO_SLOT && state_members(&m->state) > 1 && voters_has(m, slot) &&
+            state_replicas_of(&m->state, slot) == 0)
+            out.member = command_member(COMMAND_DRAIN, id, COMMAND_DRAIN_LEAVE);
+        else
+            out.member = command_member(COMMAND_REMOVE, id, 0);
+        break;
     case WIRE_VERB_RESET:
-        bytes = command_start(out, COMMAND_RESET, 0);
-        ((struct command_reset *)out)->first = admin->first;
-        ((struct command_reset *)out)->last = admin->last;
-        ((struct command_reset *)out)->epoch = admin->epoch;
-        return bytes;
+        out.reset = (struct command_reset){.head = command_head(COMMAND_RESET, 0),
+            .first = admin->first,
+            .last = admin->last,
+            .epoch = admin->epoch};
+        break;
     case WIRE_VERB_BUCKET:
-        return command_bucket_of(admin, out);
+        if (admin->first > WIRE_BUCKET_REMOVE || admin->last > UINT8_MAX)
+            break;
+        out.bucket = (struct command_bucket){.head = command_head(COMMAND_BUCKET, 0),
+            .what = (uint8_t)admin->first,
+            .fields = (uint8_t)admin->last};
+        memcpy(&out.bucket.bucket, admin->bucket, sizeof out.bucket.bucket);
+        break;
     case WIRE_VERB_TRANSFER_LIMITS:
-        bytes = command_start(out, COMMAND_TRANSFERS, 0);
-        memcpy(&((struct command_transfers *)out)->limits, admin->bucket,
-            sizeof(struct wire_transfer_limits));
-        return bytes;
+        out.transfers.head = command_head(COMMAND_TRANSFERS, 0);
+        memcpy(&out.transfers.limits, admin->bucket, sizeof out.transfers.limits);
+        break;
     case WIRE_VERB_ACCOUNT:
-    case WIRE_VERB_TRANSFER:
-    case WIRE_VERB_PLAN_COMMIT:
-    case WIRE_VERB_COMPARE:
+        out.account.head = command_head(COMMAND_ACCOUNT, 0);
+        out.account.what = admin->first;
+        memcpy(&out.account.account, account, sizeof out.account.account);
+        break;
+    default:
         break;
     }
-    return 0;
+    return out;
 }
+static_assert(sizeof(struct account) == WIRE_ACCOUNT_BYTES, "as wire_open has checked");
 
 static void transfer(struct membership *m, const struct operator_request *to, uint32_t id)
 {
@@ -208,18 +185,22 @@ static void transfer(struct membership *m, const struct operator_request *to, ui
         operator_answer(m, to, TORC_STATUS_BUSY, "leadership is being handed over already");
 }
 
-static struct operator_request *free_request(
-    struct membership *m, const struct operator_request *like)
+/* Remembers a request as that of the next entry of the log. NULL if it is under way already or the
+ * table is full: the operator repeats it. */
+static struct operator_request *request_keep(
+    struct membership *m, const struct operator_request *from)
 {
     struct operator_request *free = NULL;
     for (unsigned i = 0; i < OPERATOR_REQUESTS_MAX; i++) {
         struct operator_request *request = &m->request[i];
-        bool same = request->request == like->request && request->from.ip == like->from.ip &&
-                    request->from.port == like->from.port;
-        if (request->request != 0 && same)
-            return NULL; /* on its way already */
         if (request->request == 0)
             free = request;
+        else if (request->request == from->request && address_equals(request->from, from->from))
+            return NULL;
+    }
+    if (free != NULL) {
+        *free = *from;
+        free->index = raft_last(m->consensus.raft) + 1;
     }
     return free;
 }
@@ -228,26 +209,17 @@ static struct operator_request *free_request(
 
 static void add_difference(struct text *text, const char *what, uint32_t has, uint32_t asked)
 {
-    if (has == asked)
-        return;
-    text_add(text, "; its ");
-    text_add(text, what);
-    text_add_number(text, has);
-    text_add(text, ", not ");
-    text_add_number(text, asked);
+    if (has != asked)
+        text_format(text, "; its %s %u, not %u", what, has, asked);
 }
 
-/*
- * Added again, but otherwise: what would be dropped is said, and true is returned. How many workers
- * it has is its own configuration's word, whatever was said when it was added.
- */
+/* True if a member is added again with other settings, and the operator was told so. The number of
+ * workers is no error, since the member's own configuration decides it. */
 static bool added_otherwise(
     struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
 {
-    const uint16_t slot = state_slot(&m->state, admin->id);
-    const struct state_member *member = slot != STATE_NO_SLOT ? &m->state.member[slot] : NULL;
-    if (member == NULL || member->address.ip != admin->ip || member->address.port != admin->port ||
-        strcmp(member->name, admin->name) != 0)
+    const struct state_member *member = same_member(m, admin);
+    if (member == NULL)
         return false;
     const uint32_t capacity = admin->capacity != 0 ? admin->capacity : member->capacity;
     const bool stays = member->rack == admin->rack && member->capacity == capacity;
@@ -256,40 +228,29 @@ static bool added_otherwise(
     struct text text;
     char buffer[WIRE_ANSWER_TEXT];
     text_init(&text, buffer, sizeof buffer);
-    text_add(&text, "member ");
-    text_add_number(&text, member->id);
-    text_add(&text, " (");
-    text_add(&text, member->name);
-    text_add(&text, ") is a member already");
-    add_difference(&text, "rack is ", member->rack, admin->rack);
-    add_difference(&text, "capacity is ", member->capacity, capacity);
-    add_difference(&text, "workers are ", member->workers, admin->workers);
+    text_format(&text, "member %u (%s) is a member already", member->id, member->name);
+    add_difference(&text, "rack is", member->rack, admin->rack);
+    add_difference(&text, "capacity is", member->capacity, capacity);
+    add_difference(&text, "workers are", member->workers, admin->workers);
     text_add(&text, stays ? ": its own configuration decides how many workers it starts"
                           : ": remove it, and add it again");
     operator_answer(m, to, stays ? TORC_STATUS_OK : TORC_STATUS_MISMATCH, buffer);
     return true;
 }
 
-/*
- * Without a name an ADD means the one that the member has, or had until it was removed: a node that
- * runs under it goes on as what it is. A member that never was is called n and its id.
- */
+/* Fills in a missing name: the one that the member has, or had until it was removed, so that its
+ * node can go on running. A new member is called n and its id. */
 static void name_as_before(struct membership *m, struct wire_admin *admin)
 {
-    const uint16_t slot = state_slot(&m->state, admin->id);
-    const char *known =
-        slot != STATE_NO_SLOT ? m->state.member[slot].name : removal_name(m, admin->id);
-    struct text text;
-    text_init(&text, admin->name, sizeof admin->name);
-    if (known != NULL) {
-        text_add(&text, known);
-        return;
-    }
-    text_add(&text, "n");
-    text_add_number(&text, admin->id);
+    const struct state_member *member = state_member(&m->state, admin->id);
+    const char *known = member != NULL ? member->name : removal_name(m, admin->id);
+    if (known != NULL)
+        text_print(admin->name, sizeof admin->name, "%s", known);
+    else
+        text_print(admin->name, sizeof admin->name, "n%u", admin->id);
 }
 
-/* An ADD that is answered as it is: packets may say anything, and the state keeps what it takes. */
+/* Checks a request to add a member. True if it was answered, and needs no command. */
 static bool add_answered(
     struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
 {
@@ -305,7 +266,7 @@ static bool add_answered(
     return true;
 }
 
-/* A member that is to be emptied, while the others have no memory for what it holds. */
+/* True if the request was refused, since it empties a member whose data the others cannot hold. */
 static bool has_nowhere_to_go(
     struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
 {
@@ -324,7 +285,6 @@ static bool has_nowhere_to_go(
 static void lead_admin(
     struct membership *m, const struct operator_request *from, const struct wire_admin *asked)
 {
-    uint8_t command[COMMAND_BYTES];
     struct wire_admin named = *asked;
     const struct wire_admin *admin = &named;
     const bool adds = named.verb == WIRE_VERB_ADD || named.verb == WIRE_VERB_PLAN_ADD;
@@ -348,64 +308,47 @@ static void lead_admin(
         return;
     if (admin->verb == WIRE_VERB_BUCKET && bucket_request_answered(m, from, &named))
         return;
-    const bool of_account = admin->verb == WIRE_VERB_ACCOUNT;
-    if (of_account && accounts_request_answered(m, from, admin))
+    if (admin->verb == WIRE_VERB_ACCOUNT && accounts_request_answered(m, from, admin))
         return;
-    uint16_t bytes =
-        of_account ? accounts_command_of(asked, command) : command_of(m, admin, command);
-    if (bytes == 0 || !command_sound(command, bytes)) {
+    const union admin_command command = command_of(m, admin, asked + 1);
+    if (!command_sound(&command, command.head.bytes)) {
         operator_answer(m, from, TORC_STATUS_INVALID,
             "the request is malformed, or from another release: use a torc of the cluster's "
             "release");
         return;
     }
-    struct operator_request *request = free_request(m, from);
-    if (request == NULL || m->consensus.inflight != 0)
-        return; /* the question comes again */
-    *request = *from;
-    request->index = raft_last(m->consensus.raft) + 1;
+    struct operator_request *request = m->consensus.inflight == 0 ? request_keep(m, from) : NULL;
+    if (request == NULL)
+        return; /* the operator repeats the request */
     request->stays = stays_after_all(m, admin);
-    if (!consensus_propose(m, command, bytes))
+    if (!consensus_propose(m, &command))
         request->request = 0;
 }
 
 /* ---- the plan of staged changes ---- */
 
-static void answer_fault(struct membership *m, const struct operator_request *to)
-{
-    const uint16_t slot = state_slot(&m->state, m->staged.fault_id);
-    char buffer[WIRE_ANSWER_TEXT];
-    struct text text;
-    text_init(&text, buffer, sizeof buffer);
-    if (m->staged.fault_id != 0 && slot != STATE_NO_SLOT) {
-        text_add(&text, "member ");
-        text_add_number(&text, m->staged.fault_id);
-        text_add(&text, " (");
-        text_add(&text, m->state.member[slot].name);
-        text_add(&text, ")");
-    }
-    text_add(&text, m->staged.fault);
-    operator_answer(m, to, TORC_STATUS_MISMATCH, buffer);
-}
-
 static void commit_plan(struct membership *m, const struct operator_request *from, uint32_t number)
 {
-    struct operator_request *request = free_request(m, from);
+    struct operator_request *request = request_keep(m, from);
     if (request == NULL)
-        return; /* the question comes again */
-    *request = *from;
-    request->index = raft_last(m->consensus.raft) + 1;
+        return;
     const enum staged_answer answer = staged_commit(m, number);
     if (answer == STAGED_PROPOSED)
         return;
     request->request = 0;
-    if (answer == STAGED_COMMITTED)
+    if (answer == STAGED_COMMITTED) {
         operator_answer(m, from, TORC_STATUS_OK, "that plan was committed already");
-    else if (answer == STAGED_OTHER)
+    } else if (answer == STAGED_OTHER) {
         operator_answer(m, from, TORC_STATUS_MISMATCH,
             "the plan has changed since then, and nothing was done: torc cluster plan shows it");
-    else if (answer == STAGED_FAULT)
-        answer_fault(m, from);
+    } else if (answer == STAGED_FAULT) {
+        const struct state_member *member = state_member(&m->state, m->staged.fault_id);
+        char words[WIRE_ANSWER_TEXT];
+        if (member != NULL)
+            text_print(
+                words, sizeof words, "member %u (%s)%s", member->id, member->name, m->staged.fault);
+        operator_answer(m, from, TORC_STATUS_MISMATCH, member != NULL ? words : m->staged.fault);
+    }
 }
 
 void operator_receive(struct membership *m, const struct wire_view *view, struct torc_addr from)
@@ -452,17 +395,10 @@ void operator_applied(struct membership *m, uint64_t index)
             answer.lost[j] = m->result.lost[j];
         static_assert(WIRE_ANSWER_TEXT >= STATE_TEXT, "a result's text fits an answer");
         memcpy(answer.text, m->result.text, STATE_TEXT);
-        if (request->stays && answer.status == TORC_STATUS_OK) {
-            struct text text;
-            text_init(&text, answer.text, sizeof answer.text);
-            text_add(&text, "its removal is cancelled: it stays a member after all");
-        }
+        if (request->stays && answer.status == TORC_STATUS_OK)
+            text_print(answer.text, sizeof answer.text,
+                "its removal is cancelled: it stays a member after all");
         answer_send(m, request, &answer);
         request->request = 0;
     }
-}
-
-void operator_forget(struct membership *m)
-{
-    memset(m->request, 0, sizeof m->request);
 }

@@ -10,8 +10,8 @@
 
 #define BUCKET_SHARE 8u /* of the memory of class 0: what a new class gets, if nothing is said */
 
-/* What a vnode of a new class may hold if nobody says: all of them together get an eighth of the
- * memory that those of class 0 have. */
+/* The default quota of a vnode of a new class. All its vnodes together get an eighth of the memory
+ * of class 0. */
 static uint32_t share_of(const struct ring_class *first, const struct ring_image_class *row)
 {
     const uint64_t all = (uint64_t)first->kv_blocks * first->partitions * first->replicas;
@@ -22,7 +22,7 @@ static uint32_t share_of(const struct ring_class *first, const struct ring_image
     return share < first->kv_blocks ? (uint32_t)share : first->kv_blocks;
 }
 
-/* What a vnode may hold. More than a class can say is more than any node has, so it is refused. */
+/* The quota of a vnode of a new class. No node has UINT32_MAX blocks, so more is refused later. */
 static uint32_t blocks_wanted(const struct ring_class *first, const struct ring_image_class *row)
 {
     if (row->kv_blocks == 0)
@@ -99,7 +99,7 @@ static bool memory_answered(
                                          ? state_bucket_named(&m->state, bucket.name)
                                          : NULL;
     if (same == NULL || same->class == 0)
-        return false; /* others say what is wrong */
+        return false; /* later checks refuse what is wrong */
     const enum class_answer answer = class_resize(m, same->class, bucket.memory, &why);
     if (answer == CLASS_REFUSED)
         operator_answer(m, to, TORC_STATUS_INVALID, why);
@@ -109,13 +109,12 @@ static bool memory_answered(
     return answer != CLASS_EXISTS;
 }
 
-/* What this release cannot do for a bucket yet is refused by name, not promised. */
+/* Refuses settings that this release does not support, instead of ignoring them. */
 bool bucket_request_answered(
     struct membership *m, const struct operator_request *to, struct wire_admin *admin)
 {
     struct ring_bucket bucket;
     struct ring_image_class row;
-    memcpy(&bucket, admin->bucket, sizeof bucket);
     memcpy(&row, admin->class, sizeof row);
     const char *fault = NULL;
     if (admin->first == WIRE_BUCKET_CHANGE && memory_answered(m, to, admin))

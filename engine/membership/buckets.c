@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Removed buckets: heads clear their keys and say so. Once all have, for one bucket after the
- * other, the leader lets the cluster forget it, which makes room for another.
+ * Removed buckets. Heads clear their keys and report that. Once all heads have, the leader lets the
+ * cluster forget the bucket, which frees its row. It handles one bucket at a time.
  *
- * Whoever becomes head later has a newer ring than the one in which the bucket was removed, so it
- * takes no more keys for it.
+ * A member that becomes head later has a newer ring than the one in which the bucket was removed,
+ * so it accepts no more keys for the bucket.
  */
-#include <string.h>
-
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
@@ -31,27 +29,25 @@ void buckets_note_cleared(struct membership *m, uint16_t slot, const struct wire
     const uint32_t place = state_place_of(&m->state, fact->partition);
     if (!m->leader.leading || slot == STATE_NO_SLOT || place == RING_NO_PLACE ||
         fact->chain_epoch != m->state.chain[place].epoch ||
-        state_place(&m->state, place, slot) != 0)
+        state_position(&m->state, place, slot) != 0)
         return;
-    m->leader.buckets_said |= m->leader.cleared[place] != fact->worker;
+    m->leader.cleared_news |= m->leader.cleared[place] != fact->worker;
     m->leader.cleared[place] = fact->worker;
 }
 
 bool buckets_propose_forget(struct membership *m)
 {
-    const struct ring_bucket *gone = m->leader.buckets_said ? first_gone(m) : NULL;
-    m->leader.buckets_said = false;
+    const struct ring_bucket *gone = m->leader.cleared_news ? first_gone(m) : NULL;
+    m->leader.cleared_news = false;
     if (gone == NULL)
         return false;
     const struct ring_class *class = state_class(&m->state, gone->class);
     for (uint32_t p = 0; p < class->partitions; p++)
         if (m->leader.cleared[class->first + p] != gone->id && !MUTANT(bucket_forgotten_early))
             return false;
-    uint8_t command[COMMAND_BYTES];
-    const uint16_t bytes = command_start(command, COMMAND_BUCKET, 0);
-    struct command_bucket *bucket = (struct command_bucket *)command;
-    bucket->what = COMMAND_BUCKET_CLEARED;
-    bucket->bucket.id = gone->id;
-    m->leader.buckets_said = true; /* again, if it is not taken now */
-    return consensus_propose(m, command, bytes);
+    const struct command_bucket cleared = {.head = command_head(COMMAND_BUCKET, 0),
+        .what = COMMAND_BUCKET_CLEARED,
+        .bucket.id = gone->id};
+    m->leader.cleared_news = true; /* again, if it is not taken now */
+    return consensus_propose(m, &cleared);
 }

@@ -43,7 +43,7 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
         .leaver = chain->leaver};
     if (out.length == 0)
         out.flags = RING_CHAIN_WAITING;
-    memcpy(out.replica, state_places(state, partition),
+    memcpy(out.replica, state_replicas(state, partition),
         sizeof *out.replica * (out.length + out.joined));
     return out;
 }

@@ -16,8 +16,9 @@
 #include "engine/cluster/quota.h"
 #include "engine/membership/internal.h"
 
-/* Who restarts is back by then. Replicas of others find room at the cost of a lower quota. */
-#define ROOM_AWAY_NS 5000000000u
+/* A member that restarts is back by then. Afterwards the quota falls, so that others can hold its
+ * replicas. */
+#define QUOTA_WAIT_NS 5000000000u
 
 bool capacity_is_configured(const struct membership *m)
 {
@@ -29,34 +30,34 @@ bool capacity_is_configured(const struct membership *m)
 struct member_memory capacity_own(const struct membership *m)
 {
     const struct shared *shared = m->control->shared;
-    struct member_memory room = {.slots = m->config.slots, .kv_blocks = m->config.kv_blocks};
+    struct member_memory memory = {.slots = m->config.slots, .kv_blocks = m->config.kv_blocks};
     for (uint32_t w = 0; w < shared->workers; w++) {
         for (uint32_t i = 0; i < shared->worker[w].report_count; i++) {
             const struct shared_report *report = &shared->worker[w].report[i];
             const uint64_t blocks =
                 __atomic_load_n(&report->bytes, __ATOMIC_RELAXED) / ROOM_BLOCK_BYTES;
-            if (__atomic_load_n(&report->place, __ATOMIC_RELAXED) == SHARED_NO_PLACE)
+            const uint64_t place = __atomic_load_n(&report->place, __ATOMIC_RELAXED);
+            if (place == SHARED_NO_PLACE)
                 continue;
-            room.kv_used += blocks;
-            if (__atomic_load_n(&report->place, __ATOMIC_RELAXED) < m->state.shape.partitions &&
-                blocks > room.kv_fullest)
-                room.kv_fullest = (uint32_t)blocks; /* of class 0 */
+            memory.kv_used += blocks;
+            if (place < m->state.shape.partitions && blocks > memory.kv_fullest)
+                memory.kv_fullest = (uint32_t)blocks; /* of class 0 */
         }
     }
-    return room;
+    return memory;
 }
 
-bool capacity_of_member(struct membership *m, uint16_t slot, struct member_memory *room)
+bool capacity_of_member(struct membership *m, uint16_t slot, struct member_memory *memory)
 {
     const struct state_member *member = &m->state.member[slot];
     if (member->id == own_id(m)) {
-        *room = capacity_own(m);
+        *memory = capacity_own(m);
         return true;
     }
-    const struct peer *peer = peer_find(m, member->id);
-    if (peer == NULL || peer->incarnation != member->incarnation || peer->room.slots == 0)
+    const struct peer *peer = peer_of(m, member);
+    if (peer == NULL || peer->memory.slots == 0)
         return false;
-    *room = peer->room;
+    *memory = peer->memory;
     return true;
 }
 
@@ -65,12 +66,13 @@ bool capacity_of_member(struct membership *m, uint16_t slot, struct member_memor
 /* The largest quota of class 0 under which each worker of the member can hold its vnodes, and so
  * many more. */
 static uint32_t worker_holds(
-    const struct membership *m, uint16_t slot, const struct member_memory *room, uint32_t more)
+    const struct membership *m, uint16_t slot, const struct member_memory *memory, uint32_t more)
 {
     uint32_t holds = UINT32_MAX;
     for (uint16_t w = 0; w < m->state.member[slot].workers; w++) {
         const struct worker_load *load = worker_load(m, slot, w);
-        const uint64_t left = room->kv_blocks > load->blocks ? room->kv_blocks - load->blocks : 0;
+        const uint64_t left =
+            memory->kv_blocks > load->blocks ? memory->kv_blocks - load->blocks : 0;
         const uint32_t vnodes = load->first + more;
         if (vnodes > 0 && left / vnodes < holds)
             holds = (uint32_t)(left / vnodes);
@@ -79,9 +81,10 @@ static uint32_t worker_holds(
 }
 
 /* Vnodes of class 0 that each worker of the member has where all members have equally many. */
-static uint32_t worker_share(const struct membership *m, uint16_t slot, uint32_t usable)
+static uint32_t worker_share(const struct membership *m, uint16_t slot)
 {
     const struct ring_class *class = &m->state.shape.class;
+    const uint32_t usable = m->capacity.usable;
     TORC_ASSERT(usable > 0);
     const uint32_t replicas = class->replicas < usable ? class->replicas : usable;
     const uint32_t share = (class->partitions * replicas + usable - 1) / usable;
@@ -124,11 +127,11 @@ static uint32_t *shares_of(const struct membership *m, uint16_t class)
     return m->capacity.share + (class - 1u) * (size_t)m->config.members_max;
 }
 
-/* Is there a partition that nobody serves, and that may begin empty as soon as there is room? */
+/* True if a chain has no member, and may begin empty as soon as there is memory for it. */
 static bool is_unserved(const struct membership *m)
 {
     for (uint32_t p = 0; p < m->state.places; p++)
-        if (m->state.chain[p].length == 0 && (m->state.chain[p].flags & STATE_CHAIN_RESET) != 0)
+        if (state_may_restart(&m->state, p))
             return true;
     return false;
 }
@@ -150,12 +153,6 @@ static bool is_being_emptied(const struct state *state)
     return false;
 }
 
-static bool is_usable(const struct membership *m, uint16_t slot)
-{
-    return m->state.member[slot].state == STATE_UP && m->state.member[slot].flags == 0 &&
-           !leave_is_noted(m, slot);
-}
-
 /* The largest quota of class 0 that fits. */
 static uint32_t quota_that_fits(const struct membership *m, const struct room_member *member)
 {
@@ -165,22 +162,22 @@ static uint32_t quota_that_fits(const struct membership *m, const struct room_me
         .member = member});
 }
 
-/* What quotas the workers of a member allow. */
-static void look_at_quotas(
-    struct membership *m, uint16_t slot, const struct member_memory *room, uint32_t usable)
+/* Lowers `held` and `now`, and raises `fullest`, to what this member allows. */
+static void look_at_quotas(struct membership *m, uint16_t slot, const struct member_memory *memory)
 {
-    struct capacity *rooms = &m->capacity;
-    uint32_t held = room->kv_blocks, now = UINT32_MAX;
+    struct capacity *capacity = &m->capacity;
+    uint32_t held = memory->kv_blocks, now = UINT32_MAX;
     if (m->state.claimed) {
-        held = worker_holds(m, slot, room, 1);
-        now = worker_holds(m, slot, room, 0);
-    } else if (is_usable(m, slot)) {
-        held /= worker_share(m, slot, usable) + 1;
+        held = worker_holds(m, slot, memory, 1);
+        now = worker_holds(m, slot, memory, 0);
+    } else if (member_is_usable(m, slot)) {
+        held /= worker_share(m, slot) + 1;
     }
-    rooms->held = held < rooms->held ? held : rooms->held;
-    rooms->now = now < rooms->now ? now : rooms->now;
-    if (!ring_bucket_evicts(&m->state.bucket[0])) /* else keys go where memory does */
-        rooms->fullest = room->kv_fullest > rooms->fullest ? room->kv_fullest : rooms->fullest;
+    capacity->held = held < capacity->held ? held : capacity->held;
+    capacity->now = now < capacity->now ? now : capacity->now;
+    if (!ring_bucket_evicts(&m->state.bucket[0])) /* else a lower quota evicts keys */
+        capacity->fullest =
+            memory->kv_fullest > capacity->fullest ? memory->kv_fullest : capacity->fullest;
 }
 
 static struct room_member room_of(
@@ -193,54 +190,52 @@ static struct room_member room_of(
         .max = member->capacity};
 }
 
-/* What each member has, and what follows from it. False: of a member that is up it is not known. */
-static bool look_at_rooms(struct membership *m)
+/* Fills in m->capacity. False if a member that is up has not reported its memory. */
+static bool look_at_members(struct membership *m)
 {
-    struct capacity *rooms = &m->capacity;
-    uint32_t usable = 0;
-    rooms->held = rooms->now = UINT32_MAX;
-    rooms->fullest = 0;
-    rooms->empties = m->state.claimed && (is_unserved(m) || is_being_emptied(&m->state));
-    rooms->complete = true;
+    struct capacity *capacity = &m->capacity;
+    capacity->held = capacity->now = UINT32_MAX;
+    capacity->fullest = 0;
+    capacity->empties = m->state.claimed && (is_unserved(m) || is_being_emptied(&m->state));
+    capacity->complete = true;
+    capacity->usable = 0;
     for (uint16_t i = 0; i < m->state.slots; i++)
-        usable += is_usable(m, i);
-    rooms->usable = usable;
+        capacity->usable += member_is_usable(m, i);
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        struct member_memory room;
-        rooms->member[i] = (struct room_member){0};
-        rooms->complete &= member->state != STATE_DOWN;
+        struct member_memory memory;
+        capacity->member[i] = (struct room_member){0};
+        capacity->complete &= member->state != STATE_DOWN;
         if (member->state != STATE_UP)
             continue;
-        if (!capacity_of_member(m, i, &room))
+        if (!capacity_of_member(m, i, &memory))
             return false;
-        look_at_quotas(m, i, &room, usable);
-        if (!is_usable(m, i))
-            continue;
-        rooms->member[i] = room_of(member, &room);
+        look_at_quotas(m, i, &memory);
+        if (member_is_usable(m, i))
+            capacity->member[i] = room_of(member, &memory);
     }
     for (uint16_t c = 1; c <= m->state.more; c++)
-        (void)take_off(m, rooms->member, state_class(&m->state, c), shares_of(m, c));
-    rooms->fits = quota_that_fits(m, rooms->member);
+        (void)take_off(m, capacity->member, state_class(&m->state, c), shares_of(m, c));
+    capacity->fits = quota_that_fits(m, capacity->member);
     return true;
 }
 
 bool capacity_update(struct membership *m)
 {
-    struct capacity *rooms = &m->capacity;
+    struct capacity *capacity = &m->capacity;
     const uint64_t news = m->state.changes + m->counters.present_proven + 1;
-    if (rooms->news != news || m->plan.planned_changes != m->state.changes) {
-        rooms->known = look_at_rooms(m);
-        rooms->news = news;
+    if (capacity->news != news || m->plan.planned_changes != m->state.changes) {
+        capacity->known = look_at_members(m);
+        capacity->news = news;
     }
-    return rooms->known;
+    return capacity->known;
 }
 
 uint32_t capacity_vnodes(
     struct membership *m, uint16_t slot, const struct ring_class *class, enum capacity_purpose what)
 {
-    const struct capacity *rooms = &m->capacity;
-    const struct room_member *member = &rooms->member[slot];
+    const struct capacity *capacity = &m->capacity;
+    const struct room_member *member = &capacity->member[slot];
     const uint32_t current = class->kv_blocks;
     if (!services_suffice(m, slot, class))
         return 0;
@@ -252,7 +247,7 @@ uint32_t capacity_vnodes(
     const uint32_t spare = what == CAPACITY_STEPS && (holds_any || MUTANT(spare_without_memory));
     if (class->number != 0)
         return shares_of(m, class->number)[slot] + spare;
-    const uint32_t quota = what == CAPACITY_STEPS ? current : quota_aim(current, rooms->fits);
+    const uint32_t quota = what == CAPACITY_STEPS ? current : quota_aim(current, capacity->fits);
     return room_capacity(member, class->partitions, quota) + spare;
 }
 
@@ -316,7 +311,7 @@ bool capacity_suffices_without(struct membership *m, uint16_t slot)
 {
     if (!capacity_is_configured(m) || !capacity_update(m))
         return true;
-    /* Where it was the last one there is nobody to hold anything, which others judge. */
+    /* Whether the last usable member may go is decided elsewhere. */
     return m->capacity.usable < 2 || quota_if(m, slot, NULL) >= quota_floor(m->capacity.fullest);
 }
 
@@ -324,16 +319,13 @@ bool capacity_suffices_without(struct membership *m, uint16_t slot)
 
 bool capacity_propose(struct membership *m, uint16_t class, uint32_t blocks)
 {
-    uint8_t command[COMMAND_BYTES];
-    const uint16_t bytes = command_start(command, COMMAND_QUOTA, 0);
-    struct command_quota *quota = (struct command_quota *)command;
-    quota->class_number = class;
-    quota->kv_blocks = blocks;
+    const struct command_quota quota = {
+        .head = command_head(COMMAND_QUOTA, 0), .class_number = class, .kv_blocks = blocks};
     m->capacity.asked_ns = 0;
-    return consensus_propose(m, command, bytes);
+    return consensus_propose(m, &quota);
 }
 
-bool capacity_all_said_since(struct membership *m, uint64_t at_ns)
+bool capacity_all_reported_since(struct membership *m, uint64_t at_ns)
 {
     bool all = true;
     for (uint16_t i = 0; i < m->state.slots; i++)
@@ -342,7 +334,7 @@ bool capacity_all_said_since(struct membership *m, uint64_t at_ns)
     return all;
 }
 
-/* Do the workers of all members use the newest ring, so that none still has a vnode that moved? */
+/* True if the workers of all members use the newest ring, so that none has a vnode that moved. */
 static bool all_adopted(struct membership *m)
 {
     for (uint16_t i = 0; i < m->state.slots; i++) {
@@ -357,26 +349,23 @@ static bool all_adopted(struct membership *m)
 
 static struct quota_facts facts_of(struct membership *m)
 {
-    struct capacity *rooms = &m->capacity;
+    struct capacity *capacity = &m->capacity;
     const uint32_t current = m->state.shape.class.kv_blocks;
     const struct plan_progress *progress = &m->plan.progress;
-    /* A worker that has kept more on its disk than its share may have promised too much. */
-    const bool beyond = rooms->now < current;
-    const uint32_t fits = beyond && rooms->now < rooms->fits ? rooms->now : rooms->fits;
-    if (fits >= current)
-        rooms->lacks_ns = 0;
-    else if (rooms->lacks_ns == 0)
-        rooms->lacks_ns = membership_now(m);
+    /* A worker that recovered more vnodes than its share may lack memory for their quotas. */
+    const bool beyond = capacity->now < current;
+    const uint32_t fits = beyond && capacity->now < capacity->fits ? capacity->now : capacity->fits;
+    note_since(m, &capacity->lacks_ns, fits < current);
     return (struct quota_facts){.current = current,
         .fits = fits,
-        .held = rooms->held,
-        .fullest = rooms->fullest,
-        /* Who is down may come back with less memory than the others have. */
-        .rests = (rooms->complete || MUTANT(quota_without_the_dead)) && leader_plan_is_done(m) &&
+        .held = capacity->held,
+        .fullest = capacity->fullest,
+        /* A member that is down may return with less memory than the others. */
+        .rests = (capacity->complete || MUTANT(quota_without_the_dead)) && leader_plan_is_done(m) &&
                  progress->joining + progress->joins + progress->leaves == 0,
-        .urgent = rooms->empties || rooms->complete || beyond,
-        .lacks_ns = rooms->lacks_ns != 0 ? membership_now(m) - rooms->lacks_ns : 0,
-        .wait_ns = m->config.voter_away_ns < ROOM_AWAY_NS ? m->config.voter_away_ns : ROOM_AWAY_NS};
+        .urgent = capacity->empties || capacity->complete || beyond,
+        .lacks_ns = capacity->lacks_ns != 0 ? membership_now(m) - capacity->lacks_ns : 0,
+        .wait_ns = earlier(m->config.voter_away_ns, QUOTA_WAIT_NS)};
 }
 
 bool capacity_quota_will_fall(const struct membership *m)
@@ -403,5 +392,5 @@ bool capacity_propose_quota(struct membership *m)
         return all_adopted(m) && capacity_propose(m, 0, next);
     if (m->capacity.asked_ns == 0)
         m->capacity.asked_ns = membership_now(m);
-    return capacity_all_said_since(m, m->capacity.asked_ns) && capacity_propose(m, 0, next);
+    return capacity_all_reported_since(m, m->capacity.asked_ns) && capacity_propose(m, 0, next);
 }

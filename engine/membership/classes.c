@@ -8,21 +8,16 @@
 
 #include "engine/membership/internal.h"
 
-static bool is_alike(const struct ring_class *one, const struct ring_class *other)
-{
-    return one->replicas == other->replicas && one->hash == other->hash &&
-           one->durability == other->durability && one->on_loss == other->on_loss &&
-           one->min_members == other->min_members;
-}
-
 bool class_is_such(const struct membership *m, uint16_t number, const struct ring_class *wanted,
     const char *service)
 {
     const struct ring_class *class = state_class(&m->state, number);
-    return is_alike(class, wanted) && strcmp(class->service, service) == 0;
+    return class->replicas == wanted->replicas && class->hash == wanted->hash &&
+           class->durability == wanted->durability && class->on_loss == wanted->on_loss &&
+           class->min_members == wanted->min_members && strcmp(class->service, service) == 0;
 }
 
-/* Could keys that are wanted in such a class be in this one? */
+/* True if a new bucket can share this class. */
 static bool suits(const struct membership *m, const struct ring_class *class,
     const struct ring_class *wanted, const char *service)
 {
@@ -34,27 +29,9 @@ static bool suits(const struct membership *m, const struct ring_class *class,
     return has == NULL || !ring_bucket_evicts(has);
 }
 
-static uint16_t command_of(
-    const struct membership *m, const struct ring_class *wanted, const char *service, uint8_t *out)
-{
-    const uint16_t bytes = command_start(out, COMMAND_CLASS, 0);
-    struct command_class *class = (struct command_class *)out;
-    class->number = m->state.more + 1u;
-    class->replicas = wanted->replicas;
-    class->hash = wanted->hash;
-    class->partitions = wanted->partitions;
-    class->kv_blocks = wanted->kv_blocks;
-    class->durability = wanted->durability;
-    class->on_loss = wanted->on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT;
-    class->min_members = (uint8_t)wanted->min_members;
-    memcpy(class->service, service, strnlen(service, sizeof class->service - 1));
-    return bytes;
-}
-
 enum class_answer class_choose(struct membership *m, const struct ring_class *wanted,
     const char *service, uint16_t *number, const char **why)
 {
-    uint8_t command[COMMAND_BYTES];
     *why = NULL;
     for (uint16_t i = 0; i <= m->state.more; i++) {
         *number = i;
@@ -79,11 +56,21 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
                "raise memory.kv or ask for less memory";
     if (*why != NULL)
         return CLASS_REFUSED;
-    (void)consensus_propose(m, command, command_of(m, wanted, service, command));
+    struct command_class command = {.head = command_head(COMMAND_CLASS, 0),
+        .number = m->state.more + 1u,
+        .replicas = wanted->replicas,
+        .hash = wanted->hash,
+        .partitions = wanted->partitions,
+        .kv_blocks = wanted->kv_blocks,
+        .durability = wanted->durability,
+        .on_loss = wanted->on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .min_members = (uint8_t)wanted->min_members};
+    text_print(command.service, sizeof command.service, "%s", service);
+    (void)consensus_propose(m, &command);
     return CLASS_PENDING;
 }
 
-/* Is there a bucket in the class, if only one whose keys are being cleared? */
+/* True if the class has a bucket, even a removed one whose keys are being cleared. */
 static bool has_keys(const struct membership *m, uint16_t number)
 {
     bool has = false;

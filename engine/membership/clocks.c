@@ -1,23 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The time of day. Heads write it into entries, and keys end by it, so one wrong clock must not
- * count. Each member says its time in heartbeats; the leader answers with the median of all. A
- * head's clock counts as long as it is within CLOCK_APART_NS of that, else the nearest time that
- * is.
+ * The time of day. Heads write it into entries, and keys expire by it, so one wrong clock must not
+ * count. Each member sends its time in heartbeats, and the leader answers with the median of all. A
+ * head uses its own clock, limited to CLOCK_APART_NS from that median.
  */
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
-#define CLOCK_APART_NS UINT64_C(1000000000)
-#define CLOCK_TOLD_MS  100        /* a clock that is further from the median is named */
-#define CLOCK_LOOK_NS  100000000u /* between two searches for the median */
-#define CLOCK_BITS     48         /* no two clocks are further apart, in ms */
-#define CLOCKS_ENOUGH  3u         /* of so many one may be wrong */
-
-void clocks_create(struct membership *m, struct arena *arena)
-{
-    m->clocks.member = ARENA_ARRAY(arena, struct member_clock, m->config.members_max);
-}
+#define CLOCK_APART_NS    UINT64_C(1000000000)
+#define CLOCK_REPORTED_MS 100        /* a clock that is further from the median is named */
+#define CLOCK_LOOK_NS     100000000u /* between two searches for the median */
+#define CLOCK_BITS        48         /* no two clocks are further apart, in ms */
+#define CLOCKS_ENOUGH     3u         /* of so many one may be wrong */
 
 uint64_t clocks_own_ms(const struct membership *m)
 {
@@ -33,7 +27,7 @@ void clocks_publish(struct membership *m)
     uint64_t wall_ns = m->control->wall_ns;
     const int64_t ahead_ns = (int64_t)(wall_ns - all_ns);
     if (all_ns == 0) {
-        wall_ns = 0; /* ours may be the wrong one: no GRANT has said yet */
+        wall_ns = 0; /* no GRANT has brought the median yet, and this clock may be wrong */
     } else if (wall_ns != 0 && !MUTANT(clock_unbounded)) {
         if (ahead_ns > (int64_t)CLOCK_APART_NS)
             wall_ns = all_ns + CLOCK_APART_NS;
@@ -51,10 +45,8 @@ void clocks_granted(struct membership *m, uint64_t all_ms)
 
 /* ---- the leader ---- */
 
-/*
- * A heartbeat that took long makes a clock look slow, never fast. So the fastest of the last ones
- * counts, nearly: what says less takes some heartbeats to prevail.
- */
+/* A delayed heartbeat makes a clock look slow, never fast. So a higher value counts at once, and a
+ * lower one only over several heartbeats. */
 void clocks_note(struct membership *m, uint16_t slot, uint64_t incarnation, uint64_t its_ms)
 {
     struct member_clock *clock = &m->clocks.member[slot];
@@ -68,7 +60,7 @@ void clocks_note(struct membership *m, uint16_t slot, uint64_t incarnation, uint
         clock->ahead_ms -= (clock->ahead_ms - ahead_ms + 7) / 8;
 }
 
-/* Does the clock of that slot count? */
+/* True if the member is up and has sent its time under its current incarnation. */
 static bool clock_counts(const struct membership *m, uint16_t slot)
 {
     const struct state_member *member = &m->state.member[slot];
@@ -76,7 +68,7 @@ static bool clock_counts(const struct membership *m, uint16_t slot)
            m->clocks.member[slot].incarnation == member->incarnation;
 }
 
-/* How many clocks are no more than that ahead of ours? */
+/* The number of clocks that are at most so far ahead of this node's. */
 static uint32_t clocks_up_to(const struct membership *m, int64_t ahead_ms)
 {
     uint32_t count = 0;
@@ -99,18 +91,15 @@ static int64_t clocks_median(const struct membership *m)
 }
 
 /*
- * A new leader hears one clock after the other, and the first may be a wrong one, or its own. Until
- * it has heard most of a few it names no time, and members go on by what they know. A cluster whose
- * partitions are not assigned yet has no use for time, and does not know its members.
+ * True if the leader knows enough clocks. The first one that a new leader hears may be wrong, so it
+ * sends no time until then, and members keep the last one. Before partitions are assigned, the
+ * cluster needs no time and does not know its members.
  */
 static bool clocks_suffice(const struct membership *m)
 {
-    uint32_t up = 0;
-    for (uint16_t i = 0; i < m->state.slots; i++)
-        up += m->state.member[i].state == STATE_UP;
-    const uint32_t most = up / 2 + 1;
+    const uint32_t majority = state_members_up(&m->state) / 2u + 1;
     return m->state.claimed &&
-           clocks_up_to(m, INT64_MAX) >= (most < CLOCKS_ENOUGH ? most : CLOCKS_ENOUGH);
+           clocks_up_to(m, INT64_MAX) >= (majority < CLOCKS_ENOUGH ? majority : CLOCKS_ENOUGH);
 }
 
 uint64_t clocks_median_ms(struct membership *m)
@@ -133,11 +122,8 @@ void clocks_tell_why(struct membership *m, struct text *text, uint16_t slot)
     if (!m->leader.leading || !clock_counts(m, slot) || clocks_median_ms(m) == 0)
         return;
     const int64_t ahead_ms = m->clocks.member[slot].ahead_ms - m->clocks.median_ms;
-    if (ahead_ms > CLOCK_TOLD_MS) {
-        text_add(text, " clock_ahead_ms=");
-        text_add_number(text, (uint64_t)ahead_ms);
-    } else if (ahead_ms < -CLOCK_TOLD_MS) {
-        text_add(text, " clock_behind_ms=");
-        text_add_number(text, (uint64_t)-ahead_ms);
-    }
+    if (ahead_ms > CLOCK_REPORTED_MS)
+        text_add_field(text, " clock_ahead_ms=", (uint64_t)ahead_ms);
+    else if (ahead_ms < -CLOCK_REPORTED_MS)
+        text_add_field(text, " clock_behind_ms=", (uint64_t)-ahead_ms);
 }

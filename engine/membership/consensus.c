@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Raft's events, and what its updates want done.
+ * Drives Raft: passes events to it, and carries out its updates. These persist entries, apply
+ * commands to the cluster state, and send messages.
  */
 #include <string.h>
 
@@ -19,18 +20,6 @@ void consensus_fail(struct membership *m, enum membership_fault fault)
 /* ---- beginning ---- */
 
 static void update_carry_out(struct membership *m, const struct raft_update *update);
-
-/* Voters of a new group: those who said that they hold nothing, and ourselves. */
-static void name_initial(struct membership *m, struct raft_config *config)
-{
-    const struct ring_spec *spec = &m->control->config.spec;
-    for (uint16_t i = 0; i < m->peers.voters; i++) {
-        uint32_t id = spec->member[i].id;
-        config->initial[i] =
-            id == own_id(m) ? m->consensus.id : state_raft_id(peer_find(m, id)->disk);
-    }
-    config->initial_count = m->peers.voters;
-}
 
 static bool create(struct membership *m, const struct raft_config *config)
 {
@@ -86,8 +75,14 @@ void consensus_begin(struct membership *m, bool initial)
 {
     struct raft_config config = m->consensus.config;
     TORC_ASSERT(m->consensus.phase == PHASE_FORMING);
-    if (initial)
-        name_initial(m, &config);
+    if (initial) { /* the configured voters, which have all answered that they hold no state */
+        for (uint16_t i = 0; i < m->peers.voters; i++) {
+            const uint32_t id = m->control->config.spec.member[i].id;
+            config.initial[i] =
+                id == own_id(m) ? m->consensus.id : state_raft_id(peer_find(m, id)->disk);
+        }
+        config.initial_count = m->peers.voters;
+    }
     if (!create(m, &config))
         return;
     m->consensus.stored |= initial;
@@ -96,48 +91,36 @@ void consensus_begin(struct membership *m, bool initial)
 
 /* ---- applying ---- */
 
-/* Who there is, not how each fares: a large cluster has many commands for each of these. */
-static bool changes_members(const struct raft_entry *entry)
-{
-    return command_type(entry->data) == COMMAND_ADD ||
-           command_type(entry->data) == COMMAND_REMOVE ||
-           command_type(entry->data) == COMMAND_MOVE || command_type(entry->data) == COMMAND_CLAIM;
-}
-
-/*
- * A member that skipped a command would have another cluster state than the others, so it stops
- * serving. Leaders propose new commands, and new fields of old ones, only while every member
- * applies them: it was away since, or an older release was installed again.
- */
-static bool is_of_later_release(const struct raft_entry *entry)
-{
-    return !command_sound(entry->data, entry->bytes) && !MUTANT(later_command_skipped);
-}
-
 static void applied_command(struct membership *m, const struct raft_entry *entry)
 {
-    uint64_t epoch = m->state.epoch;
-    if (is_of_later_release(entry))
+    const uint64_t epoch = m->state.epoch;
+    /* A node that skipped a command would have another state than the others, so it stops serving.
+     * Leaders propose new commands only while every member applies them. So this node was away
+     * since, or an older release was installed on it again. */
+    if (!command_sound(entry->data, entry->bytes) && !MUTANT(later_command_skipped))
         consensus_fail(m, FAULT_RELEASE);
     if (m->consensus.fault == FAULT_RELEASE)
         return;
     state_apply(&m->state, entry->data, entry->bytes, &m->result);
     m->counters.commands++;
     m->counters.commands_refused += m->result.status != TORC_STATUS_OK;
-    if (m->state.epoch != epoch && changes_members(entry)) {
+    /* Only these change which members there are. A large cluster has many more of the others. */
+    const uint8_t type = command_type(entry->data);
+    if (m->state.epoch != epoch && (type == COMMAND_ADD || type == COMMAND_REMOVE ||
+                                       type == COMMAND_MOVE || type == COMMAND_CLAIM)) {
         peers_update(m);
         removal_check_self(m);
     }
     /* Not after steps of chains: there are so many that no client could fetch all pieces of one
      * text. */
-    if (command_type(entry->data) != COMMAND_STEPS)
+    if (type != COMMAND_STEPS)
         info_status_outdated(m);
     if (m->leader.leading)
         operator_applied(m, entry->index);
 }
 
-/* For more partitions or replicas than this node is configured with there is no memory in the
- * state, so that its first command changed nothing. */
+/* Stops this node if its configuration does not fit the cluster. If the cluster has more partitions
+ * or replicas than this node has memory for, the first command was refused. */
 static void look_at_shape(struct membership *m)
 {
     static const char larger[] =
@@ -166,7 +149,7 @@ static void apply(struct membership *m, uint64_t first, uint64_t count)
         return;
     m->consensus.inflight = 0;
     for (uint16_t i = 0; i < m->leader.leases.slots; i++)
-        lease_book_spare(&m->leader.leases, i);
+        lease_book_unblock(&m->leader.leases, i);
 }
 
 static void install(struct membership *m, const struct raft_install *install)
@@ -182,40 +165,30 @@ static void install(struct membership *m, const struct raft_install *install)
     removal_check_self(m);
 }
 
-static void role_changed(struct membership *m)
-{
-    bool leads = raft_role(m->consensus.raft) == RAFT_LEADER;
-    if (leads && !m->leader.leading)
-        leader_begin(m);
-    else if (!leads && m->leader.leading)
-        leader_end(m);
-    m->leader.leading = leads;
-}
-
-static void persist(struct membership *m, const struct raft_persist *persist)
-{
-    const struct membership_store *store = m->config.store;
-    m->consensus.stored = true;
-    m->consensus.persist_asked = persist->token;
-    if (m->consensus.persist_ns == 0)
-        m->consensus.persist_ns = membership_now(m);
-    if (store != NULL)
-        store->persist(store->context, m->consensus.raft, persist);
-    else
-        m->consensus.persist_wanted = persist->token;
-}
-
 static void update_carry_out(struct membership *m, const struct raft_update *update)
 {
+    const struct membership_store *store = m->config.store;
     m->consensus.wake_ns = update->wake_ns;
-    if (update->persist.token != 0)
-        persist(m, &update->persist);
+    if (update->persist.token != 0) {
+        m->consensus.stored = true;
+        m->consensus.persist_asked = update->persist.token;
+        if (m->consensus.persist_ns == 0)
+            m->consensus.persist_ns = membership_now(m);
+        if (store != NULL)
+            store->persist(store->context, m->consensus.raft, &update->persist);
+    }
     if (update->install.index != 0)
         install(m, &update->install);
     if (m->consensus.phase == PHASE_FAILED)
         return;
-    if (update->changed)
-        role_changed(m);
+    if (update->changed) {
+        const bool leads = raft_role(m->consensus.raft) == RAFT_LEADER;
+        if (leads && !m->leader.leading)
+            leader_begin(m);
+        else if (!leads && m->leader.leading)
+            leader_end(m);
+        m->leader.leading = leads;
+    }
     apply(m, update->apply_first, update->apply_count);
     for (uint32_t i = 0; i < update->message_count; i++)
         packet_send_raft(m, &update->messages[i]);
@@ -234,10 +207,11 @@ static int step(struct membership *m, struct raft_event *event)
     return error;
 }
 
-/* Says what became durable since it was last said. */
-static void say_persisted(struct membership *m, uint64_t token, bool lost)
+/* Tells Raft that writes up to the token are durable, or that the storage is lost. */
+static void report_persisted(struct membership *m, uint64_t token, bool lost)
 {
     struct raft_event event = {.kind = RAFT_EVENT_PERSISTED, .token = token};
+    m->consensus.persisted = token;
     m->consensus.persist_ns = token == m->consensus.persist_asked ? 0 : membership_now(m);
     if (lost) {
         event.kind = RAFT_EVENT_STORAGE_LOST;
@@ -246,14 +220,12 @@ static void say_persisted(struct membership *m, uint64_t token, bool lost)
     (void)step(m, &event);
 }
 
-/* Where nothing is kept all is durable at once. */
+/* Without a store, every write counts as durable at once. */
 static void settle_memory(struct membership *m)
 {
-    while (m->consensus.persist_wanted > m->consensus.persisted &&
-           m->consensus.phase != PHASE_FAILED) {
-        m->consensus.persisted = m->consensus.persist_wanted;
-        say_persisted(m, m->consensus.persisted, false);
-    }
+    while (m->config.store == NULL && m->consensus.persist_asked > m->consensus.persisted &&
+           m->consensus.phase != PHASE_FAILED)
+        report_persisted(m, m->consensus.persist_asked, false);
 }
 
 int consensus_event(struct membership *m, struct raft_event *event)
@@ -263,17 +235,6 @@ int consensus_event(struct membership *m, struct raft_event *event)
     return error;
 }
 
-static void take_snapshot(struct membership *m)
-{
-    size_t bytes = state_image_bytes(&m->state);
-    struct raft_event event = {.kind = RAFT_EVENT_SNAPSHOT_MADE,
-        .index = m->consensus.applied,
-        .data = m->consensus.image,
-        .bytes = (uint32_t)bytes};
-    state_image_write(&m->state, m->consensus.image);
-    (void)consensus_event(m, &event);
-}
-
 void consensus_poll(struct membership *m)
 {
     const struct membership_store *store = m->config.store;
@@ -281,7 +242,7 @@ void consensus_poll(struct membership *m)
         bool lost = false;
         uint64_t token = store->persisted(store->context, &lost);
         if (token != m->consensus.persisted || lost)
-            say_persisted(m, m->consensus.persisted = token, lost);
+            report_persisted(m, token, lost);
     } else {
         settle_memory(m);
     }
@@ -290,12 +251,19 @@ void consensus_poll(struct membership *m)
         (void)consensus_event(m, &event);
     }
     if (m->consensus.phase != PHASE_FAILED && m->state.formed &&
-        raft_snapshot_wanted(m->consensus.raft))
-        take_snapshot(m);
+        raft_snapshot_wanted(m->consensus.raft)) {
+        struct raft_event event = {.kind = RAFT_EVENT_SNAPSHOT_MADE,
+            .index = m->consensus.applied,
+            .data = m->consensus.image,
+            .bytes = (uint32_t)state_image_bytes(&m->state)};
+        state_image_write(&m->state, m->consensus.image);
+        (void)consensus_event(m, &event);
+    }
 }
 
-bool consensus_propose(struct membership *m, const void *command, uint32_t bytes)
+bool consensus_propose(struct membership *m, const void *command)
 {
+    const uint32_t bytes = ((const struct command_head *)command)->bytes;
     struct raft_event event = {.kind = RAFT_EVENT_PROPOSE, .data = command, .bytes = bytes};
     TORC_ASSERT(command_sound(command, bytes));
     if (m->consensus.inflight != 0 || !raft_may_lead(m->consensus.raft))
@@ -307,4 +275,12 @@ struct peer *consensus_leader(struct membership *m)
 {
     uint32_t id = m->consensus.raft != NULL ? raft_leader(m->consensus.raft) : 0;
     return id != 0 && id != m->consensus.id ? peer_find_by_raft(m, id) : NULL;
+}
+
+uint32_t consensus_leader_id(struct membership *m)
+{
+    const struct peer *leader = consensus_leader(m);
+    if (m->leader.leading)
+        return own_id(m);
+    return leader != NULL ? leader->id : 0;
 }

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
-#include "engine/membership/control_internal.h"
 #include "engine/membership/internal.h"
 #include "engine/membership/usage.h"
 
@@ -22,48 +21,34 @@ static struct ring_spec control_largest(const struct control_config *config)
     return spec;
 }
 
-static size_t control_image_room(const struct ring_spec *largest)
-{
-    return ring_image_bytes_max(largest->members, largest->partitions, (uint8_t)largest->replicas);
-}
-
 struct control *control_create(
     struct arena *arena, const struct control_config *config, struct shared *shared)
 {
     const struct ring *plan = config->plan;
-    struct control counted = {.config = *config};
+    const struct ring_spec largest = control_largest(config);
+    struct control counted;
     struct control *taken = ARENA_ARRAY(arena, struct control, 1);
     struct control *control = taken != NULL ? taken : &counted;
-    struct ring_spec largest = control_largest(config);
-    struct ring_member *member = ARENA_ARRAY(arena, struct ring_member, plan->members);
-    void *ring[CONTROL_RINGS];
-    for (unsigned i = 0; i < CONTROL_RINGS; i++)
-        ring[i] = arena_take(arena, ring_bytes(&largest));
-    uint32_t image_room = (uint32_t)control_image_room(&largest);
-    uint8_t *image[2] = {arena_take(arena, image_room), arena_take(arena, image_room)};
-    uint16_t self = ring_member_by_id(plan, config->self);
-    uint32_t stats_room = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
-                          CONTROL_STATS_CLASS * RING_CLASSES_MAX +
-                          CONTROL_STATS_WORKER * plan->member[self].workers;
-    char *stats = arena_take(arena, stats_room);
-    if (taken == NULL) {
-        (void)membership_create(arena, config->membership, control);
-        return NULL;
-    }
     *control = (struct control){.config = *config,
         .shared = shared,
-        .self = self,
-        .members = plan->members,
+        .self = ring_member_by_id(plan, config->self),
         .cluster = plan->cluster,
-        .member = member,
-        .image = {{.bytes = image[0]}, {.bytes = image[1]}},
-        .image_room = image_room,
-        .stats = stats,
-        .stats_room = stats_room};
+        .state = TORC_NODE_STARTING};
+    control->member = ARENA_ARRAY(arena, struct ring_member, plan->members);
     for (unsigned i = 0; i < CONTROL_RINGS; i++)
-        control->ring[i].memory = ring[i];
-    memcpy(member, config->spec.member, sizeof *member * plan->members);
-    control->config.spec.member = member;
+        control->ring[i].memory = arena_take(arena, ring_bytes(&largest));
+    control->image_capacity = (uint32_t)ring_image_bytes_max(
+        largest.members, largest.partitions, (uint8_t)largest.replicas);
+    control->image[0].bytes = arena_take(arena, control->image_capacity);
+    control->image[1].bytes = arena_take(arena, control->image_capacity);
+    control->stats_room = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
+                          CONTROL_STATS_CLASS * RING_CLASSES_MAX +
+                          CONTROL_STATS_WORKER * plan->member[control->self].workers;
+    control->stats = arena_take(arena, control->stats_room);
+    if (taken != NULL) {
+        memcpy(control->member, config->spec.member, sizeof *control->member * plan->members);
+        control->config.spec.member = control->member;
+    }
     control->membership = membership_create(arena, config->membership, control);
     return taken;
 }
@@ -75,43 +60,40 @@ struct wire_packet control_header(const struct control *control, enum wire_packe
         .sender_incarnation = control->config.incarnation};
 }
 
-bool control_send(struct control *control, const void *packet, uint32_t bytes, struct torc_addr to)
+bool control_send(struct control *control, const struct wire_packet *header,
+    enum wire_frame_type type, const void *frame, uint32_t bytes, struct torc_addr to)
 {
-    if (mailbox_put(&control->shared->from_control, packet, bytes, to))
+    uint8_t packet[WIRE_PACKET_BYTES];
+    struct wire_builder builder;
+    wire_start(&builder, packet, sizeof packet, header);
+    struct wire_frame *at = wire_add(&builder, type, bytes);
+    memcpy(at + 1, (const uint8_t *)frame + sizeof *at, bytes - sizeof *at);
+    if (mailbox_put(
+            &control->shared->from_control, packet, wire_seal(&builder, control->cluster), to))
         return true;
     control->counters.mailbox_full++;
     return false;
 }
 
-static void control_take_opened(
-    struct control *control, const struct wire_view *view, struct torc_addr from)
-{
-    struct membership *m = control->membership;
-    if (view->header.type == WIRE_INFO)
-        control_info(control, view, from);
-    else if (view->header.type == WIRE_CONTROL)
-        packet_receive(m, view);
-    else if (view->header.type == WIRE_PRESENT)
-        presence_receive(m, view, from);
-    else if (view->header.type == WIRE_ADMIN)
-        operator_receive(m, view, from);
-    else if (view->header.type == WIRE_REFUSE)
-        presence_refused(m, view, from);
-}
-
 static void control_take(struct control *control, const struct mailbox_packet *packet)
 {
+    struct membership *m = control->membership;
     struct wire_view view;
-    enum wire_drop drop = wire_open(packet->data, packet->bytes, control->cluster, &view);
-    if (drop == WIRE_DROP_bad_version) {
-        non_member_other_version(control->membership, &view.header, packet->address);
-        return;
-    }
-    if (drop != WIRE_TAKEN) {
+    const enum wire_drop drop = wire_open(packet->data, packet->bytes, control->cluster, &view);
+    if (drop == WIRE_DROP_bad_version)
+        non_member_other_version(m, &view.header, packet->address);
+    else if (drop != WIRE_TAKEN)
         control->counters.drop_malformed++;
-        return;
-    }
-    control_take_opened(control, &view, packet->address);
+    else if (view.header.type == WIRE_INFO)
+        control_info(control, &view, packet->address);
+    else if (view.header.type == WIRE_CONTROL)
+        packet_receive(m, &view);
+    else if (view.header.type == WIRE_PRESENT)
+        presence_receive(m, &view, packet->address);
+    else if (view.header.type == WIRE_ADMIN)
+        operator_receive(m, &view, packet->address);
+    else if (view.header.type == WIRE_REFUSE)
+        presence_refused(m, &view, packet->address);
 }
 
 /* Takes what the workers received for control. True if some may be left. */
@@ -145,9 +127,9 @@ uint64_t control_step(struct control *control, uint64_t now_ns)
 
 /* ---- state, for any thread ---- */
 
-enum control_state control_state(const struct control *control)
+enum torc_node_state control_state(const struct control *control)
 {
-    return (enum control_state)__atomic_load_n(&control->state, __ATOMIC_RELAXED);
+    return (enum torc_node_state)__atomic_load_n(&control->state, __ATOMIC_RELAXED);
 }
 
 void control_trouble(const struct control *control, char *text, size_t bytes)
@@ -164,10 +146,10 @@ void control_trouble(const struct control *control, char *text, size_t bytes)
 
 const char *control_news(struct control *control)
 {
-    return trouble_news(&control->facts);
+    return health_news(&control->facts);
 }
 
-void control_tell(struct control *control, enum control_state state, const char *text)
+void control_tell(struct control *control, enum torc_node_state state, const char *text)
 {
     __atomic_store_n(&control->state, state, __ATOMIC_RELAXED);
     const size_t bytes = strlen(text) + 1; /* what is behind them does not count */

@@ -12,6 +12,7 @@
 #define MEMBERSHIP_CONTROL_H
 
 #include <torc/driver.h>
+#include <torc/node.h>
 
 #include "engine/base/arena.h"
 #include "engine/base/monotonic.h"
@@ -20,16 +21,15 @@
 #include "engine/ring/shared.h"
 #include "engine/seal/seal.h"
 
-#define CONTROL_RINGS          3u /* the current one, and those that workers may still read */
-#define CONTROL_TROUBLE_BYTES  1024u
-#define CONTROL_STATS_FRESH_NS 100000000u /* stats younger than this are not made anew */
-#define CONTROL_STATS_WORKER   4096u      /* bytes of stats text a worker */
-#define CONTROL_STATS_COMMON   16384u
-#define CONTROL_STATS_CLASS    200u /* of each class of partitions */
-#define CONTROL_STATS_STEP     8u   /* buckets of a histogram that its text puts together */
-#define CONTROL_STATS_DURATION                                                                     \
-    (HISTOGRAM_BUCKETS / CONTROL_STATS_STEP * 36u) /* its text at most                             \
-                                                    */
+#define CONTROL_RINGS           3u /* the current one, and those that workers may still read */
+#define CONTROL_TROUBLE_BYTES   1024u
+#define CONTROL_STATS_FRESH_NS  100000000u /* stats younger than this are not made anew */
+#define CONTROL_STATS_WORKER    4096u      /* bytes of stats text a worker */
+#define CONTROL_STATS_COMMON    16384u
+#define CONTROL_STATS_CLASS     200u /* of each class of partitions */
+#define CONTROL_STATS_STEP      8u   /* buckets of a histogram that its text puts together */
+/* Maximum bytes of the text of one histogram. */
+#define CONTROL_STATS_DURATION  (HISTOGRAM_BUCKETS / CONTROL_STATS_STEP * 36u)
 #define CONTROL_ONE(name, text) +1u
 #define CONTROL_DURATIONS       (0u DURATIONS(CONTROL_ONE))
 #define CONTROL_PACKETS_A_STEP  32u
@@ -43,7 +43,7 @@
     X(raft_failures)
 
 struct control_disk {
-    bool there;         /* is there a disk? */
+    bool there;         /* the node has a disk */
     const char *driver; /* of the disk: its name; not copied */
 #define CONTROL_DISK_FIELD(name) uint64_t name;
     CONTROL_DISK(CONTROL_DISK_FIELD)
@@ -52,7 +52,7 @@ struct control_disk {
 
 /* What the host's seals do (engine/seal/seal.h), all workers together. */
 struct control_protect {
-    bool there;       /* are there any? */
+    bool there;       /* the node has seals */
     const char *mode; /* not copied */
     uint64_t key;     /* number of the newest */
     uint64_t refused; /* as seal.refused, if that happened in the last seconds; else 0 */
@@ -107,13 +107,11 @@ struct control_ring {
 
 /* A ring as clients fetch it (ring_image.c). */
 struct control_image {
-    uint8_t *bytes; /* [image_room] */
+    uint8_t *bytes; /* [image_capacity] */
     uint32_t count;
     uint64_t generation; /* revision of the ring; 0: none */
     uint64_t made_ns;
 };
-
-enum control_state { CONTROL_STARTING, CONTROL_SERVING, CONTROL_DEGRADED, CONTROL_REFUSED };
 
 struct control_counters {
     uint64_t info_received, info_answered, rings_published, rings_retired, mailbox_full;
@@ -126,16 +124,15 @@ struct control {
     struct membership *membership;
     struct shared *shared;
     uint16_t self;
-    uint16_t members;
     uint64_t cluster;
-    struct ring_member *member; /* [members] as in the configuration */
+    struct ring_member *member; /* as in the configuration */
     struct control_ring ring[CONTROL_RINGS];
     struct ring *current; /* published */
     struct ring *old;     /* unpublished, not yet adopted away by every worker */
     uint64_t revision;
     struct control_image image[2];
     uint8_t image_newest; /* of these */
-    uint32_t image_room;
+    uint32_t image_capacity;
     char *stats; /* text, as of stats_ns */
     uint32_t stats_bytes;
     uint32_t stats_room;
@@ -152,9 +149,9 @@ struct control {
     struct control_counters counters;
     struct monotonic clock;
     uint64_t now_ns;
-    uint64_t wall_ns;     /* by this node's own clock: as in struct meeting */
-    struct trouble facts; /* what stands in the way */
-    uint64_t state;       /* enum control_state; read by any thread */
+    uint64_t wall_ns;                            /* by this node's own clock: as in struct shared */
+    struct health facts;                         /* what stands in the way */
+    uint64_t state;                              /* enum torc_node_state; read by any thread */
     uint64_t trouble[CONTROL_TROUBLE_BYTES / 8]; /* text; read by any thread, word by word */
 };
 
@@ -165,12 +162,11 @@ struct control *control_create(
 /* One loop. Returns when it wants the next at the latest. */
 uint64_t control_step(struct control *control, uint64_t now_ns);
 
-/* Any thread. */
-enum control_state control_state(const struct control *control);
+/* Any thread. The state is one of STARTING, SERVING, DEGRADED and REFUSED. */
+enum torc_node_state control_state(const struct control *control);
 void control_trouble(const struct control *control, char *text, size_t bytes);
 
-/* Control's thread, after a step: something new that stands in the way, told once; NULL: nothing.
- */
+/* Call after a step. Returns a fault that was not reported yet, or NULL. */
 const char *control_news(struct control *control);
 
 /*

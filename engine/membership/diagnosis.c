@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What stands in the way, said to people, and the node's state that follows from it.
+ * Finds the faults that operators are to read about, and the node's state that follows from them.
  */
 #include "engine/membership/internal.h"
 #include "engine/membership/usage.h"
@@ -8,9 +8,9 @@
 #define SILENT_NS    2000000000u /* without an answer: longer than an election takes */
 #define SILENT_NAMED 4u
 
-static const char *trouble_text(enum peer_fault trouble)
+static const char *fault_text(enum peer_fault fault)
 {
-    switch (trouble) {
+    switch (fault) {
     case PEER_OTHER_CLUSTER:
         return " belongs to another cluster: compare cluster.name in its configuration";
     case PEER_OTHER_CONFIG:
@@ -62,47 +62,47 @@ enum disk_health diagnosis_disk(const struct membership *m)
 }
 
 /* Adds "member 3 (n3)", or "node 9" where its name is not known. */
-static void who(struct text *text, const char *what, uint32_t id, const char *name)
+static void add_node(struct text *text, const char *what, uint32_t id, const char *name)
 {
-    text_add(text, what);
-    text_add_number(text, id);
-    if (name[0] == 0)
-        return;
-    text_add(text, " (");
-    text_add(text, name);
-    text_add(text, ")");
+    text_add_field(text, what, id);
+    if (name[0] != 0)
+        text_format(text, " (%s)", name);
 }
 
-static void name_member(
-    struct membership *m, uint32_t id, const char *name, enum peer_fault trouble)
+/* Reports "member 3 (n3)" and what is wrong with it. */
+static void report_about(
+    struct membership *m, uint32_t id, const char *name, const char *what, uint64_t quiet_ns)
 {
-    char buffer[TROUBLE_FACT_BYTES];
+    char buffer[HEALTH_FACT_BYTES];
     struct text text;
     text_init(&text, buffer, sizeof buffer);
-    who(&text, "member ", id, name);
-    text_add(&text, trouble_text(trouble));
-    const bool lasts = trouble < PEER_ISOLATED || trouble == PEER_NO_DISK;
-    trouble_name(&m->control->facts, buffer, lasts ? TROUBLE_QUIET_NS : 0);
+    add_node(&text, "member ", id, name);
+    text_add(&text, what);
+    health_report(&m->control->facts, buffer, quiet_ns);
 }
 
-/* ---- ourselves ---- */
-
-static void name_removed(struct membership *m)
+static void report_member(
+    struct membership *m, uint32_t id, const char *name, enum peer_fault fault)
 {
-    char buffer[TROUBLE_FACT_BYTES];
-    struct text text;
-    text_init(&text, buffer, sizeof buffer);
-    if (m->consensus.stored) {
-        text_add(&text, "removed from the cluster at epoch ");
-        text_add_number(&text, m->outside.removed_epoch);
-        text_add(&text, ": this node serves no data; stop it, or add it again (torc member add)");
-    } else {
-        text_add(&text, "this node is not a member: torc member add adds it to the cluster");
-    }
-    trouble_name(&m->control->facts, buffer, 0);
+    const bool lasts = fault < PEER_ISOLATED || fault == PEER_NO_DISK;
+    report_about(m, id, name, fault_text(fault), lasts ? HEALTH_QUIET_NS : 0);
 }
 
-static const char *own_trouble(struct membership *m)
+/* ---- this node ---- */
+
+static void report_removed(struct membership *m)
+{
+    char words[HEALTH_FACT_BYTES] =
+        "this node is not a member: torc member add adds it to the cluster";
+    if (m->consensus.stored)
+        text_print(words, sizeof words,
+            "removed from the cluster at epoch %lu: this node serves no data; stop it, or add it "
+            "again (torc member add)",
+            m->outside.removed_epoch);
+    health_report(&m->control->facts, words, 0);
+}
+
+static const char *own_fault(struct membership *m)
 {
     if (m->consensus.fault == FAULT_RELEASE)
         return "the cluster uses commands of a later release than this node's, so it has stopped "
@@ -122,10 +122,10 @@ static const char *own_trouble(struct membership *m)
     return NULL;
 }
 
-/* It was asked, and asked again, and did not answer. */
+/* True if the peer has left a PRESENT unanswered for SILENT_NS. */
 static bool is_silent(const struct membership *m, const struct peer *peer)
 {
-    return peer->id != 0 && peer->trouble == PEER_FINE && peer->nonce_ns != 0 &&
+    return peer->id != 0 && peer->fault == PEER_FINE && peer->nonce_ns != 0 &&
            membership_now(m) - peer->nonce_ns > SILENT_NS;
 }
 
@@ -137,22 +137,18 @@ static void add_silent(const struct membership *m, struct text *text)
         const struct peer *peer = &m->peers.list[i];
         if (!is_silent(m, peer) || silent++ >= SILENT_NAMED)
             continue;
-        who(text, silent == 1 ? "; no answer from member " : ", member ", peer->id, peer->name);
+        add_node(
+            text, silent == 1 ? "; no answer from member " : ", member ", peer->id, peer->name);
     }
-    if (silent > SILENT_NAMED) {
-        text_add(text, " and ");
-        text_add_number(text, silent - SILENT_NAMED);
-        text_add(text, " more");
-    }
+    if (silent > SILENT_NAMED)
+        text_format(text, " and %u more", silent - SILENT_NAMED);
 }
 
-/*
- * Nobody decides what the ring is. Before there was one that is no trouble, unless somebody who is
- * needed stays away.
- */
-static bool name_leaderless(struct membership *m)
+/* Reports that no leader is known, and returns true if it did. Before the first ring that is no
+ * fault, unless a node is silent or Raft has not begun. */
+static bool report_leaderless(struct membership *m)
 {
-    char buffer[TROUBLE_FACT_BYTES];
+    char buffer[HEALTH_FACT_BYTES];
     struct text text;
     if (m->consensus.raft != NULL && (m->leader.leading || consensus_leader(m) != NULL))
         return false;
@@ -165,7 +161,7 @@ static bool name_leaderless(struct membership *m)
     add_silent(m, &text);
     if (m->consensus.raft != NULL && !m->state.claimed && text.bytes == bytes)
         return false;
-    trouble_name(&m->control->facts, buffer, 0);
+    health_report(&m->control->facts, buffer, 0);
     return true;
 }
 
@@ -187,147 +183,129 @@ static const char *refusal_text(enum peer_fault why)
     case PEER_SMALL_MTU:
         return " refuses this node: its network port has an MTU below 1500: raise the MTU";
     default:
-        return trouble_text(why);
+        return fault_text(why);
     }
-}
-
-static void name_refusal(struct membership *m, const struct refusal *refusal)
-{
-    const struct peer *by = peer_find(m, refusal->by);
-    char buffer[TROUBLE_FACT_BYTES];
-    struct text text;
-    text_init(&text, buffer, sizeof buffer);
-    who(&text, "member ", by->id, by->name);
-    text_add(&text, refusal_text(refusal->why));
-    trouble_name(&m->control->facts, buffer, TROUBLE_QUIET_NS);
 }
 
 /* ---- others ---- */
 
-/* But for what was said already, of ourselves. */
-static bool name_peers(struct membership *m, enum peer_fault said)
+/* Reports the faults of peers, except the kind that was reported of this node. True if there are
+ * any. */
+static bool report_peers(struct membership *m, enum peer_fault said)
 {
     bool any = false;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        if (peer->id == 0 || peer->trouble == PEER_FINE || peer->trouble == said)
+        if (peer->id == 0 || peer->fault == PEER_FINE || peer->fault == said)
             continue;
         any = true;
-        name_member(m, peer->id, peer->name, (enum peer_fault)peer->trouble);
+        report_member(m, peer->id, peer->name, (enum peer_fault)peer->fault);
     }
     return any;
 }
 
-/* A member whose packets the seal drops. Anybody can send from its address, so this is only a hint.
- */
-static void name_unsigned(struct membership *m)
+/* Reports a member whose packets the seal drops. Any host can send from its address, so this is
+ * only a hint. */
+static void report_unsigned(struct membership *m)
 {
     const uint64_t refused = m->control->protect.refused;
+    const struct torc_addr from = {
+        .ip = (uint32_t)(refused >> 32), .port = (uint16_t)(refused >> 16)};
+    const char *what = (uint16_t)refused == SEAL_REFUSED_UNSIGNED
+                           ? " does not sign its packets: copy the key file to it"
+                           : " has another key: compare torc key show on both nodes";
     for (uint16_t i = 0; refused != 0 && i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        char buffer[TROUBLE_FACT_BYTES];
-        struct text text;
-        if (peer->id == 0 || peer->address.ip != refused >> 32 ||
-            peer->address.port != (uint16_t)(refused >> 16))
-            continue;
-        text_init(&text, buffer, sizeof buffer);
-        who(&text, "member ", peer->id, peer->name);
-        text_add(&text, (uint16_t)refused == SEAL_REFUSED_UNSIGNED
-                            ? " does not sign its packets: copy the key file to it"
-                            : " has another key: compare torc key show on both nodes");
-        trouble_name(&m->control->facts, buffer, TROUBLE_QUIET_NS);
+        if (peer->id != 0 && address_equals(peer->address, from))
+            report_about(m, peer->id, peer->name, what, HEALTH_QUIET_NS);
     }
 }
 
-static void name_without_accounts(struct membership *m)
+static void report_without_accounts(struct membership *m)
 {
     for (uint16_t i = 0; m->state.accounts.changes != 0 && i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        char buffer[TROUBLE_FACT_BYTES];
-        struct text text;
-        if (!accounts_exclude(m, peer))
-            continue;
-        text_init(&text, buffer, sizeof buffer);
-        who(&text, "member ", peer->id, peer->name);
-        text_add(&text, " stays down, since its release has no accounts: update it");
-        trouble_name(&m->control->facts, buffer, TROUBLE_QUIET_NS);
+        if (accounts_exclude(m, peer))
+            report_about(m, peer->id, peer->name,
+                " stays down, since its release has no accounts: update it", HEALTH_QUIET_NS);
     }
 }
 
-static void name_isolated(struct membership *m)
+static void report_isolated(struct membership *m)
 {
     static const enum peer_fault why[COMMAND_WHYS] = {PEER_ISOLATED, PEER_SLOW_DISK, PEER_RESTARTS};
     for (uint16_t i = 0; i < m->state.slots && m->outside.removed_epoch == 0; i++) {
         const struct state_member *member = &m->state.member[i];
-        if (member->state == STATE_UP && (member->flags & STATE_ISOLATED) != 0)
-            name_member(m, member->id, member->name,
+        if (state_is_isolated(member))
+            report_member(m, member->id, member->name,
                 member->why < COMMAND_WHYS ? why[member->why] : PEER_ISOLATED);
         else if (m->leader.leading && m->isolation.disk[i].needed)
-            name_member(m, member->id, member->name, PEER_STUCK_DISK);
+            report_member(m, member->id, member->name, PEER_STUCK_DISK);
     }
 }
 
-static void name_strangers(struct membership *m)
+static void report_non_members(struct membership *m)
 {
     for (uint32_t i = 0; i < NON_MEMBERS_MAX; i++) {
-        const struct non_member *stranger = &m->outside.non_member[i];
-        char buffer[TROUBLE_FACT_BYTES];
+        const struct non_member *non_member = &m->outside.non_member[i];
+        char buffer[HEALTH_FACT_BYTES];
         struct text text;
-        if (stranger->heard_ns == 0)
+        if (non_member->heard_ns == 0)
             return; /* the table fills from its beginning */
-        if (!non_member_is_present(m, stranger))
+        if (!non_member_is_present(m, non_member))
             continue;
         text_init(&text, buffer, sizeof buffer);
-        who(&text, "node ", stranger->id, stranger->name);
+        add_node(&text, "node ", non_member->id, non_member->name);
         text_add(&text, " at ");
-        text_add_address(&text, stranger->address.ip, stranger->address.port);
-        text_add(&text, trouble_text((enum peer_fault)stranger->trouble));
-        trouble_name(&m->control->facts, buffer, TROUBLE_QUIET_NS);
+        text_add_address(&text, non_member->address.ip, non_member->address.port);
+        text_add(&text, fault_text((enum peer_fault)non_member->fault));
+        health_report(&m->control->facts, buffer, HEALTH_QUIET_NS);
     }
 }
 
 /* ---- all ---- */
 
-static enum control_state state_of(const struct membership *m, bool own, bool trouble)
+static enum torc_node_state state_of(const struct membership *m, bool is_degraded, bool is_refused)
 {
     if (m->consensus.phase == PHASE_FAILED)
-        return CONTROL_REFUSED;
+        return TORC_NODE_REFUSED;
     if (m->control->current == NULL)
-        return trouble ? CONTROL_REFUSED : CONTROL_STARTING;
-    return own || m->outside.removed_epoch != 0 ? CONTROL_DEGRADED : CONTROL_SERVING;
+        return is_refused ? TORC_NODE_REFUSED : TORC_NODE_STARTING;
+    return is_degraded || m->outside.removed_epoch != 0 ? TORC_NODE_DEGRADED : TORC_NODE_SERVING;
 }
 
 void diagnosis_update(struct membership *m)
 {
     char buffer[CONTROL_TROUBLE_BYTES];
     struct text all;
-    struct trouble *facts = &m->control->facts;
-    const char *ailment = own_trouble(m);
-    bool own = ailment != NULL;
+    struct health *facts = &m->control->facts;
+    const char *fault = own_fault(m);
+    bool own = fault != NULL;
     const struct refusal *refusal = refusal_current(m);
     text_init(&all, buffer, sizeof buffer);
-    trouble_begin(facts, membership_now(m), &all);
+    health_begin(facts, membership_now(m), &all);
     if (m->outside.removed_epoch != 0 && m->consensus.phase != PHASE_FAILED)
-        name_removed(m);
+        report_removed(m);
     else if (own)
-        trouble_name(facts, ailment, 0);
+        health_report(facts, fault, 0);
     else
-        own = name_leaderless(m);
+        own = report_leaderless(m);
     if (refusal != NULL)
-        name_refusal(m, refusal);
-    bool trouble = name_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
-    trouble |= refusal != NULL;
-    name_unsigned(m);
-    name_without_accounts(m);
-    name_isolated(m);
-    name_strangers(m);
+        report_about(m, refusal->by, peer_find(m, refusal->by)->name, refusal_text(refusal->why),
+            HEALTH_QUIET_NS);
+    const bool others = report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
+    report_unsigned(m);
+    report_without_accounts(m);
+    report_isolated(m);
+    report_non_members(m);
     digests_name(m);
     if (m->control->link != TORC_LINK_UP)
-        trouble_name(facts,
+        health_report(facts,
             m->control->link == TORC_LINK_MTU_SMALL
                 ? "the port's MTU is too small: raise it to 1500"
                 : "the port's link is down: check the cable and the switch",
             0);
     control_store_judge(m->control);
-    control_tell(m->control, state_of(m, own || refusal != NULL, trouble), buffer);
+    control_tell(
+        m->control, state_of(m, own || refusal != NULL, others || refusal != NULL), buffer);
 }

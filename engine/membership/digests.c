@@ -22,7 +22,7 @@
 #include "engine/membership/internal.h"
 
 #define DIGEST_TRIES       4u         /* for a chain, each time that it is due */
-#define DIGEST_ASK_NS      5000000u   /* between two requests to a member, at least */
+#define DIGEST_ASK_NS      5000000u   /* between two requests to a member, at spare */
 #define DIGEST_ASK_MAX_NS  500000000u /* and at most */
 #define DIGEST_ASKS_A_STEP 4u         /* comparisons: heartbeats need the mailbox, too */
 #define DIGEST_NEXT_NS     500000u    /* until the next ones */
@@ -44,12 +44,6 @@ void digests_begin(struct membership *m)
     memset(digests->answered, 0, sizeof digests->answered);
     digests->count = digests->asked = digests->findings = digests->tick_places = 0;
     digests->look_ns = UINT64_MAX;
-}
-
-/* How long a member may leave requests unanswered. */
-static uint64_t patience_ns(const struct membership *m)
-{
-    return m->config.data_away_ns + DIGEST_ASK_MAX_NS;
 }
 
 /* ---- which chains are due ---- */
@@ -95,7 +89,7 @@ static uint32_t ask_for_chains(struct membership *m, uint32_t first, const struc
         memset(m->digests.answered, 0, sizeof m->digests.answered);
     for (uint32_t p = first; p < state->places && state_name_of(state, p) <= admin->last; p++) {
         struct digest_chain *chain = &m->digests.chain[p];
-        if ((admin->id != 0 && state_place(state, p, trusted) < 0) || !make_due(m, p))
+        if ((admin->id != 0 && state_position(state, p, trusted) < 0) || !make_due(m, p))
             continue;
         m->digests.asked += chain->request == DIGEST_UNASKED;
         chain->request = DIGEST_ASKED;
@@ -110,7 +104,7 @@ void digests_request(
     struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
 {
     const uint32_t first = state_place_of(&m->state, admin->first);
-    m->text.made_ns = 0; /* the operator reads the status next, which must have this request */
+    m->status.made_ns = 0; /* the operator reads the status next, which must have this request */
     if (first == RING_NO_PLACE || admin->first > admin->last || !m->state.claimed)
         operator_answer(m, to, TORC_STATUS_INVALID,
             "the cluster has no such partitions: torc status shows how many it has");
@@ -130,17 +124,17 @@ void digests_request(
 /* The finding about the chain; else a free one, or the one that is needed least. */
 static struct digest_finding *finding_for(struct digests *digests, uint32_t place)
 {
-    struct digest_finding *least = &digests->finding[0];
+    struct digest_finding *spare = &digests->finding[0];
     for (uint32_t i = 0; i < digests->findings; i++) {
         struct digest_finding *finding = &digests->finding[i];
         const bool is_over = finding->outcome == DIGEST_REPAIRED;
         if (finding->place == place)
             return finding;
-        if (is_over != (least->outcome == DIGEST_REPAIRED) ? is_over
-                                                           : finding->found_ns < least->found_ns)
-            least = finding;
+        if (is_over != (spare->outcome == DIGEST_REPAIRED) ? is_over
+                                                           : finding->found_ns < spare->found_ns)
+            spare = finding;
     }
-    return digests->findings < DIGESTS_FINDINGS ? &digests->finding[digests->findings++] : least;
+    return digests->findings < DIGESTS_FINDINGS ? &digests->finding[digests->findings++] : spare;
 }
 
 static void note_finding(
@@ -191,11 +185,11 @@ static enum digest_outcome obstacle(struct membership *m, uint32_t place)
         state_full_up(state, place) < chain->length)
         return DIGEST_CHANGING;
     for (unsigned i = 0; i < chain->length; i++) {
-        const struct state_member *member = &state->member[state_places(state, place)[i].member];
-        const struct peer *peer = peer_find(m, member->id);
+        const struct state_member *member = &state->member[state_replicas(state, place)[i].member];
+        const struct peer *peer = peer_of(m, member);
         if (member->id == own_id(m))
             continue;
-        if (peer == NULL || peer->incarnation != member->incarnation)
+        if (peer == NULL)
             return DIGEST_CHANGING;
         if (!peer->has_digests && !MUTANT(digest_of_older))
             return DIGEST_OLDER;
@@ -206,7 +200,7 @@ static enum digest_outcome obstacle(struct membership *m, uint32_t place)
 /* True if the chain, or a worker that has a replica of it, is in a comparison. */
 static bool is_occupied(const struct membership *m, uint32_t place)
 {
-    const struct ring_replica *replica = state_places(&m->state, place);
+    const struct ring_replica *replica = state_replicas(&m->state, place);
     for (unsigned i = 0; i < m->state.chain[place].length; i++)
         if ((m->digests.summing[replica[i].member] >> replica[i].worker & 1) != 0)
             return true;
@@ -219,7 +213,7 @@ static bool is_occupied(const struct membership *m, uint32_t place)
 static void comparison_begin(struct membership *m, uint32_t place)
 {
     struct digests *digests = &m->digests;
-    const struct ring_replica *replica = state_places(&m->state, place);
+    const struct ring_replica *replica = state_replicas(&m->state, place);
     struct digest_comparison *comparison = &digests->running[digests->count++];
     const uint64_t now_ns = membership_now(m);
     /* A term has one leader, so two leaders never use the same id. */
@@ -272,10 +266,10 @@ static void chain_attempt(struct membership *m, uint32_t place)
 /* True if a worker has replicas of both chains. */
 static bool share_worker(const struct state *state, uint32_t place, uint32_t other)
 {
-    const struct ring_replica *replica = state_places(state, place);
+    const struct ring_replica *replica = state_replicas(state, place);
     for (unsigned i = 0; i < state->chain[place].length; i++) {
-        const int position = state_place(state, other, replica[i].member);
-        if (position >= 0 && state_places(state, other)[position].worker == replica[i].worker)
+        const int position = state_position(state, other, replica[i].member);
+        if (position >= 0 && state_replicas(state, other)[position].worker == replica[i].worker)
             return true;
     }
     return false;
@@ -298,7 +292,7 @@ static void begin_due(struct membership *m)
         if (chain->tries == 0)
             continue;
         if (chain->due_ns > membership_now(m)) {
-            digests->look_ns = chain->due_ns < digests->look_ns ? chain->due_ns : digests->look_ns;
+            digests->look_ns = earlier(chain->due_ns, digests->look_ns);
         } else if (is_occupied(m, place)) {
             waiting = waiting == RING_NO_PLACE ? place : waiting;
             if (++passed == DIGEST_WAITING_MAX)
@@ -317,8 +311,7 @@ static void begin_due(struct membership *m)
 static void comparison_ask(struct membership *m, struct digest_comparison *comparison)
 {
     const uint64_t pause_ns = DIGEST_ASK_NS + (membership_now(m) - comparison->begun_ns) / 8;
-    comparison->ask_ns =
-        membership_now(m) + (pause_ns < DIGEST_ASK_MAX_NS ? pause_ns : DIGEST_ASK_MAX_NS);
+    comparison->ask_ns = membership_now(m) + earlier(pause_ns, DIGEST_ASK_MAX_NS);
     for (unsigned i = 0; i < comparison->members; i++) {
         const struct digest_member *member = &comparison->member[i];
         const struct peer *peer = member->id != own_id(m) ? peer_find(m, member->id) : NULL;
@@ -437,9 +430,9 @@ static enum digest_outcome comparison_look(
         const struct digest_member *member = &comparison->member[i];
         if (member->is_done)
             continue;
-        if (state_place(&m->state, comparison->place, member->slot) < 0)
+        if (state_position(&m->state, comparison->place, member->slot) < 0)
             return DIGEST_CHANGING; /* it failed, and may return with what its disk has */
-        if (membership_now(m) - member->heard_ns > patience_ns(m))
+        if (membership_now(m) - member->heard_ns > m->config.data_away_ns + DIGEST_ASK_MAX_NS)
             return DIGEST_BUSY;
         are_done = false;
     }
@@ -456,7 +449,7 @@ static enum digest_outcome comparison_look(
 bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot)
 {
     struct digest_chain *chain = &m->digests.chain[place];
-    const int position = state_place(&m->state, place, slot);
+    const int position = state_position(&m->state, place, slot);
     bool is_next = true; /* the one nearest to the tail leaves first, since joiners copy the tail */
     for (uint32_t i = 0; i < m->digests.count; i++) {
         struct digest_comparison *comparison = &m->digests.running[i];
@@ -465,7 +458,8 @@ bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot)
         for (unsigned j = 0; j < comparison->members; j++) {
             struct digest_member *member = &comparison->member[j];
             member->is_done |= member->slot == slot;
-            is_next &= !member->differs || state_place(&m->state, place, member->slot) <= position;
+            is_next &=
+                !member->differs || state_position(&m->state, place, member->slot) <= position;
         }
     }
     if (m->state.chain[place].length > state_class_of(&m->state, place)->min_members)
@@ -508,7 +502,7 @@ uint64_t digests_step(struct membership *m)
             comparison_ask(m, comparison);
         const uint64_t next_ns =
             comparison->ask_ns > now_ns ? comparison->ask_ns : now_ns + DIGEST_NEXT_NS;
-        wake_ns = next_ns < wake_ns ? next_ns : wake_ns;
+        wake_ns = earlier(next_ns, wake_ns);
     }
     return wake_ns;
 }

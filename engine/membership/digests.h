@@ -8,10 +8,8 @@
 #ifndef MEMBERSHIP_DIGESTS_H
 #define MEMBERSHIP_DIGESTS_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include <torc/types.h>
+#include "engine/base/text.h"
+#include "engine/membership/operators.h"
 
 #define DIGESTS_RUNNING      64u                      /* comparisons in the cluster at a time */
 #define DIGESTS_FINDINGS     16u                      /* that the status lists */
@@ -99,5 +97,36 @@ struct digests {
     uint64_t own_ns; /* 0: none */
     uint32_t own_place;
 };
+
+/* ---- digests.c ---- */
+
+/* Allocates the leader's records. */
+void digests_create(struct membership *m, struct arena *arena, uint32_t places);
+/* Call when this node becomes leader. */
+void digests_begin(struct membership *m);
+/* Begins, continues and ends comparisons of replicas. Returns when to call it again. */
+uint64_t digests_step(struct membership *m);
+/* Handles an operator's request to compare now, and answers it. */
+void digests_request(
+    struct membership *m, const struct operator_request *to, const struct wire_admin *admin);
+/* Notes the answer of the member with that id. */
+void digests_note(struct membership *m, uint32_t id, const struct wire_digest *answer);
+/* Notes that a full member reported its replica as differing. True if the chain can spare it. */
+bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot);
+/* True if the plan must not change the chain now: a member is being told that it differs. */
+bool digests_hold(const struct membership *m, uint32_t place);
+
+/* ---- digests_member.c ---- */
+
+/* Handles a DIGEST frame. `from` is NULL if this node leads and asks itself. */
+void digests_receive(
+    struct membership *m, const struct peer *from, const struct wire_digest *digest);
+
+/* ---- digests_text.c ---- */
+
+/* Appends the leader's lines about comparisons to the status. */
+void digests_tell(const struct membership *m, struct text *text);
+/* Names replicas that differ among the facts of the diagnosis, and so in the log. */
+void digests_name(struct membership *m);
 
 #endif

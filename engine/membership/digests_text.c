@@ -37,12 +37,6 @@ static enum digest_outcome outcome_now(
     return finding->outcome == DIGEST_UNDECIDED ? now : DIGEST_REPAIRED;
 }
 
-static void field(struct text *text, const char *name, uint64_t value)
-{
-    text_add(text, name);
-    text_add_number(text, value);
-}
-
 /* Adds the ids of the members that differ, or of all if there is no majority. */
 static void add_nodes(struct text *text, const struct digest_finding *finding, const char *between)
 {
@@ -50,7 +44,7 @@ static void add_nodes(struct text *text, const struct digest_finding *finding, c
     for (unsigned i = 0; i < finding->members; i++) {
         if (!finding->member[i].differs && finding->outcome != DIGEST_UNDECIDED)
             continue;
-        field(text, before, finding->member[i].id);
+        text_add_field(text, before, finding->member[i].id);
         before = between;
     }
 }
@@ -65,8 +59,8 @@ static void tell_replicas(struct text *text, const struct digest_finding *findin
         while (finding->member[alike].sum != finding->member[i].sum)
             alike++;
         state[i] = (char)(alike < i ? state[alike] : next++);
-        field(text, i == 0 ? " replicas=" : ",", finding->member[i].id);
-        field(text, (const char[]){':', state[i], ':', 0}, finding->member[i].keys);
+        text_add_field(text, i == 0 ? " replicas=" : ",", finding->member[i].id);
+        text_add_field(text, (const char[]){':', state[i], ':', 0}, finding->member[i].keys);
     }
 }
 
@@ -77,41 +71,32 @@ static void tell_finding(
     const enum digest_outcome outcome = outcome_now(m, finding);
     if (outcome == DIGEST_EQUAL)
         return; /* there was no majority, and an operator has made the replicas equal */
-    field(text, "differs.", finding->place - class->first);
-    field(text, " class=", class->number);
-    text_add(text, " outcome=");
-    text_add(text, outcome_names[outcome != DIGEST_NONE ? outcome : finding->outcome]);
-    text_add(text, " nodes=");
+    text_format(text, "differs.%u class=%u outcome=%s nodes=", finding->place - class->first,
+        class->number, outcome_names[outcome != DIGEST_NONE ? outcome : finding->outcome]);
     add_nodes(text, finding, ",");
-    field(text, " age_s=", (membership_now(m) - finding->found_ns) / 1000000000);
+    text_add_field(text, " age_s=", (membership_now(m) - finding->found_ns) / 1000000000);
     tell_replicas(text, finding);
     text_add(text, "\n");
 }
 
 static void tell_counts(struct text *text, const char *prefix, const uint32_t *count)
 {
-    for (unsigned i = DIGEST_NONE + 1; i < DIGEST_OUTCOME_COUNT; i++) {
-        text_add(text, prefix);
-        text_add(text, outcome_names[i]);
-        field(text, " ", count[i]);
-        text_add(text, "\n");
-    }
+    for (unsigned i = DIGEST_NONE + 1; i < DIGEST_OUTCOME_COUNT; i++)
+        text_format(text, "%s%s %u\n", prefix, outcome_names[i], count[i]);
 }
 
 void digests_tell(const struct membership *m, struct text *text)
 {
     const struct digests *digests = &m->digests;
     uint32_t count[DIGEST_OUTCOME_COUNT] = {0};
-    field(text, "digests.compared ", digests->compared);
-    field(text, "\ndigests.differed ", digests->differed);
-    text_add(text, "\n");
+    text_add_line(text, "digests.compared ", digests->compared);
+    text_add_line(text, "digests.differed ", digests->differed);
     if (!m->leader.leading)
         return;
     for (uint32_t p = 0; p < m->state.places; p++)
         count[outcome_of(m, p)]++;
-    field(text, "digests.every_ms ", m->config.compare_ns / 1000000);
-    field(text, "\ncompare.left ", digests->asked);
-    text_add(text, "\n");
+    text_add_line(text, "digests.every_ms ", m->config.compare_ns / 1000000);
+    text_add_line(text, "compare.left ", digests->asked);
     tell_counts(text, "digests.", count);
     tell_counts(text, "compare.", digests->answered);
     for (uint32_t i = 0; i < digests->findings; i++)
@@ -125,13 +110,13 @@ static void add_partition(const struct membership *m, struct text *text, uint32_
 {
     const struct ring_class *class = state_class_of(&m->state, place);
     if (class->number != 0)
-        field(text, "", class->number);
-    field(text, class->number != 0 ? "." : "", place - class->first);
+        text_format(text, "%u.", class->number);
+    text_add_number(text, place - class->first);
 }
 
 static void name_finding(struct membership *m, const struct digest_finding *finding)
 {
-    char buffer[TROUBLE_FACT_BYTES];
+    char buffer[HEALTH_FACT_BYTES];
     struct text text;
     text_init(&text, buffer, sizeof buffer);
     text_add(&text, "partition ");
@@ -155,19 +140,19 @@ static void name_finding(struct membership *m, const struct digest_finding *find
         else
             text_add(&text, "is copied anew");
     }
-    trouble_name(&m->control->facts, buffer, 0);
+    health_report(&m->control->facts, buffer, 0);
 }
 
 static void name_own(struct membership *m)
 {
-    char buffer[TROUBLE_FACT_BYTES];
+    char buffer[HEALTH_FACT_BYTES];
     struct text text;
     text_init(&text, buffer, sizeof buffer);
     text_add(&text, "this node's replica of partition ");
     add_partition(m, &text, m->digests.own_place);
     text_add(&text, " differs from the others: if this happens again, test this machine's memory, "
                     "and check that services depend only on their commands");
-    trouble_name(&m->control->facts, buffer, 0);
+    health_report(&m->control->facts, buffer, 0);
 }
 
 void digests_name(struct membership *m)

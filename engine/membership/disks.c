@@ -25,18 +25,18 @@ uint32_t disks_own_ms(const struct membership *m)
 
 bool disks_update(struct membership *m)
 {
-    struct isolation *severing = &m->isolation;
+    struct isolation *isolation = &m->isolation;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        const struct silence *said = &severing->said[i];
-        struct disks_member *disk = &severing->disk[i];
-        const bool same = said->incarnation == member->incarnation;
+        const struct silence *report = &isolation->report[i];
+        struct disks_member *disk = &isolation->disk[i];
+        const bool same = report->incarnation == member->incarnation;
         disk->up = member->state == STATE_UP && same;
         disk->isolated = (member->flags & STATE_ISOLATED) != 0;
         disk->needed = false;
-        disk->sync_ms = same ? said->disk_ms : 0;
+        disk->sync_ms = same ? report->disk_ms : 0;
     }
-    return disks_look(severing->disk, m->state.slots);
+    return disks_look(isolation->disk, m->state.slots);
 }
 
 bool disks_is_slow(const struct membership *m, uint16_t slot)
@@ -50,26 +50,23 @@ bool disks_delays_chains(const struct membership *m, uint16_t slot)
 }
 
 /* Returns how many healthy full members the chain has without the member in `slot`. */
-static unsigned heirs_of(const struct membership *m, uint32_t partition, uint16_t slot)
+static unsigned healthy_without(const struct membership *m, uint32_t partition, uint16_t slot)
 {
-    const struct state_chain *chain = &m->state.chain[partition];
-    const struct ring_replica *place = state_places(&m->state, partition);
-    unsigned heirs = 0;
-    for (unsigned i = 0; i < chain->length; i++) {
-        const struct state_member *member = &m->state.member[place[i].member];
-        heirs += place[i].member != slot && member->state == STATE_UP &&
-                 (member->flags & STATE_ISOLATED) == 0 && (chain->restarted >> i & 1) == 0 &&
-                 !disks_delays_chains(m, place[i].member);
-    }
-    return heirs;
+    const struct ring_replica *replica = state_replicas(&m->state, partition);
+    unsigned count = 0;
+    for (int i = 0; i < m->state.chain[partition].length; i++)
+        count += replica[i].member != slot && state_serves(&m->state, partition, i) &&
+                 !state_is_isolated(&m->state.member[replica[i].member]) &&
+                 !disks_delays_chains(m, replica[i].member);
+    return count;
 }
 
 bool chains_go_on_without(const struct membership *m, uint16_t slot)
 {
     for (uint32_t p = 0; p < m->state.places; p++) {
         const unsigned min_members = state_class_of(&m->state, p)->min_members;
-        if ((slot == STATE_NO_SLOT || state_place(&m->state, p, slot) >= 0) &&
-            heirs_of(m, p, slot) < (min_members > 1 ? min_members : 1))
+        if ((slot == STATE_NO_SLOT || state_position(&m->state, p, slot) >= 0) &&
+            healthy_without(m, p, slot) < (min_members > 1 ? min_members : 1))
             return MUTANT(isolated_last);
     }
     return true;
@@ -79,9 +76,7 @@ unsigned members_usable_without(const struct membership *m, uint16_t slot)
 {
     unsigned usable = 0;
     for (uint16_t i = 0; i < m->state.slots; i++)
-        usable += i != slot && m->state.member[i].state == STATE_UP &&
-                  m->state.member[i].flags == 0 && !leave_is_noted(m, i) &&
-                  !disks_delays_chains(m, i);
+        usable += i != slot && member_is_usable(m, i) && !disks_delays_chains(m, i);
     return usable;
 }
 
@@ -97,25 +92,22 @@ static bool can_spare(const struct membership *m, uint16_t slot)
 /* True if more than half of the members that are up would be isolated with one more. */
 static bool is_one_too_many(const struct membership *m)
 {
-    unsigned up = 0, gone = 1;
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        up += m->state.member[i].state == STATE_UP;
-        gone += m->state.member[i].state == STATE_UP &&
-                (m->state.member[i].flags & STATE_ISOLATED) != 0;
-    }
-    return 2 * gone > up;
+    unsigned gone = 1;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        gone += state_is_isolated(&m->state.member[i]);
+    return 2 * gone > state_members_up(&m->state);
 }
 
 uint16_t disks_next_isolated(struct membership *m, uint16_t chosen)
 {
-    struct isolation *severing = &m->isolation;
+    struct isolation *isolation = &m->isolation;
     uint16_t slot;
     if (!logs_count(m)) /* durability is memory: chains do not wait for disks */
         return STATE_NO_SLOT;
-    while ((slot = disks_slowest(severing->disk, m->state.slots, chosen)) != DISKS_NO_INDEX) {
+    while ((slot = disks_slowest(isolation->disk, m->state.slots, chosen)) != DISKS_NO_INDEX) {
         if (!is_one_too_many(m) && can_spare(m, slot))
             return slot;
-        severing->disk[slot].needed = true;
+        isolation->disk[slot].needed = true;
     }
     return STATE_NO_SLOT;
 }

@@ -16,25 +16,20 @@ struct shape_key {
     const char *const *names; /* of the values 0 to 2; NULL: they are numbers */
 };
 
-static void add_value(struct text *text, const struct shape_key *key, uint32_t value)
+static void misfit(struct membership *m, const char *key, const char *here, const char *formed)
 {
-    if (key->names != NULL)
-        text_add(text, key->names[value <= 2 ? value : 0]);
-    else
-        text_add_number(text, value);
+    text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+        "cluster.%s is %s, but the cluster was created with %s, which cannot be changed: set it "
+        "back in this node's configuration",
+        key, here, formed);
 }
 
-static void misfit(struct membership *m, const struct shape_key *key)
+#define DIGITS_BYTES 11u
+static const char *value_text(
+    const struct shape_key *key, uint32_t value, char digits[DIGITS_BYTES])
 {
-    struct text text;
-    text_init(&text, m->consensus.misfit, sizeof m->consensus.misfit);
-    text_add(&text, "cluster.");
-    text_add(&text, key->key);
-    text_add(&text, " is ");
-    add_value(&text, key, key->here);
-    text_add(&text, ", but the cluster was created with ");
-    add_value(&text, key, key->formed);
-    text_add(&text, ", which cannot be changed: set it back in this node's configuration");
+    text_print(digits, DIGITS_BYTES, "%u", value);
+    return key->names != NULL ? key->names[value <= 2 ? value : 0] : digits;
 }
 
 bool fixed_config_fits(struct membership *m, const struct state_shape *shape)
@@ -52,26 +47,21 @@ bool fixed_config_fits(struct membership *m, const struct state_shape *shape)
         {"session_window", spec->class.session_window, class->session_window, NULL},
         {"durability", spec->class.durability, class->durability, durabilities},
     };
+    char here[DIGITS_BYTES], formed[DIGITS_BYTES];
     for (size_t i = 0; i < sizeof keys / sizeof *keys && m->consensus.misfit[0] == 0; i++)
         if (keys[i].here != keys[i].formed && !MUTANT(misfit_taken))
-            misfit(m, &keys[i]);
+            misfit(m, keys[i].key, value_text(&keys[i], keys[i].here, here),
+                value_text(&keys[i], keys[i].formed, formed));
     return m->consensus.misfit[0] == 0;
 }
 
 bool fixed_config_service_fits(struct membership *m)
 {
     const char *here = m->control->config.first_service, *formed = m->state.shape.class.service;
-    struct text text;
-    if (here == NULL || strcmp(here, formed) == 0 || m->consensus.misfit[0] != 0 ||
-        MUTANT(misfit_taken))
-        return m->consensus.misfit[0] == 0;
-    text_init(&text, m->consensus.misfit, sizeof m->consensus.misfit);
-    text_add(&text, "cluster.service is ");
-    text_add(&text, here);
-    text_add(&text, ", but the cluster was created with ");
-    text_add(&text, formed);
-    text_add(&text, ", which cannot be changed: set it back in this node's configuration");
-    return false;
+    if (here != NULL && strcmp(here, formed) != 0 && m->consensus.misfit[0] == 0 &&
+        !MUTANT(misfit_taken))
+        misfit(m, "service", here, formed);
+    return m->consensus.misfit[0] == 0;
 }
 
 /* The command that formed the cluster, as the storage has it. */

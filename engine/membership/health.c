@@ -3,66 +3,67 @@
 
 #include <string.h>
 
-void trouble_begin(struct trouble *trouble, uint64_t now_ns, struct text *all)
+#include "engine/cluster/format.h"
+
+void health_begin(struct health *health, uint64_t now_ns, struct text *all)
 {
-    trouble->round++;
-    trouble->now_ns = now_ns;
-    trouble->named = 0;
-    trouble->all = all;
+    health->round++;
+    health->now_ns = now_ns;
+    health->named = 0;
+    health->all = all;
 }
 
-static bool stood_before(const struct trouble *trouble, const struct trouble_fact *fact)
+static bool stood_before(const struct health *health, const struct health_fact *fact)
 {
-    return fact->round + 1 >= trouble->round;
+    return fact->round + 1 >= health->round;
 }
 
-/* The one that it is; else a place: the first whose return would be news again. */
-static struct trouble_fact *find(struct trouble *trouble, const char *text)
+/* Returns the fact with that text. Else reuses the past fact whose quiet time ends first; NULL if
+ * all are current. */
+static struct health_fact *find(struct health *health, const char *text)
 {
-    struct trouble_fact *place = NULL;
-    for (uint32_t i = 0; i < TROUBLE_FACTS; i++) {
-        struct trouble_fact *fact = &trouble->fact[i];
+    struct health_fact *spare = NULL;
+    for (uint32_t i = 0; i < HEALTH_FACTS; i++) {
+        struct health_fact *fact = &health->fact[i];
         if (fact->round != 0 && strncmp(fact->text, text, sizeof fact->text - 1) == 0)
             return fact;
-        if (fact->round != 0 && stood_before(trouble, fact))
+        if (fact->round != 0 && stood_before(health, fact))
             continue;
-        if (place == NULL || fact->seen_ns + fact->quiet_ns < place->seen_ns + place->quiet_ns)
-            place = fact;
+        if (spare == NULL || fact->seen_ns + fact->quiet_ns < spare->seen_ns + spare->quiet_ns)
+            spare = fact;
     }
-    if (place == NULL)
+    if (spare == NULL)
         return NULL;
-    struct text copy;
-    text_init(&copy, place->text, sizeof place->text);
-    text_add(&copy, text);
-    place->round = 0;
-    return place;
+    text_print(spare->text, sizeof spare->text, "%s", text);
+    spare->round = 0;
+    return spare;
 }
 
-void trouble_name(struct trouble *trouble, const char *text, uint64_t quiet_ns)
+void health_report(struct health *health, const char *text, uint64_t quiet_ns)
 {
-    text_add(trouble->all, trouble->all->bytes > 0 ? "; " : "");
-    text_add(trouble->all, text);
-    if (trouble->named == TROUBLE_FACTS)
+    text_add(health->all, health->all->bytes > 0 ? "; " : "");
+    text_add(health->all, text);
+    if (health->named == HEALTH_FACTS)
         return;
-    trouble->named++;
-    struct trouble_fact *fact = find(trouble, text);
+    health->named++;
+    struct health_fact *fact = find(health, text);
     if (fact == NULL)
         return;
     if (fact->round == 0 ||
-        (!stood_before(trouble, fact) && trouble->now_ns - fact->seen_ns >= fact->quiet_ns))
-        fact->told = false;
-    fact->round = trouble->round;
-    fact->seen_ns = trouble->now_ns;
+        (!stood_before(health, fact) && health->now_ns - fact->seen_ns >= fact->quiet_ns))
+        fact->is_known = false;
+    fact->round = health->round;
+    fact->seen_ns = health->now_ns;
     fact->quiet_ns = quiet_ns;
 }
 
-const char *trouble_news(struct trouble *trouble)
+const char *health_news(struct health *health)
 {
-    for (uint32_t i = 0; i < TROUBLE_FACTS; i++) {
-        struct trouble_fact *fact = &trouble->fact[i];
-        if (fact->round == 0 || fact->round != trouble->round || fact->told)
+    for (uint32_t i = 0; i < HEALTH_FACTS; i++) {
+        struct health_fact *fact = &health->fact[i];
+        if (fact->round == 0 || fact->round != health->round || fact->is_known)
             continue;
-        fact->told = true;
+        fact->is_known = true;
         return fact->text;
     }
     return NULL;

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What every member does: heartbeats that ask for leases, and what its workers have to say.
+ * What every member sends to the leader: heartbeats, which request leases, and its workers'
+ * reports.
  */
 #include <string.h>
 
 #include "engine/membership/internal.h"
 
-#define KEPT_HEARTBEATS 8u /* between two times that what was kept is said */
+#define KEPT_HEARTBEATS 8u /* between two reports of what the disk kept */
 
 /* ---- leases ---- */
 
@@ -27,34 +28,34 @@ static void heartbeat_send(struct membership *m, const struct peer *leader)
     const struct silence *silence = isolated_own_silence(m);
     const uint32_t disk_ms = disks_own_ms(m);
     uint32_t count = silence->count;
-    if (disk_ms >= DISKS_TOLD_MS && count < WIRE_SILENT_MAX)
-        count++; /* else it takes the place of who was silent for the shortest time */
+    if (disk_ms >= DISKS_REPORTED_MS && count < WIRE_SILENT_MAX)
+        count++; /* else the disk replaces the shortest silence */
     const uint32_t bytes =
         (uint32_t)(sizeof(struct wire_heartbeat) + count * sizeof(struct wire_silent));
     struct WIRE_PACKED {
         struct wire_heartbeat head;
         struct wire_silent silent[WIRE_SILENT_MAX];
-    } beat = {.head = {.frame.length = (uint16_t)bytes,
-                  .serial = lease_keep_ask(&m->heartbeat.lease),
-                  .adopted = m->ring.adopted,
-                  .asked = silence->asked,
-                  .silent = silence->mute,
-                  .clock = clocks_own_ms(m)}};
-    memcpy(beat.silent, silence->silent, sizeof beat.silent);
-    if (disk_ms >= DISKS_TOLD_MS)
-        beat.silent[count - 1] = (struct wire_silent){.id = own_id(m), .for_ms = disk_ms};
+    } heartbeat = {.head = {.frame.length = (uint16_t)bytes,
+                       .serial = lease_keep_request(&m->heartbeat.lease),
+                       .adopted = m->ring.adopted,
+                       .asked = silence->asked,
+                       .silent = silence->mute,
+                       .clock = clocks_own_ms(m)}};
+    memcpy(heartbeat.silent, silence->silent, sizeof heartbeat.silent);
+    if (disk_ms >= DISKS_REPORTED_MS)
+        heartbeat.silent[count - 1] = (struct wire_silent){.id = own_id(m), .for_ms = disk_ms};
     if (m->leader.leading) {
-        leader_heartbeat(m, own_id(m), m->control->config.incarnation, &beat.head);
+        leader_heartbeat(m, own_id(m), m->control->config.incarnation, &heartbeat.head);
         return;
     }
-    m->counters.beats_sent += packet_send(m, leader, WIRE_FRAME_HEARTBEAT, &beat, bytes);
+    m->counters.beats_sent += packet_send(m, leader, WIRE_FRAME_HEARTBEAT, &heartbeat, bytes);
 }
 
 /* ---- reports ---- */
 
 struct reporting {
     struct membership *m;
-    const struct peer *leader; /* NULL: ourselves */
+    const struct peer *leader; /* NULL: this node */
     uint32_t facts;
     bool any;
     struct WIRE_PACKED {
@@ -88,7 +89,7 @@ static void reporting_add(struct reporting *reporting, const struct wire_fact *f
     reporting->out.fact[reporting->facts++] = *fact;
 }
 
-/* Only what the state still waits for. */
+/* Reports only what the cluster state still waits for. */
 static void report_vnode(struct reporting *reporting, const struct shared_report *report)
 {
     const struct state *state = &reporting->m->state;
@@ -123,13 +124,12 @@ static void report_vnode(struct reporting *reporting, const struct shared_report
     }
 }
 
-/* Is it time to say what our disk kept? At once to a new leader, and once we are a member again;
- * now and then after that. */
+/* True if it is time to report what this node's disk kept: at once to a new leader, and when this
+ * incarnation becomes a member; otherwise every KEPT_HEARTBEATS. */
 static bool kept_is_due(struct membership *m, const struct peer *leader)
 {
-    const uint16_t self = state_slot(&m->state, own_id(m));
-    const bool counts = self != STATE_NO_SLOT &&
-                        m->state.member[self].incarnation == m->control->config.incarnation;
+    const struct state_member *self = state_member(&m->state, own_id(m));
+    const bool counts = self != NULL && self->incarnation == m->control->config.incarnation;
     const uint64_t to = (uint64_t)counts << 32 | (leader != NULL ? leader->id : own_id(m));
     if (m->control->shared->kept == NULL)
         return false;
@@ -138,18 +138,6 @@ static bool kept_is_due(struct membership *m, const struct peer *leader)
         m->heartbeat.kept_at_ns = membership_now(m);
     }
     return membership_now(m) >= m->heartbeat.kept_at_ns;
-}
-
-/* What our disk kept of chains that may need it, as long as it may matter. */
-static void report_kept(struct reporting *reporting)
-{
-    struct membership *m = reporting->m;
-    struct wire_fact fact;
-    if (!kept_is_due(m, reporting->leader))
-        return;
-    m->heartbeat.kept_at_ns = membership_now(m) + KEPT_HEARTBEATS * m->config.heartbeat_ns;
-    for (uint32_t p = 0; recovered_next(m, &p, &fact); p++)
-        reporting_add(reporting, &fact);
 }
 
 static void report(struct membership *m, const struct peer *leader)
@@ -163,11 +151,16 @@ static void report(struct membership *m, const struct peer *leader)
             report_vnode(&reporting, &worker->report[i]);
     }
     m->heartbeat.reports_open = reporting.any;
-    report_kept(&reporting);
+    if (kept_is_due(m, leader)) {
+        struct wire_fact fact;
+        m->heartbeat.kept_at_ns = membership_now(m) + KEPT_HEARTBEATS * m->config.heartbeat_ns;
+        for (uint32_t p = 0; recovered_next(m, &p, &fact); p++)
+            reporting_add(&reporting, &fact);
+    }
     reporting_flush(&reporting);
 }
 
-/* Did a worker say something new? */
+/* True if a worker's reports or the epoch have changed since the last call. */
 static bool reports_moved(struct membership *m)
 {
     uint64_t sum = m->state.epoch;
@@ -178,7 +171,7 @@ static bool reports_moved(struct membership *m)
     return moved;
 }
 
-/* Who leads, or said so to one who is not in the cluster yet. */
+/* The leader, by Raft; for a node that Raft does not reach yet, by PRESENT. */
 static const struct peer *heartbeat_to(struct membership *m)
 {
     const struct peer *leader = consensus_leader(m);
@@ -202,7 +195,7 @@ void heartbeat_follow_raft(struct membership *m)
     if (now_ns >= m->heartbeat.sent_ns + every_ns / 2)
         m->heartbeat.due_ns = now_ns;
     else
-        m->heartbeat.due_ns = now_ns + every_ns < latest_ns ? now_ns + every_ns : latest_ns;
+        m->heartbeat.due_ns = earlier(now_ns + every_ns, latest_ns);
 }
 
 uint64_t heartbeat_step(struct membership *m)

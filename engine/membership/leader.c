@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The leader, and members: who comes, who is down, who gets a lease. One command is on its way at
- * a time; what is proposed next is decided from the state that it leaves, so nothing is proposed
- * twice, and what a new leader finds half done it goes on with.
+ * The leader's decisions about members: which are up, which are down, and which get a lease. One
+ * command is under way at a time, and the next one is decided from the state that it leaves. So
+ * nothing is proposed twice, and a new leader continues what it finds half done.
  */
 #include <string.h>
 
 #include "engine/membership/internal.h"
 
-#define HAND_OVER_HEARTBEATS 40u /* until it is tried again: Raft gives it up after half of that   \
-                                  */
+/* Between two attempts to hand over leadership. Raft gives one up after half of that. */
+#define HAND_OVER_HEARTBEATS 40u
 
 void leader_begin(struct membership *m)
 {
@@ -22,7 +22,7 @@ void leader_begin(struct membership *m)
     memset(m->leader.emptied_ns, 0, sizeof *m->leader.emptied_ns * m->config.members_max);
     m->consensus.inflight = 0;
     m->leader.facts = 0;
-    memset(m->leader.cleared, 0, sizeof *m->leader.cleared * m->state.partitions_room);
+    memset(m->leader.cleared, 0, sizeof *m->leader.cleared * m->state.places_max);
     for (uint16_t i = 0; i < m->peers.count; i++)
         m->peers.list[i].kept = (struct peer_kept){0};
     m->plan.target_members = m->plan.shown.members = 0;
@@ -40,13 +40,13 @@ void leader_end(struct membership *m)
     lease_book_follow(&m->leader.leases);
     m->consensus.inflight = 0;
     m->leader.facts = 0;
-    operator_forget(m);
+    memset(m->request, 0, sizeof m->request);
 }
 
 /* ---- heartbeats and leases ---- */
 
 void leader_heartbeat(
-    struct membership *m, uint32_t id, uint64_t incarnation, const struct wire_heartbeat *beat)
+    struct membership *m, uint32_t id, uint64_t incarnation, const struct wire_heartbeat *heartbeat)
 {
     uint16_t slot = state_slot(&m->state, id);
     struct peer *peer = peer_find(m, id);
@@ -54,13 +54,13 @@ void leader_heartbeat(
     if (!m->leader.leading || slot == STATE_NO_SLOT)
         return;
     if (peer != NULL) {
-        peer->epoch = beat->adopted;
+        peer->epoch = heartbeat->adopted;
         recovered_heard(m, slot, peer, incarnation);
     }
-    isolated_note(m, slot, incarnation, beat);
-    clocks_note(m, slot, incarnation, beat->clock);
-    lease_book_ask(
-        &m->leader.leases, slot, incarnation, beat->serial, raft_round(m->consensus.raft));
+    isolated_note(m, slot, incarnation, heartbeat);
+    clocks_note(m, slot, incarnation, heartbeat->clock);
+    lease_book_request(
+        &m->leader.leases, slot, incarnation, heartbeat->serial, raft_round(m->consensus.raft));
 }
 
 static void grant(struct membership *m, uint16_t slot, uint64_t serial)
@@ -75,19 +75,19 @@ static void grant(struct membership *m, uint16_t slot, uint64_t serial)
         heartbeat_granted(m, &out);
         return;
     }
-    const struct peer *peer = peer_find(m, member->id);
-    if (peer != NULL && peer->incarnation == member->incarnation)
+    const struct peer *peer = peer_of(m, member);
+    if (peer != NULL)
         (void)packet_send(m, peer, WIRE_FRAME_GRANT, &out, sizeof out);
 }
 
-/* Raft's next heartbeat is the round that an ask waits for. */
-static void leases(struct membership *m)
+/* Grants the requests that a majority's answer to a later round of Raft's heartbeats allows. */
+static void grant_leases(struct membership *m)
 {
     uint64_t sent_ns;
     uint64_t confirmed = raft_round_confirmed(m->consensus.raft, &sent_ns);
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        bool stays = member->state == STATE_UP && !isolated_is_next(m, i);
+        bool stays = member->state == STATE_UP && m->isolation.next != i;
         uint64_t up = stays ? member->incarnation : 0;
         uint64_t serial = lease_book_grant(&m->leader.leases, i, confirmed, up);
         if (serial != 0)
@@ -104,101 +104,95 @@ static uint8_t min_members_of(const struct ring_class *class)
 
 static bool propose_form(struct membership *m)
 {
-    uint8_t command[COMMAND_BYTES];
     const char *service = m->control->config.first_service;
     const bool has_name = service != NULL && strcmp(service, "kv") != 0;
-    uint16_t bytes = command_start(command, COMMAND_FORM, has_name);
     const struct ring_spec *spec = &m->control->config.spec;
-    struct command_form *form = (struct command_form *)command;
-    form->cluster = m->control->cluster;
-    form->config_hash = m->control->config.config_hash;
-    form->partitions = spec->partitions;
-    form->replicas = spec->replicas;
-    form->members_max = m->config.members_max;
-    form->hash = spec->hash;
-    form->claim = spec->claim;
-    form->on_loss =
-        spec->class.on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT;
-    form->min_members = min_members_of(&spec->class);
-    form->kv_blocks = spec->class.kv_blocks;
-    form->session_idle_ms = spec->class.session_idle_ms;
-    form->class_number = (uint8_t)spec->class.number;
-    form->durability = spec->class.durability;
-    form->session_window = spec->class.session_window;
-    form->sessions = spec->class.sessions;
-    form->window = spec->class.window;
+    struct COMMAND_PACKED {
+        struct command_form form;
+        struct command_service service;
+    } command = {0};
+    command.form = (struct command_form){.head = command_head(COMMAND_FORM, has_name),
+        .cluster = m->control->cluster,
+        .config_hash = m->control->config.config_hash,
+        .partitions = spec->partitions,
+        .replicas = spec->replicas,
+        .members_max = m->config.members_max,
+        .hash = spec->hash,
+        .claim = spec->claim,
+        .on_loss =
+            spec->class.on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .min_members = min_members_of(&spec->class),
+        .kv_blocks = spec->class.kv_blocks,
+        .session_idle_ms = spec->class.session_idle_ms,
+        .class_number = (uint8_t)spec->class.number,
+        .durability = spec->class.durability,
+        .session_window = spec->class.session_window,
+        .sessions = spec->class.sessions,
+        .window = spec->class.window};
     if (has_name)
-        memcpy(form + 1, service, strnlen(service, sizeof(struct command_service) - 1));
-    return consensus_propose(m, command, bytes);
+        text_print(command.service.name, sizeof command.service.name, "%s", service);
+    return consensus_propose(m, &command);
 }
 
-/* The leader's configuration counts: once it was changed on every node, all have it. */
+/* The leader's min_members counts. So a change takes effect once it is made on every node. */
 static bool lead_tune(struct membership *m)
 {
-    uint8_t command[COMMAND_BYTES];
     const uint8_t wanted = min_members_of(&m->control->config.spec.class);
     if (m->state.shape.min_members == wanted || wanted > m->state.shape.replicas ||
         !releases_all_apply(m))
         return false;
-    const uint16_t bytes = command_start(command, COMMAND_TUNE, 0);
-    ((struct command_tune *)command)->min_members = wanted;
-    return consensus_propose(m, command, bytes);
+    const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
+    return consensus_propose(m, &tune);
 }
 
-static bool propose_add(struct membership *m, const struct ring_member *member)
-{
-    uint8_t command[COMMAND_BYTES];
-    uint16_t bytes = command_start(command, COMMAND_ADD, 0);
-    struct command_add *add = (struct command_add *)command;
-    add->id = member->id;
-    add->capacity = m->config.capacity;
-    add->ip = member->address.ip;
-    add->port = member->address.port;
-    add->workers = member->workers;
-    add->rack = member->rack;
-    memcpy(add->name, member->name, sizeof add->name);
-    return consensus_propose(m, command, bytes);
-}
-
-/* The configured members make up the cluster at its beginning; later ones an operator adds. */
+/* Adds the configured members to a new cluster. Operators add later ones. */
 static bool lead_add(struct membership *m)
 {
     const struct ring_spec *spec = &m->control->config.spec;
-    for (uint16_t i = 0; i < spec->members && !m->state.claimed; i++)
-        if (state_slot(&m->state, spec->member[i].id) == STATE_NO_SLOT)
-            return propose_add(m, &spec->member[i]);
+    for (uint16_t i = 0; i < spec->members && !m->state.claimed; i++) {
+        const struct ring_member *member = &spec->member[i];
+        if (state_slot(&m->state, member->id) != STATE_NO_SLOT)
+            continue;
+        struct command_add add = {.head = command_head(COMMAND_ADD, 0),
+            .id = member->id,
+            .capacity = m->config.capacity,
+            .ip = member->address.ip,
+            .port = member->address.port,
+            .workers = member->workers,
+            .rack = member->rack};
+        memcpy(add.name, member->name, sizeof add.name);
+        return consensus_propose(m, &add);
+    }
     return false;
 }
 
 static bool propose_up(struct membership *m, uint16_t slot, const struct peer *peer)
 {
-    uint8_t command[COMMAND_BYTES];
-    uint16_t bytes = command_start(command, COMMAND_UP, 0);
-    struct command_up *up = (struct command_up *)command;
-    up->id = m->state.member[slot].id;
-    up->workers = peer->workers;
-    up->lease = releases_all_apply(m) ? peer->lease : 0;
-    up->incarnation = peer->incarnation;
-    up->disk = peer->disk;
-    lease_book_doom(&m->leader.leases, slot);
-    return consensus_propose(m, command, bytes);
+    const struct command_up up = {.head = command_head(COMMAND_UP, 0),
+        .id = m->state.member[slot].id,
+        .workers = peer->workers,
+        .lease = releases_all_apply(m) ? peer->lease : 0,
+        .incarnation = peer->incarnation,
+        .disk = peer->disk};
+    lease_book_block(&m->leader.leases, slot);
+    return consensus_propose(m, &up);
 }
 
-/* Nothing of this incarnation was heard for too long. */
+/* True if this leader has not heard the member's incarnation for too long. */
 static bool is_silent(struct membership *m, const struct state_member *member)
 {
-    const struct peer *peer = peer_find(m, member->id);
-    if (member->id == own_id(m)) /* where logs count, our former life is one of many */
+    const struct peer *peer = peer_of(m, member);
+    if (member->id == own_id(m)) /* with logs, an earlier incarnation goes down with the others */
         return logs_count(m) && member->incarnation != m->control->config.incarnation;
-    if (peer == NULL || peer->incarnation != member->incarnation)
-        return membership_now(m) - m->leader.since_ns > lease_length_silence_ns(m, member);
-    uint64_t since_ns = peer->heard_ns > m->leader.since_ns ? peer->heard_ns : m->leader.since_ns;
+    const uint64_t since_ns =
+        peer != NULL && peer->heard_ns > m->leader.since_ns ? peer->heard_ns : m->leader.since_ns;
     return membership_now(m) - since_ns > lease_length_silence_ns(m, member);
 }
 
 /*
- * Durability `disk`: is one of those who are thought to be up gone? Whoever went down together must
- * go down together, or the last of them alone would count for what their chains had.
+ * With durability `disk`, true if another member that counts as up may have failed. Members that
+ * failed together must go down together. Otherwise only the last one's log would count for their
+ * chains.
  */
 static bool others_go_first(struct membership *m, uint16_t slot)
 {
@@ -208,7 +202,7 @@ static bool others_go_first(struct membership *m, uint16_t slot)
     return logs_count(m) && !survivors_answered(m, DEPARTURE_RESTARTED, &slot, 1);
 }
 
-/* One that was taken for dead, and was not: it has answered since. */
+/* True if a member that is down has answered since then, under the same incarnation. */
 static bool has_returned(struct membership *m, uint16_t slot)
 {
     const uint64_t down_ns = m->leader.down_since_ns[slot];
@@ -218,10 +212,8 @@ static bool has_returned(struct membership *m, uint16_t slot)
                                                 down_ns > lately_ns ? down_ns : lately_ns));
 }
 
-/*
- * It runs, as another than the state knows: what that one had it has no more, once no lease of
- * that one is in force.
- */
+/* Proposes UP for a member that runs. A new incarnation has lost the replicas of the old one, so it
+ * waits until all leases of the old one have ended. */
 static bool lead_up_one(struct membership *m, uint16_t slot)
 {
     const struct state_member *member = &m->state.member[slot];
@@ -232,14 +224,13 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
         .lease = lease_length_own_ms(m),
         .heard_ns = membership_now(m)};
     const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
-    if (peer == NULL || peer->incarnation == 0 ||
-        membership_now(m) - peer->heard_ns > m->config.suspect_ns ||
-        state_is_past(member, peer->incarnation) || (peer != &self && accounts_exclude(m, peer)))
+    if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation) ||
+        (peer != &self && accounts_exclude(m, peer)))
         return false;
     bool same = member->incarnation == peer->incarnation;
     if (address_has_changed(m, member))
-        return false;                      /* others would look for it where it was */
-    if (same && member->state == STATE_UP) /* since all members are of this release it can say it */
+        return false;                      /* MOVE comes first */
+    if (same && member->state == STATE_UP) /* the state may still lack the length of its lease */
         return member->lease == 0 && peer->lease != 0 && releases_all_apply(m) &&
                propose_up(m, slot, peer);
     if (same && !has_returned(m, slot))
@@ -260,11 +251,8 @@ static bool lead_up(struct membership *m)
 
 /* ---- members go ---- */
 
-/*
- * Who is silent goes down once its lease has surely ended. Those who fell silent together go
- * together, so that chains of which nobody is left stay whole: one lease's length is waited for
- * each other.
- */
+/* Proposes DOWN for silent members whose leases have ended. Members that fell silent together go
+ * down together, so that a chain that loses all its members stays whole. */
 static bool lead_down(struct membership *m)
 {
     uint8_t command[COMMAND_BYTES];
@@ -281,22 +269,19 @@ static bool lead_down(struct membership *m)
     }
     if (count == 0 || !survivors_answered(m, DEPARTURE_DOWN, slots, count))
         return false;
-    uint16_t bytes = command_start(command, COMMAND_DOWN, count);
+    command_start(command, COMMAND_DOWN, count);
     for (unsigned i = 0; i < count; i++) {
         down->member[i].id = m->state.member[slots[i]].id;
         down->member[i].incarnation = m->state.member[slots[i]].incarnation;
-        lease_book_doom(&m->leader.leases, slots[i]);
+        lease_book_block(&m->leader.leases, slots[i]);
     }
-    return consensus_propose(m, command, bytes);
+    return consensus_propose(m, down);
 }
 
-/*
- * Those who were to leave, hold nothing any more and do not vote: once one is no member, nobody
- * speaks to it, and it may be switched off.
- */
+/* Removes a member that is leaving, holds no replica and does not vote. It gets no packets
+ * afterwards, and may be switched off. */
 static bool lead_remove(struct membership *m)
 {
-    uint8_t command[COMMAND_BYTES];
     uint32_t replicas[TORC_NODES_MAX];
     bool counted = false;
     for (uint16_t i = 0; i < m->state.slots; i++) {
@@ -308,9 +293,8 @@ static bool lead_remove(struct membership *m)
         counted = true;
         if (replicas[i] > 0)
             continue;
-        uint16_t bytes = command_start(command, COMMAND_REMOVE, 0);
-        ((struct command_member *)command)->id = member->id;
-        return consensus_propose(m, command, bytes);
+        const struct command_member remove = command_member(COMMAND_REMOVE, member->id, 0);
+        return consensus_propose(m, &remove);
     }
     return false;
 }
@@ -319,27 +303,23 @@ static bool lead_remove(struct membership *m)
 
 static bool lead_claim(struct membership *m)
 {
-    uint8_t command[COMMAND_BYTES];
-    uint16_t up = 0, members = 0;
     if (m->state.claimed)
         return false;
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        members += m->state.member[i].state != STATE_FREE;
-        up += m->state.member[i].state == STATE_UP;
-    }
+    const uint16_t up = state_members_up(&m->state), members = state_members(&m->state);
     bool all = up == members && members >= m->control->config.spec.members;
     bool late = membership_now(m) - m->leader.since_ns > m->config.form_wait_ns;
     if (!all && (!late || up < m->state.shape.replicas))
         return false;
     if (capacity_propose_quota(m))
         return true; /* members have less memory than was thought, or more */
-    const unsigned kind = releases_all_apply(m) ? COMMAND_CLAIM_SPREADS : 0;
-    return consensus_propose(m, command, command_start(command, COMMAND_CLAIM, kind));
+    const struct command_head claim =
+        command_head(COMMAND_CLAIM, releases_all_apply(m) ? COMMAND_CLAIM_SPREADS : 0);
+    return consensus_propose(m, &claim);
 }
 
 /* ---- the step ---- */
 
-/* Has this leader nothing left to do but to hand over? */
+/* True if this leader is stopping or drained, and has left the chains that it can leave. */
 static bool lead_is_over(const struct membership *m, uint16_t self)
 {
     if (leave_is_wanted(m))
@@ -348,11 +328,8 @@ static bool lead_is_over(const struct membership *m, uint16_t self)
            state_replicas_of(&m->state, self) == 0;
 }
 
-/*
- * A leader that is to go, or to be stopped, hands over first, to a voter that stays. Until there is
- * one it leads: two that are to go would hand over to each other for ever, and nobody would ever
- * learn to vote.
- */
+/* A leader that is to go hands over to a voter that stays. It leads until there is one. Otherwise
+ * two such voters would hand over to each other for ever, and no learner would get a vote. */
 static void lead_hand_over(struct membership *m)
 {
     const uint16_t self = own_slot(m);
@@ -390,7 +367,7 @@ uint64_t leader_step(struct membership *m)
         return UINT64_MAX;
     lease_length_await_others(m);
     lease_length_set_pace(m);
-    leases(m);
+    grant_leases(m);
     /* As long as the next command can be decided at once. */
     for (unsigned i = 0; i < 64 && m->leader.leading && m->consensus.inflight == 0 &&
                          m->consensus.phase != PHASE_FAILED;
@@ -402,7 +379,5 @@ uint64_t leader_step(struct membership *m)
     }
     if (m->leader.leading && raft_may_lead(m->consensus.raft) && m->consensus.phase != PHASE_FAILED)
         voters_propose(m);
-    const uint64_t wake_ns = membership_now(m) + m->config.heartbeat_ns / 2;
-    const uint64_t digests_ns = digests_step(m);
-    return digests_ns < wake_ns ? digests_ns : wake_ns;
+    return earlier(digests_step(m), membership_now(m) + m->config.heartbeat_ns / 2);
 }

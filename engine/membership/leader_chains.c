@@ -17,23 +17,23 @@
 #include "engine/membership/internal.h"
 #include "engine/membership/transfers.h"
 
-/* By then a new leader has heard who is about to stop, and plans without it. */
+/* By then a new leader knows which members are about to stop, and plans without them. */
 #define PLAN_HEARTBEATS 2u
 
 /* ---- facts ---- */
 
-/* Was it said by whom it must be, of the chain as it is? */
+/* True if the report is about the chain's current epoch, and from the right member. */
 static bool fact_counts(const struct state *state, const struct chain_fact *fact)
 {
     const struct state_chain *chain = &state->chain[fact->partition];
-    int place = state_place(state, fact->partition, fact->slot);
+    int position = state_position(state, fact->partition, fact->slot);
     if (fact->chain_epoch != chain->epoch && !MUTANT(facts_of_any_epoch))
         return false;
     if (fact->what == WIRE_FACT_CAUGHT_UP)
-        return chain->joined != 0 && place == chain->length - 1;
+        return chain->joined != 0 && position == chain->length - 1;
     if (fact->what == WIRE_FACT_DIFFERS)
-        return place >= 0 && chain->leaver == 0;
-    return chain->leaver != 0 && place == chain->leaver - 1;
+        return position >= 0 && chain->leaver == 0;
+    return chain->leaver != 0 && position == chain->leaver - 1;
 }
 
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *given)
@@ -58,7 +58,7 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
     if (!m->leader.leading || fact.slot == STATE_NO_SLOT || !m->state.formed ||
         fact.partition == RING_NO_PLACE || !fact_counts(&m->state, &fact) ||
         m->leader.facts == CHAIN_FACTS_MAX)
-        return; /* it is said again as long as it counts */
+        return; /* the member repeats its report as long as it counts */
     if (fact.what == WIRE_FACT_DIFFERS && !digests_may_leave(m, fact.partition, fact.slot))
         return;
     for (uint32_t i = 0; i < m->leader.facts; i++)
@@ -85,14 +85,12 @@ void steps_add(struct steps *steps, uint8_t type, uint32_t partition, uint16_t s
 
 static bool steps_propose(struct steps *steps)
 {
-    uint8_t command[COMMAND_BYTES];
     if (steps->count == 0)
         return false;
-    uint16_t bytes = command_start(command, COMMAND_STEPS, steps->count);
-    ((struct command_steps *)command)->epoch = steps->m->state.epoch;
-    memcpy(command + sizeof(struct command_steps), steps->command + sizeof(struct command_steps),
-        sizeof(struct command_step) * steps->count);
-    if (consensus_propose(steps->m, command, bytes))
+    const struct command_steps first = {
+        .head = command_head(COMMAND_STEPS, steps->count), .epoch = steps->m->state.epoch};
+    memcpy(steps->command, &first, sizeof first);
+    if (consensus_propose(steps->m, steps->command))
         return true;
     /* Raft takes none while leadership is being handed over, which may fail. */
     if (!MUTANT(refused_steps_forgotten))
@@ -100,18 +98,16 @@ static bool steps_propose(struct steps *steps)
     return false;
 }
 
-/*
- * Did those who stay in the chain answer since one gave it up? Whoever died a moment before,
- * unnoticed, could be all that is left of it.
- */
+/* True if the members that stay in the chain have answered since the leaver gave it up. Otherwise
+ * the chain might be left to a member that has just failed. */
 static bool others_answered(struct membership *m, const struct chain_fact *fact)
 {
     const struct state *state = &m->state;
-    const struct ring_replica *place = state_places(state, fact->partition);
+    const struct ring_replica *replica = state_replicas(state, fact->partition);
     bool all = true;
     for (unsigned i = 0; i < state->chain[fact->partition].length; i++) {
-        const struct state_member *member = &state->member[place[i].member];
-        if (place[i].member != fact->slot && member->state == STATE_UP)
+        const struct state_member *member = &state->member[replica[i].member];
+        if (replica[i].member != fact->slot && member->state == STATE_UP)
             all &= survivor_answered_since(m, member, fact->noted_ns);
     }
     return all || MUTANT(chain_left_to_the_dead);
@@ -123,8 +119,6 @@ static bool steps_of_facts(struct membership *m)
     uint32_t kept = 0;
     for (uint32_t i = 0; i < m->leader.facts; i++) {
         const struct chain_fact *fact = &m->leader.fact[i];
-        const struct state_chain *chain = &m->state.chain[fact->partition];
-        const struct ring_replica *place = state_places(&m->state, fact->partition);
         if (!fact_counts(&m->state, fact))
             continue;
         if (fact->what == WIRE_FACT_GAVE_UP && !others_answered(m, fact)) {
@@ -132,14 +126,15 @@ static bool steps_of_facts(struct membership *m)
             continue;
         }
         if (fact->what == WIRE_FACT_CAUGHT_UP) {
-            steps_add(&steps, COMMAND_PROMOTE, fact->partition, place[chain->length].member, 0);
-            pace_note_joined(m, place[0].member);
+            steps_add(&steps, COMMAND_PROMOTE, fact->partition,
+                state_joiner(&m->state, fact->partition), 0);
+            pace_note_joined(m, state_replicas(&m->state, fact->partition)[0].member);
         } else {
             const uint8_t type = fact->what == WIRE_FACT_DIFFERS ? COMMAND_LEAVER : COMMAND_LEAVE;
             steps_add(&steps, type, fact->partition, fact->slot, 0);
         }
     }
-    m->leader.facts = kept; /* what found no room is said again */
+    m->leader.facts = kept; /* members repeat the reports that did not fit */
     return steps_propose(&steps);
 }
 
@@ -147,10 +142,9 @@ static bool steps_of_facts(struct membership *m)
 
 static uint8_t plan_state_of(const struct membership *m, uint16_t slot)
 {
-    const struct state_member *member = &m->state.member[slot];
-    if (member->state != STATE_UP)
+    if (m->state.member[slot].state != STATE_UP)
         return PLAN_GONE;
-    return member->flags != 0 || leave_is_noted(m, slot) ? PLAN_DRAINING : PLAN_USABLE;
+    return member_is_usable(m, slot) ? PLAN_USABLE : PLAN_DRAINING;
 }
 
 static uint64_t mix(uint64_t sum, uint64_t value)
@@ -185,30 +179,42 @@ static uint64_t look_at_members(struct membership *m)
     return sum;
 }
 
+/* Blocks that a vnode at that place may hold. */
+static uint32_t blocks_at(const struct membership *m, uint32_t place)
+{
+    return state_class_of(&m->state, place)->kv_blocks;
+}
+
+/* Counts the vnode at that place in the worker's load. Returns the worker. */
+static uint8_t give(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
+{
+    struct worker_load *load = worker_load(m, slot, worker);
+    const bool is_first = place < m->state.shape.partitions;
+    load->vnodes++;
+    load->first += is_first;
+    load->blocks += is_first ? 0 : blocks_at(m, place);
+    return worker;
+}
+
+/* Fills in m->plan.chain and m->plan.load from the cluster state. */
 static void look_at_chains(struct membership *m)
 {
     const struct state *state = &m->state;
     memset(m->plan.load, 0, sizeof *m->plan.load * TORC_WORKERS_MAX * state->slots);
     for (uint32_t p = 0; p < state->places; p++) {
         const struct state_chain *chain = &state->chain[p];
-        const struct ring_replica *place = state_places(state, p);
-        const bool is_first = p < state->shape.partitions;
-        const uint32_t blocks = is_first ? 0 : state_class_of(state, p)->kv_blocks;
+        const struct ring_replica *replica = state_replicas(state, p);
         struct plan_chain *out = &m->plan.chain[p];
         *out = (struct plan_chain){.length = chain->length, .joiner = RING_NO_MEMBER};
         for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++) {
             if (i < chain->length)
-                out->member[i] = place[i].member;
+                out->member[i] = replica[i].member;
             else
-                out->joiner = place[i].member;
+                out->joiner = replica[i].member;
             /* The state does not know on which worker a member that restarted has its data. */
-            const bool waits = (chain->restarted >> i & 1) != 0 && !MUTANT(halted_on_first_worker);
-            const uint16_t worker =
-                waits ? recovered_worker(m, p, place[i].member, 0) : place[i].worker;
-            struct worker_load *load = worker_load(m, place[i].member, worker);
-            load->vnodes++;
-            load->first += is_first;
-            load->blocks += blocks;
+            const bool waits = state_restarted(state, p, (int)i) && !MUTANT(halted_on_first_worker);
+            give(m, p, replica[i].member,
+                waits ? recovered_worker(m, p, replica[i].member, 0) : (uint8_t)replica[i].worker);
         }
     }
 }
@@ -221,23 +227,6 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
         .claim = m->state.shape.claim,
         .member = m->plan.member,
         .chain = m->plan.chain + class->first};
-}
-
-/* Blocks that a vnode at that place may hold. */
-static uint32_t blocks_at(const struct membership *m, uint32_t place)
-{
-    return state_class_of(&m->state, place)->kv_blocks;
-}
-
-/* The vnode at that place is to be the worker's. */
-static uint8_t give(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
-{
-    struct worker_load *load = worker_load(m, slot, worker);
-    const bool is_first = place < m->state.shape.partitions;
-    load->vnodes++;
-    load->first += is_first;
-    load->blocks += is_first ? 0 : blocks_at(m, place);
-    return worker;
 }
 
 /* The worker of the slot with the fewest vnodes that has memory for the one at that place, or else
@@ -262,8 +251,8 @@ static uint8_t pick_worker(struct membership *m, uint32_t place, uint16_t slot)
  * for one vnode more. */
 static uint8_t joiner_worker(struct membership *m, uint32_t place, uint16_t slot)
 {
-    const uint8_t kept = recovered_worker(m, place, slot, CAPACITY_NO_WORKER);
-    if (kept == CAPACITY_NO_WORKER || capacity_left_of_worker(m, slot, kept) < blocks_at(m, place))
+    const uint8_t kept = recovered_worker(m, place, slot, RECOVERED_NO_WORKER);
+    if (kept == RECOVERED_NO_WORKER || capacity_left_of_worker(m, slot, kept) < blocks_at(m, place))
         return pick_worker(m, place, slot);
     return give(m, place, slot, kept);
 }
@@ -275,8 +264,7 @@ static void add_restarts(struct steps *steps)
     const struct state *state = &m->state;
     for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
         const struct plan_chain *target = &m->plan.target[p];
-        if (state->chain[p].length == 0 && (state->chain[p].flags & STATE_CHAIN_RESET) != 0 &&
-            target->length > 0)
+        if (state_may_restart(state, p) && target->length > 0)
             steps_add(
                 steps, COMMAND_RESTART, p, target->member[0], pick_worker(m, p, target->member[0]));
     }
@@ -290,14 +278,12 @@ static void add_restarts(struct steps *steps)
 static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
 {
     struct membership *m = steps->m;
-    const struct transfer_limits limits = transfers_limits(m);
     const uint16_t source = transfers_source(&m->state, place, slot);
     struct transfer_counts *counts = steps->counts;
     if (source == STATE_NO_SLOT)
         return;
-    if (!MUTANT(count_ignored) &&
-        (transfers_active(counts) >= limits.count || counts->receives[slot] >= limits.per_node ||
-            counts->sends[source] >= limits.per_node))
+    if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES &&
+        !MUTANT(count_ignored))
         return;
     counts->running++;
     counts->receives[slot]++;
@@ -315,11 +301,11 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
         return; /* the replica that differs leaves first */
     if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
         return; /* leave.c decides which chains it leaves */
-    if (step->action == PLAN_JOIN && !recovered_is_said(m, place, step->member))
+    if (step->action == PLAN_JOIN && !recovered_is_reported(m, place, step->member))
         return;
     if (step->action == PLAN_JOIN)
         add_join(steps, place, step->member);
-    else if (state_place(&m->state, place, step->member) < 0)
+    else if (state_position(&m->state, place, step->member) < 0)
         steps_add(steps, COMMAND_DROP, place, step->member, 0);
     else if (chain->leaver == 0)
         steps_add(steps, COMMAND_LEAVER, place, step->member, 0);
@@ -366,20 +352,6 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     m->plan.progress.sourceless += progress.sourceless;
 }
 
-static bool steps_of_kept(struct membership *m)
-{
-    struct steps steps = {.m = m};
-    m->leader.recovered_news = false;
-    recovered_steps(&steps);
-    return steps_propose(&steps);
-}
-
-static bool steps_of_leaving(struct membership *m)
-{
-    struct steps steps = {.m = m};
-    return leave_steps(&steps) && steps_propose(&steps);
-}
-
 /* What each member may hold of a class. */
 static void look_at_capacities(
     struct membership *m, const struct ring_class *class, enum capacity_purpose what)
@@ -409,10 +381,8 @@ static void keep_order(const struct plan_chain *now, unsigned leaver, struct pla
     *target = kept;
 }
 
-/*
- * To change the order of a chain, a member leaves it and joins again. That is not done to a chain
- * that is short, or that would fall too low because no other member can hold a copy meanwhile.
- */
+/* Keeps the order of chains that are short, or would fall too low because no other member can hold
+ * a copy while they are reordered. */
 static void drop_impossible_orders(const struct membership *m, const struct ring_class *class,
     uint16_t usable, struct plan_chain *target)
 {
@@ -420,7 +390,7 @@ static void drop_impossible_orders(const struct membership *m, const struct ring
     const bool is_possible =
         has_helper || class->replicas > plan_rotation_minimum(class->min_members);
     for (uint32_t p = class->first; p < class->first + class->partitions; p++)
-        if (!is_possible || target[p].length < class->replicas)
+        if (!is_possible || !transfers_may_reorder(class, &target[p]))
             keep_order(&m->plan.chain[p], m->state.chain[p].leaver, &target[p]);
 }
 
@@ -485,8 +455,7 @@ static bool lacks_replicas(const struct state *state, const struct ring_class *c
     return false;
 }
 
-/* The plan repairs first within a class. Under an operator's limit, classes with repairs go first.
- */
+/* The plan repairs first within a class. Under a limit, classes with repairs go first. */
 static void add_classes(struct steps *steps)
 {
     struct membership *m = steps->m;
@@ -524,7 +493,7 @@ static bool steps_of_plan(struct membership *m)
     transfers_count(&m->state, &counts);
     pace_update(m);
     if (capacity_is_configured(m) && !capacity_update(m))
-        return false; /* a member that is up has not said how much memory it has */
+        return false; /* a member that is up has not reported its memory */
     const uint64_t members = look_at_members(m);
     if (m->plan.shown.members != 0 ? !target_is_shown(m) : members != m->plan.target_members) {
         (void)make_target(m, m->plan.target);
@@ -551,15 +520,25 @@ bool leader_plan_is_done(const struct membership *m)
            m->plan.planned_changes == m->state.changes;
 }
 
+static bool steps_propose_of(struct membership *m, void (*add)(struct steps *steps))
+{
+    struct steps steps = {.m = m};
+    add(&steps);
+    return steps_propose(&steps);
+}
+
 bool leader_plan_chains(struct membership *m)
 {
     if (m->consensus.inflight != 0)
         return false;
     if (m->leader.facts > 0 && steps_of_facts(m))
         return true;
-    if (m->leader.recovered_news && steps_of_kept(m))
-        return true;
-    if (steps_of_leaving(m))
+    if (m->leader.recovered_news) {
+        m->leader.recovered_news = false;
+        if (steps_propose_of(m, recovered_steps))
+            return true;
+    }
+    if (steps_propose_of(m, leave_steps))
         return true;
     if (leave_is_under_way(m))
         return false; /* what the plan wants of the same chains would hold it up */

@@ -7,10 +7,10 @@
  * So a new leader knows how long a lease may run that another leader granted, whatever that one's
  * configuration was, and waits for it.
  *
- * The rest is about peace, not about safety: all keep the pace of the shortest leases. A leader
- * sends heartbeats as often as the member with the shortest leases would; a member whose leader
- * grants shorter leases than it is configured with asks more often, and until it does so it may be
- * silent for longer.
+ * The rest prevents false suspicions, and is not needed for safety: all keep the pace of the
+ * shortest leases. A leader sends heartbeats as often as the member with the shortest leases would;
+ * a member whose leader grants shorter leases than it is configured with asks more often, and until
+ * it does so it may be silent for longer.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
@@ -18,11 +18,8 @@
 
 #define MS 1000000u
 
-/* The longest lease that a member of an older release takes: one that is configured otherwise is
- * refused. And the longest that any member gets as long as the state does not know what it takes.
- */
-#define LEASE_OLDER_NS  (10 * MS)
-#define LEASE_UNSAID_NS (400 * MS)
+#define LEASE_OLDER_NS  (10 * MS)  /* the longest lease that an older release accepts */
+#define LEASE_UNSAID_NS (400 * MS) /* the longest while the state lacks the member's length */
 
 uint16_t lease_length_own_ms(const struct membership *m)
 {
@@ -35,17 +32,12 @@ static uint64_t longest_of(const struct state_member *member)
     return member->lease != 0 ? (uint64_t)member->lease * MS : LEASE_UNSAID_NS;
 }
 
-static uint64_t shorter(uint64_t one_ns, uint64_t other_ns)
-{
-    return one_ns < other_ns ? one_ns : other_ns;
-}
-
 uint64_t lease_length_granted(struct membership *m, const struct state_member *member)
 {
     const uint64_t own_ns = m->config.lease_ns;
     if (releases_is_older(m, member))
-        return shorter(own_ns, LEASE_OLDER_NS);
-    return member->lease != 0 ? own_ns : shorter(own_ns, LEASE_UNSAID_NS);
+        return earlier(own_ns, LEASE_OLDER_NS);
+    return member->lease != 0 ? own_ns : earlier(own_ns, LEASE_UNSAID_NS);
 }
 
 void lease_length_await_others(struct membership *m)
@@ -70,9 +62,9 @@ void lease_length_set_pace(struct membership *m)
         const struct state_member *member = &m->state.member[i];
         if (member->state != STATE_UP)
             continue;
-        shortest_ns = shorter(shortest_ns, lease_length_granted(m, member));
+        shortest_ns = earlier(shortest_ns, lease_length_granted(m, member));
         if (member->lease != 0)
-            shortest_ns = shorter(shortest_ns, longest_of(member));
+            shortest_ns = earlier(shortest_ns, longest_of(member));
     }
     raft_hurry(m->consensus.raft, (m->config.lease_ns + shortest_ns - 1) / shortest_ns);
     m->leader.pace_changes = changes;
@@ -94,20 +86,14 @@ uint64_t lease_length_heartbeat_ns(const struct membership *m)
     return m->config.heartbeat_ns / ((own_ns + granted_ns - 1) / granted_ns);
 }
 
-/* Another leader, or the first that this node hears: it follows that one's pace from now on. */
-static void follow_pace(struct membership *m, uint64_t granted_ns)
-{
-    m->heartbeat.granted_ns = granted_ns;
-    const uint64_t heartbeat_at_ns = membership_now(m) + lease_length_heartbeat_ns(m);
-    if (heartbeat_at_ns < m->heartbeat.due_ns)
-        m->heartbeat.due_ns = heartbeat_at_ns;
-}
-
 uint64_t lease_length_take(struct membership *m, uint64_t length_ns)
 {
     const uint64_t own_ns = m->config.lease_ns;
-    if (length_ns != m->heartbeat.granted_ns)
-        follow_pace(m, length_ns);
+    if (length_ns != m->heartbeat.granted_ns) { /* heartbeats follow this leader's pace */
+        m->heartbeat.granted_ns = length_ns;
+        m->heartbeat.due_ns =
+            earlier(m->heartbeat.due_ns, membership_now(m) + lease_length_heartbeat_ns(m));
+    }
     if (length_ns > own_ns && !MUTANT(lease_beyond_own))
         length_ns = own_ns;
     TORC_ASSERT(length_ns <= own_ns);

@@ -3,10 +3,10 @@
  * A member that is about to stop leaves first, so that nobody has to wait for its lease to end.
  *
  *   the member                                  the leader
- *   host: meeting.stopping is set
+ *   host: shared.stopping is set
  *   REPORT (stopping), with each heartbeat ---> LEAVER for its replicas, DROP where it joins
  *   REPORT (gave up) -------------------------> LEAVE: the next member of each chain is its head
- *   no replica left that others can serve: meeting.left
+ *   no replica left that others can serve: shared.left
  *
  * Unlike a drain this waits for no new replica elsewhere: the chains are as short as they would be
  * after a crash. A member that leads hands leadership over once it is out of its chains. What the
@@ -38,14 +38,13 @@ static uint32_t leave_rest(const struct membership *m)
            (m->leader.leading && voters_successor(m) != 0);
 }
 
-/* Is it in chains that it cannot leave? */
-static bool leave_needs(const struct membership *m)
+static bool is_in_chains(const struct membership *m)
 {
     const uint16_t self = own_slot(m);
     return self != STATE_NO_SLOT && m->state.claimed && state_replicas_of(&m->state, self) > 0;
 }
 
-/* How the member is to stop if nothing gets better any more. */
+/* What the host is told if the member makes no more progress. */
 static enum shared_left leave_given_up(struct membership *m)
 {
     if (!m->leader.leading && consensus_leader(m) == NULL)
@@ -64,11 +63,11 @@ void leave_step(struct membership *m)
         m->leave.since_ns = membership_now(m);
     m->leave.rest = rest;
     const enum shared_left otherwise = leave_given_up(m);
-    const uint64_t beats =
+    const uint64_t heartbeats =
         otherwise == SHARED_NEEDED && !m->leader.leading ? JOIN_HEARTBEATS : LEAVE_HEARTBEATS;
     if (rest == 0)
-        m->leave.left = leave_needs(m) ? SHARED_NEEDED : SHARED_LEFT;
-    else if (membership_now(m) - m->leave.since_ns > beats * m->config.heartbeat_ns)
+        m->leave.left = is_in_chains(m) ? SHARED_NEEDED : SHARED_LEFT;
+    else if (membership_now(m) - m->leave.since_ns > heartbeats * m->config.heartbeat_ns)
         m->leave.left = otherwise;
     __atomic_store_n(&shared->left, m->leave.left, __ATOMIC_RELEASE);
 }
@@ -93,28 +92,23 @@ bool leave_is_noted(const struct membership *m, uint16_t slot)
     return member->state == STATE_UP && m->leader.leaving[slot] == member->incarnation;
 }
 
-/* Steps that take one member out of its chains. */
-static void leave_steps_of(struct steps *steps, uint16_t slot)
-{
-    const struct state *state = &steps->m->state;
-    for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
-        if (state_is_joiner(state, p, slot))
-            steps_add(steps, COMMAND_DROP, p, slot, 0);
-        else if (state->chain[p].leaver == 0 && state_may_leave(state, p, slot))
-            steps_add(steps, COMMAND_LEAVER, p, slot, 0);
-    }
-}
-
-bool leave_steps(struct steps *steps)
+void leave_steps(struct steps *steps)
 {
     struct membership *m = steps->m;
-    if (m->leader.leave_changes == m->state.changes || MUTANT(stop_unheard))
-        return false;
-    m->leader.leave_changes = m->state.changes;
-    for (uint16_t slot = 0; slot < m->state.slots; slot++)
-        if (leave_is_noted(m, slot))
-            leave_steps_of(steps, slot);
-    return steps->count > 0;
+    const struct state *state = &m->state;
+    if (m->leader.leave_changes == state->changes || MUTANT(stop_unheard))
+        return;
+    m->leader.leave_changes = state->changes;
+    for (uint16_t slot = 0; slot < state->slots; slot++) {
+        if (!leave_is_noted(m, slot))
+            continue;
+        for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
+            if (state_is_joiner(state, p, slot))
+                steps_add(steps, COMMAND_DROP, p, slot, 0);
+            else if (state->chain[p].leaver == 0 && state_may_leave(state, p, slot))
+                steps_add(steps, COMMAND_LEAVER, p, slot, 0);
+        }
+    }
 }
 
 bool leave_is_under_way(const struct membership *m)

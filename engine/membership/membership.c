@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/membership/membership.h"
 
-#include <string.h>
-
 #include "engine/membership/internal.h"
 #include "engine/membership/transfers.h"
 
@@ -14,6 +12,9 @@
 #define DEFAULT_DRIFT_PPM    500u
 #define DEFAULT_JOINS        64u
 #define DEFAULT_JOINS_MEMBER 16u
+
+#define STATUS_COMMON_BYTES (8192u + DIGESTS_STATUS_BYTES)
+#define STATUS_MEMBER_BYTES 400u
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
 {
@@ -38,11 +39,13 @@ void membership_config_defaults(struct membership_config *config)
     config->joins_member = (uint16_t)or_default(config->joins_member, DEFAULT_JOINS_MEMBER);
 }
 
-static struct raft_config raft_config_of(const struct membership *m, const struct control *control)
+/* Raft's configuration, and the memory that it is created in when it begins. */
+static void take_raft(struct membership *m, struct arena *arena)
 {
     const struct membership_config *config = &m->config;
-    return (struct raft_config){.id = state_raft_id(config->disk),
-        .seed = control != NULL ? control->config.incarnation : 1,
+    struct arena counting;
+    m->consensus.config = (struct raft_config){.id = state_raft_id(config->disk),
+        .seed = m->control->config.incarnation,
         .heartbeat_ns = config->heartbeat_ns,
         .learner_heartbeat_ns = 4 * config->heartbeat_ns,
         .election_min_ns = 10 * config->heartbeat_ns,
@@ -50,58 +53,47 @@ static struct raft_config raft_config_of(const struct membership *m, const struc
         .learners_max = config->members_max,
         .log_entries = 1024,
         .snapshot_bytes = (uint32_t)state_image_bytes_max(&m->state)};
-}
-
-/* Raft's memory, cut once and made use of when it begins. */
-static void take_raft(struct membership *m, struct arena *arena, const struct control *control)
-{
-    struct arena counting;
-    m->consensus.config = raft_config_of(m, control);
     arena_init(&counting, NULL, 0);
     (void)raft_create(&counting, &m->consensus.config);
     arena_init(&m->consensus.arena, arena_take(arena, counting.used), counting.used);
 }
 
-static void take_plan(struct membership *m, struct arena *arena, uint32_t partitions)
+static void take(struct membership *m, struct arena *arena)
 {
-    uint16_t members = m->config.members_max;
-    m->plan.member = ARENA_ARRAY(arena, struct plan_member, members);
-    m->plan.chain = ARENA_ARRAY(arena, struct plan_chain, partitions);
-    m->plan.target = ARENA_ARRAY(arena, struct plan_chain, partitions);
-    m->capacity.member = ARENA_ARRAY(arena, struct room_member, members);
-    m->capacity.share = ARENA_ARRAY(arena, uint32_t, (RING_CLASSES_MAX - 1) * (size_t)members);
-    m->plan.load = ARENA_ARRAY(arena, struct worker_load, (size_t)members * TORC_WORKERS_MAX);
-    m->leader.cleared = ARENA_ARRAY(arena, uint16_t, partitions);
-    m->plan.scratch = arena_take(arena, plan_scratch_bytes(partitions, members));
-    m->ring.member = ARENA_ARRAY(arena, struct ring_member, members);
-    m->ring.chain = ARENA_ARRAY(arena, struct ring_chain_spec, partitions);
-}
-
-static void take(struct membership *m, struct arena *arena, const struct control *control,
-    const struct ring_spec *spec)
-{
+    const struct control *control = m->control;
+    const struct ring_spec *spec = &control->config.spec;
     const struct membership_config *config = &m->config;
     struct lease_config lease = {.length_ns = config->lease_ns,
         .drift_ppm = config->drift_ppm,
         .stride_ns = config->heartbeat_ns};
     const uint32_t places = control_places(&control->config);
     const uint16_t replicas = control_replicas(&control->config);
-    state_create(&m->state, arena, places, replicas, config->members_max);
-    lease_book_create(&m->leader.leases, arena, &lease, config->members_max);
-    m->peers.capacity = (uint16_t)(config->members_max + spec->members);
-    m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, config->members_max);
-    m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, config->members_max);
-    m->leader.leaving = ARENA_ARRAY(arena, uint64_t, config->members_max);
+    const uint16_t members = config->members_max;
+    state_create(&m->state, arena, places, replicas, members);
+    lease_book_create(&m->leader.leases, arena, &lease, members);
+    m->peers.capacity = (uint16_t)(members + spec->members);
+    m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, members);
+    m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, members);
+    m->leader.leaving = ARENA_ARRAY(arena, uint64_t, members);
     m->peers.list = ARENA_ARRAY(arena, struct peer, m->peers.capacity);
     m->peers.found = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
     m->peers.found_raft = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
-    m->text.room = STATUS_COMMON_BYTES + STATUS_MEMBER_BYTES * config->members_max;
-    m->text.status = arena_take(arena, m->text.room);
+    m->status.capacity = STATUS_COMMON_BYTES + STATUS_MEMBER_BYTES * members;
+    m->status.text = arena_take(arena, m->status.capacity);
     m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
     isolated_create(m, arena);
-    clocks_create(m, arena);
-    take_raft(m, arena, control);
-    take_plan(m, arena, places);
+    m->clocks.member = ARENA_ARRAY(arena, struct member_clock, members);
+    take_raft(m, arena);
+    m->plan.member = ARENA_ARRAY(arena, struct plan_member, members);
+    m->plan.chain = ARENA_ARRAY(arena, struct plan_chain, places);
+    m->plan.target = ARENA_ARRAY(arena, struct plan_chain, places);
+    m->capacity.member = ARENA_ARRAY(arena, struct room_member, members);
+    m->capacity.share = ARENA_ARRAY(arena, uint32_t, (RING_CLASSES_MAX - 1) * (size_t)members);
+    m->plan.load = ARENA_ARRAY(arena, struct worker_load, (size_t)members * TORC_WORKERS_MAX);
+    m->leader.cleared = ARENA_ARRAY(arena, uint16_t, places);
+    m->plan.scratch = arena_take(arena, plan_scratch_bytes(places, members));
+    m->ring.member = ARENA_ARRAY(arena, struct ring_member, members);
+    m->ring.chain = ARENA_ARRAY(arena, struct ring_chain_spec, places);
     staged_create(m, arena, places);
     digests_create(m, arena, places);
     transfers_text_create(m, arena, places);
@@ -120,7 +112,7 @@ struct membership *membership_create(
     m->config = *config;
     membership_config_defaults(&m->config);
     m->control = control;
-    take(m, arena, control, spec);
+    take(m, arena);
     if (taken == NULL)
         return NULL;
     m->consensus.id = m->consensus.config.id;
@@ -138,11 +130,6 @@ void membership_clock(struct membership *m, uint64_t raw_ns)
     if (lease_keep_clock(&m->heartbeat.lease, raw_ns))
         shared_lease_write(&m->control->shared->lease, m->heartbeat.lease.epoch, 0);
     clocks_publish(m);
-}
-
-static uint64_t earlier(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
 }
 
 uint64_t membership_step(struct membership *m)

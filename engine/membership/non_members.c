@@ -1,86 +1,78 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Who is no member: nodes that speak to members and are none, and ourselves once we were removed.
+ * Nodes that send packets to members without being members, and this node once it was removed.
  *
- *   one who is no member                 a member that hears a leader
- *   PRESENT (asks, nonce) -------------> knows no such member: names it in its trouble
- *     says so, and shows no more <------ PRESENT (echo, NO_MEMBER, the epoch at which it went)
+ *   non-member                           member that knows a leader
+ *   PRESENT (request, nonce) ----------> has no such member: reports that as a fault
+ *     reports that it is none <--------- PRESENT (echo, NO_MEMBER, the epoch of its removal)
  *
- * One of another cluster or configuration, or who takes a member's place, is answered likewise, so
- * that both sides say what is wrong. It counts for as long as no member takes us: packets are not
- * authenticated, and one that lies must not make a member that serves look refused.
+ * A node of another cluster or configuration, or with a member's id, gets such an answer, too. So
+ * both sides report what is wrong. A refusal counts only while no member accepts this node: packets
+ * may be unsigned, and a forged one must not make a serving node look refused.
  */
 #include <string.h>
 
 #include "engine/membership/internal.h"
 
-#define STRANGER_NS 10000000000u /* for so long one that is silent is still named */
+#define NON_MEMBER_NS 10000000000u /* how long a silent non-member is still reported */
 
 static bool heard_lately(const struct membership *m, uint64_t heard_ns)
 {
-    return membership_now(m) - heard_ns < STRANGER_NS;
+    return membership_now(m) - heard_ns < NON_MEMBER_NS;
 }
 
-/* Its place, or that of the one that is silent for longest; NULL: there are too many. */
-static struct non_member *place_of(struct membership *m, uint32_t id, struct torc_addr from)
+/* The node's entry, or else the one that has been silent longest. NULL: all were heard lately. */
+static struct non_member *entry_of(struct membership *m, uint32_t id, struct torc_addr from)
 {
-    struct non_member *place = &m->outside.non_member[0];
+    struct non_member *oldest = &m->outside.non_member[0];
     for (uint32_t i = 0; i < NON_MEMBERS_MAX; i++) {
-        struct non_member *stranger = &m->outside.non_member[i];
-        if (stranger->id == id && stranger->address.ip == from.ip &&
-            stranger->address.port == from.port)
-            return stranger;
-        if (stranger->heard_ns < place->heard_ns)
-            place = stranger;
+        struct non_member *non_member = &m->outside.non_member[i];
+        if (non_member->id == id && address_equals(non_member->address, from))
+            return non_member;
+        if (non_member->heard_ns < oldest->heard_ns)
+            oldest = non_member;
     }
-    return place->id == 0 || !heard_lately(m, place->heard_ns) ? place : NULL;
+    return oldest->id == 0 || !heard_lately(m, oldest->heard_ns) ? oldest : NULL;
 }
 
-/* Named in our trouble from now on. One that shouts drives no other out. */
+/* Remembers the node, unless the table is full of others that were heard lately. */
 static struct non_member *note(
-    struct membership *m, uint32_t id, struct torc_addr from, enum peer_fault trouble)
+    struct membership *m, uint32_t id, struct torc_addr from, enum peer_fault fault)
 {
-    struct non_member *stranger = place_of(m, id, from);
-    if (stranger != NULL)
-        *stranger = (struct non_member){
-            .id = id, .trouble = (uint8_t)trouble, .address = from, .heard_ns = membership_now(m)};
-    return stranger;
+    struct non_member *non_member = entry_of(m, id, from);
+    if (non_member != NULL)
+        *non_member = (struct non_member){
+            .id = id, .fault = (uint8_t)fault, .address = from, .heard_ns = membership_now(m)};
+    return non_member;
 }
 
-static void name(struct membership *m, const struct wire_view *view, struct torc_addr from,
-    enum peer_fault trouble)
+void non_member_note(struct membership *m, const struct wire_view *view, struct torc_addr from,
+    enum peer_fault fault)
 {
     const struct wire_present *present = (const struct wire_present *)view->frames;
-    struct non_member *stranger = note(m, view->header.sender, from, trouble);
-    if (stranger != NULL)
-        memcpy(stranger->name, present->name, sizeof stranger->name);
+    struct non_member *non_member = note(m, view->header.sender, from, fault);
+    if (non_member != NULL)
+        memcpy(non_member->name, present->name, sizeof non_member->name);
 }
 
-/* Damage to one bit looks the same; so a member is asked, and names itself by what it answers. */
+/* One damaged bit looks the same. So a member is reported only by its answer to a PRESENT. */
 void non_member_other_version(
     struct membership *m, const struct wire_packet *header, struct torc_addr from)
 {
     const struct peer *peer = peer_find(m, header->sender);
     m->control->counters.refused[PEER_OTHER_VERSION]++;
-    if (header->sender != 0 &&
-        (peer == NULL || peer->address.ip != from.ip || peer->address.port != from.port))
+    if (header->sender != 0 && (peer == NULL || !address_equals(peer->address, from)))
         (void)note(m, header->sender, from, PEER_OTHER_VERSION);
 }
 
-bool non_member_is_present(const struct membership *m, const struct non_member *stranger)
+bool non_member_is_present(const struct membership *m, const struct non_member *non_member)
 {
-    const bool added =
-        stranger->trouble == PEER_NO_MEMBER && state_slot(&m->state, stranger->id) != STATE_NO_SLOT;
-    return stranger->id != 0 && heard_lately(m, stranger->heard_ns) && !added;
+    const bool added = non_member->fault == PEER_NO_MEMBER &&
+                       state_slot(&m->state, non_member->id) != STATE_NO_SLOT;
+    return non_member->id != 0 && heard_lately(m, non_member->heard_ns) && !added;
 }
 
-void non_member_impostor(struct membership *m, const struct wire_view *view, struct torc_addr from,
-    enum peer_fault trouble)
-{
-    name(m, view, from, trouble);
-}
-
-/* The epoch at which the member went, or, where that is forgotten, the present one. */
+/* The epoch in which the member was removed; the current one if that is not remembered. */
 static uint64_t gone_at(const struct membership *m, uint32_t id)
 {
     for (unsigned i = 0; i < REMOVED_MEMBERS_MAX; i++)
@@ -116,21 +108,21 @@ void non_member_receive(struct membership *m, const struct wire_view *view, stru
     m->counters.drop_stranger++;
     if (view->header.sender == 0 || view->header.sender == own_id(m))
         return;
-    enum peer_fault trouble = PEER_FINE;
+    enum peer_fault fault = PEER_FINE;
     if (present->cluster != m->control->cluster)
-        trouble = PEER_OTHER_CLUSTER;
+        fault = PEER_OTHER_CLUSTER;
     else if (present->config_hash != m->control->config.config_hash)
-        trouble = PEER_OTHER_CONFIG;
+        fault = PEER_OTHER_CONFIG;
     else if (knows)
-        trouble = PEER_NO_MEMBER;
+        fault = PEER_NO_MEMBER;
     else
         return;
-    m->control->counters.refused[trouble]++;
-    name(m, view, from, trouble);
-    presence_refuse(m, view, from, trouble, gone_at(m, view->header.sender));
+    m->control->counters.refused[fault]++;
+    non_member_note(m, view, from, fault);
+    presence_refuse(m, view, from, fault, gone_at(m, view->header.sender));
 }
 
-/* ---- ourselves ---- */
+/* ---- this node ---- */
 
 void refusal_note(struct membership *m, const struct peer *peer, enum peer_fault why)
 {
@@ -144,13 +136,12 @@ void refusal_note(struct membership *m, const struct peer *peer, enum peer_fault
 const struct refusal *refusal_current(const struct membership *m)
 {
     bool known = false;
-    const bool leased =
-        m->leader.leading || m->heartbeat.lease.until_ns > m->heartbeat.lease.now_ns;
-    if (m->outside.refusal.by == 0 || !heard_lately(m, m->outside.refusal.heard_ns) || leased)
+    if (m->outside.refusal.by == 0 || !heard_lately(m, m->outside.refusal.heard_ns) ||
+        is_connected(m))
         return NULL;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         if (m->peers.list[i].incarnation != 0 && m->heartbeat.lease.until_ns == 0)
-            return NULL; /* it has only begun: whoever takes it gives it a lease soon */
+            return NULL; /* this node has just started, and a peer accepts it */
         known |= m->peers.list[i].id == m->outside.refusal.by;
     }
     return known ? &m->outside.refusal : NULL;

@@ -35,12 +35,11 @@ void pace_update(struct membership *m)
         pace->bytes = pace->busy_ns = 0;
     }
     for (uint32_t p = 0; p < m->state.places; p++) {
-        const struct state_chain *chain = &m->state.chain[p];
-        if (chain->joined == 0)
+        const uint16_t joiner = state_joiner(&m->state, p);
+        if (joiner == STATE_NO_SLOT)
             continue;
-        bool *to = &receives[state_places(&m->state, p)[chain->length].member];
-        pace->receiving += !*to;
-        *to = true;
+        pace->receiving += !receives[joiner];
+        receives[joiner] = true;
     }
     if (pace->busy_ns > PACE_HISTORY_NS) {
         pace->busy_ns /= 2;

@@ -1,58 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Packets between members' controls. Both incarnations must be right: ours, and one of the sender
- * that was proven to live.
+ * Packets between the controls of members. A packet is accepted only if it names this node's
+ * incarnation, and comes from the incarnation that the sender has proven (presence.c).
  */
-#include <string.h>
-
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
-
-static struct wire_packet header_to(const struct membership *m, const struct peer *peer)
-{
-    struct wire_packet header = control_header(m->control, WIRE_CONTROL);
-    header.receiver_incarnation = peer->incarnation;
-    return header;
-}
-
-static bool seal_and_send(
-    struct membership *m, const struct peer *peer, struct wire_builder *builder)
-{
-    uint32_t bytes = wire_seal(builder, m->control->cluster);
-    return control_send(m->control, builder->packet, bytes, peer->address);
-}
 
 bool packet_send(struct membership *m, const struct peer *peer, enum wire_frame_type type,
     const void *frame, uint32_t bytes)
 {
-    uint8_t buffer[WIRE_PACKET_BYTES];
-    struct wire_builder builder;
-    struct wire_packet header = header_to(m, peer);
-    if (peer->incarnation == 0)
-        return false;
-    wire_start(&builder, buffer, sizeof buffer, &header);
-    struct wire_frame *at = wire_add(&builder, type, bytes);
-    memcpy(at + 1, (const uint8_t *)frame + sizeof *at, bytes - sizeof *at);
-    return seal_and_send(m, peer, &builder);
+    struct wire_packet header = control_header(m->control, WIRE_CONTROL);
+    header.receiver_incarnation = peer->incarnation;
+    return peer->incarnation != 0 &&
+           control_send(m->control, &header, type, frame, bytes, peer->address);
 }
 
 void packet_send_raft(struct membership *m, const struct raft_message *message)
 {
     const struct peer *peer = peer_find_by_raft(m, message->peer);
-    uint8_t buffer[WIRE_PACKET_BYTES];
-    uint8_t body[RAFT_MESSAGE_BYTES_MAX];
-    struct wire_builder builder;
+    struct WIRE_PACKED {
+        struct wire_raft head;
+        uint8_t body[RAFT_MESSAGE_BYTES_MAX];
+    } frame;
     if (peer == NULL)
-        return; /* not heard yet, or not any more: Raft asks again */
-    struct wire_packet header = header_to(m, peer);
-    uint32_t bytes = raft_message_encode(message, body);
-    wire_start(&builder, buffer, sizeof buffer, &header);
-    struct wire_raft *frame = (struct wire_raft *)wire_add(
-        &builder, WIRE_FRAME_RAFT, (uint32_t)sizeof(struct wire_raft) + bytes);
-    frame->from = m->consensus.id;
-    frame->to = message->peer;
-    memcpy(frame + 1, body, bytes);
-    m->counters.raft_sent += seal_and_send(m, peer, &builder);
+        return; /* not heard yet, or not any more: Raft repeats the message */
+    frame.head = (struct wire_raft){.from = m->consensus.id, .to = message->peer};
+    const uint32_t bytes = (uint32_t)sizeof frame.head + raft_message_encode(message, frame.body);
+    m->counters.raft_sent += packet_send(m, peer, WIRE_FRAME_RAFT, &frame, bytes);
 }
 
 /* ---- what comes ---- */
@@ -107,7 +81,8 @@ static void receive_frame(
     }
 }
 
-/* A stranger to us may be a member that restarted: it is asked to prove itself, now and then. */
+/* True if the packet is dropped. An unknown incarnation may be a member that has restarted, so it
+ * gets a PRESENT soon. */
 static bool fenced(struct membership *m, const struct wire_packet *header, struct peer *peer)
 {
     if (peer == NULL) {
@@ -121,8 +96,9 @@ static bool fenced(struct membership *m, const struct wire_packet *header, struc
     m->counters.drop_fence++;
     m->control->counters.refused[PEER_OTHER_INCARNATION] +=
         header->sender_incarnation != peer->incarnation;
-    if (own && peer->ask_at_ns > membership_now(m) + m->control->config.present_interval_ns)
-        peer->ask_at_ns = membership_now(m) + m->control->config.present_interval_ns;
+    if (own)
+        peer->ask_at_ns =
+            earlier(peer->ask_at_ns, membership_now(m) + m->control->config.present_interval_ns);
     return true;
 }
 

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Who is there. A question carries a nonce that is used until it is answered; the answer echoes it,
- * so it was made by a process that lived after the question was. An answer that wandered about
- * echoes a nonce that was answered already, and proves nothing: a packet delayed since before a
- * restart cannot make a healthy member look like another.
+ * Finds out which peers run, and as which incarnation. A request carries a nonce, which is used
+ * until an answer echoes it. So the answer comes from a process that ran after the request was
+ * sent. A delayed answer echoes a used nonce and proves nothing: a packet from before a restart
+ * cannot make a healthy member look like another incarnation.
  *
  *   A                                   B
- *   PRESENT (asks, nonce a) ----------> does not know A: answers, and asks as well
- *     B is proven <-------------------- PRESENT (echo a, asks, nonce b)
+ *   PRESENT (request, nonce a) -------> does not know A: answers, and sends a request as well
+ *     B is proven <-------------------- PRESENT (echo a, request, nonce b)
  *   PRESENT (echo b) -----------------> A is proven
  *
- * A cluster begins when each of the first voters has proof that each of the others lives and holds
- * no state. Whoever began it says from then on that it holds some; and whoever answered a process
- * that came later, on another disk, has forgotten the one before it. So no two of them begin with
- * other voters, and a voter whose disk was wiped begins nothing while another remembers.
+ * A cluster begins when each of the first voters has proof that all the others run and hold no
+ * state. A voter that has begun reports state from then on. A voter that answers a later process
+ * with another disk forgets the earlier one. So no two voters begin with different sets of voters,
+ * and a voter whose disk was erased begins nothing while another one has state.
  */
 #include <string.h>
 
@@ -21,7 +21,7 @@
 #include "engine/membership/internal.h"
 
 #define PRESENT_LATER  50u /* intervals between questions to a member that is proven */
-#define PRESENT_OTHERS 16u /* asked an interval by one who knows no leader, beside the voters */
+#define PRESENT_OTHERS 16u /* non-voters that a node without a leader asks in each interval */
 
 struct peer *peer_find(struct membership *m, uint32_t id)
 {
@@ -34,6 +34,20 @@ struct peer *peer_find(struct membership *m, uint32_t id)
         if (m->peers.list[i].id == id)
             return &m->peers.list[*found = i];
     return NULL;
+}
+
+struct peer *peer_of(struct membership *m, const struct state_member *member)
+{
+    struct peer *peer = peer_find(m, member->id);
+    return peer != NULL && peer->incarnation == member->incarnation ? peer : NULL;
+}
+
+uint64_t peer_incarnation(struct membership *m, uint32_t id)
+{
+    const struct peer *peer = peer_find(m, id);
+    if (id == own_id(m))
+        return m->control->config.incarnation;
+    return peer != NULL ? peer->incarnation : 0;
 }
 
 static bool is_named(const struct peer *peer, uint32_t raft_id)
@@ -92,21 +106,13 @@ void peers_update(struct membership *m)
 
 /* ---- sending ---- */
 
-/* Told apart from those of a former life of ours. */
+/* Differs from the nonces of this node's earlier incarnations. */
 static uint64_t nonce_of(const struct membership *m, const struct peer *peer)
 {
     return m->control->config.incarnation * 0x9e3779b97f4a7c15u + peer->nonce;
 }
 
-static uint32_t leader_id(struct membership *m)
-{
-    const struct peer *peer = consensus_leader(m);
-    if (m->leader.leading)
-        return own_id(m);
-    return peer != NULL ? peer->id : 0;
-}
-
-/* What an answer says of who asked. That clusters or configurations differ, both sides see. */
+/* Tells a node why it is refused. Another cluster or configuration needs no flag. */
 static uint32_t refusal_flag(enum peer_fault why)
 {
     switch (why) {
@@ -123,10 +129,8 @@ static uint32_t refusal_flag(enum peer_fault why)
     }
 }
 
-/*
- * Of the cluster state, as far as this node knows it. One that was removed does not: two of them
- * would take each other's questions for those of members, and so for news that they were added.
- */
+/* The epoch for a PRESENT. A removed node sends 0. Otherwise two removed nodes would take each
+ * other's requests for those of members, and conclude that they were added again. */
 static uint64_t epoch_known(const struct membership *m)
 {
     return m->outside.removed_epoch == 0 || MUTANT(removed_asks_as_member) ? m->state.epoch : 0;
@@ -136,45 +140,37 @@ static bool present_send(
     struct membership *m, const struct peer *peer, struct torc_addr to, bool asks, uint64_t echo)
 {
     const struct control *control = m->control;
-    uint8_t buffer[WIRE_PACKET_BYTES];
-    struct wire_builder builder;
-    struct wire_packet header = control_header(control, WIRE_PRESENT);
-    bool dismiss = peer->trouble == PEER_NO_MEMBER;
-    header.receiver_incarnation = peer->incarnation;
-    header.number = asks ? nonce_of(m, peer) : 0; /* a REFUSE repeats it */
-    wire_start(&builder, buffer, sizeof buffer, &header);
-    struct wire_present *present =
-        (struct wire_present *)wire_add(&builder, WIRE_FRAME_PRESENT, sizeof *present);
-    *present = (struct wire_present){.frame = present->frame};
-    present->cluster = control->cluster;
-    present->config_hash = control->config.config_hash;
-    present->disk = m->config.disk;
-    for (uint32_t i = 0; i < WIRE_SERVICES; i++)
-        present->service[i] = control->config.service[i].mark;
-    present->nonce = asks ? nonce_of(m, peer) : 0;
-    present->echo = echo;
-    present->epoch = dismiss ? peer->epoch : epoch_known(m);
-    present->leader = leader_id(m);
-    present->flags =
+    const struct member_memory memory =
+        capacity_is_configured(m) ? capacity_own(m) : (struct member_memory){0};
+    struct wire_present present = {.cluster = control->cluster,
+        .config_hash = control->config.config_hash,
+        .disk = m->config.disk,
+        .nonce = asks ? nonce_of(m, peer) : 0,
+        .echo = echo,
+        .epoch = peer->fault == PEER_NO_MEMBER ? peer->epoch : epoch_known(m),
+        .leader = consensus_leader_id(m),
+        .lease = lease_length_own_ms(m),
+        .workers = control->member[control->self].workers,
+        .packet_bytes = (uint16_t)control->config.packet_bytes,
+        .credits = (uint16_t)control->config.credits,
+        .version_max = WIRE_VERSION,
+        .slots = memory.slots,
+        .kv_blocks = memory.kv_blocks,
+        .kv_fullest = memory.kv_fullest,
+        .kv_used = memory.kv_used};
+    present.flags =
         (uint16_t)(WIRE_PRESENT_APPLIES | WIRE_PRESENT_DIGESTS | WIRE_PRESENT_TRANSFERS |
-                   WIRE_PRESENT_ACCOUNTS | (asks ? WIRE_PRESENT_ASKS : 0) |
-                   (m->consensus.stored ? WIRE_PRESENT_STATE : 0) |
+                   WIRE_PRESENT_ACCOUNTS | (m->consensus.stored ? WIRE_PRESENT_STATE : 0) |
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
-                   (asks ? 0 : refusal_flag((enum peer_fault)peer->trouble)));
-    present->lease = lease_length_own_ms(m);
-    present->workers = control->member[control->self].workers;
-    present->packet_bytes = (uint16_t)control->config.packet_bytes;
-    present->credits = (uint16_t)control->config.credits;
-    present->version_max = WIRE_VERSION;
-    memcpy(present->name, control->member[control->self].name, sizeof present->name);
-    if (capacity_is_configured(m)) {
-        const struct member_memory room = capacity_own(m);
-        present->slots = room.slots;
-        present->kv_blocks = room.kv_blocks;
-        present->kv_fullest = room.kv_fullest;
-        present->kv_used = room.kv_used;
-    }
-    bool sent = control_send(m->control, buffer, wire_seal(&builder, control->cluster), to);
+                   (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
+    for (uint32_t i = 0; i < WIRE_SERVICES; i++)
+        present.service[i] = control->config.service[i].mark;
+    memcpy(present.name, control->member[control->self].name, sizeof present.name);
+    struct wire_packet header = control_header(control, WIRE_PRESENT);
+    header.receiver_incarnation = peer->incarnation;
+    header.number = present.nonce; /* a REFUSE repeats it */
+    const bool sent =
+        control_send(m->control, &header, WIRE_FRAME_PRESENT, &present, sizeof present, to);
     m->counters.present_sent += sent;
     return sent;
 }
@@ -183,13 +179,13 @@ void presence_refuse(struct membership *m, const struct wire_view *view, struct 
     enum peer_fault why, uint64_t epoch)
 {
     const struct wire_present *present = (const struct wire_present *)view->frames;
-    struct peer stranger = {
-        .incarnation = view->header.sender_incarnation, .trouble = (uint8_t)why, .epoch = epoch};
+    struct peer non_member = {
+        .incarnation = view->header.sender_incarnation, .fault = (uint8_t)why, .epoch = epoch};
     if ((present->flags & WIRE_PRESENT_ASKS) != 0)
-        (void)present_send(m, &stranger, from, false, present->nonce);
+        (void)present_send(m, &non_member, from, false, present->nonce);
 }
 
-/* Some at a time: if all asked all, a cluster of a thousand that restarts would drown in it. */
+/* Peers take turns. If all asked all, a large cluster that restarts would be flooded. */
 static bool is_turn(const struct membership *m, const struct peer *peer)
 {
     uint64_t turns = (m->peers.count + PRESENT_OTHERS - 1u) / PRESENT_OTHERS;
@@ -197,13 +193,14 @@ static bool is_turn(const struct membership *m, const struct peer *peer)
     return (uint64_t)(peer - m->peers.list) % turns == interval % turns;
 }
 
-/* Voters, of now or of the beginning, and who leads: everybody talks to these. */
+/* True if this node sends requests to the peer. Every node asks the leader and the voters, current
+ * and configured. */
 static bool is_wanted(struct membership *m, const struct peer *peer)
 {
     const struct ring_spec *spec = &m->control->config.spec;
     bool lost = m->consensus.raft == NULL || raft_leader(m->consensus.raft) == 0;
     if (m->leader.leading || (lost && is_turn(m, peer)))
-        return true; /* who must know all; who looks for one that knows a leader */
+        return true; /* a leader asks all; a node without a leader searches for one */
     if (m->consensus.raft != NULL && peer->incarnation != 0 &&
         raft_member_role(m->consensus.raft, state_raft_id(peer->disk)) == RAFT_VOTER)
         return true;
@@ -216,14 +213,13 @@ static bool is_wanted(struct membership *m, const struct peer *peer)
 /* How long until the next question: seldom while all is well. */
 static uint64_t interval_to(const struct membership *m, const struct peer *peer)
 {
-    bool well = peer->incarnation != 0 && !peer->doubted &&
-                (m->heartbeat.lease.until_ns > m->heartbeat.lease.now_ns || m->leader.leading);
+    bool well = peer->incarnation != 0 && !peer->is_suspect && is_connected(m);
     return m->control->config.present_interval_ns * (well ? PRESENT_LATER : 1);
 }
 
 static void ask(struct membership *m, struct peer *peer)
 {
-    if (peer->incarnation == 0 && !address_is_single(peer))
+    if (peer->incarnation == 0 && !address_equals(peer->address, peer->other))
         (void)present_send(m, peer, peer->other, true, 0);
     if (present_send(m, peer, peer->address, true, 0) && peer->nonce_ns == 0)
         peer->nonce_ns = membership_now(m);
@@ -238,7 +234,7 @@ bool peer_answered_since(struct membership *m, struct peer *peer, uint64_t at_ns
     if (peer->nonce_ns == 0 || old) {
         peer->nonce += peer->nonce_ns != 0; /* its answer may have been under way for long */
         peer->nonce_ns = 0;
-        peer->doubted = true;
+        peer->is_suspect = true;
         peer->ask_at_ns = membership_now(m);
         if (leave_is_under_way(m)) { /* at once: clients wait for it */
             ask(m, peer);
@@ -261,17 +257,15 @@ uint64_t presence_step(struct membership *m)
                 ask(m, peer);
             peer->ask_at_ns = next_ns;
         }
-        if (next_ns < peer->ask_at_ns) /* all was well when it was set */
-            peer->ask_at_ns = next_ns;
-        if (peer->ask_at_ns < wake_ns)
-            wake_ns = peer->ask_at_ns;
+        peer->ask_at_ns = earlier(peer->ask_at_ns, next_ns); /* the interval may have shrunk */
+        wake_ns = earlier(wake_ns, peer->ask_at_ns);
     }
     return wake_ns;
 }
 
 /* ---- receiving ---- */
 
-static enum peer_fault trouble_of(const struct membership *m, const struct peer *peer,
+static enum peer_fault fault_of(const struct membership *m, const struct peer *peer,
     const struct wire_present *present, struct torc_addr from)
 {
     if (present->cluster != m->control->cluster)
@@ -293,11 +287,11 @@ static bool answers(
     return present->echo != 0 && present->echo == nonce_of(m, peer);
 }
 
-/* Why the sender of an answer refuses us. */
-static enum peer_fault refusal_of(const struct wire_present *present, enum peer_fault trouble)
+/* Why the sender of an answer refuses this node. */
+static enum peer_fault refusal_of(const struct wire_present *present, enum peer_fault fault)
 {
-    if (trouble == PEER_OTHER_CLUSTER || trouble == PEER_OTHER_CONFIG)
-        return trouble;
+    if (fault == PEER_OTHER_CLUSTER || fault == PEER_OTHER_CONFIG)
+        return fault;
     if ((present->flags & WIRE_PRESENT_OTHER_NAME) != 0)
         return PEER_OTHER_NAME;
     if ((present->flags & WIRE_PRESENT_OTHER_ADDRESS) != 0)
@@ -305,14 +299,14 @@ static enum peer_fault refusal_of(const struct wire_present *present, enum peer_
     return (present->flags & WIRE_PRESENT_SMALL_MTU) != 0 ? PEER_SMALL_MTU : PEER_FINE;
 }
 
-/* It lives, as this incarnation: it has just answered us. */
+/* Notes an answer, which proves that the sender's incarnation runs. */
 static void prove(struct membership *m, struct peer *peer, const struct wire_view *view)
 {
     const struct wire_present *present = (const struct wire_present *)view->frames;
     peer->nonce++;
     peer->proven_ns = peer->nonce_ns;
     peer->nonce_ns = 0;
-    peer->doubted = false;
+    peer->is_suspect = false;
     peer->incarnation = view->header.sender_incarnation;
     peer->disk = present->disk;
     peer->workers = present->workers;
@@ -322,7 +316,7 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->applies_all = (present->flags & WIRE_PRESENT_APPLIES) != 0;
     peer->limits_transfers = (present->flags & WIRE_PRESENT_TRANSFERS) != 0;
     peer->has_digests = (present->flags & WIRE_PRESENT_DIGESTS) != 0;
-    peer->room = (struct member_memory){.slots = present->slots,
+    peer->memory = (struct member_memory){.slots = present->slots,
         .kv_blocks = present->kv_blocks,
         .kv_fullest = present->kv_fullest,
         .kv_used = present->kv_used};
@@ -344,10 +338,10 @@ static void present_fine(
     if (answer)
         prove(m, peer, view);
     else if (!same && m->consensus.raft == NULL)
-        peer->incarnation = 0; /* before a cluster begins, whoever came later must prove himself */
+        peer->incarnation = 0; /* before a cluster begins, a later process needs a new proof */
     if ((present->flags & WIRE_PRESENT_ASKS) != 0) {
         if (present->epoch > m->outside.removed_epoch)
-            m->outside.removed_epoch = 0; /* members ask members: we were added again */
+            m->outside.removed_epoch = 0; /* only members are asked: this node was added again */
         bool unknown = peer->incarnation != view->header.sender_incarnation;
         (void)present_send(m, peer, from, unknown, present->nonce);
         if (unknown && peer->nonce_ns == 0)
@@ -356,10 +350,9 @@ static void present_fine(
 }
 
 /*
- * One who is not in our configuration may have become a member while we were away, and lead. Until
- * we hear from a leader, and hold a lease, whoever is of the cluster is listened to; what the state
- * says settles it. (One who learns takes the last leader for the present one for ever, so one who
- * was removed, and is a member again, would listen to nobody.)
+ * Adds an unknown sender as a peer while this node has no leader or no lease. The sender may have
+ * become a member, and the leader, while this node was away. The lease counts, too, since a learner
+ * never forgets its last leader. peers_update drops the peer if it is no member.
  */
 static struct peer *newcomer(
     struct membership *m, const struct wire_view *view, struct torc_addr from)
@@ -380,7 +373,7 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
     struct peer *peer = peer_find(m, view->header.sender);
     m->counters.present_received++;
     if (m->consensus.restored != NULL)
-        return; /* it is not there yet */
+        return; /* this node waits for its disk */
     if (peer == NULL)
         peer = newcomer(m, view, from);
     if (view->header.sender_incarnation == 0 || present->disk == 0) {
@@ -391,31 +384,32 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
         non_member_receive(m, view, from);
         return;
     }
-    enum peer_fault trouble = trouble_of(m, peer, present, from);
-    enum peer_fault refusal = refusal_of(present, trouble);
+    enum peer_fault fault = fault_of(m, peer, present, from);
+    enum peer_fault refusal = refusal_of(present, fault);
     if (answers(m, peer, present))
         refusal_note(m, peer, refusal);
-    if (trouble != PEER_FINE && !MUTANT(place_taken)) {
+    if (fault != PEER_FINE && !MUTANT(place_taken)) {
         m->counters.present_refused++;
-        m->control->counters.refused[trouble]++;
-        if (peer->incarnation == 0) /* never disturbs one that is proven */
-            peer->trouble = (uint8_t)trouble;
+        m->control->counters.refused[fault]++;
+        if (peer->incarnation == 0) /* a proven peer stays as it is */
+            peer->fault = (uint8_t)fault;
         else
-            non_member_impostor(m, view, from, trouble);
-        presence_refuse(m, view, from, trouble, 0);
+            non_member_note(m, view, from, fault);
+        presence_refuse(m, view, from, fault, 0);
         return;
     }
-    peer->trouble = PEER_FINE;
+    peer->fault = PEER_FINE;
     address_found(peer, from);
     if ((present->flags & WIRE_PRESENT_FAILED) != 0 && !MUTANT(failed_disk_heard)) {
-        peer->trouble = PEER_NO_DISK; /* and it is not heard: as a member it is gone */
+        peer->fault = PEER_NO_DISK; /* it counts as silent, so it goes down */
         return;
     }
-    if (refusal == PEER_FINE) /* who refuses us is no member to us either */
+    if (refusal == PEER_FINE) /* a peer that refuses this node proves nothing */
         present_fine(m, peer, view, from);
 }
 
-/* Only who got our question can repeat its nonce; and damage to one bit may have made it answer. */
+/* Only the receiver of a request can repeat its nonce. A peer that knows this version was answering
+ * a damaged packet. */
 void presence_refused(struct membership *m, const struct wire_view *view, struct torc_addr from)
 {
     const struct wire_refuse *refuse = (const struct wire_refuse *)view->frames;
@@ -423,12 +417,12 @@ void presence_refused(struct membership *m, const struct wire_view *view, struct
         return;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         struct peer *peer = &m->peers.list[i];
-        if (peer->id == 0 || peer->address.ip != from.ip || peer->address.port != from.port ||
+        if (peer->id == 0 || !address_equals(peer->address, from) ||
             view->header.number != nonce_of(m, peer))
             continue;
         m->counters.present_refused++;
         m->control->counters.refused[PEER_OTHER_VERSION]++;
-        peer->trouble = PEER_OTHER_VERSION;
+        peer->fault = PEER_OTHER_VERSION;
         refusal_note(m, peer, PEER_OTHER_VERSION);
     }
 }
@@ -447,7 +441,7 @@ void cluster_form(struct membership *m)
     for (uint16_t i = 0; i < m->peers.count; i++)
         known |= m->peers.list[i].incarnation != 0 && m->peers.list[i].state;
     if (!voter || known)
-        consensus_begin(m, false); /* there is a cluster, or will be: it takes us in */
+        consensus_begin(m, false); /* a leader will add this node */
     else if (all)
         consensus_begin(m, true);
 }

@@ -3,7 +3,6 @@
  * A ring's way: built, published, unpublished by the next, retired once every worker has adopted
  * that, released after a grace period.
  */
-#include "engine/membership/control_internal.h"
 #include "engine/membership/internal.h"
 
 static struct control_ring *control_free_ring(struct control *control)
@@ -61,11 +60,11 @@ void control_publish(struct control *control)
 {
     if (control->old != NULL || !build_ring_wanted(control->membership))
         return; /* commands that come while workers still adopt share the next ring */
-    struct control_ring *place = control_free_ring(control);
-    if (place == NULL)
+    struct control_ring *free = control_free_ring(control);
+    if (free == NULL)
         return; /* a grace period is still running; the next step tries again */
-    struct ring *ring = build_ring(control->membership, place->memory);
-    place->busy = 1;
+    struct ring *ring = build_ring(control->membership, free->memory);
+    free->busy = 1;
     ring->revision = ++control->revision;
     control->old = ring_publish(&control->shared->ring, ring);
     control->current = ring;

@@ -11,13 +11,13 @@
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
-/* ---- who restarted ---- */
+/* ---- a member that restarted ---- */
 
-/* Is this member one of those that the halted chain waits for? */
+/* True if the halted chain waits for the log of this member. */
 static bool is_awaited(const struct state *state, uint32_t partition, uint16_t slot)
 {
-    const int place = state_place(state, partition, slot);
-    return place >= 0 && (state->chain[partition].restarted >> place & 1) != 0;
+    const int position = state_position(state, partition, slot);
+    return position >= 0 && state_restarted(state, partition, position);
 }
 
 static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
@@ -33,7 +33,7 @@ static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
     return fact;
 }
 
-/* What our disk kept of the partition at that place. */
+/* What this node's disk kept of the chain at that place. */
 static struct wire_fact kept_here(const struct membership *m, uint32_t place)
 {
     const struct shared *shared = m->control->shared;
@@ -56,11 +56,11 @@ static struct wire_fact kept_here(const struct membership *m, uint32_t place)
 bool recovered_next(const struct membership *m, uint32_t *partition, struct wire_fact *fact)
 {
     const struct state *state = &m->state;
-    const uint16_t self = state_slot(state, m->control->config.self);
+    const uint16_t self = own_slot(m);
     for (; self != STATE_NO_SLOT && *partition < state->places; (*partition)++) {
         *fact = kept_here(m, *partition);
         if (is_awaited(state, *partition, self) ||
-            ((fact->doubt & WIRE_KEPT_NOTHING) == 0 && state_place(state, *partition, self) < 0))
+            ((fact->doubt & WIRE_KEPT_NOTHING) == 0 && state_position(state, *partition, self) < 0))
             return true;
     }
     return false;
@@ -70,10 +70,10 @@ bool recovered_next(const struct membership *m, uint32_t *partition, struct wire
 
 static struct recovered_chain *kept_of(const struct membership *m, uint32_t partition)
 {
-    return &m->leader.recovered[(size_t)partition * (m->state.replicas_room + 2u)];
+    return &m->leader.recovered[(size_t)partition * (m->state.replicas_max + 2u)];
 }
 
-/* As that member said it in this life; NULL: it did not. */
+/* The member's report under its current incarnation; NULL: there is none. */
 static struct recovered_chain *kept_find(
     const struct membership *m, uint32_t partition, uint16_t slot)
 {
@@ -85,8 +85,8 @@ static struct recovered_chain *kept_find(
     return NULL;
 }
 
-/* A place for it: one that is free, or whose member nobody waits for. */
-static struct recovered_chain *kept_place(const struct membership *m, uint32_t partition)
+/* An entry for a new report: a free one, or one whose member the chain does not wait for. */
+static struct recovered_chain *kept_spare(const struct membership *m, uint32_t partition)
 {
     struct recovered_chain *kept = kept_of(m, partition);
     for (unsigned i = 0; i < m->state.stride; i++)
@@ -99,17 +99,15 @@ static struct recovered_chain *kept_place(const struct membership *m, uint32_t p
 void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
 {
     const uint16_t slot = state_slot(&m->state, id);
-    const struct peer *peer = peer_find(m, id);
-    const uint64_t incarnation =
-        id == own_id(m) ? m->control->config.incarnation : (peer != NULL ? peer->incarnation : 0);
+    const uint64_t incarnation = peer_incarnation(m, id);
     const uint32_t partition =
         m->state.formed ? state_place_of(&m->state, fact->partition) : RING_NO_PLACE;
     if (!m->leader.leading || !logs_count(m) || slot == STATE_NO_SLOT ||
         partition == RING_NO_PLACE || m->state.member[slot].incarnation != incarnation)
-        return; /* it is said again as long as it may matter */
+        return; /* the member repeats its report as long as it may matter */
     struct recovered_chain *kept = kept_find(m, partition, slot);
     if (kept == NULL)
-        kept = kept_place(m, partition);
+        kept = kept_spare(m, partition);
     if (kept == NULL)
         return;
     *kept = (struct recovered_chain){.incarnation = incarnation,
@@ -124,13 +122,13 @@ uint8_t recovered_worker(
     const struct membership *m, uint32_t partition, uint16_t slot, uint8_t otherwise)
 {
     const struct recovered_chain *kept = logs_count(m) ? kept_find(m, partition, slot) : NULL;
-    const bool there = kept != NULL && (kept->doubt & WIRE_KEPT_NOTHING) == 0 &&
-                       kept->worker < m->state.member[slot].workers;
-    return there ? (uint8_t)kept->worker : otherwise;
+    const bool is_present = kept != NULL && (kept->doubt & WIRE_KEPT_NOTHING) == 0 &&
+                            kept->worker < m->state.member[slot].workers;
+    return is_present ? (uint8_t)kept->worker : otherwise;
 }
 
-/* A member says what its disk kept right behind its first heartbeat as a member. */
-#define SAID_HEARTBEATS 2u
+/* A member reports what its disk kept right behind its first heartbeat as a member. */
+#define REPORT_HEARTBEATS 2u
 
 void recovered_heard(struct membership *m, uint16_t slot, struct peer *peer, uint64_t incarnation)
 {
@@ -139,13 +137,13 @@ void recovered_heard(struct membership *m, uint16_t slot, struct peer *peer, uin
         return;
     if (kept->incarnation != incarnation)
         *kept = (struct peer_kept){.incarnation = incarnation, .epoch = m->state.epoch};
-    if (kept->beats == SAID_HEARTBEATS || peer->epoch < kept->epoch)
+    if (kept->heartbeats == REPORT_HEARTBEATS || peer->epoch < kept->epoch)
         return;
-    if (++kept->beats == SAID_HEARTBEATS)
+    if (++kept->heartbeats == REPORT_HEARTBEATS)
         m->plan.planned_changes = 0; /* it may join its chains now */
 }
 
-bool recovered_is_said(struct membership *m, uint32_t partition, uint16_t slot)
+bool recovered_is_reported(struct membership *m, uint32_t partition, uint16_t slot)
 {
     const struct state_member *member = &m->state.member[slot];
     const struct peer *peer = peer_find(m, member->id);
@@ -153,16 +151,16 @@ bool recovered_is_said(struct membership *m, uint32_t partition, uint16_t slot)
         !logs_count(m) || member->id == own_id(m) || MUTANT(joins_before_said))
         return true;
     return peer != NULL && peer->kept.incarnation == member->incarnation &&
-           peer->kept.beats == SAID_HEARTBEATS;
+           peer->kept.heartbeats == REPORT_HEARTBEATS;
 }
 
-/* What there is to choose from. */
+/* The longest logs that the members of a halted chain have reported. */
 struct choice {
-    const struct recovered_chain *whole; /* the longest log that lacks nothing, */
-    const struct recovered_chain *any;   /* and of all */
-    unsigned said;                       /* members that said what they have */
-    bool silent;                         /* one is up and did not */
-    const struct recovered_chain *sound; /* and of those that lost nothing that was synced */
+    const struct recovered_chain *any;   /* of all */
+    const struct recovered_chain *sound; /* of those that lost nothing that was synced */
+    const struct recovered_chain *whole; /* of those that lack nothing */
+    unsigned reported;                   /* members that have reported */
+    bool silent;                         /* a member is up and has not */
 };
 
 static const struct recovered_chain *longer(
@@ -175,10 +173,10 @@ static const struct recovered_chain *longer(
 static struct choice choose(const struct membership *m, uint32_t partition)
 {
     const struct state *state = &m->state;
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replica = state_replicas(state, partition);
     struct choice choice = {0};
     for (unsigned i = 0; i < state->chain[partition].length; i++) {
-        const uint16_t slot = place[i].member;
+        const uint16_t slot = replica[i].member;
         if (state->member[slot].state != STATE_UP || !is_awaited(state, partition, slot))
             continue;
         const struct recovered_chain *kept = kept_find(m, partition, slot);
@@ -186,7 +184,7 @@ static struct choice choose(const struct membership *m, uint32_t partition)
             choice.silent = true;
             continue;
         }
-        choice.said++;
+        choice.reported++;
         if ((kept->doubt & WIRE_KEPT_DAMAGED) == 0 || MUTANT(damaged_wins))
             choice.sound = longer(choice.sound, kept);
         choice.any = longer(choice.any, kept);
@@ -203,7 +201,7 @@ static const struct recovered_chain *resumes(const struct membership *m, uint32_
     const struct choice choice = choose(m, partition);
     if (choice.whole != NULL)
         return choice.whole;
-    const bool all = choice.said == chain->length && (chain->flags & STATE_CHAIN_SHORT) == 0;
+    const bool all = choice.reported == chain->length && (chain->flags & STATE_CHAIN_SHORT) == 0;
     const bool accepted = (chain->flags & STATE_CHAIN_RESET) != 0 && !choice.silent;
     if (!accepted && !(all && choice.sound != NULL))
         return NULL;

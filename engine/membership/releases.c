@@ -3,8 +3,8 @@
  * Members of two releases, as while an operator upgrades a cluster node by node. A node refuses
  * commands that it does not know, and its cluster state would differ from the others' for good. So
  * a leader proposes those that older releases refuse (command.h names them) only while every member
- * applies them. A member says so in PRESENT. Of one that is down the state knows it: only then has
- * it a lease there.
+ * applies them. A member reports that in PRESENT. For a member that is down, the state tells it:
+ * the state has a lease's length only of members that apply them.
  */
 #include <string.h>
 

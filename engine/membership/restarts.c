@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Members that go down again and again. Each time that one goes down its chains stand still until
- * its lease has ended. So one that went down shortly after it had got chains gets none until it has
- * been up for restart_wait_ns, and for twice as long after each further time. Nobody waits while
- * chains cannot do without those who do.
+ * Members that go down again and again. Each time, the member's chains stand still until its lease
+ * has ended. So a member that went down soon after it got chains gets none until it has been up for
+ * restart_wait_ns, and for twice as long after each further time. It does not wait while chains
+ * need it.
  */
 #include "engine/base/mutant.h"
 #include "engine/membership/internal.h"
 
-#define RESTARTS_EARLY   3u  /* times restart_wait_ns: who went down sooner did so early */
-#define RESTARTS_FORGETS 64u /* likewise: who served for so long begins anew */
+#define RESTARTS_EARLY   3u  /* times restart_wait_ns: a shorter service ended early */
+#define RESTARTS_FORGETS 64u /* likewise: a longer one resets the count */
 
-/* The member went down: was that early? */
+/* Notes that the member went down, and whether that was early. */
 static void life_ended(const struct membership *m, struct member_life *life)
 {
     const uint64_t wait_ns = m->config.restart_wait_ns;
     const uint64_t served_ns = life->served_ns != 0 ? life->seen_ns - life->served_ns : 0;
     life->up = false;
     if (life->served_ns == 0)
-        return; /* it cost nobody anything: what it had to wait for it still has to */
+        return; /* it was in no chain, so its wait stays as it is */
     life->waits = served_ns < RESTARTS_EARLY * wait_ns;
     if (life->waits)
         life->early++;
@@ -31,8 +31,7 @@ static void look_at_life(struct membership *m, uint16_t slot)
     const struct state_member *member = &m->state.member[slot];
     struct member_life *life = &m->isolation.life[slot];
     const bool up = member->state == STATE_UP;
-    if (life->id !=
-        member->id) { /* one that was there before this leader may have served for long */
+    if (life->id != member->id) { /* it may have served for long under an earlier leader */
         *life =
             (struct member_life){.id = member->id, .incarnation = member->incarnation, .up = up};
         return;
@@ -45,9 +44,8 @@ static void look_at_life(struct membership *m, uint16_t slot)
         life->served_ns = 0;
         life->fresh = true;
     }
-    if (!up)
-        return;
-    life->seen_ns = membership_now(m);
+    if (up)
+        life->seen_ns = membership_now(m);
 }
 
 /* Notes since when members are in chains. One look at all chains, and only after a change: there
@@ -63,7 +61,7 @@ static void look_who_serves(struct membership *m)
         life[i].serves = false;
     for (uint32_t p = 0; p < state->places; p++)
         for (unsigned i = 0; i < state->chain[p].length; i++)
-            life[state_places(state, p)[i].member].serves = true;
+            life[state_replicas(state, p)[i].member].serves = true;
     for (uint16_t i = 0; i < state->slots; i++) {
         if (!life[i].serves && !MUTANT(drained_dies_early))
             life[i].served_ns = 0;
@@ -82,7 +80,7 @@ static bool has_to_wait(const struct membership *m, uint16_t slot)
 
 bool restarts_is_needed(const struct membership *m, uint16_t slot, bool go_on)
 {
-    const bool copies = state_replicas(&m->state) > 1 && !MUTANT(second_copy_waits);
+    const bool copies = state_max_replicas(&m->state) > 1 && !MUTANT(second_copy_waits);
     return !go_on || members_usable_without(m, slot) < (copies ? 2 : 1);
 }
 

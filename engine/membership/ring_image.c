@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The ring as bytes, for clients, which fetch a long one in pieces. While a cluster changes there
- * is a new ring each millisecond: whoever fetches one must find all pieces of it. So an image stays
- * the newest one for a while, and is kept for as long again.
+ * The ring as bytes, for clients, which fetch a long one in fragments. While a cluster changes
+ * there is a new ring each millisecond, and a client must find all fragments of one. So an image
+ * stays the newest one for a while, and is kept for as long again.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/membership/control_internal.h"
+#include "engine/membership/internal.h"
 
 #define IMAGE_SHORT     1024u    /* bytes that come in one piece on every path */
 #define IMAGE_HOLD_NS   2000000u /* a long one stays the newest for so long, */
@@ -22,7 +22,7 @@ static uint64_t hold_ns(const struct control_image *image)
 static void image_write(struct control *control, struct control_image *image)
 {
     const size_t count = ring_image_bytes(control->current);
-    TORC_ASSERT(count <= control->image_room);
+    TORC_ASSERT(count <= control->image_capacity);
     ring_image_write(control->current, image->bytes);
     image->count = (uint32_t)count;
     image->generation = control->revision;

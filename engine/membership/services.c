@@ -33,8 +33,8 @@ static uint64_t mark_of_member(struct membership *m, uint16_t slot, uint64_t wan
     const struct state_member *member = &m->state.member[slot];
     if (member->id == own_id(m))
         return wanted;
-    const struct peer *peer = peer_find(m, member->id);
-    if (peer == NULL || peer->incarnation != member->incarnation)
+    const struct peer *peer = peer_of(m, member);
+    if (peer == NULL)
         return MARK_UNKNOWN;
     for (uint32_t i = 0; i < WIRE_SERVICES; i++)
         if (peer->service[i] != 0 && service_mark_is_alike(peer->service[i], wanted))
@@ -50,11 +50,9 @@ static bool is_everywhere(const struct membership *m, const char *name)
 
 const char *services_lacked(struct membership *m, uint16_t slot)
 {
-    for (uint16_t i = 1; i <= m->state.more; i++) {
-        const char *name = state_class(&m->state, i)->service;
+    for (uint16_t i = 1; i <= m->state.more; i++)
         if (!services_suffice(m, slot, state_class(&m->state, i)))
-            return name;
-    }
+            return state_class(&m->state, i)->service;
     return NULL;
 }
 
@@ -71,10 +69,7 @@ bool services_suffice(struct membership *m, uint16_t slot, const struct ring_cla
 
 static const char *fault_of(struct membership *m, const char *who, const char *what)
 {
-    struct text text;
-    text_init(&text, m->service_fault, sizeof m->service_fault);
-    text_add(&text, who);
-    text_add(&text, what);
+    text_print(m->service_fault, sizeof m->service_fault, "%s%s", who, what);
     return m->service_fault;
 }
 

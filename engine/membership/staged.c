@@ -17,15 +17,19 @@
 #include "engine/cluster/quota.h"
 #include "engine/membership/internal.h"
 
+#define STAGED_COMMON_BYTES   1024u
+#define STAGED_MEMBER_BYTES   256u
+#define STAGED_TRANSFER_BYTES 80u
+
 void staged_create(struct membership *m, struct arena *arena, uint32_t partitions)
 {
     m->staged.member = ARENA_ARRAY(arena, struct state_member, m->config.members_max);
     m->staged.target = ARENA_ARRAY(arena, struct plan_chain, partitions);
     const uint32_t replicas = partitions * TORC_REPLICAS_MAX;
     const uint32_t transfers = replicas < STAGED_TRANSFERS_MAX ? replicas : STAGED_TRANSFERS_MAX;
-    m->staged.room = STAGED_COMMON_BYTES + STAGED_MEMBER_BYTES * m->config.members_max +
-                     STAGED_TRANSFER_BYTES * transfers;
-    m->staged.text = arena_take(arena, m->staged.room);
+    m->staged.info.capacity = STAGED_COMMON_BYTES + STAGED_MEMBER_BYTES * m->config.members_max +
+                              STAGED_TRANSFER_BYTES * transfers;
+    m->staged.info.text = arena_take(arena, m->staged.info.capacity);
 }
 
 bool staged_any(const struct state *state)
@@ -60,13 +64,12 @@ static bool member_fails(struct membership *m, uint16_t slot)
                " is down, and no other node has the data of some of its partitions: start it");
 }
 
-/* Returns how many members may hold replicas after the commit. Members that are stopping may not.
- */
+/* The number of members that may hold replicas after the commit. Stopping ones may not. */
 static uint32_t usable_after(const struct membership *m)
 {
     uint32_t usable = 0;
     for (uint16_t i = 0; i < m->state.slots; i++)
-        usable += m->staged.member[i].state == STATE_UP && m->staged.member[i].flags == 0 &&
+        usable += state_is_usable(&m->staged.member[i]) &&
                   (!leave_is_noted(m, i) || MUTANT(plan_counts_stopping));
     return usable;
 }
@@ -129,7 +132,7 @@ void staged_update(struct membership *m)
 
 /* True if each chain gets as many replicas as there can be, on members that may hold them. Else the
  * target has to be made anew whenever any member changes. */
-static bool all_have_place(const struct membership *m)
+static bool target_is_complete(const struct membership *m)
 {
     for (uint32_t p = 0; p < m->state.places; p++) {
         const struct plan_chain *chain = &m->staged.target[p];
@@ -145,7 +148,6 @@ static bool all_have_place(const struct membership *m)
 
 enum staged_answer staged_commit(struct membership *m, uint32_t number)
 {
-    uint8_t command[COMMAND_BYTES];
     if (number != 0 && number == m->state.committed && !staged_any(&m->state))
         return STAGED_COMMITTED;
     if (m->consensus.inflight != 0)
@@ -155,13 +157,11 @@ enum staged_answer staged_commit(struct membership *m, uint32_t number)
         return STAGED_FAULT;
     if (number != m->staged.number && !MUTANT(plan_committed_unseen))
         return STAGED_OTHER;
-    const uint16_t bytes = command_start(command, COMMAND_PLAN, 0);
-    ((struct command_member *)command)->id = number;
-    ((struct command_member *)command)->on = COMMAND_PLAN_COMMIT;
-    if (!consensus_propose(m, command, bytes))
+    const struct command_member commit = command_member(COMMAND_PLAN, number, COMMAND_PLAN_COMMIT);
+    if (!consensus_propose(m, &commit))
         return STAGED_LATER;
     memcpy(m->plan.target, m->staged.target, sizeof *m->plan.target * m->state.places);
     m->plan.target_members = m->staged.target_members;
-    m->plan.shown = all_have_place(m) ? m->staged.usable : (struct plan_usable){0};
+    m->plan.shown = target_is_complete(m) ? m->staged.usable : (struct plan_usable){0};
     return STAGED_PROPOSED;
 }

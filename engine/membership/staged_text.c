@@ -78,26 +78,10 @@ static void write_stages(const struct membership *m, struct text *text)
     static const char *const names[COMMAND_STAGES] = {"", "add", "return", "drain", "remove"};
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        if (member->stage == COMMAND_STAGE_NONE)
-            continue;
-        text_add_field(text, "stage.", member->id);
-        text_add(text, " name=");
-        text_add(text, member->name);
-        text_add(text, " what=");
-        text_add(text, names[member->stage]);
-        text_add(text, member->state == STATE_UP ? " up=yes\n" : " up=no\n");
+        if (member->stage != COMMAND_STAGE_NONE)
+            text_format(text, "stage.%u name=%s what=%s up=%s\n", member->id, member->name,
+                names[member->stage], member->state == STATE_UP ? "yes" : "no");
     }
-}
-
-static void write_fault(const struct membership *m, struct text *text)
-{
-    if (m->staged.fault == NULL)
-        return;
-    text_add(text, "plan.fault ");
-    if (m->staged.fault_id != 0)
-        text_add_field(text, "node ", m->staged.fault_id);
-    text_add(text, m->staged.fault);
-    text_add(text, "\n");
 }
 
 static void write_transfers(struct membership *m, struct text *text, struct share *share)
@@ -115,10 +99,8 @@ static void write_transfers(struct membership *m, struct text *text, struct shar
         text_add_field(text, "transfer.", transfer.place - class->first);
         if (class->number != 0)
             text_add_field(text, " class=", class->number);
-        text_add_field(text, " from=", m->state.member[transfer.from].id);
-        text_add_field(text, " to=", m->state.member[transfer.to].id);
-        text_add_field(text, " bytes=", transfer.bytes);
-        text_add_line(text, " ms=", pace_ms(m, transfer.bytes));
+        text_format(text, " from=%u to=%u bytes=%lu ms=%lu\n", m->state.member[transfer.from].id,
+            m->state.member[transfer.to].id, transfer.bytes, pace_ms(m, transfer.bytes));
     }
     text_add_line(text, "plan.transfers ", count);
     text_add_line(
@@ -131,19 +113,14 @@ static void write_shares(const struct membership *m, struct text *text, const st
     uint64_t longest_ms = 0;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct share *of = &share[i];
-        const uint64_t most = of->in_bytes > of->out_bytes ? of->in_bytes : of->out_bytes;
-        const uint64_t ms = pace_ms(m, most);
+        const uint64_t bytes = of->in_bytes > of->out_bytes ? of->in_bytes : of->out_bytes;
+        const uint64_t ms = pace_ms(m, bytes);
         if (m->state.member[i].state == STATE_FREE)
             continue;
         longest_ms = ms > longest_ms ? ms : longest_ms;
-        text_add_field(text, "share.", m->state.member[i].id);
-        text_add_field(text, " before=", of->before);
-        text_add_field(text, " after=", of->after);
-        text_add_field(text, " heads_before=", of->heads_before);
-        text_add_field(text, " heads_after=", of->heads_after);
-        text_add_field(text, " in_bytes=", of->in_bytes);
-        text_add_field(text, " out_bytes=", of->out_bytes);
-        text_add_line(text, " ms=", ms);
+        text_format(text, "share.%u before=%u after=%u heads_before=%u heads_after=%u",
+            m->state.member[i].id, of->before, of->after, of->heads_before, of->heads_after);
+        text_format(text, " in_bytes=%lu out_bytes=%lu ms=%lu\n", of->in_bytes, of->out_bytes, ms);
     }
     text_add_line(text, "plan.ms ", longest_ms);
     text_add(text, pace_is_measured(m) ? "plan.measured yes\n" : "plan.measured no\n");
@@ -162,12 +139,15 @@ void staged_write(struct membership *m)
 {
     struct share share[TORC_NODES_MAX] = {0};
     struct text text;
-    text_init(&text, m->staged.text, m->staged.room);
+    text_init(&text, m->staged.info.text, m->staged.info.capacity);
     text_add_line(&text, "plan.leads ", m->leader.leading && m->state.claimed);
     if (m->leader.leading && m->state.claimed) {
         staged_update(m);
         text_add_line(&text, "plan.number ", m->staged.number);
-        write_fault(m, &text);
+        if (m->staged.fault != NULL && m->staged.fault_id != 0)
+            text_format(&text, "plan.fault node %u%s\n", m->staged.fault_id, m->staged.fault);
+        else if (m->staged.fault != NULL)
+            text_format(&text, "plan.fault %s\n", m->staged.fault);
         write_stages(m, &text);
         if (m->staged.number != 0) {
             look_at_shares(m, share);
@@ -176,5 +156,5 @@ void staged_write(struct membership *m)
             write_shares(m, &text, share);
         }
     }
-    m->staged.bytes = (uint32_t)text.bytes;
+    m->staged.info.bytes = (uint32_t)text.bytes;
 }

@@ -6,31 +6,23 @@
  *                                                   those before; to one part in 16.
  *                                                   0:0: none
  */
-#include "engine/membership/control_internal.h"
+#include "engine/membership/internal.h"
 #include "engine/membership/usage.h"
 
 static void stats_line(struct text *text, const char *prefix, const char *name, uint64_t value)
 {
-    text_add(text, prefix);
-    text_add(text, name);
-    text_add(text, " ");
-    text_add_number(text, value);
-    text_add(text, "\n");
+    text_format(text, "%s%s %lu\n", prefix, name, value);
 }
 
 static void stats_worker(struct text *text, const struct shared_worker *worker, uint32_t number)
 {
     char prefix[32];
-    struct text name;
-    text_init(&name, prefix, sizeof prefix);
-    text_add(&name, "worker.");
-    text_add_number(&name, number);
-    text_add(&name, ".");
+    text_print(prefix, sizeof prefix, "worker.%u.", number);
 #define STATS_COUNTER(field, what)                                                                 \
     stats_line(text, prefix, #field, COUNT_READ(worker->counters.field));
     COUNTERS(STATS_COUNTER)
 #undef STATS_COUNTER
-    text_add(&name, "drop_");
+    text_print(prefix, sizeof prefix, "worker.%u.drop_", number);
     for (int i = 1; i < WIRE_DROP_COUNT; i++)
         stats_line(text, prefix, wire_drop_name((enum wire_drop)i), COUNT_READ(worker->drops[i]));
 }
@@ -41,9 +33,7 @@ static void stats_duration(
 {
     const size_t stride = sizeof(struct shared_worker);
     const uint8_t *at = (const uint8_t *)first;
-    text_add(text, "duration.");
-    text_add(text, name);
-    text_add(text, ".counts");
+    text_format(text, "duration.%s.counts", name);
     bool none = true;
     for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i += CONTROL_STATS_STEP) {
         uint64_t count = 0;
@@ -53,10 +43,7 @@ static void stats_duration(
         if (count == 0)
             continue;
         none = false;
-        text_add(text, " ");
-        text_add_number(text, histogram_longest(i + CONTROL_STATS_STEP - 1));
-        text_add(text, ":");
-        text_add_number(text, count);
+        text_format(text, " %lu:%lu", histogram_longest(i + CONTROL_STATS_STEP - 1), count);
     }
     text_add(text, none ? " 0:0\n" : "\n");
 }
@@ -65,9 +52,7 @@ static void stats_net(
     struct text *text, const struct torc_net_stats *net, enum torc_link_state link)
 {
     static const char *const states[] = {"up", "down", "mtu_small"};
-    text_add(text, "net.link ");
-    text_add(text, states[link]);
-    text_add(text, "\n");
+    text_format(text, "net.link %s\n", states[link]);
 #define STATS_NET(field) stats_line(text, "net.", #field, net->field)
     STATS_NET(rx_packets);
     STATS_NET(rx_bytes);
@@ -116,16 +101,11 @@ void control_stats_write(struct control *control)
     char trouble[CONTROL_TROUBLE_BYTES];
     text_init(&text, control->stats, control->stats_room);
     stats_line(&text, "node.", "id", control->config.self);
-    text_add(&text, "node.name ");
-    text_add(&text, control->member[control->self].name);
-    text_add(&text, "\nnode.state ");
-    text_add(&text, states[control_state(control)]);
+    text_format(&text, "node.name %s\n", control->member[control->self].name);
+    text_format(&text, "node.state %s\n", states[control_state(control) - TORC_NODE_STARTING]);
     control_trouble(control, trouble, sizeof trouble);
-    if (trouble[0] != 0) {
-        text_add(&text, "\nnode.trouble ");
-        text_add(&text, trouble);
-    }
-    text_add(&text, "\n");
+    if (trouble[0] != 0)
+        text_format(&text, "node.trouble %s\n", trouble);
     stats_line(&text, "node.", "epoch", control->current == NULL ? 0 : control->current->epoch);
     stats_line(&text, "node.", "workers", control->shared->workers);
     if (control->shared->kept != NULL) {
@@ -137,18 +117,14 @@ void control_stats_write(struct control *control)
     stats_net(&text, &control->net, control->link);
 #define STATS_DISK(field) stats_line(&text, "disk.", #field, control->disk.field);
     if (control->disk.there) {
-        text_add(&text, "disk.driver ");
-        text_add(&text, control->disk.driver);
-        text_add(&text, "\n");
+        text_format(&text, "disk.driver %s\n", control->disk.driver);
         CONTROL_DISK(STATS_DISK)
     }
 #undef STATS_DISK
 #define STATS_PROTECT(field, what)                                                                 \
     stats_line(&text, "protect.", #field, control->protect.counters.field);
     if (control->protect.there) {
-        text_add(&text, "protect.mode ");
-        text_add(&text, control->protect.mode);
-        text_add(&text, "\n");
+        text_format(&text, "protect.mode %s\n", control->protect.mode);
         stats_line(&text, "protect.", "key", control->protect.key);
         SEAL_COUNTERS(STATS_PROTECT)
         for (enum account_refusal why = 0; why < ACCOUNT_TAKEN; why++)

@@ -1,25 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What is told to people who ask: one `name value` a line, like the counters.
+ * The text that `torc status` reads: one `name value` a line, like the counters.
  */
 #include "engine/membership/internal.h"
 #include "engine/membership/usage.h"
-
-static void line(struct text *text, const char *name, uint64_t value)
-{
-    text_add(text, name);
-    text_add(text, " ");
-    text_add_number(text, value);
-    text_add(text, "\n");
-}
-
-static void line_text(struct text *text, const char *name, const char *value)
-{
-    text_add(text, name);
-    text_add(text, " ");
-    text_add(text, value);
-    text_add(text, "\n");
-}
 
 /* ---- members ---- */
 
@@ -32,14 +16,14 @@ static void count_holdings(const struct state *state, struct holding *holding)
 {
     for (uint32_t p = 0; p < state->places; p++) {
         const struct state_chain *chain = &state->chain[p];
-        const struct ring_replica *place = state_places(state, p);
+        const struct ring_replica *replica = state_replicas(state, p);
         for (unsigned i = 0; i < chain->length; i++) {
-            holding[place[i].member].replicas++;
-            holding[place[i].member].heads += i == 0;
-            holding[place[i].member].tails += i + 1 == chain->length;
+            holding[replica[i].member].replicas++;
+            holding[replica[i].member].heads += i == 0;
+            holding[replica[i].member].tails += i + 1 == chain->length;
         }
         if (chain->joined != 0)
-            holding[place[chain->length].member].joining++;
+            holding[replica[chain->length].member].joining++;
     }
 }
 
@@ -49,9 +33,7 @@ static void count_holdings(const struct state *state, struct holding *holding)
  */
 static bool has_restarted(struct membership *m, const struct state_member *member)
 {
-    const struct peer *peer = peer_find(m, member->id);
-    const uint64_t incarnation = member->id == own_id(m) ? m->control->config.incarnation
-                                                         : (peer != NULL ? peer->incarnation : 0);
+    const uint64_t incarnation = peer_incarnation(m, member->id);
     return member->state == STATE_UP && incarnation != 0 && incarnation != member->incarnation &&
            !state_is_past(member, incarnation);
 }
@@ -80,43 +62,26 @@ static const char *role_name(struct membership *m, const struct state_member *me
     return names[raft_member_role(m->consensus.raft, raft_id)];
 }
 
-static void field(struct text *text, const char *name, uint64_t value)
-{
-    text_add(text, name);
-    text_add_number(text, value);
-}
-
 static void status_member(
     struct membership *m, struct text *text, uint16_t slot, struct holding holding)
 {
     const struct state_member *member = &m->state.member[slot];
     uint64_t ends_ns = m->leader.leading ? lease_book_ends_ns(&m->leader.leases, slot) : 0;
-    field(text, "member.", member->id);
-    text_add(text, " name=");
-    text_add(text, member->name);
-    text_add(text, " address=");
+    text_format(text, "member.%u name=%s address=", member->id, member->name);
     text_add_address(text, member->address.ip, member->address.port);
-    field(text, " workers=", member->workers);
-    field(text, " rack=", member->rack);
-    text_add(text, " state=");
-    text_add(text, state_name(m, member));
-    text_add(text, " role=");
-    text_add(text, role_name(m, member));
-    field(text, " replicas=", holding.replicas);
-    field(text, " heads=", holding.heads);
-    field(text, " tails=", holding.tails);
-    field(text, " joining=", holding.joining);
+    text_format(text, " workers=%u rack=%u state=%s role=%s", member->workers, member->rack,
+        state_name(m, member), role_name(m, member));
+    text_format(text, " replicas=%u heads=%u tails=%u joining=%u", holding.replicas, holding.heads,
+        holding.tails, holding.joining);
     if (m->leader.leading)
-        field(text, " lease_us=",
+        text_add_field(text, " lease_us=",
             ends_ns > m->leader.leases.now_ns ? (ends_ns - m->leader.leases.now_ns) / 1000 : 0);
     isolated_tell_by(m, text, member->id);
     isolated_tell_why(m, text, slot);
     clocks_tell_why(m, text, slot);
     const char *lacked = m->leader.leading ? services_lacked(m, slot) : NULL;
-    if (lacked != NULL) {
-        text_add(text, " lacks_service=");
-        text_add(text, lacked);
-    }
+    if (lacked != NULL)
+        text_format(text, " lacks_service=%s", lacked);
     if (m->leader.leading && (member->flags & STATE_DRAINING) != 0 &&
         member->stage != COMMAND_STAGE_ADD && holding.replicas + holding.joining == 0)
         text_add(text, voters_suffice_without(m, slot) ? " safe_to_stop=yes" : " vote_needed=yes");
@@ -130,25 +95,25 @@ static void status_member(
 static bool any_isolated(const struct state *state)
 {
     for (uint16_t i = 0; i < state->slots; i++)
-        if (state->member[i].state == STATE_UP && (state->member[i].flags & STATE_ISOLATED) != 0)
+        if (state_is_isolated(&state->member[i]))
             return true;
     return false;
 }
 
-/* Its member that is to leave it; STATE_NO_SLOT: none. */
+/* The slot of a full member of the chain that is drained, or STATE_NO_SLOT. */
 static uint16_t chain_drains(const struct state *state, uint32_t partition)
 {
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replica = state_replicas(state, partition);
     for (unsigned i = 0; i < state->chain[partition].length; i++)
-        if ((state->member[place[i].member].flags & STATE_DRAINING) != 0)
-            return place[i].member;
+        if ((state->member[replica[i].member].flags & STATE_DRAINING) != 0)
+            return replica[i].member;
     return STATE_NO_SLOT;
 }
 
-/* Of all chains, for why one of them is not as it should be. */
+/* What may explain why a chain is not as it should be. */
 struct circumstances {
-    bool rests;     /* the plan does */
-    bool severed;   /* some member is */
+    bool rests;     /* the plan has no step to take */
+    bool isolated;  /* some member is isolated */
     bool no_memory; /* the members have too little for all replicas */
 };
 
@@ -160,16 +125,16 @@ static const char *chain_why(const struct state *state, uint32_t partition,
     const struct circumstances *now, uint16_t *member)
 {
     const struct state_chain *chain = &state->chain[partition];
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replica = state_replicas(state, partition);
     *member = chain->lost;
     if (state_halted(state, partition))
         return "waits_for_log";
     if (chain->length == 0)
         return (chain->flags & STATE_CHAIN_RESET) != 0 ? "starts_empty" : "waits_for_reset";
-    *member = place[0].member;
+    *member = replica[0].member;
     if (state_full_up(state, partition) == 0)
         return "waits_for_member";
-    *member = place[chain->length].member;
+    *member = replica[chain->length].member;
     if (chain->joined != 0)
         return "joining";
     *member = STATE_NO_SLOT;
@@ -177,7 +142,7 @@ static const char *chain_why(const struct state *state, uint32_t partition,
         return "leaving";
     if (chain->length < state_class_of(state, partition)->replicas)
         return state_transfers_paused(state) ? "paused"
-               : now->severed                ? "severed"
+               : now->isolated               ? "severed"
                : now->no_memory              ? "no_memory"
                                              : "no_member_free";
     *member = chain_drains(state, partition);
@@ -196,19 +161,16 @@ static void status_lacking(
     const struct state *state, struct text *text, const struct lacking *lacking)
 {
     const struct ring_class *class = state_class_of(state, lacking->first);
-    field(text, "chain.", lacking->first - class->first);
-    field(text, " has=", lacking->length);
-    field(text, " of=", class->replicas);
-    text_add(text, " why=");
-    text_add(text, lacking->why);
+    text_format(text, "chain.%u has=%u of=%u why=%s", lacking->first - class->first,
+        lacking->length, class->replicas, lacking->why);
     if (lacking->member != STATE_NO_SLOT)
-        field(text, " member=", state->member[lacking->member].id);
+        text_add_field(text, " member=", state->member[lacking->member].id);
     if (lacking->length < class->min_members)
         text_add(text, " writes=refused");
     if (lacking->last != lacking->first)
-        field(text, " last=", lacking->last - class->first);
+        text_add_field(text, " last=", lacking->last - class->first);
     if (class->number != 0)
-        field(text, " class=", class->number);
+        text_add_field(text, " class=", class->number);
     text_add(text, "\n");
 }
 
@@ -237,16 +199,16 @@ static void status_lackings(
         lines += run.why != NULL;
         run = next;
     }
-    line(text, "chains.unlisted", unlisted);
+    text_add_line(text, "chains.unlisted ", unlisted);
 }
 
 /* Members of the partition's chain that are not about to leave it for having restarted. */
 static uint32_t chain_holders(const struct state *state, uint32_t partition, const bool *restarted)
 {
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *replica = state_replicas(state, partition);
     uint32_t holders = 0;
     for (unsigned i = 0; i < state->chain[partition].length; i++)
-        holders += !restarted[place[i].member];
+        holders += !restarted[replica[i].member];
     return holders;
 }
 
@@ -269,21 +231,20 @@ static void status_chains(struct membership *m, struct text *text)
     }
     const struct circumstances now = {
         .rests = joining + leaving == 0 && leader_plan_is_done(m) && !state_transfers_paused(state),
-        .severed = any_isolated(state),
+        .isolated = any_isolated(state),
         .no_memory = m->leader.leading && m->capacity.lacks_ns != 0};
-    line(text, "chains.full", full);
-    line(text, "chains.short", few);
-    line(text, "chains.waiting", waiting);
-    line(text, "chains.joining", joining);
-    line(text, "chains.leaving", leaving);
+    text_add_line(text, "chains.full ", full);
+    text_add_line(text, "chains.short ", few);
+    text_add_line(text, "chains.waiting ", waiting);
+    text_add_line(text, "chains.joining ", joining);
+    text_add_line(text, "chains.leaving ", leaving);
     status_lackings(state, text, &now);
 }
 
 /* ---- memory ---- */
 
-/* True if a member of a lower slot is the same for capacities: the loss of either leaves as much.
- */
-static bool has_earlier_twin(struct membership *m, uint16_t slot)
+/* True if a member in a lower slot has the same capacity, so its loss leaves as much. */
+static bool has_earlier_equal(struct membership *m, uint16_t slot)
 {
     const struct room_member *one = &m->capacity.member[slot];
     for (uint16_t i = 0; i < slot; i++) {
@@ -298,24 +259,25 @@ static bool has_earlier_twin(struct membership *m, uint16_t slot)
 
 /* The leader: what each partition may hold, and whether all replicas would find memory if any one
  * member were lost. */
-static void status_rooms(struct membership *m, struct text *text)
+static void status_memory(struct membership *m, struct text *text)
 {
     bool spare = true;
     if (!m->leader.leading || !capacity_is_configured(m) || !capacity_update(m))
         return;
     for (uint16_t i = 0; i < m->state.slots && spare; i++)
-        spare = m->capacity.member[i].workers == 0 || has_earlier_twin(m, i) ||
+        spare = m->capacity.member[i].workers == 0 || has_earlier_equal(m, i) ||
                 capacity_suffices_without(m, i);
-    line(text, "memory.partition", (uint64_t)m->state.shape.class.kv_blocks * ROOM_BLOCK_BYTES);
-    line(text, "memory.partition_max", (uint64_t)m->capacity.fits * ROOM_BLOCK_BYTES);
-    line_text(text, "memory.survives_loss", spare ? "yes" : "no");
+    text_add_line(
+        text, "memory.partition ", (uint64_t)m->state.shape.class.kv_blocks * ROOM_BLOCK_BYTES);
+    text_add_line(text, "memory.partition_max ", (uint64_t)m->capacity.fits * ROOM_BLOCK_BYTES);
+    text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
 }
 
 /* ---- all ---- */
 
 static void status_counters(const struct membership *m, struct text *text)
 {
-#define COUNTER_LINE(name) line(text, "live." #name, m->counters.name)
+#define COUNTER_LINE(name) text_add_line(text, "live." #name " ", m->counters.name)
     COUNTER_LINE(present_sent);
     COUNTER_LINE(present_received);
     COUNTER_LINE(present_refused);
@@ -340,55 +302,43 @@ static void status_counters(const struct membership *m, struct text *text)
 #undef COUNTER_LINE
 }
 
-static uint32_t leader_of(struct membership *m)
-{
-    const struct peer *leader = consensus_leader(m);
-    if (m->leader.leading)
-        return own_id(m);
-    return leader != NULL ? leader->id : 0;
-}
-
-/* One who was removed knows nothing that still counts. */
-static void status_removed(const struct membership *m, struct text *text)
-{
-    line(text, "cluster.leader", 0);
-    line(text, "node.removed", m->outside.removed_epoch);
-    status_counters(m, text);
-}
-
 static void status_lines(struct membership *m, struct text *text)
 {
     const struct state *state = &m->state;
     if (m->outside.removed_epoch != 0) {
-        status_removed(m, text);
+        /* What a removed node knows of the cluster is outdated. */
+        text_add_line(text, "cluster.leader ", 0);
+        text_add_line(text, "node.removed ", m->outside.removed_epoch);
+        status_counters(m, text);
         return;
     }
-    line(text, "cluster.leader", leader_of(m));
-    line(text, "cluster.term", m->consensus.raft != NULL ? raft_term(m->consensus.raft) : 0);
-    line(text, "cluster.epoch", state->epoch);
-    line(text, "cluster.partitions", state->shape.partitions);
-    line(text, "cluster.replicas", state->shape.replicas);
-    line_text(
-        text, "cluster.on_loss", state->shape.on_loss == COMMAND_LOSS_EMPTY ? "empty" : "wait");
-    line(text, "cluster.min_members", state->shape.min_members);
+    text_add_line(text, "cluster.leader ", consensus_leader_id(m));
+    text_add_line(
+        text, "cluster.term ", m->consensus.raft != NULL ? raft_term(m->consensus.raft) : 0);
+    text_add_line(text, "cluster.epoch ", state->epoch);
+    text_add_line(text, "cluster.partitions ", state->shape.partitions);
+    text_add_line(text, "cluster.replicas ", state->shape.replicas);
+    text_format(text, "cluster.on_loss %s\n",
+        state->shape.on_loss == COMMAND_LOSS_EMPTY ? "empty" : "wait");
+    text_add_line(text, "cluster.min_members ", state->shape.min_members);
     if (state_transfers_paused(state))
-        line_text(text, "cluster.transfers", "paused");
-    line(text, "node.published", m->ring.published);
-    line(text, "node.adopted", m->ring.adopted);
-    line(text, "node.lease_us",
+        text_add(text, "cluster.transfers paused\n");
+    text_add_line(text, "node.published ", m->ring.published);
+    text_add_line(text, "node.adopted ", m->ring.adopted);
+    text_add_line(text, "node.lease_us ",
         m->heartbeat.lease.until_ns > m->heartbeat.lease.now_ns
             ? (m->heartbeat.lease.until_ns - m->heartbeat.lease.now_ns) / 1000
             : 0);
     if (m->leader.leading) {
-        line(text, "plan.joins", m->plan.progress.joins);
-        line(text, "plan.leaves", m->plan.progress.leaves);
-        line(text, "plan.rotations", m->plan.progress.rotations);
+        text_add_line(text, "plan.joins ", m->plan.progress.joins);
+        text_add_line(text, "plan.leaves ", m->plan.progress.leaves);
+        text_add_line(text, "plan.rotations ", m->plan.progress.rotations);
     }
     control_store_write(m->control, text);
     status_counters(m, text);
     if (!state->formed || m->consensus.raft == NULL)
         return;
-    status_rooms(m, text);
+    status_memory(m, text);
     status_chains(m, text);
     digests_tell(m, text);
     struct holding holding[TORC_NODES_MAX] = {0};
@@ -401,7 +351,7 @@ static void status_lines(struct membership *m, struct text *text)
 void status_write(struct membership *m)
 {
     struct text text;
-    text_init(&text, m->text.status, m->text.room);
+    text_init(&text, m->status.text, m->status.capacity);
     status_lines(m, &text);
-    m->text.bytes = (uint32_t)text.bytes;
+    m->status.bytes = (uint32_t)text.bytes;
 }

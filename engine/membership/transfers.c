@@ -47,9 +47,20 @@ void transfers_count(const struct state *state, struct transfer_counts *counts)
             counts->sourceless++;
             continue;
         }
-        counts->receives[state_places(state, p)[chain->length].member]++;
-        counts->sends[state_places(state, p)[chain->length - 1].member]++;
+        counts->receives[state_joiner(state, p)]++;
+        counts->sends[state_replicas(state, p)[chain->length - 1].member]++;
     }
+}
+
+enum transfer_why transfers_limit_reached(const struct membership *m,
+    const struct transfer_counts *counts, uint16_t source, uint16_t target)
+{
+    const struct transfer_limits limits = transfers_limits(m);
+    if (transfers_active(counts) >= limits.count)
+        return TRANSFER_COUNT;
+    if (counts->receives[target] >= limits.per_node || counts->sends[source] >= limits.per_node)
+        return TRANSFER_PER_NODE;
+    return TRANSFER_MOVES;
 }
 
 /* ---- transfers that run ---- */
@@ -74,7 +85,7 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
     const struct state_chain *chain = &m->state.chain[place];
     if (chain->joined == 0)
         return false;
-    const struct ring_replica *source = &state_places(&m->state, place)[chain->length - 1];
+    const struct ring_replica *source = &state_replicas(&m->state, place)[chain->length - 1];
     const bool is_target = m->state.member[source[1].member].id == own_id(m);
     if (!is_target && m->state.member[source->member].id != own_id(m))
         return false;
@@ -82,8 +93,8 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
     *side = (struct transfer_side){.is_target = is_target};
     if (m->state.member[source[is_target].member].incarnation != m->control->config.incarnation ||
         m->consensus.phase == PHASE_FAILED) {
-        side->why =
-            TRANSFER_NODE_SILENT; /* the process that took part has ended, or serves no more */
+        /* The process that took part has ended, or serves no more. */
+        side->why = TRANSFER_NODE_SILENT;
         return true;
     }
     if (report == NULL) {
@@ -102,7 +113,7 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
 
 uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t target)
 {
-    const struct ring_replica *replica = state_places(state, place);
+    const struct ring_replica *replica = state_replicas(state, place);
     for (unsigned i = state->chain[place].length; i > 0; i--) {
         const uint16_t slot = replica[i - 1].member;
         if (slot != target && state->member[slot].state == STATE_UP)
@@ -115,7 +126,7 @@ static struct plan_chain chain_now(const struct state *state, uint32_t place)
 {
     struct plan_chain now = {.length = state->chain[place].length, .joiner = RING_NO_MEMBER};
     for (unsigned i = 0; i < now.length; i++)
-        now.member[i] = state_places(state, place)[i].member;
+        now.member[i] = state_replicas(state, place)[i].member;
     return now;
 }
 
@@ -123,7 +134,6 @@ static struct plan_chain chain_now(const struct state *state, uint32_t place)
 struct queue {
     struct membership *m;
     const struct ring_class *class;
-    struct transfer_limits limits;
     struct transfer_counts counts;
     uint32_t holds[TORC_NODES_MAX]; /* vnodes of the class, by slot */
     bool stops;                     /* a member leaves its chains before it stops */
@@ -136,7 +146,7 @@ struct queue {
 static bool is_any_unreported(struct membership *m, uint32_t place)
 {
     for (uint16_t i = 0; i < m->state.slots; i++)
-        if (m->state.member[i].state == STATE_UP && !recovered_is_said(m, place, i))
+        if (m->state.member[i].state == STATE_UP && !recovered_is_reported(m, place, i))
             return true;
     return false;
 }
@@ -146,7 +156,7 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
     struct membership *m = queue->m;
     const struct state_chain *chain = &m->state.chain[transfer->place];
     const uint16_t to = transfer->target;
-    if (queue->limits.paused)
+    if (state_transfers_paused(&m->state))
         return TRANSFER_PAUSED;
     if (transfer->source == STATE_NO_SLOT || state_halted(&m->state, transfer->place))
         return TRANSFER_NO_SOURCE;
@@ -156,17 +166,15 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_NO_REPORT;
     if (transfer->follows || chain->joined != 0 || chain->leaver != 0)
         return TRANSFER_CHAIN_BUSY;
-    if (transfers_active(&queue->counts) >= queue->limits.count && !MUTANT(queue_unnamed))
-        return TRANSFER_COUNT;
-    if ((queue->counts.receives[to] >= queue->limits.per_node ||
-            queue->counts.sends[transfer->source] >= queue->limits.per_node) &&
-        !MUTANT(queue_unnamed))
-        return TRANSFER_PER_NODE;
-    if (state_place(&m->state, transfer->place, to) >= 0)
+    const enum transfer_why limit =
+        transfers_limit_reached(m, &queue->counts, transfer->source, to);
+    if (limit != TRANSFER_MOVES && !MUTANT(queue_unnamed))
+        return limit;
+    if (state_position(&m->state, transfer->place, to) >= 0)
         return TRANSFER_ORDER;
     if (queue->holds[to] >= capacity_vnodes(m, to, queue->class, CAPACITY_STEPS))
         return TRANSFER_NO_MEMORY;
-    if (!recovered_is_said(m, transfer->place, to))
+    if (!recovered_is_reported(m, transfer->place, to))
         return TRANSFER_NO_REPORT;
     if (!leader_plan_is_done(m))
         return TRANSFER_LEADER;
@@ -178,15 +186,15 @@ static void walk_chain(struct queue *queue, uint32_t place, transfers_visit *vis
 {
     const struct state *state = &queue->m->state;
     const struct plan_chain now = chain_now(state, place), *target = &queue->m->plan.target[place];
-    const bool reorders = !queue->rests && target->length >= queue->class->replicas;
+    const bool reorders = !queue->rests && transfers_may_reorder(queue->class, target);
     const unsigned settled = (unsigned)plan_settled(&now, target);
     struct transfer_queued transfer = {.place = place};
     for (unsigned round = 0; round < 1u + reorders; round++) {
         for (unsigned i = settled; i < target->length; i++) {
             const uint16_t to = target->member[i];
-            const bool again = state_place(state, place, to) >= 0;
+            const bool again = state_position(state, place, to) >= 0;
             if (again != (round == 1) || state_is_joiner(state, place, to) ||
-                state->member[to].state != STATE_UP || state->member[to].flags != 0)
+                !state_is_usable(&state->member[to]))
                 continue;
             const uint16_t tail = transfers_source(state, place, to);
             transfer.source = transfer.follows && tail != STATE_NO_SLOT ? transfer.target : tail;
@@ -204,7 +212,7 @@ static void count_held(struct queue *queue)
     memset(queue->holds, 0, sizeof queue->holds[0] * state->slots);
     for (uint32_t p = queue->class->first; p < queue->class->first + queue->class->partitions; p++)
         for (unsigned i = 0; i < (unsigned)state->chain[p].length + state->chain[p].joined; i++)
-            queue->holds[state_places(state, p)[i].member]++;
+            queue->holds[state_replicas(state, p)[i].member]++;
 }
 
 bool transfers_rest(const struct membership *m, const struct transfer_counts *counts)
@@ -215,7 +223,7 @@ bool transfers_rest(const struct membership *m, const struct transfer_counts *co
 
 void transfers_walk_queue(struct membership *m, transfers_visit *visit, void *context)
 {
-    struct queue queue = {.m = m, .limits = transfers_limits(m), .stops = leave_is_under_way(m)};
+    struct queue queue = {.m = m, .stops = leave_is_under_way(m)};
     if (m->plan.target_members == 0)
         return;
     transfers_count(&m->state, &queue.counts);

@@ -37,12 +37,24 @@ static inline uint32_t transfers_active(const struct transfer_counts *counts)
     return counts->running - counts->sourceless;
 }
 
+/* TRANSFER_COUNT or TRANSFER_PER_NODE if a limit keeps one more transfer between these slots from
+ * beginning; else TRANSFER_MOVES. */
+enum transfer_why transfers_limit_reached(const struct membership *m,
+    const struct transfer_counts *counts, uint16_t source, uint16_t target);
+
+/* To change the order of a chain, a member leaves it and joins again. So a chain whose target has
+ * fewer replicas than its class keeps its order. */
+static inline bool transfers_may_reorder(
+    const struct ring_class *class, const struct plan_chain *target)
+{
+    return target->length >= class->replicas;
+}
+
 /* The leader: true if no chain changes, and its plan has no step that it can take, nor one that
  * waits for a lower quota. */
 bool transfers_rest(const struct membership *m, const struct transfer_counts *counts);
 
-/* The full member that `target` would copy from: the last other one that is up, or STATE_NO_SLOT.
- */
+/* The member that `target` would copy from: the last other one that is up, or STATE_NO_SLOT. */
 uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t target);
 
 /* What one of its two nodes knows of a transfer that runs; as in struct shared_transfer. */

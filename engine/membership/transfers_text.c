@@ -15,9 +15,9 @@
 void transfers_text_create(struct membership *m, struct arena *arena, uint32_t partitions)
 {
     const uint32_t running = partitions < WIRE_TRANSFERS_MAX ? partitions : WIRE_TRANSFERS_MAX;
-    m->transfers.room = TEXT_COMMON_BYTES + TEXT_MEMBER_BYTES * m->config.members_max +
-                        TEXT_TRANSFER_BYTES * running;
-    m->transfers.status = arena_take(arena, m->transfers.room);
+    m->transfers.capacity = TEXT_COMMON_BYTES + TEXT_MEMBER_BYTES * m->config.members_max +
+                            TEXT_TRANSFER_BYTES * running;
+    m->transfers.text = arena_take(arena, m->transfers.capacity);
 }
 
 /* Partition, class and chain epoch name one transfer on every node. */
@@ -25,9 +25,8 @@ static void write_name(
     const struct state *state, struct text *text, const char *kind, uint32_t place)
 {
     const struct ring_class *class = state_class_of(state, place);
-    text_add_field(text, kind, place - class->first);
-    text_add_field(text, " class=", class->number);
-    text_add_field(text, " epoch=", state->chain[place].epoch);
+    text_format(text, "%s%u class=%u epoch=%lu", kind, place - class->first, class->number,
+        state->chain[place].epoch);
 }
 
 static void write_own(const struct membership *m, struct text *text)
@@ -38,14 +37,10 @@ static void write_own(const struct membership *m, struct text *text)
             continue;
         write_name(&m->state, text, "own.", p);
         text_add_field(text, " bytes=", side.bytes);
-        if (side.is_target) {
-            text_add_field(text, " copied=", side.copied);
-            text_add_field(text, " ms=", side.copy_ns / 1000000);
-            text_add_field(text, " again=", side.tries);
-        }
-        text_add(text, " why=");
-        text_add(text, transfer_why_name(side.why));
-        text_add(text, "\n");
+        if (side.is_target)
+            text_format(text, " copied=%lu ms=%lu again=%u", side.copied, side.copy_ns / 1000000,
+                side.tries);
+        text_format(text, " why=%s\n", transfer_why_name(side.why));
     }
 }
 
@@ -71,7 +66,7 @@ static uint64_t add_left(struct sums *sums, uint32_t place, uint16_t source, uin
     sums->left[target].in++;
     if (source == STATE_NO_SLOT)
         return 0;
-    const uint64_t bytes = sums->left[state_places(sums->state, place)[0].member].vnode_bytes;
+    const uint64_t bytes = sums->left[state_replicas(sums->state, place)[0].member].vnode_bytes;
     sums->left[source].out++;
     sums->left[source].out_bytes += bytes;
     sums->left[target].in_bytes += bytes;
@@ -91,7 +86,7 @@ static void write_running(const struct state *state, struct text *text, struct s
     for (uint32_t p = 0; p < state->places; p++) {
         if (state->chain[p].joined == 0)
             continue;
-        const struct ring_replica *tail = &state_places(state, p)[state->chain[p].length - 1];
+        const struct ring_replica *tail = &state_replicas(state, p)[state->chain[p].length - 1];
         write_name(state, text, "transfer.", p);
         text_add_field(text, " from=", state->member[tail[0].member].id);
         text_add_field(text, " to=", state->member[tail[1].member].id);
@@ -101,22 +96,14 @@ static void write_running(const struct state *state, struct text *text, struct s
 
 static void write_left(const struct membership *m, struct text *text, const struct sums *sums)
 {
-    for (enum transfer_why why = 0; why < TRANSFER_WHY_END; why++) {
-        if (sums->by_why[why] == 0)
-            continue;
-        text_add(text, "queue.");
-        text_add(text, transfer_why_name(why));
-        text_add_line(text, " ", sums->by_why[why]);
-    }
+    for (enum transfer_why why = 0; why < TRANSFER_WHY_END; why++)
+        if (sums->by_why[why] != 0)
+            text_format(text, "queue.%s %u\n", transfer_why_name(why), sums->by_why[why]);
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct left *left = &sums->left[i];
-        if (left->in + left->out == 0)
-            continue;
-        text_add_field(text, "node.", m->state.member[i].id);
-        text_add_field(text, " in=", left->in);
-        text_add_field(text, " in_bytes=", left->in_bytes);
-        text_add_field(text, " out=", left->out);
-        text_add_line(text, " out_bytes=", left->out_bytes);
+        if (left->in + left->out != 0)
+            text_format(text, "node.%u in=%u in_bytes=%lu out=%u out_bytes=%lu\n",
+                m->state.member[i].id, left->in, left->in_bytes, left->out, left->out_bytes);
     }
 }
 
@@ -138,7 +125,7 @@ static void write_cluster(struct membership *m, struct text *text)
     transfers_count(&m->state, &counts);
     const bool rests = transfers_rest(m, &counts);
     if (!rests) /* for the next text */
-        (void)capacity_all_said_since(m, now_ns > TEXT_FRESH_NS ? now_ns - TEXT_FRESH_NS : 0);
+        (void)capacity_all_reported_since(m, now_ns > TEXT_FRESH_NS ? now_ns - TEXT_FRESH_NS : 0);
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (m->state.member[i].state == STATE_UP)
             sums.left[i].vnode_bytes = pace_vnode_bytes(m, i);
@@ -159,7 +146,7 @@ void transfers_text_write(struct membership *m)
 {
     struct text text;
     const bool leads = m->leader.leading && m->state.claimed;
-    text_init(&text, m->transfers.status, m->transfers.room);
+    text_init(&text, m->transfers.text, m->transfers.capacity);
     text_add_line(&text, "transfers.leads ", leads);
     text_add_line(&text, "transfers.epoch ", m->state.epoch);
     if (leads)

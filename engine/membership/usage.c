@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/membership/usage.h"
 
+#include "engine/cluster/format.h"
 #include "engine/membership/control.h"
 
 /* So long after the last refusal the store counts as full. */
@@ -56,15 +57,6 @@ static void add(
     }
 }
 
-void control_store_sum(const struct control *control, struct control_store *store)
-{
-    const struct shared *shared = control->shared;
-    *store = (struct control_store){.refused = refused(shared)};
-    for (uint32_t w = 0; w < shared->workers; w++)
-        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
-            add(control, store, &shared->worker[w].report[i]);
-}
-
 static void sum_classes(const struct control *control, struct control_class *class)
 {
     const struct shared *shared = control->shared;
@@ -94,11 +86,7 @@ static void write_classes(const struct control *control, struct text *text)
     sum_classes(control, class);
     for (uint32_t c = 0; c < control->current->classes; c++) {
 #define CONTROL_CLASS_LINE(name, what)                                                             \
-    text_add(text, "class.");                                                                      \
-    text_add_number(text, c);                                                                      \
-    text_add(text, "." #name " ");                                                                 \
-    text_add_number(text, class[c].name);                                                          \
-    text_add(text, "\n");
+    text_format(text, "class.%u." #name " %lu\n", c, class[c].name);
         CONTROL_CLASS(CONTROL_CLASS_LINE)
 #undef CONTROL_CLASS_LINE
     }
@@ -106,12 +94,12 @@ static void write_classes(const struct control *control, struct text *text)
 
 void control_store_write(const struct control *control, struct text *text)
 {
-    struct control_store store;
-    control_store_sum(control, &store);
-#define CONTROL_STORE_LINE(name, what)                                                             \
-    text_add(text, "store." #name " ");                                                            \
-    text_add_number(text, store.name);                                                             \
-    text_add(text, "\n");
+    const struct shared *shared = control->shared;
+    struct control_store store = {.refused = refused(shared)};
+    for (uint32_t w = 0; w < shared->workers; w++)
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
+            add(control, &store, &shared->worker[w].report[i]);
+#define CONTROL_STORE_LINE(name, what) text_add_line(text, "store." #name " ", store.name);
     CONTROL_STORE(CONTROL_STORE_LINE)
 #undef CONTROL_STORE_LINE
     write_classes(control, text);
@@ -124,9 +112,9 @@ void control_store_judge(struct control *control)
         control->store_refused_ns = control->now_ns;
     control->store_refused = now;
     if (now != 0 && control->now_ns - control->store_refused_ns < REFUSED_LATELY_NS)
-        trouble_name(&control->facts,
+        health_report(&control->facts,
             "writes are refused as FULL: a partition has used up its share of memory.kv (torc "
             "status shows which): add a node, restart nodes with more memory.kv, or delete "
             "keys",
-            TROUBLE_QUIET_NS);
+            HEALTH_QUIET_NS);
 }

@@ -46,12 +46,11 @@ struct control_store {
 #undef CONTROL_STORE_FIELD
 };
 
-void control_store_sum(const struct control *control, struct control_store *store);
-
 /* All of it as lines of "store.NAME value", and "class.NUMBER.NAME value". */
 void control_store_write(const struct control *control, struct text *text);
 
-/* Part of judging what stands in the way: names it if writes were refused as FULL lately. */
+/* Reports a fault if writes were refused as FULL lately. Call between health_begin and
+ * health_news. */
 void control_store_judge(struct control *control);
 
 #endif

@@ -41,12 +41,15 @@ static uint16_t slot_of_raft(const struct membership *m, uint32_t raft_id)
     return STATE_NO_SLOT;
 }
 
+static enum raft_member_role role_of(const struct membership *m, const struct state_member *member)
+{
+    return raft_member_role(m->consensus.raft, state_raft_id(member->disk));
+}
+
 bool voters_has(const struct membership *m, uint16_t slot)
 {
     const struct state_member *member = &m->state.member[slot];
-    return member->id == own_id(m) ||
-           (member->disk != 0 &&
-               raft_member_role(m->consensus.raft, state_raft_id(member->disk)) == RAFT_VOTER);
+    return member->id == own_id(m) || (member->disk != 0 && role_of(m, member) == RAFT_VOTER);
 }
 
 /* Proposes one change. True if Raft took it. */
@@ -136,31 +139,30 @@ bool voters_suffice_without(const struct membership *m, uint16_t slot)
 
 uint32_t voters_successor(const struct membership *m)
 {
-    uint32_t heir = 0;
+    uint32_t successor = 0;
     uint64_t durable = 0;
     for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
         struct raft_member_info info = raft_member(m->consensus.raft, i);
         if (info.role != RAFT_VOTER || info.id == m->consensus.id || !is_heard(m, &info) ||
-            (heir != 0 && info.durable <= durable))
+            (successor != 0 && info.durable <= durable))
             continue;
         const uint16_t slot = slot_of_raft(m, info.id);
         if (slot == STATE_NO_SLOT || disks_is_slow(m, slot) ||
             ((!is_usable(&m->state.member[slot]) || leave_is_noted(m, slot)) &&
                 !MUTANT(heir_leaves)))
             continue;
-        heir = info.id;
+        successor = info.id;
         durable = info.durable;
     }
-    return heir;
+    return successor;
 }
 
 static bool voters_learn(struct membership *m)
 {
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        uint32_t raft_id = state_raft_id(member->disk);
-        if (is_lasting(member) && raft_member_role(m->consensus.raft, raft_id) == RAFT_NO_MEMBER)
-            return change(m, raft_id, RAFT_LEARNER);
+        if (is_lasting(member) && role_of(m, member) == RAFT_NO_MEMBER)
+            return change(m, state_raft_id(member->disk), RAFT_LEARNER);
     }
     return false;
 }
@@ -173,8 +175,7 @@ static bool all_belong(const struct membership *m)
         const struct state_member *member = &m->state.member[i];
         if (member->state == STATE_FREE || member->disk == 0)
             continue;
-        enum raft_member_role role =
-            raft_member_role(m->consensus.raft, state_raft_id(member->disk));
+        const enum raft_member_role role = role_of(m, member);
         if (role == RAFT_VOTER && (member->flags & STATE_LEAVING) != 0)
             return false;
         known += role != RAFT_NO_MEMBER;
@@ -206,23 +207,6 @@ static bool voters_forget(struct membership *m)
             return part(m, info.id, RAFT_LEARNER);
     }
     return false;
-}
-
-/* Notes since when members have been down, or isolated for their disks. */
-static void look_who_is_down(struct membership *m)
-{
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        uint64_t *since_ns = &m->leader.down_since_ns[i];
-        uint64_t *diskless_ns = &m->isolation.record[i].diskless_ns;
-        if (!is_isolated_for_its_disk(&m->state.member[i]))
-            *diskless_ns = 0;
-        else if (*diskless_ns == 0)
-            *diskless_ns = membership_now(m);
-        if (m->state.member[i].state != STATE_DOWN)
-            *since_ns = 0;
-        else if (*since_ns == 0)
-            *since_ns = membership_now(m);
-    }
 }
 
 /* Notes since when drained members have held no replica. A new leader notes the same time for all
@@ -274,10 +258,8 @@ static uint32_t voter_away(const struct membership *m)
 {
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        const uint32_t raft_id = state_raft_id(member->disk);
-        if (member->disk != 0 && is_away(m, i) &&
-            raft_member_role(m->consensus.raft, raft_id) == RAFT_VOTER)
-            return raft_id;
+        if (member->disk != 0 && is_away(m, i) && role_of(m, member) == RAFT_VOTER)
+            return state_raft_id(member->disk);
     }
     return 0;
 }
@@ -329,17 +311,16 @@ static uint32_t count_voters(const struct membership *m)
 static bool voters_promote(struct membership *m)
 {
     const uint32_t due = voters_due(m);
-    uint32_t voters = count_voters(m);
+    const uint32_t voters = count_voters(m);
     if (voters >= due)
         return false;
     if (voters >= m->peers.voters && voters % 2 == 1 && substitutes(m) < 2 && !MUTANT(voters_even))
         return false;
-    for (uint16_t i = 0; i < m->state.slots && voters < due; i++) {
+    for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        uint32_t raft_id = state_raft_id(member->disk);
         if (is_lasting(member) && !is_isolated_for_its_disk(member) &&
-            raft_member_role(m->consensus.raft, raft_id) == RAFT_LEARNER &&
-            change(m, raft_id, RAFT_VOTER))
+            role_of(m, member) == RAFT_LEARNER &&
+            change(m, state_raft_id(member->disk), RAFT_VOTER))
             return true;
     }
     return false;
@@ -349,13 +330,14 @@ void voters_propose(struct membership *m)
 {
     if (!m->state.formed)
         return;
-    look_who_is_down(m);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        note_since(m, &m->isolation.record[i].diskless_ns, is_isolated_for_its_disk(member));
+        note_since(m, &m->leader.down_since_ns[i], member->state == STATE_DOWN);
+    }
     look_who_is_empty(m);
     const uint32_t away = voter_away(m);
-    if (all_belong(m) && away == 0)
-        m->leader.parting_ns = 0;
-    else if (m->leader.parting_ns == 0)
-        m->leader.parting_ns = membership_now(m);
+    note_since(m, &m->leader.parting_ns, !all_belong(m) || away != 0);
     if (!voters_learn(m) && !voters_forget(m) && !voters_replace(m, away))
         (void)voters_promote(m);
 }

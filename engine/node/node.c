@@ -285,9 +285,9 @@ const char *node_kept_fault(struct node *node)
     return fault;
 }
 
-enum node_state node_state(const struct node *node)
+enum torc_node_state node_state(const struct node *node)
 {
-    return (enum node_state)control_state(node->control);
+    return control_state(node->control);
 }
 
 void node_trouble(const struct node *node, char *text, size_t bytes)

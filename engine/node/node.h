@@ -14,6 +14,7 @@
 
 #include <torc/disk.h>
 #include <torc/driver.h>
+#include <torc/node.h>
 #include <torc/service.h>
 
 #include "engine/membership/membership.h"
@@ -221,15 +222,8 @@ const char *node_kept_fault(struct node *node);
 int node_restore(struct node *node, const struct recovery_stream *stream);
 const struct node_restore_report *node_restore_report(const struct node *node);
 
-enum node_state {
-    NODE_STARTING = 0, /* has no ring yet */
-    NODE_SERVING = 1,
-    NODE_DEGRADED = 2, /* serves, but something stands in its own way: see node_trouble */
-    NODE_REFUSED =
-        3, /* a member has another cluster, configuration or protocol: see node_trouble */
-};
-/* Any thread. */
-enum node_state node_state(const struct node *node);
+/* Any thread. One of STARTING, SERVING, DEGRADED and REFUSED; the other states are the host's. */
+enum torc_node_state node_state(const struct node *node);
 
 /*
  * Any thread. A sentence about what stands in the way ("member 3 (n3) restarted: ..."), or "".

@@ -20,8 +20,8 @@ static uint32_t shared(const struct sim *sim, uint32_t one, uint32_t other, bool
     const struct state *state = sim_newest(sim);
     uint32_t count = 0;
     for (uint32_t p = 0; p < SIM_PARTS; p++) {
-        has[p] = state_place(state, p, state_slot(state, one + 1)) >= 0 &&
-                 state_place(state, p, state_slot(state, other + 1)) >= 0;
+        has[p] = state_position(state, p, state_slot(state, one + 1)) >= 0 &&
+                 state_position(state, p, state_slot(state, other + 1)) >= 0;
         count += has[p];
     }
     return count;
@@ -53,7 +53,7 @@ static void who_has_it_all_stays(void **unused)
         part(sim, away, false);
         const struct state *state = sim_newest(sim);
         for (uint32_t p = 0; p < SIM_PARTS; p++)
-            if (knowable && has[p] && state_place(state, p, state_slot(state, away + 1)) < 0)
+            if (knowable && has[p] && state_position(state, p, state_slot(state, away + 1)) < 0)
                 fail_msg("after %u: partition %u is without the one who has it", after, p);
         sim_end(sim);
     }

@@ -17,8 +17,8 @@ static void note(const struct world *world, unsigned id, unsigned *worker)
     const struct state *state = world_newest(world);
     const uint16_t slot = state_slot(state, id);
     for (uint32_t p = 0; p < PARTITIONS; p++) {
-        const int place = state_place(state, p, slot);
-        worker[p] = place < 0 ? 9 : state_places(state, p)[place].worker;
+        const int place = state_position(state, p, slot);
+        worker[p] = place < 0 ? 9 : state_replicas(state, p)[place].worker;
     }
 }
 

@@ -30,7 +30,7 @@ static void survivors_that_feed_each_other_do_not_stall(void **unused)
     const struct state *state = world_newest(world);
     for (uint32_t p = 0; p < PARTITIONS; p++) {
         assert_int_equal(state->chain[p].length, 2);
-        assert_int_equal(state_place(state, p, state_slot(state, 3)), -1);
+        assert_int_equal(state_position(state, p, state_slot(state, 3)), -1);
     }
     world_destroy(world);
 }

@@ -18,7 +18,7 @@ static void nobody_is_to_leave_a_chain_that_lost_another(void **unused)
     (void)unused;
     struct states states;
     states_serve(&states, 1, 2, 3, COMMAND_LOSS_WAIT);
-    const struct ring_replica *place = state_places(&states.state, 0);
+    const struct ring_replica *place = state_replicas(&states.state, 0);
     const uint16_t head = place[0].member, tail = place[1].member;
     const uint16_t spare = (uint16_t)(3 - head - tail);
     assert_true(states_step(&states, COMMAND_JOIN, 0, spare)->ring);

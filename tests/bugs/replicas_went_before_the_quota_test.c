@@ -24,8 +24,8 @@ static bool is_repaired(struct world *world, void *context)
     bool *was_complete = context, all = true;
     const struct state *state = world_newest(world);
     for (uint32_t p = 0; p < PARTITIONS; p++) {
-        const bool is_complete =
-            state->chain[p].length >= REPLICAS && state_place(state, p, state_slot(state, 3)) < 0;
+        const bool is_complete = state->chain[p].length >= REPLICAS &&
+                                 state_position(state, p, state_slot(state, 3)) < 0;
         if (was_complete[p] && !is_complete)
             fail_msg("partition %u lost a replica under quota %u", p, state->shape.class.kv_blocks);
         was_complete[p] = is_complete;

@@ -12,7 +12,7 @@ static void a_late_word_spares_the_chain_that_followed(void **context)
     struct states states;
     states_serve(&states, 4, 1, 2, COMMAND_LOSS_WAIT);
     const struct state *state = &states.state;
-    uint32_t id = state->member[state_places(state, 0)[0].member].id;
+    uint32_t id = state->member[state_replicas(state, 0)[0].member].id;
     assert_true(states_down(&states, id, 1)->ring);
     const uint64_t looked = state->epoch;
     assert_int_equal(states_reset_of(&states, 0, 0, looked)->lost_count, 1);

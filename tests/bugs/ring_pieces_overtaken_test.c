@@ -4,7 +4,7 @@
  * in pieces, and each time the next ring was there before it had them all: it had to begin again,
  * and wrote to a node that had left until the cluster rested.
  */
-#include "engine/membership/control_internal.h"
+#include "engine/membership/internal.h"
 #include "tests/harness/group.h"
 #include "tests/unit/ring_fixture.h"
 
@@ -26,7 +26,7 @@ static void all_pieces_of_a_ring_can_be_fetched(void **state)
     (void)state;
     struct ring *ring = fixture_ring(PARTITIONS, 5, 3, 1);
     const size_t room = ring_image_bytes(ring);
-    struct control control = {.image_room = (uint32_t)room,
+    struct control control = {.image_capacity = (uint32_t)room,
         .image = {{.bytes = fixture_memory(room)}, {.bytes = fixture_memory(room)}}};
     assert_int_equal(ring_image_of(&control, 0)->generation, 0); /* there is none yet */
     uint64_t begun[RINGS + 1] = {0};                             /* fetches, by the millisecond */
@@ -51,7 +51,7 @@ static void a_short_ring_is_never_old(void **state)
     (void)state;
     struct ring *ring = fixture_ring(8, 3, 3, 1);
     const size_t room = ring_image_bytes(ring);
-    struct control control = {.image_room = (uint32_t)room,
+    struct control control = {.image_capacity = (uint32_t)room,
         .image = {{.bytes = fixture_memory(room)}, {.bytes = fixture_memory(room)}}};
     for (uint64_t revision = 1; revision < RINGS; revision++) {
         publish(&control, ring, revision);

@@ -21,7 +21,7 @@ static void control_sleeps_while_others_are_missing(void **state)
     world_kill(world, 3);
     world_run(world, 50 * MS);
     uint64_t now_ns = world_now_ns(world);
-    assert_int_equal(node_state(world_node(world, 1)), NODE_STARTING);
+    assert_int_equal(node_state(world_node(world, 1)), TORC_NODE_STARTING);
     assert_true(node_control_step(world_node(world, 1), now_ns) > now_ns);
     world_destroy(world);
 }

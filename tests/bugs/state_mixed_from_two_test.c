@@ -55,9 +55,9 @@ static unsigned length(const struct world *world)
 static unsigned lose_head(struct world *world, struct hand *hand)
 {
     const struct state *state = world_newest(world);
-    const unsigned head = state->member[state_places(state, 0)[0].member].id;
+    const unsigned head = state->member[state_replicas(state, 0)[0].member].id;
     durable_unheard(world, hand, head, 4);
-    while (state_place(world_newest(world), 0, state_slot(world_newest(world), head)) >= 0)
+    while (state_position(world_newest(world), 0, state_slot(world_newest(world), head)) >= 0)
         world_run(world, MS / 4);
     hand->awaited = 0;
     durable_put(hand, 0, 1, 77);
@@ -81,7 +81,7 @@ static void what_follows_a_new_state_does_not_follow_the_old_one(void **state)
     struct world *world = filled(&hand);
     const unsigned head = lose_head(world, &hand);
     const struct state *newest = world_newest(world);
-    const unsigned first = newest->member[state_places(newest, 0)[0].member].id;
+    const unsigned first = newest->member[state_replicas(newest, 0)[0].member].id;
     disk_sim_faults(world_disk(world, head), &(struct disk_sim_faults){.delay_ns = 20 * MS});
     world_start(world, head);
     for (unsigned i = 0; !joined(world, head); i++) {

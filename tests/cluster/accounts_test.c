@@ -340,7 +340,7 @@ static void a_full_table_refuses_more_and_survives_in_an_image(void **state)
     struct arena arena;
     struct state read;
     arena_init(&arena, memset(memory, 0, room), room);
-    state_create(&read, &arena, whole->partitions_room, whole->replicas_room, whole->members_room);
+    state_create(&read, &arena, whole->places_max, whole->replicas_max, whole->slots_max);
     assert_true(bytes <= state_image_bytes_max(whole));
     state_image_write(whole, image);
     assert_true(state_image_read(&read, image, bytes));

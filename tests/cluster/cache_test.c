@@ -44,7 +44,7 @@ static void settle(struct cache *cache)
 
 static bool holds(const struct state *state, uint32_t partition, uint32_t id)
 {
-    return state_place(state, partition, state_slot(state, id)) >= 0;
+    return state_position(state, partition, state_slot(state, id)) >= 0;
 }
 
 static uint32_t held_by(const struct cache *cache, uint32_t id)
@@ -60,7 +60,7 @@ static void look(struct cache *cache)
     memset(cache->holder, 0, sizeof cache->holder);
     for (uint32_t p = 0; p < PARTITIONS; p++)
         for (unsigned i = 0; i < state->chain[p].length; i++)
-            cache->holder[p][i] = (uint8_t)state->member[state_places(state, p)[i].member].id;
+            cache->holder[p][i] = (uint8_t)state->member[state_replicas(state, p)[i].member].id;
 }
 
 /* Replicas that are where they were not when that was last looked at. */

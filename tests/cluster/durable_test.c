@@ -212,7 +212,7 @@ static void an_answer_waits_for_every_disk(void **state)
 static unsigned member_at(const struct world *world, unsigned place)
 {
     const struct state *state = world_newest(world);
-    return state->member[state_places(state, 0)[place].member].id;
+    return state->member[state_replicas(state, 0)[place].member].id;
 }
 
 /* A member that was promoted is enough to come back from, however slow its disk is. */

@@ -238,7 +238,7 @@ static void who_comes_without_the_service_gets_none_of_it(void **state)
     assert_true(state_replicas_of(newest, slot) > 0);
     for (uint32_t p = newest->shape.partitions; p < newest->places; p++) {
         assert_int_equal(newest->chain[p].length, 3);
-        assert_true(state_place(newest, p, slot) < 0 && !state_is_joiner(newest, p, slot));
+        assert_true(state_position(newest, p, slot) < 0 && !state_is_joiner(newest, p, slot));
     }
     assert_int_equal(call(caller, 1, ADD, 1, 5), TORC_STATUS_OK);
     reads(caller, 1, 1, "10");

@@ -102,7 +102,7 @@ static const char *text_of(const struct scene *scene, unsigned id)
 {
     struct membership *m = world_node(scene->world, id)->control->membership;
     transfers_text_write(m);
-    return m->transfers.status;
+    return m->transfers.text;
 }
 
 static void the_bandwidth_changes_while_replicas_are_copied(void **unused)

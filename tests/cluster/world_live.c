@@ -345,7 +345,7 @@ bool world_whole(const struct world *world)
 static void want_chain(const struct state *state, uint32_t partition, char *text, size_t bytes)
 {
     const struct state_chain *chain = &state->chain[partition];
-    const struct ring_replica *place = state_places(state, partition);
+    const struct ring_replica *place = state_replicas(state, partition);
     int used = snprintf(text, bytes, "partition %u:", partition);
     for (unsigned i = 0; i < chain->length + chain->joined && (size_t)used < bytes; i++)
         used += snprintf(text + used, bytes - (size_t)used, "%s %u",

@@ -468,7 +468,7 @@ static bool world_all_serve(struct world *world, void *context)
 {
     (void)context;
     for (unsigned id = 1; id <= world->config.nodes; id++)
-        if (world->node[id].node == NULL || node_state(world->node[id].node) != NODE_SERVING)
+        if (world->node[id].node == NULL || node_state(world->node[id].node) != TORC_NODE_SERVING)
             return false;
     return world_whole(world);
 }

@@ -62,7 +62,7 @@ static struct wire_admin word_add(const struct admin *admin, uint32_t id)
 static bool waits_for_lost_disk(const struct state *state, uint32_t place)
 {
     const struct state_chain *chain = &state->chain[place];
-    const struct ring_replica *replica = state_places(state, place);
+    const struct ring_replica *replica = state_replicas(state, place);
     for (unsigned i = 0; i < chain->length; i++)
         if ((chain->restarted >> i & 1) == 0 || state->member[replica[i].member].state != STATE_UP)
             return false;
@@ -77,7 +77,7 @@ static bool is_lost(const struct admin *admin, uint32_t place)
     if (state_class_of(state, place)->durability == RING_DURABILITY_DISK)
         return admin->mending && waits_for_lost_disk(state, place);
     for (unsigned i = 0; i < chain->length; i++) {
-        const struct state_member *member = &state->member[state_places(state, place)[i].member];
+        const struct state_member *member = &state->member[state_replicas(state, place)[i].member];
         if (world_node(admin->world, member->id) != NULL &&
             world_incarnation(admin->world, member->id) == member->incarnation)
             return false;

@@ -10,7 +10,7 @@ void changes_tell_chain(FILE *out, const struct state *state, uint32_t place)
     char name[STORY_NAME_BYTES];
     fprintf(out, "p%s", story_partition((uint16_t)(known >> 16), (uint16_t)known, name));
     for (unsigned i = 0; i < chain->length + chain->joined; i++)
-        fprintf(out, " %u%s%s%s", state->member[state_places(state, place)[i].member].id,
+        fprintf(out, " %u%s%s%s", state->member[state_replicas(state, place)[i].member].id,
             (chain->restarted >> i & 1) != 0 ? "(restarted)" : "",
             i + 1 == chain->leaver ? "(leaves)" : "", i == chain->length ? "(joins)" : "");
     fputs(chain->length == 0 ? " empty " : " ", out);

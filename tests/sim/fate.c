@@ -85,7 +85,7 @@ static void remember(struct fate *fate)
     for (uint32_t p = 0; p < state->places; p++) {
         fate->before[p] = state->chain[p];
         fate->alone[p] =
-            state->chain[p].length == 1 ? state_places(state, p)[0].member : STATE_NO_SLOT;
+            state->chain[p].length == 1 ? state_replicas(state, p)[0].member : STATE_NO_SLOT;
     }
 }
 
@@ -195,7 +195,7 @@ bool fate_is_full(const struct fate *fate, uint32_t place, unsigned id)
 {
     uint16_t slot = state_slot(&fate->state, id);
     return slot != STATE_NO_SLOT && runs(fate, &fate->state.member[slot]) &&
-           state_place(&fate->state, place, slot) >= 0 && !state_halted(&fate->state, place);
+           state_position(&fate->state, place, slot) >= 0 && !state_halted(&fate->state, place);
 }
 
 unsigned fate_losses(const struct fate *fate)

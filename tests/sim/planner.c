@@ -75,7 +75,7 @@ static bool is_as_shown(const struct state *state, uint32_t place, const struct 
 {
     bool same = state->chain[place].length == shown->length;
     for (unsigned i = 0; i < shown->length && same; i++)
-        same = state_places(state, place)[i].member == shown->member[i];
+        same = state_replicas(state, place)[i].member == shown->member[i];
     return same;
 }
 
@@ -90,7 +90,7 @@ static void tell_other(struct planner *planner, const struct state *state, uint3
     text_add(&text, ": the leader has nothing left to do, and the chain is");
     for (unsigned i = 0; i < state->chain[place].length; i++) {
         text_add(&text, " ");
-        text_add_number(&text, state->member[state_places(state, place)[i].member].id);
+        text_add_number(&text, state->member[state_replicas(state, place)[i].member].id);
     }
     text_add(&text, "; the plan showed");
     for (unsigned i = 0; i < shown->length; i++) {

@@ -20,7 +20,7 @@ static void tell_member(struct world *world, const struct state_member *member, 
     fprintf(out, "; it runs as %llx, leads %d, failed %d, epoch %llu, applied %llu, %s\n",
         (unsigned long long)world_incarnation(world, member->id), live->leader.leading,
         live->consensus.phase == PHASE_FAILED, (unsigned long long)live->state.epoch,
-        (unsigned long long)live->consensus.applied, serves[node_state(node)]);
+        (unsigned long long)live->consensus.applied, serves[node_state(node) - TORC_NODE_STARTING]);
     if (world_log_trouble(world, member->id)[0] != 0)
         fprintf(out, "    %s\n", world_log_trouble(world, member->id));
 }

@@ -76,7 +76,7 @@ static bool must_leave(
     const struct transfer_rules *rules, const struct state *state, uint32_t place)
 {
     const struct state_member *member =
-        &state->member[state_places(state, place)[state->chain[place].leaver - 1].member];
+        &state->member[state_replicas(state, place)[state->chain[place].leaver - 1].member];
     const struct node *node = world_node(rules->world, member->id);
     return node == NULL || node->shared.stopping != 0 ||
            world_incarnation(rules->world, member->id) != member->incarnation ||
@@ -247,7 +247,7 @@ static bool network_is_sound(const struct plan *plan)
 static void look_at_running(struct transfer_rules *rules, const struct state *state, uint32_t place)
 {
     struct watched *watched = &rules->chain[place];
-    const struct ring_replica *tail = &state_places(state, place)[state->chain[place].length - 1];
+    const struct ring_replica *tail = &state_replicas(state, place)[state->chain[place].length - 1];
     const uint64_t now_ns = world_now_ns(rules->world);
     const uint64_t mark = 3 * mark_of(rules, place, tail[1]) + stage_at(rules, place, tail[0]);
     const enum transfer_why why =

@@ -100,7 +100,7 @@ void weather_disk_return(
             disk->return_ns[id] != 0 && (now || disk->return_ns[id] <= world_now_ns(world));
         const struct node *node = world_node(world, id); /* NULL: it goes down again and again */
         const bool dead =
-            disk->return_ns[id] == 0 && node != NULL && node_state(node) == NODE_REFUSED;
+            disk->return_ns[id] == 0 && node != NULL && node_state(node) == TORC_NODE_REFUSED;
         if (now)
             disk_sim_mend(world_disk(world, id), 20 * US);
         if (dead && now)

@@ -15,7 +15,7 @@
 #define MEMBERS 8u
 
 struct cluster {
-    struct severing_member member[MEMBERS];
+    struct isolation_member member[MEMBERS];
     uint16_t members;
 };
 
@@ -23,38 +23,38 @@ static struct cluster cluster_of(uint16_t members)
 {
     struct cluster cluster = {.members = members};
     for (uint16_t i = 0; i < members; i++)
-        cluster.member[i] = (struct severing_member){.up = true, .answered = members};
+        cluster.member[i] = (struct isolation_member){.up = true, .answered = members};
     return cluster;
 }
 
 /* All are in one chain with all, unless it is said otherwise. */
-static struct severing_claim *claim(struct cluster *cluster, uint16_t by, uint16_t of)
+static struct isolation_report *report(struct cluster *cluster, uint16_t by, uint16_t of)
 {
-    struct severing_member *member = &cluster->member[by];
-    struct severing_claim *claim = &member->claim[member->claims++];
-    *claim = (struct severing_claim){.of = of, .late = true, .together = true};
+    struct isolation_member *member = &cluster->member[by];
+    struct isolation_report *report = &member->report[member->reports++];
+    *report = (struct isolation_report){.of = of, .late = true, .together = true};
     member->answered--;
-    return claim;
+    return report;
 }
 
 static uint16_t next(struct cluster *cluster)
 {
-    return severing_next(cluster->member, cluster->members);
+    return isolation_next(cluster->member, cluster->members);
 }
 
 static bool is_over(const struct cluster *cluster, uint16_t index)
 {
-    return severing_is_over(cluster->member, cluster->members, index);
+    return isolation_is_over(cluster->member, cluster->members, index);
 }
 
 static void who_is_well_stays(void **state)
 {
     (void)state;
     struct cluster cluster = cluster_of(5);
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
-    claim(&cluster, 1, 3)->late = false;
-    claim(&cluster, 3, 1)->late = false;
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
+    report(&cluster, 1, 3)->late = false;
+    report(&cluster, 3, 1)->late = false;
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
 }
 
 /* Whether it accuses the others, they accuse it, or both. */
@@ -65,9 +65,9 @@ static void the_centre_of_a_star_goes(void **state)
         struct cluster cluster = cluster_of(5);
         for (uint16_t i = 0; i < 5; i++) {
             if (i != 2 && (who & 1) != 0)
-                claim(&cluster, i, 2);
+                report(&cluster, i, 2);
             if (i != 2 && (who & 2) != 0)
-                claim(&cluster, 2, i);
+                report(&cluster, 2, i);
         }
         assert_int_equal(next(&cluster), 2);
     }
@@ -78,9 +78,9 @@ static void what_is_not_late_yet_counts_once_something_is(void **state)
 {
     (void)state;
     struct cluster cluster = cluster_of(4);
-    claim(&cluster, 2, 3);
-    claim(&cluster, 2, 0)->late = false;
-    claim(&cluster, 1, 2)->late = false;
+    report(&cluster, 2, 3);
+    report(&cluster, 2, 0)->late = false;
+    report(&cluster, 1, 2)->late = false;
     assert_int_equal(next(&cluster), 2);
 }
 
@@ -88,15 +88,15 @@ static void one_accuser_has_no_more_than_one_removed(void **state)
 {
     (void)state;
     struct cluster cluster = cluster_of(6);
-    claim(&cluster, 0, 4);
+    report(&cluster, 0, 4);
     assert_int_equal(next(&cluster), 4);
-    cluster.member[4].severed = true;
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
+    cluster.member[4].isolated = true;
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
     assert_false(is_over(&cluster, 4));
-    claim(&cluster, 0, 5);
+    report(&cluster, 0, 5);
     assert_int_equal(next(&cluster), 0); /* it does not get on with two */
-    cluster.member[0].severed = true;
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
+    cluster.member[0].isolated = true;
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
     assert_true(is_over(&cluster, 4));
     assert_false(is_over(&cluster, 0));
 }
@@ -105,9 +105,9 @@ static void who_needs_nothing_of_each_other_stays(void **state)
 {
     (void)state;
     struct cluster cluster = cluster_of(5);
-    claim(&cluster, 1, 3)->together = false;
-    claim(&cluster, 3, 1)->together = false;
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
+    report(&cluster, 1, 3)->together = false;
+    report(&cluster, 3, 1)->together = false;
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
 }
 
 static void of_two_the_last_of_a_chain_stays(void **state)
@@ -115,8 +115,8 @@ static void of_two_the_last_of_a_chain_stays(void **state)
     (void)state;
     for (uint16_t alone = 1; alone <= 3; alone += 2) {
         struct cluster cluster = cluster_of(5);
-        claim(&cluster, 1, 3);
-        claim(&cluster, 3, 1);
+        report(&cluster, 1, 3);
+        report(&cluster, 3, 1);
         cluster.member[alone].alone = true;
         assert_int_equal(next(&cluster), 4 - alone);
     }
@@ -129,15 +129,15 @@ static void the_smaller_side_goes(void **state)
     struct cluster cluster = cluster_of(5);
     for (uint16_t i = 0; i < 2; i++)
         for (uint16_t j = 2; j < 5; j++) {
-            claim(&cluster, i, j);
-            claim(&cluster, j, i);
+            report(&cluster, i, j);
+            report(&cluster, j, i);
         }
     const uint16_t first = next(&cluster);
     assert_true(first < 2);
-    cluster.member[first].severed = true;
+    cluster.member[first].isolated = true;
     assert_int_equal(next(&cluster), 1 - first);
-    cluster.member[1 - first].severed = true;
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
+    cluster.member[1 - first].isolated = true;
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
 }
 
 static void nobody_goes_when_nobody_hears_anybody(void **state)
@@ -148,8 +148,8 @@ static void nobody_goes_when_nobody_hears_anybody(void **state)
         for (uint16_t i = 0; i < members; i++)
             for (uint16_t j = 0; j < members; j++)
                 if (i != j)
-                    claim(&cluster, i, j);
-        assert_int_equal(next(&cluster), SEVERING_NOBODY);
+                    report(&cluster, i, j);
+        assert_int_equal(next(&cluster), ISOLATION_NOBODY);
     }
 }
 
@@ -158,13 +158,13 @@ static void who_is_down_says_nothing(void **state)
 {
     (void)state;
     struct cluster cluster = cluster_of(4);
-    claim(&cluster, 0, 1);
-    claim(&cluster, 2, 1);
+    report(&cluster, 0, 1);
+    report(&cluster, 2, 1);
     cluster.member[1].up = false;
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
     cluster.member[1].up = true;
     cluster.member[0].up = cluster.member[2].up = false;
-    assert_int_equal(next(&cluster), SEVERING_NOBODY);
+    assert_int_equal(next(&cluster), ISOLATION_NOBODY);
 }
 
 TEST_GROUP(cluster_isolation)

@@ -58,7 +58,7 @@ static void a_lease_is_granted_out_of_a_round_begun_after_it_was_asked_for(void 
     (void)unused;
     struct leases leases;
     leases_lead(&leases);
-    lease_book_ask(&leases.book, 0, LIFE, 5, 41);
+    lease_book_request(&leases.book, 0, LIFE, 5, 41);
     assert_true(lease_book_grant(&leases.book, 0, 40, LIFE) == 0);
     assert_true(lease_book_grant(&leases.book, 0, 41, LIFE) == 0);
     assert_true(lease_book_ended(&leases.book, 0));
@@ -73,7 +73,7 @@ static void it_ends_a_length_and_the_drift_after_it_was_asked_for(void **unused)
     (void)unused;
     struct leases leases;
     leases_lead(&leases);
-    lease_book_ask(&leases.book, 0, LIFE, 5, 1);
+    lease_book_request(&leases.book, 0, LIFE, 5, 1);
     uint64_t asked_ns = leases.now_ns;
     leases_pass(&leases, 2 * MS);
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE) == 5);
@@ -91,7 +91,7 @@ static void the_longest_of_several_counts(void **unused)
     struct leases leases;
     leases_lead(&leases);
     for (uint64_t serial = 1; serial <= 3; serial++) {
-        lease_book_ask(&leases.book, 0, LIFE, serial, serial);
+        lease_book_request(&leases.book, 0, LIFE, serial, serial);
         assert_true(lease_book_grant(&leases.book, 0, serial + 1, LIFE) == serial);
         leases_pass(&leases, 4 * MS);
     }
@@ -107,10 +107,10 @@ static void nothing_is_granted_to_one_that_an_entry_of_the_log_removes(void **un
     (void)unused;
     struct leases leases;
     leases_lead(&leases);
-    lease_book_ask(&leases.book, 0, LIFE, 1, 1);
-    lease_book_doom(&leases.book, 0);
+    lease_book_request(&leases.book, 0, LIFE, 1, 1);
+    lease_book_block(&leases.book, 0);
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE) == 0);
-    lease_book_spare(&leases.book, 0);
+    lease_book_unblock(&leases.book, 0);
     assert_true(lease_book_grant(&leases.book, 0, 2, 0) == 0);        /* down */
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE + 1) == 0); /* another */
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE) == 1);
@@ -157,10 +157,10 @@ static void who_does_not_lead_grants_nothing_and_old_asks_are_forgotten(void **u
     (void)unused;
     struct leases leases;
     leases_lead(&leases);
-    lease_book_ask(&leases.book, 0, LIFE, 1, 1);
+    lease_book_request(&leases.book, 0, LIFE, 1, 1);
     lease_book_follow(&leases.book);
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE) == 0);
-    lease_book_ask(&leases.book, 1, LIFE, 1, 1);
+    lease_book_request(&leases.book, 1, LIFE, 1, 1);
     lease_book_lead(&leases.book);
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE) == 0);
     assert_true(lease_book_grant(&leases.book, 1, 2, LIFE) == 0);
@@ -172,7 +172,7 @@ static void a_leader_that_was_stopped_or_whose_clock_leaps_waits_on(void **unuse
     (void)unused;
     struct leases leases;
     leases_lead(&leases);
-    lease_book_ask(&leases.book, 0, LIFE, 1, 1);
+    lease_book_request(&leases.book, 0, LIFE, 1, 1);
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE) == 1);
     leases.now_ns += 3600ull * 1000 * MS;
     lease_book_clock(&leases.book, leases.now_ns);
@@ -190,16 +190,16 @@ static void an_ask_that_finds_no_round_gives_way_to_a_later_one(void **unused)
     (void)unused;
     struct leases leases;
     leases_lead(&leases);
-    lease_book_ask(&leases.book, 0, LIFE, 1, 1);
-    lease_book_ask(&leases.book, 0, LIFE, 2, 2); /* the first one's round is under way */
+    lease_book_request(&leases.book, 0, LIFE, 1, 1);
+    lease_book_request(&leases.book, 0, LIFE, 2, 2); /* the first one's round is under way */
     assert_true(lease_book_grant(&leases.book, 0, 2, LIFE) == 1);
-    lease_book_ask(&leases.book, 0, LIFE, 3, 3);
+    lease_book_request(&leases.book, 0, LIFE, 3, 3);
     leases_pass(&leases, LENGTH / 2);
-    lease_book_ask(&leases.book, 0, LIFE, 9, 9);
+    lease_book_request(&leases.book, 0, LIFE, 9, 9);
     assert_true(lease_book_grant(&leases.book, 0, 9, LIFE) == 0);
     assert_true(lease_book_grant(&leases.book, 0, 10, LIFE) == 9);
-    lease_book_ask(&leases.book, 0, LIFE, 10, 11);
-    lease_book_ask(&leases.book, 0, LIFE + 1, 1, 12); /* who restarted does not wait */
+    lease_book_request(&leases.book, 0, LIFE, 10, 11);
+    lease_book_request(&leases.book, 0, LIFE + 1, 1, 12); /* who restarted does not wait */
     assert_true(lease_book_grant(&leases.book, 0, 13, LIFE + 1) == 1);
     free(leases.memory);
 }
@@ -211,7 +211,7 @@ static void a_member_counts_from_its_own_sending(void **unused)
     (void)unused;
     struct lease_keep keep = {0};
     (void)lease_keep_clock(&keep, 100 * MS);
-    uint64_t serial = lease_keep_ask(&keep);
+    uint64_t serial = lease_keep_request(&keep);
     (void)lease_keep_clock(&keep, 107 * MS);
     assert_true(lease_keep_granted(&keep, serial, 4, LENGTH));
     assert_true(keep.until_ns == 110 * MS && keep.epoch == 4);
@@ -225,9 +225,9 @@ static void asks_that_are_forgotten_are_not_granted(void **unused)
     (void)unused;
     struct lease_keep keep = {0};
     (void)lease_keep_clock(&keep, 100 * MS);
-    uint64_t first = lease_keep_ask(&keep);
-    for (unsigned i = 0; i < LEASE_ASKS; i++)
-        (void)lease_keep_ask(&keep);
+    uint64_t first = lease_keep_request(&keep);
+    for (unsigned i = 0; i < LEASE_REQUESTS; i++)
+        (void)lease_keep_request(&keep);
     assert_false(lease_keep_granted(&keep, first, 4, LENGTH));
     assert_true(lease_keep_granted(&keep, first + 1, 4, LENGTH));
 }
@@ -237,12 +237,12 @@ static void a_clock_that_goes_back_ends_all(void **unused)
     (void)unused;
     struct lease_keep keep = {0};
     (void)lease_keep_clock(&keep, 100 * MS);
-    uint64_t first = lease_keep_ask(&keep), second = lease_keep_ask(&keep);
+    uint64_t first = lease_keep_request(&keep), second = lease_keep_request(&keep);
     assert_true(lease_keep_granted(&keep, first, 4, LENGTH));
     assert_true(lease_keep_clock(&keep, 100 * MS - 1));
     assert_true(keep.until_ns == 0);
     assert_false(lease_keep_granted(&keep, second, 4, LENGTH));
-    uint64_t third = lease_keep_ask(&keep);
+    uint64_t third = lease_keep_request(&keep);
     assert_true(lease_keep_granted(&keep, third, 4, LENGTH));
     assert_true(keep.until_ns == 110 * MS - 1);
 }
@@ -252,10 +252,10 @@ static void an_older_epoch_does_not_replace_a_newer_one(void **unused)
     (void)unused;
     struct lease_keep keep = {0};
     (void)lease_keep_clock(&keep, 100 * MS);
-    uint64_t first = lease_keep_ask(&keep);
+    uint64_t first = lease_keep_request(&keep);
     assert_true(lease_keep_granted(&keep, first, 5, LENGTH));
     (void)lease_keep_clock(&keep, 101 * MS);
-    uint64_t second = lease_keep_ask(&keep);
+    uint64_t second = lease_keep_request(&keep);
     assert_false(lease_keep_granted(&keep, second, 4, LENGTH));
     assert_true(lease_keep_granted(&keep, second, 5, LENGTH));
 }
@@ -296,7 +296,7 @@ static void a_lease_taken_for_ended_has_ended(void **unused)
                 grant = 0;
             }
             if (ask == 0 && ns / (30 * MS) % 2 == 0 && prng_below(&prng, 20) == 0) {
-                ask = lease_keep_ask(&keep);
+                ask = lease_keep_request(&keep);
                 ask_at = ns + prng_below(&prng, 3 * MS);
             }
             if (ns >= stopped_to) {
@@ -304,7 +304,7 @@ static void a_lease_taken_for_ended_has_ended(void **unused)
                 if (!leases.book.leading || prng_below(&prng, 500) == 0)
                     lease_book_lead(&leases.book); /* its own earlier leases are another's now */
                 if (ask != 0 && ns >= ask_at) {
-                    lease_book_ask(&leases.book, 0, LIFE, ask, round);
+                    lease_book_request(&leases.book, 0, LIFE, ask, round);
                     ask = 0;
                 }
                 round += prng_below(&prng, 5) == 0;

@@ -98,7 +98,7 @@ static inline uint16_t command_move_of(void *out, uint32_t id, uint32_t where)
     struct command_move *move = out;
     for (uint32_t i = 0; i < 2; i++)
         move->place[i] =
-            (struct command_place){.id = id + i, .ip = 0x0a000000u + where + i, .port = 7000};
+            (struct command_address){.id = id + i, .ip = 0x0a000000u + where + i, .port = 7000};
     return bytes;
 }
 

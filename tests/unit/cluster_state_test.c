@@ -12,7 +12,7 @@ static const struct state_chain *chain_of(const struct states *states, uint32_t 
 
 static uint16_t slot_at(const struct states *states, uint32_t partition, unsigned place)
 {
-    return state_places(&states->state, partition)[place].member;
+    return state_replicas(&states->state, partition)[place].member;
 }
 
 static uint64_t digest(const struct states *states)
@@ -60,7 +60,7 @@ static void a_claim_deals_replicas_and_workers_evenly_once(void **unused)
         assert_int_equal(chain_of(&states, p)->length, 3);
         assert_true(chain_of(&states, p)->epoch == states.state.epoch);
         for (unsigned i = 0; i < 3; i++)
-            replicas[slot_at(&states, p, i)][state_places(&states.state, p)[i].worker]++;
+            replicas[slot_at(&states, p, i)][state_replicas(&states.state, p)[i].worker]++;
     }
     for (unsigned i = 0; i < 4; i++)
         assert_true(replicas[i][0] == 24 && replicas[i][1] == 24);

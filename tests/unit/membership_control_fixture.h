@@ -6,7 +6,6 @@
 #define UNIT_MEMBERSHIP_CONTROL_FIXTURE_H
 
 #include "engine/membership/control.h"
-#include "engine/membership/control_internal.h"
 #include "engine/membership/internal.h"
 #include "tests/unit/cluster_state_fixture.h"
 #include "tests/unit/memory_fixture.h"
@@ -151,11 +150,11 @@ static inline void fixture_claim(struct control_fixture *fixture)
 /* A member alone begins a cluster by itself, and leads it. */
 static inline void fixture_serve_alone(struct control_fixture *fixture)
 {
-    for (unsigned i = 0; i < 1000 && control_state(fixture->control) != CONTROL_SERVING; i++) {
+    for (unsigned i = 0; i < 1000 && control_state(fixture->control) != TORC_NODE_SERVING; i++) {
         (void)fixture_step(fixture);
         fixture->now_ns += MS;
     }
-    assert_int_equal(control_state(fixture->control), CONTROL_SERVING);
+    assert_int_equal(control_state(fixture->control), TORC_NODE_SERVING);
 }
 
 /* Control has published a ring, and the workers have adopted it. Of several members the others stay

@@ -14,7 +14,7 @@
 
 #define QUIET 1000u
 
-static struct trouble trouble;
+static struct health health;
 static uint64_t now_ns;
 static char sentence[256];
 
@@ -23,18 +23,18 @@ static void look(const char *facts)
 {
     static struct text all; /* a test may add to it */
     text_init(&all, sentence, sizeof sentence);
-    trouble_begin(&trouble, ++now_ns, &all);
+    health_begin(&health, ++now_ns, &all);
     for (; *facts != 0; facts++) {
         const char text[] = {*facts, 0};
-        trouble_name(&trouble, text, *facts < 'a' ? QUIET : 0);
+        health_report(&health, text, *facts < 'a' ? QUIET : 0);
     }
 }
 
 static void assert_news(const char *facts)
 {
-    char news[TROUBLE_FACTS + 1] = "";
+    char news[HEALTH_FACTS + 1] = "";
     const char *one;
-    while ((one = trouble_news(&trouble)) != NULL)
+    while ((one = health_news(&health)) != NULL)
         (void)strncat(news, one, 1);
     assert_string_equal(news, facts);
 }
@@ -42,7 +42,7 @@ static void assert_news(const char *facts)
 static int begin(void **state)
 {
     (void)state;
-    trouble = (struct trouble){0};
+    health = (struct health){0};
     now_ns = 0;
     return 0;
 }
@@ -99,30 +99,30 @@ static void one_that_returns_after_long_is_news_again(void **state)
 static void more_than_there_is_room_for_are_in_the_sentence(void **state)
 {
     (void)state;
-    char many[TROUBLE_FACTS + 3];
+    char many[HEALTH_FACTS + 3];
     for (uint32_t i = 0; i < sizeof many - 1; i++)
         many[i] = (char)('0' + i);
     many[sizeof many - 1] = 0;
     look(many);
     assert_int_equal(strlen(sentence), 3 * (sizeof many - 1) - 2);
-    char told[TROUBLE_FACTS + 1] = "";
-    memcpy(told, many, TROUBLE_FACTS);
+    char told[HEALTH_FACTS + 1] = "";
+    memcpy(told, many, HEALTH_FACTS);
     assert_news(told);
     look(many + 1);
     look(many + 1);
-    many[TROUBLE_FACTS + 1] = 0;
-    assert_news(many + TROUBLE_FACTS);
+    many[HEALTH_FACTS + 1] = 0;
+    assert_news(many + HEALTH_FACTS);
 }
 
 static void one_that_is_cut_is_told_once_too(void **state)
 {
     (void)state;
-    char text[2 * TROUBLE_FACT_BYTES];
+    char text[2 * HEALTH_FACT_BYTES];
     memset(text, 'x', sizeof text);
     text[sizeof text - 1] = 0;
     for (int i = 0; i < 3; i++) {
         look("");
-        trouble_name(&trouble, text, 0);
+        health_report(&health, text, 0);
         assert_news(i == 0 ? "x" : "");
     }
 }

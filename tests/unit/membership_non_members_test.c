@@ -173,7 +173,7 @@ static void learns(void (*change)(struct control *control), uint32_t id, const c
 {
     struct sim *sim = served(5, 6);
     const char *news;
-    char last[TROUBLE_FACT_BYTES] = "";
+    char last[HEALTH_FACT_BYTES] = "";
     uint32_t count = 0;
     sim->node[5].id = id;
     sim_start(sim, 5);
@@ -189,7 +189,7 @@ static void learns(void (*change)(struct control *control), uint32_t id, const c
     if (strstr(last, what) == NULL)
         fail_msg("\"%s\" does not say \"%s\"", last, what);
     assert_int_equal(count, 1);
-    assert_int_equal(control_state(sim->node[5].control), CONTROL_REFUSED);
+    assert_int_equal(control_state(sim->node[5].control), TORC_NODE_REFUSED);
     for (uint32_t i = 0; i < 5; i++)
         assert_true(sim_leased(sim, i));
     sim_end(sim);
@@ -232,7 +232,7 @@ static void a_member_that_serves_is_not_stopped_by_a_refusal(void **unused)
         present.echo = control->config.incarnation * 0x9e3779b97f4a7c15u +
                        peer_find(control->membership, 2)->nonce; /* as if it had been overheard */
         tell(sim, &present, 2, sim->node[1].incarnation, sim_address(1));
-        assert_int_equal(control_state(control), CONTROL_SERVING);
+        assert_int_equal(control_state(control), TORC_NODE_SERVING);
         assert_string_equal(trouble_of(sim, 0), "");
         assert_true(sim_leased(sim, 0));
     }
@@ -289,7 +289,7 @@ static const char *status_of(const struct sim *sim, uint32_t index)
 {
     struct membership *live = sim->node[index].control->membership;
     status_write(live);
-    return live->text.status;
+    return live->status.text;
 }
 
 static void assert_removed(struct sim *sim, uint32_t index, uint64_t epoch)
@@ -297,7 +297,7 @@ static void assert_removed(struct sim *sim, uint32_t index, uint64_t epoch)
     char text[64];
     (void)snprintf(text, sizeof text, "removed from the cluster at epoch %lu:", epoch);
     (void)SIM_UNTIL(sim, strstr(trouble_of(sim, index), text) != NULL, 200 * MS);
-    assert_int_not_equal(control_state(sim->node[index].control), CONTROL_SERVING);
+    assert_int_not_equal(control_state(sim->node[index].control), TORC_NODE_SERVING);
     assert_null(strstr(status_of(sim, index), "member."));
     assert_null(strstr(status_of(sim, index), "chain."));
     assert_non_null(strstr(status_of(sim, index), "cluster.leader 0\n"));
@@ -354,7 +354,7 @@ static void two_that_were_removed_stay_removed(void **unused)
     for (unsigned i = 0; i < 1000; i++) {
         sim_run(sim, MS);
         assert_int_equal(sim->node[one].control->membership->outside.removed_epoch, first);
-        assert_int_not_equal(control_state(sim->node[one].control), CONTROL_SERVING);
+        assert_int_not_equal(control_state(sim->node[one].control), TORC_NODE_SERVING);
     }
     sim_end(sim);
 }

@@ -359,7 +359,7 @@ static void check_leases(const struct sim *sim)
             bool gave = node->report[p].gave_up == node->adopted->chain_epoch[p];
             bool in = slot != STATE_NO_SLOT &&
                       newest->member[slot].incarnation == node->incarnation &&
-                      state_place(newest, p, slot) >= 0;
+                      state_position(newest, p, slot) >= 0;
             if (own && !gave && !in)
                 fail_msg("member %u could answer for partition %u, which it is out of at %lu",
                     node->id, p, (unsigned long)sim->now_ns);

@@ -38,7 +38,7 @@ static bool is_as_planned(const struct sim *sim, const struct plan_chain *planne
     for (uint32_t p = 0; p < SIM_PARTS; p++)
         for (unsigned i = 0; i < planned[p].length; i++)
             if (state->chain[p].length != planned[p].length ||
-                state_places(state, p)[i].member != planned[p].member[i])
+                state_replicas(state, p)[i].member != planned[p].member[i])
                 return false;
     return true;
 }

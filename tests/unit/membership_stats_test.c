@@ -137,7 +137,7 @@ static void a_full_store_is_told_once(void **state)
     const char *news = control_news(fixture->control);
     assert_non_null(news);
     assert_non_null(strstr(news, "writes are refused as FULL"));
-    assert_int_equal(control_state(fixture->control), CONTROL_SERVING);
+    assert_int_equal(control_state(fixture->control), TORC_NODE_SERVING);
     for (unsigned i = 0; i < 100; i++) { /* more of the same for ten minutes */
         fixture->side[1].counters.refused_full++;
         fixture->now_ns += 6000 * MS;

@@ -12,10 +12,10 @@ static void a_chain_whose_members_are_all_down_is_not_full(void **unused)
     const struct state *state = sim_newest(sim);
     const uint32_t leader = sim_leader(sim);
     uint32_t partition = 0;
-    while (state_place(state, partition, (uint16_t)leader) >= 0)
+    while (state_position(state, partition, (uint16_t)leader) >= 0)
         partition++;
-    const uint32_t first = state_places(state, partition)[0].member;
-    const uint32_t second = state_places(state, partition)[1].member;
+    const uint32_t first = state_replicas(state, partition)[0].member;
+    const uint32_t second = state_replicas(state, partition)[1].member;
     char line[32];
     (void)snprintf(line, sizeof line, "chain.%u ", partition);
     assert_true(story_says(sim, "chains.waiting", " 0"));

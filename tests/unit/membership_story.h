@@ -28,7 +28,7 @@ static inline bool story_says(const struct sim *sim, const char *line, const cha
         return false;
     struct membership *live = sim->node[leader].control->membership;
     status_write(live);
-    const char *at = (const char *)live->text.status, *end = at + live->text.bytes;
+    const char *at = (const char *)live->status.text, *end = at + live->status.bytes;
     for (const char *next; at < end; at = next + 1) {
         char text[512];
         next = memchr(at, '\n', (size_t)(end - at));

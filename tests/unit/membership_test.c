@@ -14,7 +14,7 @@ static void a_cluster_forms_and_every_member_holds_a_lease(void **unused)
         sim_run(sim, 50 * MS);
         for (uint32_t i = 0; i < members; i++) {
             assert_true(sim_leased(sim, i));
-            assert_int_equal(control_state(sim->node[i].control), CONTROL_SERVING);
+            assert_int_equal(control_state(sim->node[i].control), TORC_NODE_SERVING);
         }
         sim_end(sim);
     }
