@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "bench/memory.h"
-#include "engine/base/prng.h"
+#include "tools/load/call.h"
+#include "tools/load/value.h"
 
 /* Until then callgrind only watches, which is quicker by far (bench/instructions). */
 #ifdef BENCH_HAVE_CALLGRIND
@@ -20,24 +20,14 @@
 #define LOAD_CALL_NS  10000000000u
 #define LOAD_AFTER_NS 2000000u /* for acknowledgements that are still due when all is answered */
 #define LOAD_GOLDEN   UINT64_C(0x9E3779B97F4A7C15)
-#define LOAD_WORD     ((uint32_t)sizeof(uint64_t))
-#define LOAD_PIECE    (8 * LOAD_WORD)
-
-/* One call: its key and value must live until it is done. */
-struct load_call {
-    uint64_t key;
-    uint64_t number; /* of the put; of a get: the one it must find, 0: any */
-    struct load *load;
-    uint8_t *value;
-    uint64_t begun_ns;
-    struct load_call *next; /* free call */
-};
+#define LOAD_PIECE                                                                                 \
+    64u /* bytes: values are written in whole pieces, which takes no loop over words */
 
 struct load {
     struct cluster *cluster;
     struct cluster_core *core;
     struct load_mix mix;
-    struct load_call *free; /* first free call */
+    struct load_window window;
     uint32_t value_bytes;
     uint32_t keys;
     uint64_t *staying; /* [staying_keys] */
@@ -63,60 +53,19 @@ struct load *load_create(struct cluster_core *core)
     struct load_call *call = bench_memory(config->window * sizeof *call);
     uint32_t room = (config->value_bytes + LOAD_PIECE - 1) & ~(LOAD_PIECE - 1);
     uint8_t *values = bench_memory((size_t)config->window * room);
-    for (uint32_t i = 0; i < config->window; i++)
-        call[i] = (struct load_call){.load = load,
-            .value = values + (size_t)i * room,
-            .next = i + 1 < config->window ? &call[i + 1] : NULL};
-    load->free = call;
-    return load;
-}
-
-/* ---- values ---- */
-
-static inline uint64_t load_word(uint64_t key, uint64_t number)
-{
-    return (key + number * LOAD_GOLDEN) ^ key << 40;
-}
-
-/* A word again and again; `value` has room for whole pieces. */
-static inline void load_write(uint8_t *value, uint32_t bytes, uint64_t key, uint64_t number)
-{
-    const uint64_t word = load_word(key, number);
-    uint64_t *at = (uint64_t *)value;
-    for (uint32_t i = 0; i < bytes; i += LOAD_PIECE)
-        for (uint32_t k = 0; k < LOAD_PIECE / LOAD_WORD; k++)
-            *at++ = word;
-}
-
-static bool load_is(
-    const uint8_t *value, uint32_t bytes, const struct load_call *call, uint32_t wanted)
-{
-    uint64_t word = load_word(call->key, call->number);
-    if (bytes != wanted)
-        return false;
-    if (call->number == 0 && bytes >= LOAD_WORD) /* any put's, but one and the same throughout */
-        memcpy(&word, value, sizeof word);
-    for (uint32_t i = 0; i < bytes; i += LOAD_WORD) {
-        uint32_t rest = bytes - i < LOAD_WORD ? bytes - i : LOAD_WORD;
-        if (memcmp(value + i, &word, rest) != 0)
-            return false;
+    for (uint32_t i = config->window; i-- > 0;) {
+        call[i] = (struct load_call){.owner = load, .value = values + (size_t)i * room};
+        load_window_give(&load->window, &call[i]);
     }
-    return true;
+    return load;
 }
 
 /* ---- calls ---- */
 
-static inline struct load_call *load_take(struct load *load)
+/* The number of the value that the put with this sequence number gives to the key. */
+static inline uint64_t load_number(uint64_t key, uint64_t sequence)
 {
-    struct load_call *call = load->free;
-    load->free = call->next;
-    return call;
-}
-
-static inline void load_give(struct load *load, struct load_call *call)
-{
-    call->next = load->free;
-    load->free = call;
+    return (key + sequence * LOAD_GOLDEN) ^ key << 40;
 }
 
 static inline uint64_t load_clock_ns(const struct load *load)
@@ -140,7 +89,7 @@ static inline bool load_end(
         load->failed++;
         load->failure = result->status;
     }
-    load_give(load, call);
+    load_window_give(&load->window, call);
     if (load->mix.duration != NULL)
         load_time(load, call);
     return well;
@@ -149,15 +98,20 @@ static inline bool load_end(
 static void load_put_done(void *context, const struct client_result *result)
 {
     struct load_call *call = context;
-    (void)load_end(call->load, call, result);
+    (void)load_end(call->owner, call, result);
 }
 
 static void load_get_done(void *context, const struct client_result *result)
 {
     struct load_call *call = context;
-    struct load *load = call->load;
-    if (load_end(load, call, result) &&
-        !load_is(result->value, result->value_bytes, call, load->value_bytes))
+    struct load *load = call->owner;
+    const uint32_t bytes = result->value_bytes;
+    if (!load_end(load, call, result))
+        return;
+    const bool is_any = call->number == 0 && bytes >= sizeof(uint64_t);
+    const uint64_t number =
+        is_any ? load_value_number(result->value, bytes) : load_number(call->key, call->number);
+    if (bytes != load->value_bytes || !load_value_is(LOAD_REPEATED, number, result->value, bytes))
         load->wrong++;
 }
 
@@ -177,22 +131,26 @@ static inline void load_submit(
     call->begun_ns = load_clock_ns(load);
     if (client_core_submit(load->core->client, &wanted) != 0) {
         load->failed++;
-        load_give(load, call);
+        load_window_give(&load->window, call);
     }
 }
 
 static inline void load_put(struct load *load, uint64_t key)
 {
-    struct load_call *call = load_take(load);
+    struct load_call *call = load_window_take(&load->window);
     call->key = key;
     call->number = ++load->sequence;
-    load_write(call->value, load->value_bytes, key, call->number);
+    const uint64_t number = load_number(key, call->number);
+    uint8_t *value = call->value;
+    for (size_t at = 0, bytes = load->value_bytes; at < bytes; at += LOAD_PIECE)
+        load_value_write(LOAD_REPEATED, number, value + at, LOAD_PIECE);
     load_submit(load, call, WIRE_OP_PUT, 0);
 }
 
+/* `number`: the sequence number of the put whose value the get must find; 0: any put. */
 static void load_get(struct load *load, uint64_t key, uint64_t number)
 {
-    struct load_call *call = load_take(load);
+    struct load_call *call = load_window_take(&load->window);
     call->key = key;
     call->number = number;
     load_submit(load, call, WIRE_OP_GET, load->mix.level);
@@ -236,7 +194,7 @@ bool load_settle(struct load *load)
 bool load_fill(struct load *load)
 {
     for (uint64_t key = 1; key <= load->keys; key++) {
-        while (load->free == NULL)
+        while (load->window.idle == NULL)
             cluster_turn(load->cluster);
         if (key + LOAD_WARM == load->keys)
             LOAD_COUNT_FROM_HERE();
@@ -304,7 +262,7 @@ static inline void load_next(struct load *load)
 /* Not inlined: what callgrind collects under this name is a run. */
 __attribute__((noinline)) void load_turn(struct load *load)
 {
-    while (load->free != NULL)
+    while (load->window.idle != NULL)
         load_next(load);
     if (load->mix.charged)
         cluster_core_turn_charged(load->core);
@@ -350,7 +308,7 @@ bool load_verify(struct load *load, uint32_t count)
     if (number == NULL)
         return false;
     for (uint32_t i = 0; i < count; i++) {
-        while (load->free == NULL)
+        while (load->window.idle == NULL)
             cluster_turn(load->cluster);
         uint64_t key = load_random_key(load, load->sequence * 3 + 1);
         if (number[key] != 0)
@@ -364,7 +322,7 @@ bool load_verify(struct load *load, uint32_t count)
         bool wanted = number[key] != 0 || prng_below(&prng, load->keys) < count;
         if (!wanted)
             continue;
-        while (load->free == NULL)
+        while (load->window.idle == NULL)
             cluster_turn(load->cluster);
         load_get(load, key, number[key]);
     }

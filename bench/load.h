@@ -2,8 +2,9 @@
  *
  * Calls to a cluster, a window of them in flight: puts, and gets that see what the puts left.
  *
- * A value says whose it is: the key, then the number of the put, again and again. Of one key at
- * most one put is under way where a later read must know which one was the last.
+ * Window, calls and values are those of tools/load. The choice of the next call is made here and
+ * not by tools/load/generator.h, because its instructions count as a put's: keys are 8 bytes, and
+ * nothing is drawn. Where a later get must know the last put of a key, only one is in flight.
  *
  * Context: the core's thread. What is said to turn all cores: the cluster's only thread.
  */

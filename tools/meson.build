@@ -4,14 +4,16 @@ torcd = executable('torcd', files('torcd.c', 'notify.c'),
   c_args: ['-D_GNU_SOURCE', '-DTORC_VERSION="@0@"'.format(meson.project_version())],
   link_args: engine_lto_args, dependencies: [host_dep, http_dep, processor_dep], install: true,
   install_dir: get_option('sbindir'))
+# The load generator, without I/O. Tests of simulated clusters use it, too.
+load_generator_dep = declare_dependency(dependencies: cc.find_library('m'), link_with: static_library('load_generator',
+  files('load/arrivals.c', 'load/generator.c', 'load/keys.c'), include_directories: [include, root]))
 # The command line.
 # Options, and what load and bench share.
 cli_parts = static_library('torc_cli', files('torc_common.c', 'torc_describe.c', 'torc_help.c', 'torc_options.c',
-  'torc_values.c', 'load/arrivals.c', 'load/clean.c', 'load/keys.c', 'load/plot.c',
-  'load/report.c', 'load/run.c', 'load/search.c', 'load/value.c'), c_args: '-D_GNU_SOURCE',
+  'torc_values.c', 'load/plot.c', 'load/report.c', 'load/run.c', 'load/search.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson)
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
-  dependencies: [libtorc_dep, host_config_dep, jansson, cc.find_library('m')])
+  dependencies: [libtorc_dep, host_config_dep, jansson, load_generator_dep])
 # All but main and the ports of bench: torc has sockets, build/bench/torc-dpdk has DPDK, too.
 torc_verbs = static_library('torc_verbs', files('torc_bench_clients.c', 'torc_bench_options.c',
   'torc_bench_report.c', 'torc_bench_trial.c', 'torc_check_device.c', 'torc_check_facts.c',

@@ -81,18 +81,19 @@ static uint64_t share(const struct bench *bench, uint64_t whole, uint64_t number
 
 /* Each thread has clients, values, and what it draws, of its own, and its part of the load. */
 static bool prepare(
-    struct bench *bench, struct load_plan plan, struct bench_thread *thread, uint64_t number)
+    struct bench *bench, struct load_job job, struct bench_thread *thread, uint64_t number)
 {
     const uint64_t first = share(bench, bench->clients, number);
     const uint64_t clients = share(bench, bench->clients, number + 1) - first;
-    plan.first_client = (uint32_t)first;
-    plan.first_key = share(bench, plan.keys, number);
-    plan.calls = share(bench, plan.calls, number + 1) - share(bench, plan.calls, number);
-    plan.rate /= (double)bench->options->threads;
-    plan.first_value = (bench->values++ & 0xffffffffu) << 32;
-    plan.random = prng_next(&(struct prng){.state = bench->random + bench->values});
+    struct load_plan *plan = &job.plan;
+    job.first_client = (uint32_t)first;
+    plan->first_key = share(bench, plan->keys, number);
+    plan->calls = share(bench, plan->calls, number + 1) - share(bench, plan->calls, number);
+    plan->rate /= (double)bench->options->threads;
+    plan->first_value = (bench->values++ & 0xffffffffu) << 32;
+    plan->random = prng_next(&(struct prng){.state = bench->random + bench->values});
     thread->bench = bench;
-    thread->run = load_run_create(&plan, &bench->client[first], (uint32_t)clients);
+    thread->run = load_run_create(&job, &bench->client[first], (uint32_t)clients);
     return thread->run != NULL;
 }
 
@@ -140,8 +141,8 @@ static struct bench_cpu wait_for_all(
 
 /* ---- runs ---- */
 
-/* A plan by all threads. False: no memory, or no threads. */
-static bool run(struct bench *bench, const struct load_plan *plan, const char *what,
+/* Runs a job with all threads. False: no memory, or no threads. */
+static bool run(struct bench *bench, const struct load_job *job, const char *what,
     struct load_result *result, struct bench_cpu *cpu)
 {
     const uint64_t threads = bench->options->threads;
@@ -149,12 +150,12 @@ static bool run(struct bench *bench, const struct load_plan *plan, const char *w
     bool whole = thread != NULL;
     memset(result, 0, sizeof *result);
     for (uint64_t i = 0; i < threads && whole; i++)
-        whole = prepare(bench, *plan, &thread[i], i);
+        whole = prepare(bench, *job, &thread[i], i);
     for (uint64_t i = 0; i < threads && whole; i++)
         whole = thread[i].runs =
             pthread_create(&thread[i].thread, NULL, thread_main, &thread[i]) == 0;
     if (whole)
-        *cpu = wait_for_all(bench, thread, what, plan->warmup_ns);
+        *cpu = wait_for_all(bench, thread, what, job->plan.warmup_ns);
     else
         cli_say(bench->options->cli, "not enough memory for %llu clients with %llu calls each",
             (unsigned long long)bench->clients, (unsigned long long)bench->options->cli->window);
@@ -169,23 +170,24 @@ static bool run(struct bench *bench, const struct load_plan *plan, const char *w
     return whole;
 }
 
-static struct load_plan plan_of(const struct bench *bench)
+static struct load_job job_of(const struct bench *bench)
 {
     const struct bench_options *options = bench->options;
     const struct cli *cli = options->cli;
-    return (struct load_plan){.keys = cli->keys,
+    const struct load_plan plan = {.keys = cli->keys,
         .prefix = bench->prefix,
         .distribution = options->distribution,
         .exponent = options->exponent,
-        .value_bytes = (uint32_t)cli->value_bytes,
+        .shares = {.gets = (uint32_t)cli->reads, .puts = 100 - (uint32_t)cli->reads},
+        .sizes = {.min = (uint32_t)cli->value_bytes, .max = (uint32_t)cli->value_bytes},
         .window = (uint32_t)cli->window,
-        .reads = (unsigned)cli->reads,
-        .level = (enum torc_read_level)cli->level,
+        .together = options->together,
         .duration_ns = cli->seconds_ns,
-        .warmup_ns = options->warmup_ns,
+        .warmup_ns = options->warmup_ns};
+    return (struct load_job){.plan = plan,
+        .level = (enum torc_read_level)cli->level,
         .timeout_ns = cli->timeout_ns,
         .spin = options->spin,
-        .together = options->together,
         .history = bench->history};
 }
 
@@ -199,13 +201,13 @@ static uint64_t lost(const struct load_result *result)
 
 bool bench_fill(struct bench *bench)
 {
-    struct load_plan plan = plan_of(bench);
+    struct load_job job = job_of(bench);
     struct bench_cpu cpu;
-    plan.distribution = LOAD_SEQUENTIAL;
-    plan.reads = 0;
-    plan.calls = plan.keys;
-    plan.warmup_ns = 0;
-    if (!run(bench, &plan, "filling", &bench->result, &cpu))
+    job.plan.distribution = LOAD_SEQUENTIAL;
+    job.plan.shares = (struct load_shares){.puts = 1};
+    job.plan.calls = job.plan.keys;
+    job.plan.warmup_ns = 0;
+    if (!run(bench, &job, "filling", &bench->result, &cpu))
         return false;
     if (load_interrupted())
         return false;
@@ -213,7 +215,7 @@ bool bench_fill(struct bench *bench)
         return true;
     cli_say(bench->options->cli,
         "%llu of %llu keys could not be written: torc status shows how full the cluster is",
-        (unsigned long long)lost(&bench->result), (unsigned long long)plan.keys);
+        (unsigned long long)lost(&bench->result), (unsigned long long)job.plan.keys);
     return false;
 }
 
@@ -244,14 +246,14 @@ static void measure(const struct load_result *result, double rate, const struct 
 bool bench_try(
     struct bench *bench, double rate, struct bench_trial *trial, struct load_result *result)
 {
-    struct load_plan plan = plan_of(bench);
+    struct load_job job = job_of(bench);
     char what[32] = "closed loop";
     struct bench_cpu cpu;
-    plan.pace = rate > 0 ? bench->options->pace : LOAD_CLOSED;
-    plan.rate = rate;
+    job.plan.pace = rate > 0 ? bench->options->pace : LOAD_CLOSED;
+    job.plan.rate = rate;
     if (rate > 0)
         snprintf(what, sizeof what, "%.0f/s", rate);
-    if (!run(bench, &plan, what, result, &cpu) || load_interrupted())
+    if (!run(bench, &job, what, result, &cpu) || load_interrupted())
         return false;
     measure(result, rate, &cpu, trial);
     return true;

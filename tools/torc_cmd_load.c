@@ -6,15 +6,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/load/run.h"
 #include "tools/torc_load.h"
 
-#define SHOWN_NS 100000000u
+#define SHOWN_NS     100000000u
+#define CLEAN_WINDOW 256u
 
 struct load {
     const struct cli *cli;
     struct torc_client *client;
-    struct load_plan plan;
+    struct load_job job;
     struct load_result put, get; /* one pass over all keys each */
     enum load_kind kind;         /* of the pass that runs */
     uint8_t *acknowledged;       /* a bit a key */
@@ -23,7 +23,6 @@ struct load {
     uint64_t written;                   /* keys that were put, or may have been */
     bool drawn;
     struct load_cleaned cleaned;
-    FILE *history;
 };
 
 /* ---- progress ---- */
@@ -33,7 +32,7 @@ static void show(struct load *load, uint64_t at_ns, bool last)
     if (!load->drawn || (!last && at_ns - load->shown_ns < SHOWN_NS))
         return;
     load->shown_ns = at_ns;
-    const uint64_t keys = load->plan.keys;
+    const uint64_t keys = load->job.plan.keys;
     const unsigned width = 40, full = (unsigned)(load->ended * width / keys);
     char bar[41];
     memset(bar, '.', width);
@@ -48,39 +47,51 @@ static void show(struct load *load, uint64_t at_ns, bool last)
 
 /* ---- the passes ---- */
 
-static void ended(void *context, const struct load_op *op)
+bool load_run_job(const struct cli *cli, const struct load_job *job,
+    struct torc_client *const *client, uint32_t clients, struct load_result *result)
+{
+    struct load_run *run = load_run_create(job, client, clients);
+    if (run == NULL) {
+        cli_say(cli, "not enough memory for %llu values of %u bytes",
+            (unsigned long long)clients * job->plan.window, job->plan.sizes.max);
+        return false;
+    }
+    load_run_go(run, result);
+    load_run_free(run);
+    return true;
+}
+
+static void ended(
+    void *context, const struct load_call *call, const struct torc_result *result, uint64_t now_ns)
 {
     struct load *load = context;
-    const uint64_t key = strtoull(op->key + strlen(load->plan.prefix), NULL, 10);
-    uint8_t *byte = &load->acknowledged[key / 8];
-    const uint8_t bit = (uint8_t)(1u << (key % 8));
-    const bool done = op->result->outcome == TORC_DONE;
+    uint8_t *byte = &load->acknowledged[call->key / 8];
+    const uint8_t bit = (uint8_t)(1u << (call->key % 8));
+    const bool done = result->outcome == TORC_DONE;
     load->ended++;
     if (load->kind == LOAD_PUT && done)
         *byte |= bit;
     else if (done && (*byte & bit) != 0)
-        load->lost += op->value == UINT64_MAX || op->result->status == TORC_STATUS_NOT_FOUND;
-    show(load, op->end_ns, false);
+        load->lost += call->number == LOAD_WRONG || result->status == TORC_STATUS_NOT_FOUND;
+    show(load, now_ns, false);
 }
 
 /* Gives up once a whole window failed without a single success between. */
 static bool is_hopeless(const struct load *load, const struct load_result *result)
 {
-    return result->failed_in_a_row > load->plan.give_up;
+    return result->failed_in_a_row > load->job.plan.give_up;
 }
 
-/* Calls `kind` for each key. False: no memory. */
+/* Calls `kind` for each key. False after a line on stderr: no memory. */
 static bool run_pass(struct load *load, enum load_kind kind, struct load_result *result)
 {
-    load->plan.reads = kind == LOAD_GET ? 100 : 0;
+    load->job.plan.shares =
+        (struct load_shares){.gets = kind == LOAD_GET, .puts = kind == LOAD_PUT};
     load->kind = kind;
     load->ended = 0;
     load->begun_ns = load_now_ns();
-    struct load_run *run = load_run_create(&load->plan, &load->client, 1);
-    if (run == NULL)
+    if (!load_run_job(load->cli, &load->job, &load->client, 1, result))
         return false;
-    load_run_go(run, result);
-    load_run_free(run);
     show(load, load_now_ns(), true);
     return true;
 }
@@ -103,13 +114,27 @@ bool load_clean_up(const struct cli *cli, struct torc_client *client, const char
 {
     if (!cli->clean)
         return true;
-    *cleaned = load_clean(client, prefix, keys, cli->timeout_ns);
+    /* It ends early at a further signal, or when a whole window has failed. */
+    const struct load_job job = {.plan = {.keys = keys,
+                                     .prefix = prefix,
+                                     .distribution = LOAD_SEQUENTIAL,
+                                     .shares = {.deletes = 1},
+                                     .window = CLEAN_WINDOW,
+                                     .calls = keys,
+                                     .give_up = CLEAN_WINDOW},
+        .timeout_ns = cli->timeout_ns,
+        .signals = load_signals()};
+    struct load_result result = {0};
+    if (keys != 0)
+        (void)load_run_job(cli, &job, &client, 1, &result);
+    cleaned->deleted = result.pass[LOAD_DELETE].done;
+    cleaned->left = keys - cleaned->deleted - result.pass[LOAD_DELETE].not_found;
     if (!cli->json)
         printf("clean  %10llu keys deleted\n", (unsigned long long)cleaned->deleted);
-    if (cleaned->gone == cleaned->keys)
+    if (cleaned->left == 0)
         return true;
     cli_say(cli, "up to %llu keys that begin with %s were not deleted: repeat the command",
-        (unsigned long long)(cleaned->keys - cleaned->gone), prefix);
+        (unsigned long long)cleaned->left, prefix);
     return false;
 }
 
@@ -119,7 +144,7 @@ json_t *load_cleaned_json(const struct cli *cli, const struct load_cleaned *clea
         return json_null();
     json_t *json = json_object();
     json_object_set_new(json, "deleted", cli_json_u64(cleaned->deleted));
-    json_object_set_new(json, "left", cli_json_u64(cleaned->keys - cleaned->gone));
+    json_object_set_new(json, "left", cli_json_u64(cleaned->left));
     return json;
 }
 
@@ -173,7 +198,7 @@ static int report(struct load *load)
     fflush(stdout);
     load_say_interrupted(cli);
     const bool clean =
-        load_clean_up(cli, load->client, load->plan.prefix, load->written, &load->cleaned);
+        load_clean_up(cli, load->client, load->job.plan.prefix, load->written, &load->cleaned);
     if (cli->json)
         print_json(load);
     say_hopeless(load, &load->put);
@@ -197,13 +222,7 @@ static int connect_and_run(struct load *load)
     if (load->client == NULL)
         return status;
     load_catch_signals();
-    if (run_all(load)) {
-        status = report(load);
-    } else {
-        cli_say(cli, "not enough memory for %llu values of %llu bytes",
-            (unsigned long long)cli->window, (unsigned long long)cli->value_bytes);
-        status = CLI_NO;
-    }
+    status = run_all(load) ? report(load) : CLI_NO;
     torc_client_close(load->client);
     return status;
 }
@@ -217,22 +236,18 @@ static int load_all(const struct cli *cli)
     load->cli = cli;
     load->drawn = cli->progress || (!cli->json && isatty(STDERR_FILENO));
     load->acknowledged = calloc(cli->keys / 8 + 1, 1);
-    load->plan = (struct load_plan){.keys = cli->keys,
+    load->job = (struct load_job){.timeout_ns = cli->timeout_ns, .ended = ended, .context = load};
+    load->job.plan = (struct load_plan){.keys = cli->keys,
         .prefix = cli->prefix != NULL ? cli->prefix : "load:",
         .distribution = LOAD_SEQUENTIAL,
-        .value_bytes = (uint32_t)cli->value_bytes,
+        .sizes = {.min = (uint32_t)cli->value_bytes, .max = (uint32_t)cli->value_bytes},
         .value_by_key = true,
         .window = (uint32_t)cli->window,
         .calls = cli->keys,
-        .give_up = cli->window,
-        .timeout_ns = cli->timeout_ns,
-        .ended = ended,
-        .context = load};
-    if (load->acknowledged != NULL && cli_file_open(cli, cli->history, &load->history)) {
-        load->plan.history = load->history;
+        .give_up = cli->window};
+    if (load->acknowledged != NULL && cli_file_open(cli, cli->history, &load->job.history))
         status = connect_and_run(load);
-    }
-    if (!cli_file_close(cli, cli->history, load->history) && status == CLI_DONE)
+    if (!cli_file_close(cli, cli->history, load->job.history) && status == CLI_DONE)
         status = CLI_NO;
     free(load->acknowledged);
     free(load);

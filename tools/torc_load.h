@@ -8,10 +8,19 @@
 #ifndef TOOLS_TORC_LOAD_H
 #define TOOLS_TORC_LOAD_H
 
-#include "tools/load/load.h"
+#include "tools/load/run.h"
 #include "tools/torc_cli.h"
 
+struct load_cleaned {
+    uint64_t deleted; /* keys that were there */
+    uint64_t left;    /* keys that may still be there */
+};
+
 int load_mix(struct cli *cli);
+
+/* Runs the job and adds to *result. False after a line on stderr: no memory. */
+bool load_run_job(const struct cli *cli, const struct load_job *job,
+    struct torc_client *const *client, uint32_t clients, struct load_result *result);
 
 /* With --clean deletes the keys of a load; else does nothing. False after a line on stderr: some
  * are left. */

@@ -5,10 +5,8 @@
  */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
 
-#include "tools/load/run.h"
 #include "tools/torc_load.h"
 
 #define SLOT_NS   1000000u
@@ -30,7 +28,7 @@ struct mix_key {
 struct mix {
     const struct cli *cli;
     char prefix[LOAD_KEY_BYTES - 24];
-    struct load_plan plan;
+    struct load_job job;
     struct load_result result;
     struct torc_client **client;
     uint64_t begun_ns, last_done_ns, gap_ns, gap_at_ns;
@@ -40,7 +38,7 @@ struct mix {
     bool verifies, verified;
     uint64_t lost;
     struct load_cleaned cleaned;
-    FILE *history, *timeline;
+    FILE *timeline;
 };
 
 /* ---- ends of calls ---- */
@@ -68,61 +66,54 @@ static void note_gap(struct mix *mix, uint64_t now_ns)
     mix->last_done_ns = now_ns;
 }
 
-static void note_write(struct mix_key *key, const struct load_op *op)
+static void note_write(struct mix_key *key, const struct load_call *call,
+    const struct torc_result *result, uint64_t now_ns)
 {
-    const struct torc_result *result = op->result;
     const bool found = result->status != TORC_STATUS_NOT_FOUND;
-    if (strcmp(op->operation, "delete") == 0) {
+    if (call->kind == LOAD_DELETE) {
         if (result->outcome == TORC_OUTCOME_UNKNOWN)
             key->deleted_ns = UINT64_MAX;
-        else if (result->outcome == TORC_DONE && found && op->end_ns > key->deleted_ns)
-            key->deleted_ns = op->end_ns;
-    } else if (strcmp(op->operation, "get") != 0 && result->outcome == TORC_DONE &&
+        else if (result->outcome == TORC_DONE && found && now_ns > key->deleted_ns)
+            key->deleted_ns = now_ns;
+    } else if (call->kind != LOAD_GET && result->outcome == TORC_DONE &&
                result->version > key->version) {
         key->version = result->version;
-        key->begun_ns = op->start_ns;
+        key->begun_ns = call->begun_ns;
     }
 }
 
 /* Is what a get found, once all writes had ended, older than what was acknowledged? */
-static bool is_lost(const struct mix_key *key, const struct load_op *op)
+static bool is_lost(
+    const struct mix_key *key, const struct load_call *call, const struct torc_result *result)
 {
-    if (op->result->outcome != TORC_DONE || key->version == 0)
+    if (result->outcome != TORC_DONE || key->version == 0)
         return false;
-    if (op->result->status == TORC_STATUS_NOT_FOUND)
+    if (result->status == TORC_STATUS_NOT_FOUND)
         return key->deleted_ns < key->begun_ns;
-    return op->value == UINT64_MAX || op->result->version < key->version;
+    return call->number == LOAD_WRONG || result->version < key->version;
 }
 
-static void ended(void *context, const struct load_op *op)
+static void ended(
+    void *context, const struct load_call *call, const struct torc_result *result, uint64_t now_ns)
 {
     struct mix *mix = context;
-    struct mix_key *key =
-        mix->key != NULL ? &mix->key[strtoull(op->key + strlen(mix->prefix), NULL, 10)] : NULL;
+    struct mix_key *key = mix->key != NULL ? &mix->key[call->key] : NULL;
     if (key != NULL && mix->verifies)
-        mix->lost += is_lost(key, op);
+        mix->lost += is_lost(key, call, result);
     else if (key != NULL)
-        note_write(key, op);
-    const bool done =
-        op->result->outcome == TORC_DONE || op->result->status == TORC_STATUS_MISMATCH;
+        note_write(key, call, result, now_ns);
+    const bool done = load_is_answered(result);
     if (done)
-        note_gap(mix, op->end_ns);
-    note_slot(mix, op->end_ns, done);
+        note_gap(mix, now_ns);
+    note_slot(mix, now_ns, done);
 }
 
 /* ---- the runs ---- */
 
 static bool run(struct mix *mix)
 {
-    const struct cli *cli = mix->cli;
-    struct load_run *load = load_run_create(&mix->plan, mix->client, (uint32_t)cli->clients);
-    if (load != NULL)
-        load_run_go(load, &mix->result);
-    else
-        cli_say(cli, "not enough memory for %" PRIu64 " values of %" PRIu64 " bytes",
-            cli->clients * cli->window, cli->value_bytes);
-    load_run_free(load);
-    return load != NULL;
+    return load_run_job(
+        mix->cli, &mix->job, mix->client, (uint32_t)mix->cli->clients, &mix->result);
 }
 
 static bool run_all(struct mix *mix)
@@ -132,9 +123,9 @@ static bool run_all(struct mix *mix)
         return false;
     if (!mix->cli->verify || load_interrupted())
         return true;
-    mix->plan.distribution = LOAD_SEQUENTIAL;
-    mix->plan.reads = 100;
-    mix->plan.calls = mix->plan.keys;
+    mix->job.plan.distribution = LOAD_SEQUENTIAL;
+    mix->job.plan.shares = (struct load_shares){.gets = 1};
+    mix->job.plan.calls = mix->job.plan.keys;
     mix->verifies = true;
     mix->verified = run(mix) && !load_interrupted();
     return mix->verified || load_interrupted();
@@ -182,7 +173,7 @@ static int report(struct mix *mix)
     fflush(stdout);
     load_say_interrupted(mix->cli);
     const bool clean =
-        load_clean_up(mix->cli, mix->client[0], mix->prefix, mix->plan.keys, &mix->cleaned);
+        load_clean_up(mix->cli, mix->client[0], mix->prefix, mix->job.plan.keys, &mix->cleaned);
     if (mix->cli->json)
         print_json(mix);
     if (mix->lost != 0)
@@ -205,20 +196,17 @@ static bool prepare(struct mix *mix)
     else
         snprintf(
             mix->prefix, sizeof mix->prefix, "mix:%08" PRIx32 ":", (uint32_t)(random[1] >> 32));
-    mix->plan = (struct load_plan){.keys = cli->keys,
+    /* Of 32 writes, one is a delete and two are a cas. */
+    const uint32_t reads = (uint32_t)cli->reads, writes = 100 - reads;
+    mix->job.plan = (struct load_plan){.keys = cli->keys,
         .prefix = mix->prefix,
         .distribution = LOAD_UNIFORM,
-        .value_bytes = (uint32_t)cli->value_bytes,
+        .shares = {.gets = 32 * reads, .deletes = writes, .cas = 2 * writes, .puts = 29 * writes},
+        .sizes = {.min = (uint32_t)cli->value_bytes, .max = (uint32_t)cli->value_bytes},
         .first_value = (random[1] & 0x7fffffffu) << 32,
         .window = (uint32_t)cli->window,
-        .reads = (unsigned)cli->reads,
-        .all_kinds = true,
         .duration_ns = cli->seconds_ns,
-        .timeout_ns = cli->timeout_ns,
-        .random = random[0],
-        .history = mix->history,
-        .ended = ended,
-        .context = mix};
+        .random = random[0]};
     mix->client = calloc(cli->clients, sizeof(struct torc_client *));
     if (cli->timeline != NULL)
         mix->slot = calloc(SLOTS_MAX, sizeof *mix->slot);
@@ -260,13 +248,14 @@ int load_mix(struct cli *cli)
     if (mix == NULL)
         return CLI_NO;
     mix->cli = cli;
-    if (cli_file_open(cli, cli->history, &mix->history) &&
+    mix->job = (struct load_job){.timeout_ns = cli->timeout_ns, .ended = ended, .context = mix};
+    if (cli_file_open(cli, cli->history, &mix->job.history) &&
         cli_file_open(cli, cli->timeline, &mix->timeline) && prepare(mix) &&
         (status = connect_all(mix)) == CLI_DONE) {
         load_catch_signals();
         status = run_all(mix) ? report(mix) : CLI_NO;
     }
-    if (!cli_file_close(cli, cli->history, mix->history) && status == CLI_DONE)
+    if (!cli_file_close(cli, cli->history, mix->job.history) && status == CLI_DONE)
         status = CLI_NO;
     if (!cli_file_close(cli, cli->timeline, mix->timeline) && status == CLI_DONE)
         status = CLI_NO;

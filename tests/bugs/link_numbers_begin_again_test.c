@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS 1000000ull
@@ -42,15 +42,15 @@ static void who_is_a_member_again_hears_the_others(void **unused)
         .workers = 1,
         .name = "n4"};
     assert_true(world_run_until(world, whole, NULL, 3000 * MS));
-    struct steady *steady = steady_create(
-        world, &(struct steady_config){.keys = 3000, .every_ns = MS, .deadline_ns = 1000 * MS});
-    assert_int_equal(steady_all(steady, false, NULL, NULL), 3000);
-    assert_int_equal(steady_tell(steady, &remove), TORC_STATUS_OK);
+    struct load *load = load_create(
+        world, &(struct load_config){.keys = 3000, .every_ns = MS, .deadline_ns = 1000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 3000);
+    assert_int_equal(load_admin(load, &remove), TORC_STATUS_OK);
     assert_true(world_run_until(world, without_4, NULL, 3000 * MS));
     world_run(world, 100 * MS);
-    assert_int_equal(steady_tell(steady, &add), TORC_STATUS_OK);
+    assert_int_equal(load_admin(load, &add), TORC_STATUS_OK);
     assert_true(world_run_until(world, whole, NULL, 200 * MS));
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
 }
 

@@ -427,7 +427,7 @@ static void a_guest_does_what_his_account_allows(void **state)
     const struct guests_result result = guests_result(guests);
     assert_true(result.done > 300 && result.forbidden > 300 && result.denied > 30);
     assert_true(result.changes > 20 && world_protection(world).forged > 100);
-    assert_int_equal(load_result(load).mismatches, 0);
+    assert_int_equal(load_counts(load).mismatches, 0);
     guests_destroy(guests);
     load_destroy(load);
     world_destroy(world);

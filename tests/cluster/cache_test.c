@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS         1000000ull
@@ -25,7 +25,7 @@
 
 struct cache {
     struct world *world;
-    struct steady *steady;
+    struct load *load;
     /* who held what when that was last looked at: node ids, 0: none */
     uint8_t holder[PARTITIONS][3];
 };
@@ -89,17 +89,17 @@ static struct cache begin(unsigned replicas, enum ring_on_loss on_loss)
                                   .on_loss = (uint8_t)on_loss,
                               }})};
     settle(&cache);
-    cache.steady = steady_create(
-        cache.world, &(struct steady_config){
-                         .keys = KEYS, .bytes = 32, .every_ns = MS, .deadline_ns = 5000 * MS});
-    assert_int_equal(steady_all(cache.steady, false, NULL, NULL), KEYS);
+    cache.load = load_create(cache.world,
+        &(struct load_config){
+            .keys = KEYS, .value_bytes = 32, .every_ns = MS, .deadline_ns = 5000 * MS});
+    assert_int_equal(load_all(cache.load, LOAD_PUT, NULL, NULL), KEYS);
     look(&cache);
     return cache;
 }
 
 static void end(struct cache *cache)
 {
-    steady_destroy(cache->steady);
+    load_destroy(cache->load);
     world_destroy(cache->world);
 }
 
@@ -112,12 +112,12 @@ static void sixth_comes(struct cache *cache, unsigned replicas)
         .port = address.port,
         .workers = 1,
         .name = "n6"};
-    assert_int_equal(steady_tell(cache->steady, &word), TORC_STATUS_OK);
+    assert_int_equal(load_admin(cache->load, &word), TORC_STATUS_OK);
     settle(cache);
     unsigned share = held_by(cache, NODES + 1);
     assert_in_range(share, PARTITIONS * replicas / 6, PARTITIONS * replicas / 6 + 1);
     assert_int_equal(moved(cache), share);
-    assert_int_equal(steady_all(cache->steady, true, NULL, NULL), KEYS);
+    assert_int_equal(load_all(cache->load, LOAD_GET, NULL, NULL), KEYS);
 }
 
 static void without_redundancy(void **unused)
@@ -127,28 +127,28 @@ static void without_redundancy(void **unused)
     bool there[KEYS], lost[KEYS];
     unsigned share = held_by(&cache, 3), of_three = 0;
     for (uint32_t key = 0; key < KEYS; key++) {
-        lost[key] = cache.holder[steady_partition(cache.steady, key)][0] == 3;
+        lost[key] = cache.holder[load_partition(cache.load, key)][0] == 3;
         of_three += lost[key];
     }
     assert_int_equal(share, PARTITIONS / NODES);
     assert_in_range(of_three, 700, 1300);
 
     world_kill(cache.world, 3);
-    assert_int_equal(steady_all(cache.steady, true, NULL, there), KEYS - of_three);
+    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, there), KEYS - of_three);
     for (uint32_t key = 0; key < KEYS; key++)
         assert_int_equal(there[key], !lost[key]);
     assert_int_equal(moved(&cache), share);
     /* What went out in a session of the chain that is gone ends as unknown (rule 12): once more. */
-    (void)steady_all(cache.steady, false, lost, NULL);
-    assert_int_equal(steady_all(cache.steady, false, lost, NULL), of_three);
-    assert_int_equal(steady_all(cache.steady, true, NULL, NULL), KEYS);
+    (void)load_all(cache.load, LOAD_PUT, lost, NULL);
+    assert_int_equal(load_all(cache.load, LOAD_PUT, lost, NULL), of_three);
+    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, NULL), KEYS);
     assert_int_equal(moved(&cache), 0);
 
     world_start(cache.world, 3);
     settle(&cache);
     assert_int_equal(held_by(&cache, 3), share);
     assert_int_equal(moved(&cache), share);
-    assert_int_equal(steady_all(cache.steady, true, NULL, NULL), KEYS);
+    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, NULL), KEYS);
     printf("N = 1: %u keys lost with one of five, %u of %u partitions moved, and back\n", of_three,
         share, PARTITIONS);
     sixth_comes(&cache, 1);
@@ -189,12 +189,12 @@ static void with_three_replicas(void **unused)
     struct cache cache = begin(3, RING_ON_LOSS_WAIT);
     unsigned share = held_by(&cache, 2);
     world_kill(cache.world, 2);
-    assert_int_equal(steady_all(cache.steady, true, NULL, NULL), KEYS);
+    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, NULL), KEYS);
     recover(&cache);
     assert_int_equal(moved(&cache), share);
     share = held_by(&cache, 4);
     world_kill(cache.world, 4);
-    assert_int_equal(steady_all(cache.steady, true, NULL, NULL), KEYS);
+    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, NULL), KEYS);
     recover(&cache);
     assert_int_equal(moved(&cache), share);
     world_start(cache.world, 2);
@@ -202,7 +202,7 @@ static void with_three_replicas(void **unused)
     settle(&cache);
     unsigned returned = held_by(&cache, 2) + held_by(&cache, 4);
     assert_int_equal(moved(&cache), returned);
-    assert_int_equal(steady_all(cache.steady, true, NULL, NULL), KEYS);
+    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, NULL), KEYS);
     printf("N = 3: nothing lost with one of five, and another; %u of %u replicas moved, and back\n",
         returned, 3 * PARTITIONS);
     sixth_comes(&cache, 3);

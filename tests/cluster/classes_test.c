@@ -15,7 +15,6 @@
 #include "engine/replication/vnode_journal.h"
 #include "tests/cluster/durable.h"
 #include "tests/cluster/load.h"
-#include "tests/cluster/steady.h"
 #include "tests/cluster/world_inside.h"
 #include "tests/harness/group.h"
 
@@ -80,22 +79,22 @@ static struct world *create(uint64_t seed, uint8_t durability)
     return world;
 }
 
-static struct steady *client(struct world *world, unsigned number, uint16_t class)
+static struct load *client(struct world *world, unsigned number, uint16_t class)
 {
-    return steady_create(world, &(struct steady_config){.keys = KEYS,
-                                    .reads = 30,
-                                    .bytes = 100,
-                                    .every_ns = MS / 5,
-                                    .deadline_ns = 2000 * MS,
-                                    .class = (uint8_t) class,
-                                    .client = number});
+    return load_create(world, &(struct load_config){.keys = KEYS,
+                                  .reads = 30,
+                                  .value_bytes = 100,
+                                  .every_ns = MS / 5,
+                                  .deadline_ns = 2000 * MS,
+                                  .class = (uint8_t) class,
+                                  .client = number});
 }
 
 /* Each that began has ended, and none in vain. */
-static void check_calls(struct steady *steady)
+static void check_calls(struct load *load)
 {
     size_t count;
-    const struct steady_call *call = steady_calls(steady, &count);
+    const struct load_record *call = load_records(load, &count);
     assert_true(count > 100);
     for (size_t i = 0; i < count; i++)
         if (!call[i].done)
@@ -126,14 +125,14 @@ static void both_go_on_when_a_node_dies(void **state)
     (void)state;
     struct world *world = create(1, RING_DURABILITY_DISK);
     const uint16_t number = make(world, &in_memory);
-    struct steady *steady[2] = {client(world, 0, 0), client(world, 1, number)};
+    struct load *load[2] = {client(world, 0, 0), client(world, 1, number)};
     uint32_t first, second;
     assert_int_equal(number, 1);
     assert_int_equal(make(world, &in_memory), number); /* there is one now */
     for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(steady_all(steady[i], false, NULL, NULL), KEYS);
-        (void)steady_calls(steady[i], &(size_t){0});
-        steady_hold(steady[i], false);
+        assert_int_equal(load_all(load[i], LOAD_PUT, NULL, NULL), KEYS);
+        (void)load_records(load[i], &(size_t){0});
+        load_resume(load[i]);
     }
     check_vnodes(world, 4, &first, &second);
     assert_int_equal(first, 3 * PARTITIONS);
@@ -144,16 +143,16 @@ static void both_go_on_when_a_node_dies(void **state)
     world_start(world, 2);
     world_run(world, 300 * MS);
     for (unsigned i = 0; i < 2; i++)
-        steady_hold(steady[i], true);
+        load_pause(load[i]);
     durable_whole(world);
     for (unsigned i = 0; i < 2; i++) {
-        check_calls(steady[i]);
-        assert_int_equal(steady_all(steady[i], true, NULL, NULL), KEYS);
+        check_calls(load[i]);
+        assert_int_equal(load_all(load[i], LOAD_GET, NULL, NULL), KEYS);
     }
     check_vnodes(world, 4, &first, &second);
     assert_int_equal(second, 2 * in_memory.partitions);
     for (unsigned i = 0; i < 2; i++)
-        steady_destroy(steady[i]);
+        load_destroy(load[i]);
     world_destroy(world);
 }
 
@@ -183,7 +182,7 @@ static void nothing_is_lost_in_a_storm(void **state)
         assert_true(load_run(load, 60000 * MS));
         world_faults(world, 0, 0, 0, 0);
         assert_true(load_verify(load, 10000 * MS));
-        const struct load_result result = load_result(load);
+        const struct load_counts result = load_counts(load);
         assert_int_equal(result.mismatches, 0);
         assert_true(result.hits > 0);
         load_destroy(load);
@@ -197,12 +196,12 @@ static void what_is_on_disk_comes_back(void **state)
 {
     (void)state;
     struct world *world = create(3, RING_DURABILITY_DISK);
-    struct steady *steady[3];
+    struct load *load[3];
     assert_int_equal(make(world, &in_memory), 1);
     assert_int_equal(make(world, &on_disk), 2);
     for (unsigned i = 0; i < 3; i++) {
-        steady[i] = client(world, i, (uint16_t)i);
-        assert_int_equal(steady_all(steady[i], false, NULL, NULL), KEYS);
+        load[i] = client(world, i, (uint16_t)i);
+        assert_int_equal(load_all(load[i], LOAD_PUT, NULL, NULL), KEYS);
     }
     for (unsigned turn = 0; turn < 4; turn++) {
         for (unsigned i = 0; i < 4; i++) {
@@ -218,15 +217,15 @@ static void what_is_on_disk_comes_back(void **state)
                 .verb = WIRE_VERB_RESET, .first = 1u << 16, .last = 1u << 16 | UINT16_MAX};
             do
                 world_run(world, 500 * MS); /* the client may have an older ring */
-            while (steady_tell(steady[0], &word) == TORC_STATUS_MISMATCH);
+            while (load_admin(load[0], &word) == TORC_STATUS_MISMATCH);
         }
         world_run(world, 1000 * MS);
-        assert_int_equal(steady_all(steady[0], true, NULL, NULL), KEYS);
-        assert_int_equal(steady_all(steady[2], true, NULL, NULL), KEYS);
-        assert_int_equal(steady_all(steady[2], false, NULL, NULL), KEYS);
+        assert_int_equal(load_all(load[0], LOAD_GET, NULL, NULL), KEYS);
+        assert_int_equal(load_all(load[2], LOAD_GET, NULL, NULL), KEYS);
+        assert_int_equal(load_all(load[2], LOAD_PUT, NULL, NULL), KEYS);
     }
     for (unsigned i = 0; i < 3; i++)
-        steady_destroy(steady[i]);
+        load_destroy(load[i]);
     world_destroy(world);
 }
 
@@ -235,11 +234,11 @@ static void a_class_may_be_on_disk_beside_memory(void **state)
 {
     (void)state;
     struct world *world = create(4, RING_DURABILITY_MEMORY);
-    struct steady *steady[2];
+    struct load *load[2];
     assert_int_equal(make(world, &on_disk), 1);
     for (unsigned i = 0; i < 2; i++) {
-        steady[i] = client(world, i, (uint16_t)i);
-        assert_int_equal(steady_all(steady[i], false, NULL, NULL), KEYS);
+        load[i] = client(world, i, (uint16_t)i);
+        assert_int_equal(load_all(load[i], LOAD_PUT, NULL, NULL), KEYS);
     }
     for (unsigned turn = 0; turn < 4; turn++) {
         for (unsigned i = 0; i < 4; i++) {
@@ -254,26 +253,26 @@ static void a_class_may_be_on_disk_beside_memory(void **state)
             .verb = WIRE_VERB_RESET, .first = 0, .last = PARTITIONS - 1};
         do
             world_run(world, 500 * MS); /* the client may have an older ring */
-        while (steady_tell(steady[0], &word) == TORC_STATUS_MISMATCH);
+        while (load_admin(load[0], &word) == TORC_STATUS_MISMATCH);
         world_run(world, 1000 * MS);
-        assert_int_equal(steady_all(steady[1], true, NULL, NULL), KEYS);
-        assert_int_equal(steady_all(steady[0], true, NULL, NULL), 0);
-        (void)steady_all(steady[0], false, NULL, NULL); /* its sessions are gone as well */
-        assert_int_equal(steady_all(steady[0], false, NULL, NULL), KEYS);
-        assert_int_equal(steady_all(steady[1], false, NULL, NULL), KEYS);
+        assert_int_equal(load_all(load[1], LOAD_GET, NULL, NULL), KEYS);
+        assert_int_equal(load_all(load[0], LOAD_GET, NULL, NULL), 0);
+        (void)load_all(load[0], LOAD_PUT, NULL, NULL); /* its sessions are gone as well */
+        assert_int_equal(load_all(load[0], LOAD_PUT, NULL, NULL), KEYS);
+        assert_int_equal(load_all(load[1], LOAD_PUT, NULL, NULL), KEYS);
     }
     for (unsigned i = 0; i < 2; i++)
-        steady_destroy(steady[i]);
+        load_destroy(load[i]);
     world_destroy(world);
 }
 
-static void add(struct steady *steady, unsigned id)
+static void add(struct load *load, unsigned id)
 {
     const struct torc_addr address = world_address(id, 0);
     struct wire_admin word = {
         .verb = WIRE_VERB_ADD, .id = id, .ip = address.ip, .port = address.port, .workers = 2};
     snprintf(word.name, sizeof word.name, "n%u", id);
-    assert_int_equal(steady_tell(steady, &word), TORC_STATUS_OK);
+    assert_int_equal(load_admin(load, &word), TORC_STATUS_OK);
 }
 
 /* Three replicas are wanted from the beginning, and one member is there. */
@@ -290,7 +289,7 @@ static void chains_grow_as_members_come(void **state)
         .claim = TORC_CLAIM_SPREAD});
     durable_whole(world);
     const uint16_t number = make(world, &in_memory);
-    struct steady *steady[2] = {client(world, 0, 0), client(world, 1, number)};
+    struct load *load[2] = {client(world, 0, 0), client(world, 1, number)};
     for (unsigned members = 1; members <= 4; members++) {
         const struct state *seen = world_newest(world);
         for (uint32_t p = 0; p < seen->places; p++) {
@@ -298,15 +297,16 @@ static void chains_grow_as_members_come(void **state)
             assert_int_equal(seen->chain[p].length, members < replicas ? members : replicas);
         }
         for (unsigned i = 0; i < 2; i++) {
-            assert_int_equal(steady_all(steady[i], members > 1, NULL, NULL), KEYS);
-            assert_int_equal(steady_all(steady[i], false, NULL, NULL), KEYS);
+            assert_int_equal(
+                load_all(load[i], members > 1 ? LOAD_GET : LOAD_PUT, NULL, NULL), KEYS);
+            assert_int_equal(load_all(load[i], LOAD_PUT, NULL, NULL), KEYS);
         }
         if (members < 4)
-            add(steady[0], members + 1);
+            add(load[0], members + 1);
         durable_whole(world);
     }
     for (unsigned i = 0; i < 2; i++)
-        steady_destroy(steady[i]);
+        load_destroy(load[i]);
     world_destroy(world);
 }
 

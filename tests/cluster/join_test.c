@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/node/internal.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS   1000000ull
@@ -53,17 +53,17 @@ static unsigned share_of(unsigned percent)
         .delay_ns = 10000,
         .class = {.window = 256, .kv_blocks = 100000}});
     assert_true(world_run_until(world, whole, NULL, 3000 * MS));
-    struct steady *steady = steady_create(
-        world, &(struct steady_config){
-                   .keys = KEYS, .bytes = 1000, .every_ns = MS / 20, .deadline_ns = 2000 * MS});
-    assert_int_equal(steady_all(steady, false, NULL, NULL), KEYS);
+    struct load *load = load_create(world,
+        &(struct load_config){
+            .keys = KEYS, .value_bytes = 1000, .every_ns = MS / 20, .deadline_ns = 2000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), KEYS);
     world_kill(world, 2);
     world_run(world, 300 * MS);
     world_start(world, 2);
     world_node(world, 2)->worker[0]->vnodes.join_percent = percent;
     struct share share = {.at_ns = world_now_ns(world)};
     assert_true(world_run_until(world, whole, &share, 30000 * MS));
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
     print_message("%u%% allowed: %llu of %llu us\n", percent,
         (unsigned long long)share.asking_ns / 1000, (unsigned long long)share.fetching_ns / 1000);

@@ -14,7 +14,7 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/services/kv.h"
 #include "tests/cluster/durable.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS         TALE_MS
@@ -232,11 +232,11 @@ static void storm(uint64_t seed, bool evicts)
     struct wish wish;
     struct world *world = new_world(seed, NODES, PARTITIONS, 0);
     wish_make(&wish, world);
-    struct steady *steady = steady_create(world, &(struct steady_config){.keys = PARTITIONS * 300,
-                                                     .bytes = 150,
-                                                     .reads = 10,
-                                                     .every_ns = MS / 20,
-                                                     .deadline_ns = 2000 * MS});
+    struct load *load = load_create(world, &(struct load_config){.keys = PARTITIONS * 300,
+                                               .value_bytes = 150,
+                                               .reads = 10,
+                                               .every_ns = MS / 20,
+                                               .deadline_ns = 2000 * MS});
     for (unsigned turn = 0; turn < 12; turn++) {
         const unsigned id = 1 + (unsigned)world_random(world, NODES);
         world_kill(world, id);
@@ -254,11 +254,11 @@ static void storm(uint64_t seed, bool evicts)
         }
         durable_whole(world);
     }
-    steady_hold(steady, true);
+    load_pause(load);
     world_run(world, 2500 * MS);
     durable_whole(world);
     check_alike(world, NODES, PARTITIONS, wish.blocks);
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
 }
 

@@ -8,13 +8,12 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include <cmocka.h>
 
+#include "engine/base/histogram.h"
 #include "engine/cluster/state.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 #include "tests/sanitized.h"
 
@@ -86,7 +85,7 @@ static void kill_them(struct world *world, enum who who)
  * How long after `since_ns` the last call ended that had been held up by what happened then. Calls
  * that began later than that must flow as ever.
  */
-static uint64_t held_up_ns(const struct steady_call *call, size_t count, uint64_t since_ns)
+static uint64_t held_up_ns(const struct load_record *call, size_t count, uint64_t since_ns)
 {
     uint64_t end_ns = since_ns;
     for (size_t i = 0; i < count; i++) {
@@ -100,23 +99,25 @@ static uint64_t held_up_ns(const struct steady_call *call, size_t count, uint64_
 static uint64_t gap_ns(uint64_t seed, enum who who, double *dirty)
 {
     struct world *world = served(seed, 5, 3);
-    struct steady *steady = steady_create(world,
-        &(struct steady_config){
-            .keys = 64, .reads = 50, .bytes = 100, .every_ns = MS / 10, .deadline_ns = 2000 * MS});
+    struct load *load = load_create(world, &(struct load_config){.keys = 64,
+                                               .reads = 50,
+                                               .value_bytes = 100,
+                                               .every_ns = MS / 10,
+                                               .deadline_ns = 2000 * MS});
     size_t count;
-    (void)steady_all(steady, false, NULL, NULL);
-    steady_hold(steady, false);
+    (void)load_all(load, LOAD_PUT, NULL, NULL);
+    load_resume(load);
     world_run(world, 50 * MS + world_random(world, 20 * MS));
     uint64_t killed_ns = world_now_ns(world);
-    (void)steady_calls(steady, &count);
+    (void)load_records(load, &count);
     kill_them(world, who);
     world_run(world, 300 * MS);
-    steady_hold(steady, true);
+    load_pause(load);
     world_run(world, 100 * MS);
-    const struct steady_call *call = steady_calls(steady, &count);
+    const struct load_record *call = load_records(load, &count);
     uint64_t gap = held_up_ns(call, count, killed_ns);
     *dirty += dirty_of(world, 5) / WORLDS;
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
     return gap;
 }
@@ -143,17 +144,17 @@ static void service_goes_on_soon(void **unused)
 
 /* Calls of several worlds: a few slow ones of a single world say little of one in a hundred. */
 struct calls {
-    struct steady_call *call;
+    struct histogram puts;
     size_t count;
 };
 
-static void add_calls(struct calls *all, struct steady *steady)
+static void add_calls(struct calls *all, struct load *load)
 {
     size_t count;
-    const struct steady_call *call = steady_calls(steady, &count);
-    all->call = realloc(all->call, (all->count + count) * sizeof *call);
-    assert_non_null(all->call);
-    memcpy(all->call + all->count, call, count * sizeof *call);
+    const struct load_record *call = load_records(load, &count);
+    for (size_t i = 0; i < count; i++)
+        if (call[i].kind == LOAD_PUT && call[i].end_ns != 0)
+            histogram_record(&all->puts, call[i].end_ns - call[i].start_ns);
     all->count += count;
 }
 
@@ -161,27 +162,27 @@ static void add_calls(struct calls *all, struct steady *steady)
 static uint64_t join_ns(uint64_t seed, struct calls *normal, struct calls *joining)
 {
     struct world *world = served(seed, 4, 3);
-    struct steady *steady = steady_create(world, &(struct steady_config){.keys = KEYS,
-                                                     .reads = 50,
-                                                     .bytes = 1000,
-                                                     .every_ns = MS / 20,
-                                                     .deadline_ns = 2000 * MS});
+    struct load *load = load_create(world, &(struct load_config){.keys = KEYS,
+                                               .reads = 50,
+                                               .value_bytes = 1000,
+                                               .every_ns = MS / 20,
+                                               .deadline_ns = 2000 * MS});
     size_t count;
-    assert_int_equal(steady_all(steady, false, NULL, NULL), KEYS);
-    steady_hold(steady, false);
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), KEYS);
+    load_resume(load);
     world_run(world, 20 * MS);
-    (void)steady_calls(steady, &count);
+    (void)load_records(load, &count);
     world_run(world, 200 * MS);
-    add_calls(normal, steady);
+    add_calls(normal, load);
     world_kill(world, 2);
     world_run(world, 300 * MS);
-    (void)steady_calls(steady, &count);
+    (void)load_records(load, &count);
     const uint64_t from_ns = world_now_ns(world);
     world_start(world, 2);
     assert_true(world_run_until(world, whole, NULL, 3000 * MS));
-    add_calls(joining, steady);
+    add_calls(joining, load);
     const uint64_t took_ns = world_now_ns(world) - from_ns;
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
     return took_ns;
 }
@@ -195,15 +196,13 @@ static void writers_do_not_notice_who_joins(void **unused)
     uint64_t took_ns = 0;
     for (uint64_t seed = 1; seed <= JOINS; seed++)
         took_ns += join_ns(seed, &normal, &joining) / JOINS;
-    const uint64_t usual_ns = steady_percentile_ns(normal.call, normal.count, 990);
-    const uint64_t then_ns = steady_percentile_ns(joining.call, joining.count, 990);
+    const uint64_t usual_ns = histogram_percentile(&normal.puts, 99);
+    const uint64_t then_ns = histogram_percentile(&joining.puts, 99);
     printf("p99 of a put: %llu us; %llu us while a member joined, which took %llu ms (%zu calls)\n",
         (unsigned long long)usual_ns / 1000, (unsigned long long)then_ns / 1000,
         (unsigned long long)(took_ns / MS), joining.count);
     assert_true(joining.count > 1000);
     assert_true(then_ns <= 2 * usual_ns);
-    free(normal.call);
-    free(joining.call);
 }
 
 TEST_GROUP(live)

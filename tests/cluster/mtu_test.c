@@ -67,7 +67,7 @@ static void everything_is_done(struct world *world, struct load *load)
 {
     assert_true(load_run(load, 100 * S));
     assert_true(load_verify(load, 100 * S));
-    const struct load_result result = load_result(load);
+    const struct load_counts result = load_counts(load);
     assert_int_equal(result.mismatches, 0);
     assert_int_equal(result.refused, 0);
     assert_int_equal(result.unknown, 0);
@@ -103,7 +103,7 @@ static void a_path_may_become_narrower_while_it_is_used(void **state)
     longer.operations = 4000;
     struct load *load = load_create(world, &longer);
     assert_false(load_run(load, MS));
-    assert_true(load_result(load).done > 10);
+    assert_true(load_counts(load).done > 10);
     path.mtu = 1300;
     everything_is_done(world, load);
     assert_true(path.lost > 0);
@@ -118,7 +118,7 @@ static void a_path_below_1280_is_refused(void **state)
     struct world *world = tunnel(&path, 0, 4);
     struct load *load = load_create(world, &work);
     assert_true(load_run(load, 100 * S));
-    const struct load_result result = load_result(load);
+    const struct load_counts result = load_counts(load);
     assert_int_equal(result.refused, work.clients * work.operations);
     assert_int_equal(result.statuses[TORC_STATUS_SMALL_MTU], result.refused);
     load_destroy(load);
@@ -155,10 +155,10 @@ static void a_client_that_waited_for_long_finds_nodes_soon(void **state)
             world_cut(world, WORLD_CLIENT_HOST + client, id, true);
     struct load *load = load_create(world, &patient);
     assert_false(load_run(load, 300 * S));
-    assert_int_equal(load_result(load).done, 0);
+    assert_int_equal(load_counts(load).done, 0);
     world_heal(world);
-    assert_false(load_run(load, 3 * S) && load_result(load).done == 0);
-    assert_true(load_result(load).done > 10);
+    assert_false(load_run(load, 3 * S) && load_counts(load).done == 0);
+    assert_true(load_counts(load).done > 10);
     everything_is_done(world, load);
     load_destroy(load);
     world_destroy(world);

@@ -14,7 +14,6 @@
 #include "engine/membership/internal.h"
 #include "engine/node/internal.h"
 #include "tests/cluster/load.h"
-#include "tests/cluster/steady.h"
 #include "tests/cluster/world_inside.h"
 #include "tests/harness/group.h"
 
@@ -28,7 +27,7 @@ static bool is_whole(struct world *world, void *context)
     return world_whole(world);
 }
 
-static uint16_t tell(struct steady *steady, uint32_t verb, uint32_t id, uint32_t first)
+static uint16_t tell(struct load *load, uint32_t verb, uint32_t id, uint32_t first)
 {
     const struct torc_addr address = id != 0 ? world_address(id, 0) : (struct torc_addr){0};
     struct wire_admin word = {.verb = verb,
@@ -39,7 +38,7 @@ static uint16_t tell(struct steady *steady, uint32_t verb, uint32_t id, uint32_t
         .workers = 1};
     if (id != 0)
         (void)snprintf(word.name, sizeof word.name, "n%u", id);
-    return (uint16_t)steady_tell(steady, &word);
+    return (uint16_t)load_admin(load, &word);
 }
 
 /* The number of the plan that the leader has now. */
@@ -91,36 +90,36 @@ static void members_change_by_a_plan(void **unused)
             .jitter_ns = 5000,
             .loss = 5});
         assert_true(world_run_until(world, is_whole, NULL, 5000 * MS));
-        struct steady *steady = steady_create(
-            world, &(struct steady_config){
-                       .keys = KEYS, .bytes = 100, .every_ns = MS / 5, .deadline_ns = 5000 * MS});
-        assert_int_equal(steady_all(steady, false, NULL, NULL), KEYS);
+        struct load *load = load_create(world,
+            &(struct load_config){
+                .keys = KEYS, .value_bytes = 100, .every_ns = MS / 5, .deadline_ns = 5000 * MS});
+        assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), KEYS);
         /* Nodes 1 to 3 vote, and without two of them nobody could. */
         const uint32_t goes = world_leader(world) % 3 + 1, dies = MEMBERS;
-        assert_int_equal(tell(steady, WIRE_VERB_PLAN_ADD, 5, 0), TORC_STATUS_OK);
-        assert_int_equal(tell(steady, WIRE_VERB_PLAN_ADD, 6, 0), TORC_STATUS_OK);
-        assert_int_equal(tell(steady, WIRE_VERB_PLAN_REMOVE, goes, 0), TORC_STATUS_OK);
+        assert_int_equal(tell(load, WIRE_VERB_PLAN_ADD, 5, 0), TORC_STATUS_OK);
+        assert_int_equal(tell(load, WIRE_VERB_PLAN_ADD, 6, 0), TORC_STATUS_OK);
+        assert_int_equal(tell(load, WIRE_VERB_PLAN_REMOVE, goes, 0), TORC_STATUS_OK);
         assert_true(world_run_until(world, are_up, NULL, 2000 * MS));
         const uint32_t seen = look(world);
-        steady_hold(steady, false);
+        load_resume(load);
         world_run(world, 50 * MS);
         world_kill(world, dies);
         world_run(world, 100 * MS);
-        assert_int_equal(tell(steady, WIRE_VERB_PLAN_COMMIT, 0, seen), TORC_STATUS_MISMATCH);
+        assert_int_equal(tell(load, WIRE_VERB_PLAN_COMMIT, 0, seen), TORC_STATUS_MISMATCH);
         const struct state *state = world_newest(world);
         assert_int_equal(state_replicas_of(state, state_slot(state, 5)), 0);
-        assert_int_equal(tell(steady, WIRE_VERB_PLAN_COMMIT, 0, look(world)), TORC_STATUS_OK);
+        assert_int_equal(tell(load, WIRE_VERB_PLAN_COMMIT, 0, look(world)), TORC_STATUS_OK);
         assert_true(world_run_until(world, is_done, (void *)&goes, 10000 * MS));
         world_start(world, dies);
         assert_true(world_run_until(world, is_whole, NULL, 10000 * MS));
-        steady_hold(steady, true);
+        load_pause(load);
         world_run(world, 100 * MS);
         size_t count;
-        const struct steady_call *call = steady_calls(steady, &count);
+        const struct load_record *call = load_records(load, &count);
         for (size_t i = 0; i < count; i++)
             assert_true(call[i].done);
-        assert_int_equal(steady_all(steady, true, NULL, NULL), KEYS);
-        steady_destroy(steady);
+        assert_int_equal(load_all(load, LOAD_GET, NULL, NULL), KEYS);
+        load_destroy(load);
         world_destroy(world);
     }
 }

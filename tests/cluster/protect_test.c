@@ -23,7 +23,7 @@ static void check(struct world *world, struct load *load)
 {
     assert_true(load_run(load, 60 * S));
     assert_true(load_verify(load, 10 * S));
-    const struct load_result result = load_result(load);
+    const struct load_counts result = load_counts(load);
     assert_int_equal(result.mismatches + result.refused + result.unknown, 0);
     const char *broken = world_protection(world).broken;
     if (broken != NULL)
@@ -83,7 +83,7 @@ static void without_a_key_nothing_is_read_or_written(void **state)
     struct load *load = load_create(world, &config);
     world_client_without_key(world, 0);
     assert_true(load_run(load, 60 * S));
-    assert_int_equal(load_result(load).done, 0);
+    assert_int_equal(load_counts(load).done, 0);
     assert_int_equal(WORLD_COUNTER(world, 1, client_requests), 0);
     load_destroy(load);
     world_destroy(world);

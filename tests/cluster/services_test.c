@@ -14,7 +14,7 @@
 #include "engine/node/internal.h"
 #include "engine/ring/image.h"
 #include "tests/cluster/durable.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS TALE_MS
@@ -132,7 +132,7 @@ static void reads(struct caller *caller, uint16_t bucket, unsigned key, const ch
 
 /* ---- buckets ---- */
 
-static enum torc_status create(struct world *world, struct steady *steady, const char *service)
+static enum torc_status create(struct world *world, struct load *load, const char *service)
 {
     const struct ring_class *first = &world_newest(world)->shape.class;
     const struct ring_bucket bucket = {.name = "counts"};
@@ -144,7 +144,7 @@ static enum torc_status create(struct world *world, struct steady *steady, const
     memcpy(class.service, service, strlen(service));
     memcpy(word.bucket, &bucket, sizeof bucket);
     memcpy(word.class, &class, sizeof class);
-    return steady_tell(steady, &word);
+    return load_admin(load, &word);
 }
 
 static struct world *begin(uint8_t durability, unsigned lacking)
@@ -160,18 +160,18 @@ static struct world *begin(uint8_t durability, unsigned lacking)
     return world;
 }
 
-static struct steady *operator_of(struct world *world)
+static struct load *operator_of(struct world *world)
 {
-    return steady_create(
-        world, &(struct steady_config){.keys = 1, .every_ns = 1000 * MS, .deadline_ns = 1000 * MS});
+    return load_create(
+        world, &(struct load_config){.keys = 1, .every_ns = 1000 * MS, .deadline_ns = 1000 * MS});
 }
 
 static void check_both(uint8_t durability)
 {
     struct world *world = begin(durability, 0);
-    struct steady *steady = operator_of(world);
+    struct load *load = operator_of(world);
     struct caller *caller = caller_new(world);
-    assert_int_equal(create(world, steady, "pairs"), TORC_STATUS_OK);
+    assert_int_equal(create(world, load, "pairs"), TORC_STATUS_OK);
     durable_whole(world);
     for (unsigned key = 0; key < 40; key++) {
         assert_int_equal(call(caller, 0, ADD, key, 5), TORC_STATUS_OK);
@@ -198,7 +198,7 @@ static void check_both(uint8_t durability)
         reads(caller, 1, key, "12");
     }
     caller_end(caller);
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
 }
 
@@ -213,11 +213,11 @@ static void a_member_without_the_service_is_named(void **state)
 {
     (void)state;
     struct world *world = begin(RING_DURABILITY_MEMORY, 1u << 3);
-    struct steady *steady = operator_of(world);
-    assert_int_equal(create(world, steady, "pairs"), TORC_STATUS_INVALID);
-    assert_int_equal(create(world, steady, "others"), TORC_STATUS_INVALID);
+    struct load *load = operator_of(world);
+    assert_int_equal(create(world, load, "pairs"), TORC_STATUS_INVALID);
+    assert_int_equal(create(world, load, "others"), TORC_STATUS_INVALID);
     assert_int_equal(world_newest(world)->more, 0);
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
 }
 
@@ -226,11 +226,11 @@ static void who_comes_without_the_service_gets_none_of_it(void **state)
 {
     (void)state;
     struct world *world = begin(RING_DURABILITY_MEMORY, 1u << 3);
-    struct steady *steady = operator_of(world);
+    struct load *load = operator_of(world);
     struct caller *caller = caller_new(world);
     world_kill(world, 3);
     world_run(world, 1000 * MS);
-    assert_int_equal(create(world, steady, "pairs"), TORC_STATUS_OK);
+    assert_int_equal(create(world, load, "pairs"), TORC_STATUS_OK);
     world_start(world, 3);
     world_run(world, 3000 * MS);
     const struct state *newest = world_newest(world);
@@ -243,7 +243,7 @@ static void who_comes_without_the_service_gets_none_of_it(void **state)
     assert_int_equal(call(caller, 1, ADD, 1, 5), TORC_STATUS_OK);
     reads(caller, 1, 1, "10");
     caller_end(caller);
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
 }
 

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS       1000000ull
@@ -73,29 +73,31 @@ static struct world *served(unsigned nodes, unsigned replicas)
     return world;
 }
 
-static struct steady *loaded(struct world *world)
+static struct load *loaded(struct world *world)
 {
-    struct steady *steady = steady_create(world,
-        &(struct steady_config){
-            .keys = 64, .reads = 50, .bytes = 1200, .every_ns = MS / 5, .deadline_ns = 2000 * MS});
-    assert_int_equal(steady_all(steady, false, NULL, NULL), 64);
-    steady_hold(steady, false);
+    struct load *load = load_create(world, &(struct load_config){.keys = 64,
+                                               .reads = 50,
+                                               .value_bytes = 1200,
+                                               .every_ns = MS / 5,
+                                               .deadline_ns = 2000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 64);
+    load_resume(load);
     world_run(world, 20 * MS);
-    return steady;
+    return load;
 }
 
-static void flows(struct world *world, struct steady *steady)
+static void flows(struct world *world, struct load *load)
 {
     size_t count;
-    (void)steady_calls(steady, &count);
+    (void)load_records(load, &count);
     world_run(world, 50 * MS);
-    steady_hold(steady, true);
+    load_pause(load);
     world_run(world, 50 * MS);
-    const struct steady_call *call = steady_calls(steady, &count);
+    const struct load_record *call = load_records(load, &count);
     assert_true(count > 100);
     for (size_t i = 0; i < count; i++)
         assert_true(call[i].done && call[i].end_ns - call[i].start_ns <= FLOWS_NS);
-    steady_hold(steady, false);
+    load_resume(load);
 }
 
 static unsigned severed(const struct world *world)
@@ -121,14 +123,14 @@ static void chains_go_on_without_it(void **unused)
 {
     (void)unused;
     struct world *world = served(5, 3);
-    struct steady *steady = loaded(world);
+    struct load *load = loaded(world);
     for (enum how how = 0; how < HOWS; how++) {
         struct fault fault = {.how = how, .id = 1 + how};
         world_lose_if(world, lose, &fault);
         world_run(world, SOON_NS);
         assert_int_equal(severed(world), 1);
         assert_true(is_severed(world, fault.id));
-        flows(world, steady);
+        flows(world, load);
         world_run(world, 5 * AWAY_NS);
         assert_int_equal(severed(world), 1); /* nobody follows it, and it does not swing */
         const uint64_t mended_ns = world_now_ns(world);
@@ -137,9 +139,9 @@ static void chains_go_on_without_it(void **unused)
         assert_int_equal(severed(world), 0);
         printf("%s: back %llu ms after it was mended\n", names[how],
             (unsigned long long)((world_now_ns(world) - mended_ns) / MS));
-        flows(world, steady);
+        flows(world, load);
     }
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
 }
 
@@ -149,17 +151,17 @@ static void nobody_has_to_spare_one(void **unused)
     (void)unused;
     for (unsigned nodes = 2; nodes <= 3; nodes++) {
         struct world *world = served(nodes, nodes);
-        struct steady *steady = loaded(world);
+        struct load *load = loaded(world);
         struct fault fault = {.how = ALL, .id = 2};
         world_lose_if(world, lose, &fault);
         world_run(world, SOON_NS);
         assert_int_equal(severed(world), 1);
         assert_true(nodes == 2 || is_severed(world, 2));
-        flows(world, steady);
+        flows(world, load);
         world_lose_if(world, NULL, NULL);
         assert_true(world_run_until(world, whole, NULL, 5 * AWAY_NS));
-        flows(world, steady);
-        steady_destroy(steady);
+        flows(world, load);
+        load_destroy(load);
         world_destroy(world);
     }
 }
@@ -176,7 +178,7 @@ static void nobody_goes_when_the_network_is_broken(void **unused)
 {
     (void)unused;
     struct world *world = served(5, 3);
-    struct steady *steady = loaded(world);
+    struct load *load = loaded(world);
     const uint64_t epoch = world_newest(world)->epoch;
     world_lose_if(world, lose_data, NULL);
     world_run(world, 10 * AWAY_NS);
@@ -184,8 +186,8 @@ static void nobody_goes_when_the_network_is_broken(void **unused)
     assert_int_equal(world_newest(world)->epoch, epoch);
     world_lose_if(world, NULL, NULL);
     world_run(world, 2000 * MS);
-    flows(world, steady);
-    steady_destroy(steady);
+    flows(world, load);
+    load_destroy(load);
     world_destroy(world);
 }
 

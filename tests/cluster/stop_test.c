@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS       1000000ull
@@ -50,32 +50,34 @@ static struct world *served(uint64_t seed, bool disk)
     return world;
 }
 
-static struct steady *loaded(struct world *world)
+static struct load *loaded(struct world *world)
 {
-    struct steady *steady = steady_create(world,
-        &(struct steady_config){
-            .keys = 64, .reads = 50, .bytes = 100, .every_ns = MS / 5, .deadline_ns = 5000 * MS});
-    assert_int_equal(steady_all(steady, false, NULL, NULL), 64);
-    steady_hold(steady, false);
+    struct load *load = load_create(world, &(struct load_config){.keys = 64,
+                                               .reads = 50,
+                                               .value_bytes = 100,
+                                               .every_ns = MS / 5,
+                                               .deadline_ns = 5000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 64);
+    load_resume(load);
     world_run(world, 20 * MS);
-    return steady;
+    return load;
 }
 
 /* The longest of the calls that began since it was last asked; all must have ended done. */
-static uint64_t longest_ns(struct world *world, struct steady *steady)
+static uint64_t longest_ns(struct world *world, struct load *load)
 {
     size_t count;
     uint64_t longest = 0;
-    steady_hold(steady, true);
+    load_pause(load);
     world_run(world, 500 * MS);
-    const struct steady_call *call = steady_calls(steady, &count);
+    const struct load_record *call = load_records(load, &count);
     assert_true(count > 100);
     for (size_t i = 0; i < count; i++) {
         assert_true(call[i].done);
         if (call[i].end_ns - call[i].start_ns > longest)
             longest = call[i].end_ns - call[i].start_ns;
     }
-    steady_hold(steady, false);
+    load_resume(load);
     return longest;
 }
 
@@ -103,18 +105,18 @@ static void nobody_waits_for_who_stops(void **unused)
     for (unsigned disk = 0; disk < 2; disk++) {
         for (unsigned id = 1; id <= NODES; id++) {
             struct world *world = served(id, disk != 0);
-            struct steady *steady = loaded(world);
+            struct load *load = loaded(world);
             world_run(world, 300 * MS);
-            const uint64_t usual_ns = longest_ns(world, steady);
+            const uint64_t usual_ns = longest_ns(world, load);
             const bool leads = world_leader(world) == id;
             stop(world, id);
             world_run(world, 3 * LEASE_NS);
-            const uint64_t then_ns = longest_ns(world, steady);
+            const uint64_t then_ns = longest_ns(world, load);
             printf("%s, node %u%s stops: the longest call took %llu us, else %llu us\n",
                 disk != 0 ? "disk" : "memory", id, leads ? ", which leads," : "",
                 (unsigned long long)then_ns / 1000, (unsigned long long)usual_ns / 1000);
             assert_true(then_ns <= usual_ns + MORE_NS);
-            steady_destroy(steady);
+            load_destroy(load);
             world_destroy(world);
         }
     }
@@ -125,9 +127,9 @@ static void a_rolling_restart_shows_no_gap(void **unused)
 {
     (void)unused;
     struct world *world = served(9, true);
-    struct steady *steady = loaded(world);
+    struct load *load = loaded(world);
     world_run(world, 300 * MS);
-    const uint64_t usual_ns = longest_ns(world, steady);
+    const uint64_t usual_ns = longest_ns(world, load);
     for (unsigned id = 1; id <= NODES; id++) {
         stop(world, id);
         world_run(world, 3 * LEASE_NS);
@@ -135,11 +137,11 @@ static void a_rolling_restart_shows_no_gap(void **unused)
         assert_true(world_run_until(world, whole, NULL, 20000 * MS));
         assert_true(WORLD_COUNTER(world, id, joins_by_delta) > 0);
     }
-    const uint64_t then_ns = longest_ns(world, steady);
+    const uint64_t then_ns = longest_ns(world, load);
     printf("all restart in turn: the longest call took %llu us, else %llu us\n",
         (unsigned long long)then_ns / 1000, (unsigned long long)usual_ns / 1000);
     assert_true(then_ns <= usual_ns + MORE_NS);
-    steady_destroy(steady);
+    load_destroy(load);
     world_destroy(world);
 }
 

@@ -18,8 +18,8 @@
 
 static void report(struct world *world, const struct load *load, unsigned nodes)
 {
-    struct load_result r = load_result(load);
-    const struct client_counters *c = load_counters(load, 0);
+    struct load_counts r = load_counts(load);
+    const struct client_counters *c = load_client_counters(load, 0);
     print_message("done %llu refused %llu unknown %llu hits %llu; client 0: retries %llu timeouts "
                   "%llu busy %llu; virtual %llu ms\n",
         (unsigned long long)r.done, (unsigned long long)r.refused, (unsigned long long)r.unknown,
@@ -52,7 +52,7 @@ static void storm(struct world_config config, struct load_config work)
     assert_true(load_verify(load, 60 * S));
     world_run(world, 2 * S);
     report(world, load, config.nodes);
-    struct load_result result = load_result(load);
+    struct load_counts result = load_counts(load);
     assert_int_equal(result.mismatches, 0);
     uint64_t created = 0, applied = 0;
     for (unsigned id = 1; id <= config.nodes; id++) {

@@ -12,7 +12,7 @@
 #include "drivers/disk/sim.h"
 #include "engine/membership/transfers.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/steady.h"
+#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
 
 #define MS   UINT64_C(1000000)
@@ -21,7 +21,7 @@
 
 struct scene {
     struct world *world;
-    struct steady *steady;
+    struct load *load;
 };
 
 static bool is_whole(struct world *world, void *context)
@@ -42,19 +42,19 @@ static struct scene begin(uint8_t durability)
         .lease_ns = 100 * MS,
         .class = {.window = 32, .kv_blocks = 8000, .durability = durability}});
     assert_true(world_run_until(world, is_whole, NULL, 5000 * MS));
-    struct steady *steady = steady_create(
-        world, &(struct steady_config){
-                   .keys = KEYS, .bytes = 1000, .every_ns = MS, .deadline_ns = 2000 * MS});
-    assert_int_equal(steady_all(steady, false, NULL, NULL), KEYS);
-    return (struct scene){world, steady};
+    struct load *load = load_create(
+        world, &(struct load_config){
+                   .keys = KEYS, .value_bytes = 1000, .every_ns = MS, .deadline_ns = 2000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), KEYS);
+    return (struct scene){world, load};
 }
 
 static void end(const struct scene *scene)
 {
     assert_true(world_run_until(scene->world, is_whole, NULL, 10000 * MS));
-    steady_hold(scene->steady, true);
-    assert_int_equal(steady_all(scene->steady, true, NULL, NULL), KEYS);
-    steady_destroy(scene->steady);
+    load_pause(scene->load);
+    assert_int_equal(load_all(scene->load, LOAD_GET, NULL, NULL), KEYS);
+    load_destroy(scene->load);
     world_destroy(scene->world);
 }
 
@@ -62,7 +62,7 @@ static enum torc_status limit(const struct scene *scene, struct wire_transfer_li
 {
     struct wire_admin word = {.verb = WIRE_VERB_TRANSFER_LIMITS};
     memcpy(word.bucket, &limits, sizeof limits);
-    return steady_tell(scene->steady, &word);
+    return load_admin(scene->load, &word);
 }
 
 static void limit_bandwidth(const struct scene *scene, uint64_t bandwidth)
@@ -78,7 +78,7 @@ static void add_fourth(const struct scene *scene)
     const struct torc_addr address = world_address(4, 0);
     const struct wire_admin word = {
         .verb = WIRE_VERB_ADD, .id = 4, .ip = address.ip, .port = address.port, .workers = 1};
-    assert_int_equal(steady_tell(scene->steady, &word), TORC_STATUS_OK);
+    assert_int_equal(load_admin(scene->load, &word), TORC_STATUS_OK);
     world_run(scene->world, 300 * MS);
 }
 
@@ -139,8 +139,8 @@ static void limits_outlast_the_leader_and_a_pause(void **unused)
         limit(&scene, (struct wire_transfer_limits){.fields = both, .count = 1}), TORC_STATUS_OK);
     limit_bandwidth(&scene, MIB);
     const unsigned first = world_leader(scene.world);
-    assert_int_equal(steady_tell(scene.steady, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER}),
-        TORC_STATUS_OK);
+    assert_int_equal(
+        load_admin(scene.load, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER}), TORC_STATUS_OK);
     add_fourth(&scene);
     const unsigned leader = world_leader(scene.world);
     assert_int_not_equal(leader, first);
@@ -181,7 +181,7 @@ static void a_joiner_that_falls_behind_keeps_what_it_has(void **unused)
     (void)unused;
     const struct scene scene = begin(RING_DURABILITY_MEMORY);
     limit_bandwidth(&scene, 2 * MIB);
-    steady_hold(scene.steady, false);
+    load_resume(scene.load);
     add_fourth(&scene);
     assert_true(world_run_until(scene.world, is_whole, NULL, 5000 * MS));
     assert_true(WORLD_COUNTER(scene.world, 4, joins_by_delta) >= 3);
@@ -195,7 +195,7 @@ static void a_joiner_with_a_slow_disk_catches_up(void **unused)
     const struct scene scene = begin(RING_DURABILITY_DISK);
     disk_sim_faults(world_disk(scene.world, 4), &(struct disk_sim_faults){.delay_ns = 35 * MS});
     limit_bandwidth(&scene, 16 * MIB);
-    steady_hold(scene.steady, false);
+    load_resume(scene.load);
     add_fourth(&scene);
     assert_true(world_run_until(scene.world, is_whole, NULL, 10000 * MS));
     /* Each delta makes it write the whole partition again. It gets three partitions. */

@@ -10,6 +10,8 @@
 #include "tests/cluster/pages.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/state.h"
+#include "tools/load/call.h"
+#include "tools/load/value.h"
 
 #define CREW_CALLS      256u        /* of one client at once */
 #define CREW_PARTITIONS 512u        /* of all classes */
@@ -21,12 +23,10 @@
 #define CREW_RING_NS 10000000ull /* until a client looks whether its ring knows a bucket now */
 
 struct call {
-    struct crew_client *client;
-    size_t op;        /* in the history */
-    bool busy, final; /* final: of crew_read_all */
+    struct load_call slot; /* first: the window returns its address */
+    bool busy, final;      /* final: of crew_read_all */
     uint64_t deadline_ns;
-    uint8_t *value;
-    uint32_t room;
+    uint32_t capacity; /* bytes of slot.value */
 };
 
 struct crew_client {
@@ -36,7 +36,7 @@ struct crew_client {
     size_t bytes;
     unsigned number;
     uint64_t next_ns; /* of its next call */
-    unsigned ended;   /* call that ended last */
+    struct load_window window;
     struct call call[CREW_CALLS];
 };
 
@@ -52,6 +52,8 @@ struct crew {
     const struct plan *plan;
     struct history *history;
     struct prng prng;
+    struct load_shares shares;
+    struct load_sizes sizes;
     struct crew_client client[WORLD_CLIENTS_MAX];
     struct crew_key *key;
     uint64_t values;   /* last number given to a value */
@@ -68,50 +70,12 @@ struct crew {
 
 /* ---- values ---- */
 
-/* A value is its number, then words that follow from it, the last one cut; so is its length. */
-static uint32_t value_bytes(const struct plan *plan, uint64_t number)
-{
-    struct prng prng = {number};
-    uint64_t draw = prng_next(&prng);
-    uint32_t most = plan->large > draw % 1000 ? plan->large_bytes : plan->value_bytes;
-    return 8 + (uint32_t)((draw >> 20) % (most - 7));
-}
-
-static uint64_t value_word(uint64_t before)
-{
-    return (before ^ before >> 32) * 6364136223846793005u + 1442695040888963407u;
-}
-
-static void value_make(uint64_t number, uint8_t *out, uint32_t bytes)
-{
-    uint64_t word = number;
-    for (; bytes > sizeof word; bytes -= sizeof word, out += sizeof word) {
-        memcpy(out, &word, sizeof word);
-        word = value_word(word);
-    }
-    memcpy(out, &word, bytes);
-}
-
-static bool value_is(uint64_t number, const uint8_t *value, uint32_t bytes)
-{
-    uint64_t word = number, seen;
-    for (; bytes > sizeof word; bytes -= sizeof word, value += sizeof word) {
-        memcpy(&seen, value, sizeof seen);
-        if (seen != word)
-            return false;
-        word = value_word(word);
-    }
-    return memcmp(value, &word, bytes) == 0;
-}
-
 /* The number of a value that came back; HISTORY_NOTHING, noted as damage, if it is none. */
 static uint64_t value_number(struct crew *crew, const uint8_t *value, uint32_t bytes)
 {
-    uint64_t number = 0;
-    if (bytes >= sizeof number)
-        memcpy(&number, value, sizeof number);
-    if (number > 0 && number <= crew->values && bytes == value_bytes(crew->plan, number) &&
-        value_is(number, value, bytes))
+    const uint64_t number = load_value_number(value, bytes);
+    if (number > 0 && number <= crew->values && bytes == load_value_bytes(&crew->sizes, number) &&
+        load_value_is(LOAD_CHAINED, number, value, bytes))
         return number;
     if (crew->damage[0] == 0)
         snprintf(crew->damage, sizeof crew->damage,
@@ -142,10 +106,10 @@ static bool will_pass(enum torc_status status)
 }
 
 /* Had the head no room for the client's session until so shortly before now? */
-static bool call_was_crowded(const struct call *call, const struct history_op *op)
+static bool call_was_crowded(const struct crew_client *client, const struct history_op *op)
 {
-    const struct client_core *core = call->client->core;
-    const struct crew *crew = call->client->crew;
+    const struct client_core *core = client->core;
+    const struct crew *crew = client->crew;
     if (op->kind == HISTORY_GET || core->ring == NULL)
         return false;
     const struct client_session *session =
@@ -168,20 +132,21 @@ static void check_over(struct crew *crew, const struct history_op *op)
 static void call_done(void *context, const struct client_result *result)
 {
     struct call *call = context;
-    struct crew *crew = call->client->crew;
-    struct history_op *op = &crew->history->op[call->op];
+    struct crew_client *client = call->slot.owner;
+    struct crew *crew = client->crew;
+    struct history_op *op = &crew->history->op[call->slot.record];
     uint64_t now_ns = world_now_ns(crew->world);
     if (!call->busy && crew->broken[0] == 0)
         snprintf(crew->broken, sizeof crew->broken, "a call ended twice");
     if (now_ns > call->deadline_ns + CREW_SLACK_NS && crew->broken[0] == 0)
         snprintf(crew->broken, sizeof crew->broken,
-            "a call of client %u ended %llu us after its deadline", call->client->number,
+            "a call of client %u ended %llu us after its deadline", client->number,
             (unsigned long long)(now_ns - call->deadline_ns) / 1000);
     if (result->outcome != TORC_DONE && will_pass(result->status) && now_ns < call->deadline_ns &&
         crew->broken[0] == 0)
         snprintf(crew->broken, sizeof crew->broken,
-            "a call of client %u was given up for %s %llu us before its deadline",
-            call->client->number, torc_status_name(result->status),
+            "a call of client %u was given up for %s %llu us before its deadline", client->number,
+            torc_status_name(result->status),
             (unsigned long long)(call->deadline_ns - now_ns) / 1000);
     op->end_ns = now_ns;
     op->outcome = (uint8_t)result->outcome;
@@ -193,7 +158,7 @@ static void call_done(void *context, const struct client_result *result)
                         : HISTORY_NOTHING;
     if (call->final && op->kind == HISTORY_GET && result->outcome == TORC_DONE)
         check_over(crew, op);
-    op->crowded = call_was_crowded(call, op);
+    op->crowded = call_was_crowded(client, op);
     if (result->version != 0)
         crew->key[op->key % crew->plan->keys].version = result->version;
     if (call->final && result->status == TORC_STATUS_NO_BUCKET) { /* it fetches the ring now */
@@ -202,8 +167,9 @@ static void call_done(void *context, const struct client_result *result)
     } else if (call->final && result->outcome != TORC_DONE) {
         crew->unread++;
     }
+    if (call->busy)
+        load_window_give(&client->window, &call->slot);
     call->busy = false;
-    call->client->ended = (unsigned)(call - call->client->call);
     crew->pending--;
 }
 
@@ -242,24 +208,20 @@ static uint64_t next_value(struct crew *crew)
 static uint32_t call_write_value(struct crew *crew, struct call *call, struct history_op *op)
 {
     op->value = next_value(crew);
-    uint32_t bytes = value_bytes(crew->plan, op->value);
-    if (call->room < bytes) {
-        call->value = realloc(call->value, bytes);
-        call->room = bytes;
+    uint32_t bytes = load_value_bytes(&crew->sizes, op->value);
+    if (call->capacity < bytes) {
+        call->slot.value = realloc(call->slot.value, bytes);
+        call->capacity = bytes;
     }
-    value_make(op->value, call->value, bytes);
+    load_value_write(LOAD_CHAINED, op->value, call->slot.value, bytes);
     return bytes;
 }
 
 static bool call_begin(struct crew_client *client, uint32_t key, enum history_kind kind)
 {
     struct crew *crew = client->crew;
-    struct call *call = &client->call[client->ended];
-    if (call->busy)
-        call = client->call;
-    while (call < client->call + CREW_CALLS && call->busy)
-        call++;
-    if (call == client->call + CREW_CALLS)
+    struct call *call = (struct call *)client->window.idle;
+    if (call == NULL)
         return false;
     struct history_op op = {.start_ns = world_now_ns(crew->world),
         .end_ns = HISTORY_NEVER,
@@ -273,12 +235,11 @@ static bool call_begin(struct crew_client *client, uint32_t key, enum history_ki
     if (kind == HISTORY_DELETE && prng_below(&crew->prng, 3) == 0)
         op.expected = crew->key[key].version;
     const uint64_t expiry = crew->plan->ends != 0 ? draw_expiry(crew, &op) : 0;
-    call->client = client;
     call->deadline_ns = op.start_ns + crew->plan->deadline_ns;
     call->final = crew->finals;
     struct client_call request = {.key = crew->key[key].name,
         .key_bytes = crew->key[key].name_bytes,
-        .value = call->value,
+        .value = call->slot.value,
         .value_bytes = bytes,
         .operation = call_operation(kind),
         .bucket = buckets_id(crew->plan, key),
@@ -290,21 +251,20 @@ static bool call_begin(struct crew_client *client, uint32_t key, enum history_ki
         .context = call};
     if (client_core_submit(client->core, &request) != 0)
         return false;
+    load_window_take(&client->window);
     call->busy = true;
-    call->op = history_add(crew->history, &op);
+    call->slot.record = history_add(crew->history, &op);
     crew->pending++;
     return true;
 }
 
 static enum history_kind draw_kind(struct crew *crew)
 {
-    unsigned draw = prng_below(&crew->prng, 100);
-    const struct plan *plan = crew->plan;
-    if (draw < plan->reads)
-        return HISTORY_GET;
-    if (draw < plan->reads + plan->deletes)
-        return HISTORY_DELETE;
-    return draw < plan->reads + plan->deletes + plan->cas ? HISTORY_CAS : HISTORY_PUT;
+    static const enum history_kind kinds[] = {[LOAD_PUT] = HISTORY_PUT,
+        [LOAD_GET] = HISTORY_GET,
+        [LOAD_CAS] = HISTORY_CAS,
+        [LOAD_DELETE] = HISTORY_DELETE};
+    return kinds[load_draw_kind(&crew->shares, &crew->prng)];
 }
 
 static uint32_t draw_key(struct crew *crew)
@@ -342,7 +302,7 @@ static void crew_step(void *context, struct torc_burst *burst)
 
 /* ---- clients ---- */
 
-static void client_begin(struct crew *crew, unsigned number)
+void crew_new_client(struct crew *crew, unsigned number)
 {
     struct crew_client *client = &crew->client[number];
     const struct world_config *world = &crew->plan->world;
@@ -366,18 +326,15 @@ static void client_begin(struct crew *crew, unsigned number)
     client->core = client_core_create(&config, client->memory, client->bytes);
     client->crew = crew;
     client->number = number;
-    client->next_ns = world_now_ns(crew->world) + draw_interval_ns(crew);
-    world_client(crew->world, number, crew_step, client);
-}
-
-void crew_crash(struct crew *crew, unsigned number)
-{
-    struct crew_client *client = &crew->client[number];
+    client->window = (struct load_window){0};
     for (unsigned i = 0; i < CREW_CALLS; i++) {
         crew->pending -= client->call[i].busy;
         client->call[i].busy = false;
+        client->call[i].slot.owner = client;
+        load_window_give(&client->window, &client->call[i].slot);
     }
-    client_begin(crew, number);
+    client->next_ns = world_now_ns(crew->world) + draw_interval_ns(crew);
+    world_client(crew->world, number, crew_step, client);
 }
 
 /* Replaces every other client by one of this account. */
@@ -387,7 +344,7 @@ static void crew_use_account(void *context, const struct account *account)
     crew->account = account->id;
     for (unsigned i = 1; i < crew->plan->clients; i += 2) {
         world_client_account(crew->world, i, account);
-        crew_crash(crew, i);
+        crew_new_client(crew, i);
     }
 }
 
@@ -398,12 +355,17 @@ struct crew *crew_create(struct world *world, const struct plan *plan, struct hi
     crew->plan = plan;
     crew->history = history;
     crew->prng.state = plan->seed ^ 0xc4e3ull;
+    crew->shares = (struct load_shares){.gets = plan->reads,
+        .deletes = plan->deletes,
+        .cas = plan->cas,
+        .puts = 100 - plan->reads - plan->deletes - plan->cas};
+    crew->sizes = (struct load_sizes){8, plan->value_bytes, plan->large, plan->large_bytes};
     crew->key = calloc(plan->keys, sizeof *crew->key);
     for (unsigned i = 0; i < plan->keys; i++)
         crew->key[i].name_bytes = (uint16_t)snprintf(
             crew->key[i].name, sizeof crew->key[i].name, "key-%u", buckets_namesake(plan, i));
     for (unsigned i = 0; i < plan->clients; i++)
-        client_begin(crew, i);
+        crew_new_client(crew, i);
     if (plan->world.protect != 0 || plan->world.key_files)
         crew->guests = guests_create(world, plan->world.nodes, plan->seed, crew_use_account, crew);
     return crew;
@@ -413,7 +375,7 @@ void crew_destroy(struct crew *crew)
 {
     for (unsigned i = 0; i < crew->plan->clients; i++) {
         for (unsigned c = 0; c < CREW_CALLS; c++)
-            free(crew->client[i].call[c].value);
+            free(crew->client[i].call[c].slot.value);
         pages_give(crew->client[i].memory, crew->client[i].bytes);
     }
     guests_destroy(crew->guests);

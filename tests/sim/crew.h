@@ -15,11 +15,8 @@ struct crew;
 struct crew *crew_create(struct world *world, const struct plan *plan, struct history *history);
 void crew_destroy(struct crew *crew);
 
-/* A client dies with all it was doing, and another begins in its place. */
-void crew_crash(struct crew *crew, unsigned client);
-
-/* The cluster lost its memory: all clients are replaced, keys begin anew. */
-void crew_new_era(struct crew *crew);
+/* Starts a client. One that had this number crashes, and its calls never end. */
+void crew_new_client(struct crew *crew, unsigned number);
 
 /* No new calls. */
 void crew_stop(struct crew *crew);

@@ -320,7 +320,7 @@ static void weather_crash(struct weather *weather)
 {
     unsigned client = prng_below(&weather->prng, weather->plan->clients);
     weather_tell(weather, "client %u crashes and is replaced", client);
-    crew_crash(weather->crew, client);
+    crew_new_client(weather->crew, client);
 }
 
 static void weather_live_tell(struct weather *weather)

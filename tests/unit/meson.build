@@ -25,7 +25,7 @@ unit_groups = [
   # The client core, against nodes that the tests play; what a load draws, and the search for a cluster's rate.
   'client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_large', 'client_read', 'client_retry',
   'client_ring', 'client_scan', 'client_service', 'client_session', 'client_storm', 'client_sync', 'client_wheel', 'load_arrivals',
-  'load_keys', 'load_search',
+  'load_generator', 'load_keys', 'load_search',
   # Raft: a group in virtual time.
   'raft_group', 'raft_message', 'raft_pitfall', 'raft_random',
   # The cluster's state and what its leader decides from it; and members that carry it out, without a network.

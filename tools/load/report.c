@@ -5,6 +5,8 @@
 
 #include "tools/load/load.h"
 
+const char *const load_kind_names[LOAD_KINDS] = {"put", "get", "cas", "delete"};
+
 static volatile sig_atomic_t signals;
 
 static void interrupt(int signal)
@@ -44,21 +46,6 @@ static json_t *number(uint64_t value)
     return json_integer((json_int_t)value);
 }
 
-void load_pass_count(struct load_pass *pass, const struct torc_result *result)
-{
-    pass->retries += result->retries;
-    if (result->outcome == TORC_OUTCOME_UNKNOWN)
-        pass->unknown++;
-    else if (result->status == TORC_STATUS_MISMATCH)
-        pass->mismatch++;
-    else if (result->outcome == TORC_REFUSED)
-        pass->refused++;
-    else if (result->status == TORC_STATUS_NOT_FOUND)
-        pass->not_found++;
-    else
-        pass->done++;
-}
-
 static double latency_us(const struct load_pass *pass, double percent)
 {
     return (double)histogram_percentile(&pass->latency, percent) / 1e3;
@@ -79,6 +66,16 @@ void load_pass_merge(struct load_pass *to, const struct load_pass *from)
     if (from->ended_ns > to->ended_ns)
         to->ended_ns = from->ended_ns;
     histogram_merge(&to->latency, &from->latency);
+}
+
+void load_result_merge(struct load_result *to, const struct load_result *from)
+{
+    for (unsigned i = 0; i < LOAD_KINDS; i++)
+        load_pass_merge(&to->pass[i], &from->pass[i]);
+    histogram_merge(&to->late, &from->late);
+    to->unsent += from->unsent;
+    to->failed_in_a_row += from->failed_in_a_row;
+    to->last_failure = from->last_failure != TORC_STATUS_OK ? from->last_failure : to->last_failure;
 }
 
 double load_pass_seconds(const struct load_pass *pass)
@@ -141,21 +138,20 @@ static void write_key(FILE *file, const char *key)
     json_decref(text);
 }
 
-void load_history(FILE *file, const struct load_op *op)
+void load_history(FILE *file, uint32_t client, const struct load_call *call,
+    const struct torc_result *result, uint64_t end_ns)
 {
     char value[24] = "null";
-    if (file == NULL)
-        return;
-    if (op->value != 0)
-        snprintf(value, sizeof value, "\"%016" PRIx64 "\"", op->value);
+    if (call->number != 0)
+        snprintf(value, sizeof value, "\"%016" PRIx64 "\"", call->number);
     flockfile(file); /* a line is one, whoever else writes */
-    fprintf(
-        file, "{\"client\":%" PRIu32 ",\"operation\":\"%s\",\"key\":", op->client, op->operation);
-    write_key(file, op->key);
+    fprintf(file, "{\"client\":%" PRIu32 ",\"operation\":\"%s\",\"key\":", client,
+        load_kind_names[call->kind]);
+    write_key(file, call->name);
     fprintf(file,
         ",\"value\":%s,\"start_ns\":%" PRIu64 ",\"end_ns\":%" PRIu64 ",\"outcome\":\"%s\","
         "\"status\":\"%s\",\"version\":%" PRIu64 ",\"expected\":%" PRIu64 "}\n",
-        value, op->start_ns, op->end_ns, outcome_name(op->result->outcome),
-        torc_status_name((int)op->result->status), op->result->version, op->expected);
+        value, call->begun_ns, end_ns, outcome_name(result->outcome),
+        torc_status_name((int)result->status), result->version, call->expected);
     funlockfile(file);
 }
