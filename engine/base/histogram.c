@@ -26,21 +26,14 @@ uint64_t histogram_longest(uint32_t bucket)
     return shortest + (UINT64_C(1) << shift) - 1;
 }
 
-/* The smallest whole number that is at least `percent` of the count, and at least 1. */
-static uint64_t histogram_rank(const struct histogram *histogram, double percent)
-{
-    double exact = (double)histogram->count * percent / 100;
-    uint64_t rank = (uint64_t)exact;
-    if (exact - (double)rank > 1e-6) /* 99.9 % of 1000 is 999, however it is rounded */
-        rank++;
-    return rank == 0 ? 1 : rank;
-}
-
 uint64_t histogram_percentile(const struct histogram *histogram, double percent)
 {
     if (histogram->count == 0)
         return 0;
-    uint64_t rank = histogram_rank(histogram, percent);
+    const double exact = (double)histogram->count * percent / 100;
+    uint64_t rank = (uint64_t)exact;
+    if (rank == 0 || exact - (double)rank > 1e-6) /* 99.9 % of 1000 is 999, however it is rounded */
+        rank++;
     uint64_t seen = 0;
     for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
         seen += histogram->bucket[i];

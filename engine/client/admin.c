@@ -112,16 +112,6 @@ uint64_t client_admin_due(const struct client_core *core)
     return admin->due_ns < admin->deadline_ns ? admin->due_ns : admin->deadline_ns;
 }
 
-/* The leader is asked at once; two that name each other are asked ever more slowly. */
-static void redirected(struct client_core *core, const struct wire_answer *answer)
-{
-    struct client_admin *admin = &core->admin;
-    admin->to = (struct torc_addr){.ip = answer->leader_ip, .port = answer->leader_port};
-    admin->asked = false;
-    admin->due_ns = core->now_ns + (uint64_t)ADMIN_REDIRECT * admin->redirects;
-    admin->redirects += admin->redirects < 100;
-}
-
 void client_answer(struct client_core *core, const struct wire_answer *answer)
 {
     struct client_admin *admin = &core->admin;
@@ -137,7 +127,11 @@ void client_answer(struct client_core *core, const struct wire_answer *answer)
     } else if (!admin->awaiting) {
         core->counters.drop_unasked++; /* twice on its way */
     } else if (leader) {
-        redirected(core, answer);
+        /* The leader is asked at once; two that name each other are asked ever more slowly. */
+        admin->to = (struct torc_addr){.ip = answer->leader_ip, .port = answer->leader_port};
+        admin->asked = false;
+        admin->due_ns = core->now_ns + (uint64_t)ADMIN_REDIRECT * admin->redirects;
+        admin->redirects += admin->redirects < 100;
     } else {
         client_ring_want(core); /* all that this one names may have been removed since */
         admin->hint = TORC_STATUS_NOT_READY;

@@ -24,6 +24,7 @@
 #include "engine/base/prng.h"
 #include "engine/client/asks.h"
 #include "engine/client/tables.h"
+#include "engine/wire/fragments.h"
 
 #define CLIENT_SENDERS 64u
 
@@ -336,7 +337,7 @@ void client_large_send(struct client_core *core, struct client_request *request)
 bool client_large_take(struct client_core *core, struct client_request *request);
 void client_large_release(struct client_core *core, struct client_request *request);
 /* All fragments are wanted; halt: none is, and none is in flight. */
-void client_large_begin(struct client_core *core, struct client_large *large, uint32_t fragments);
+void client_large_begin(struct client_core *core, struct client_large *large);
 void client_large_halt(struct client_core *core, struct client_large *large);
 void client_large_fragment_here(
     struct client_core *core, struct client_large *large, uint32_t fragment);
@@ -349,6 +350,9 @@ void client_large_want_again(
 uint32_t client_large_next(struct client_core *core, struct client_large *large, uint32_t from);
 /* Something was heard of it: the timeout starts anew. */
 void client_large_progress(struct client_core *core, struct client_large *large);
+/* Begins a packet for fragments, or for their READs. NULL: there is no send buffer. */
+struct torc_tx *client_large_packet(
+    struct client_core *core, const struct client_large *large, struct wire_builder *builder);
 void client_large_timeout(struct client_core *core, struct client_request *request);
 void client_pump(struct client_core *core);
 void client_put_fragments_start(struct client_core *core, struct client_large *large);

@@ -67,103 +67,80 @@ static size_t ring_block_bytes(const struct client_config *config)
     return ring_bytes(&spec);
 }
 
-static void cut_large(struct client_core *core, struct arena *arena, uint32_t count)
+/* Returns the lowest power of 2 that is at least `count`. */
+static uint32_t power_of_2(uint32_t count)
 {
-    struct client_large *large = ARENA_ARRAY(arena, struct client_large, count);
-    for (uint32_t i = 0; i < count; i++) {
+    uint32_t power = 1;
+
+    while (power < count)
+        power *= 2;
+    return power;
+}
+
+/* Takes the core's tables from the arena. `core` is a scratch copy if the arena only counts. */
+static void cut(struct client_core *core, struct arena *arena, const struct client_config *config)
+{
+    const uint32_t partitions = config->partitions_max, destinations = config->destinations_max;
+    /* Enough for each request to be sent a few times while it is recent. Others get timers. */
+    const uint32_t recent =
+        4 * config->requests < CLIENT_RECENT_MAX ? 4 * config->requests : CLIENT_RECENT_MAX;
+
+    core->submitted_mask = power_of_2(config->requests) - 1;
+    core->recent_mask = power_of_2(recent > 64 ? recent : 64) - 1;
+    core->ring_capacity = ring_block_bytes(config);
+    core->requests = ARENA_ARRAY(arena, struct client_request, config->requests);
+    core->expiry = ARENA_ARRAY(arena, uint64_t, config->requests);
+    core->free_request = ARENA_ARRAY(arena, uint32_t, config->requests);
+    core->submitted = ARENA_ARRAY(arena, uint32_t, core->submitted_mask + 1);
+    core->recent = ARENA_ARRAY(arena, struct client_recent, core->recent_mask + 1);
+    core->sessions = ARENA_ARRAY(arena, struct client_session, partitions);
+    core->numbers = ARENA_ARRAY(arena, uint32_t, (size_t)partitions * config->session_window);
+    core->ready_session = ARENA_ARRAY(arena, uint32_t, partitions);
+    core->destinations = ARENA_ARRAY(arena, struct client_destination, destinations);
+    core->destinations_before = ARENA_ARRAY(arena, struct client_destination, destinations);
+    core->member_destination = ARENA_ARRAY(arena, uint32_t, config->members_max);
+    core->member_destination_before = ARENA_ARRAY(arena, uint32_t, config->members_max);
+    core->ready_destination = ARENA_ARRAY(arena, uint32_t, destinations);
+    core->open_destination = ARENA_ARRAY(arena, uint32_t, destinations);
+    core->ring_memory[0] = arena_take(arena, core->ring_capacity);
+    core->ring_memory[1] = arena_take(arena, core->ring_capacity);
+    core->large = ARENA_ARRAY(arena, struct client_large, config->large);
+    for (uint32_t i = 0; i < config->large; i++) {
         uint8_t *value = arena_take(arena, TORC_VALUE_BYTES_MAX);
-        if (large == NULL)
+
+        if (core->large == NULL)
             continue;
-        large[i].request = CLIENT_NONE;
-        large[i].value = value;
+        core->large[i].request = CLIENT_NONE;
+        core->large[i].value = value;
     }
-    if (core != NULL)
-        core->large = large;
-}
-
-static void cut_fetch(struct client_fetch *fetch, struct arena *arena, size_t capacity)
-{
-    uint8_t *buffer = arena_take(arena, capacity);
-    uint8_t *got = arena_take(arena, capacity / CLIENT_PIECE_MIN + 1);
-    if (fetch == NULL)
-        return;
-    fetch->buffer = buffer;
-    fetch->got = got;
-    fetch->capacity = (uint32_t)capacity;
-}
-
-/* core is NULL when the arena only counts. */
-#define TAKE(field, type, count)                                                                   \
-    do {                                                                                           \
-        type *taken_ = ARENA_ARRAY(arena, type, count);                                            \
-        if (core != NULL)                                                                          \
-            core->field = taken_;                                                                  \
-    } while (0)
-
-static uint32_t submitted_places(const struct client_config *config)
-{
-    uint32_t places = 1;
-    while (places < config->requests)
-        places *= 2;
-    return places;
-}
-
-/* Room for each to be sent a few times while it counts as recent; without, there are timers. */
-static uint32_t recent_places(const struct client_config *config)
-{
-    uint32_t places = 64;
-    while (places < 4 * config->requests && places < CLIENT_RECENT_MAX)
-        places *= 2;
-    return places;
-}
-
-static struct client_core *cut(struct arena *arena, const struct client_config *config)
-{
-    struct client_core *core = ARENA_ARRAY(arena, struct client_core, 1);
-    const size_t block = ring_block_bytes(config);
-    TAKE(requests, struct client_request, config->requests);
-    TAKE(expiry, uint64_t, config->requests);
-    TAKE(free_request, uint32_t, config->requests);
-    TAKE(submitted, uint32_t, submitted_places(config));
-    TAKE(recent, struct client_recent, recent_places(config));
-    TAKE(sessions, struct client_session, config->partitions_max);
-    TAKE(numbers, uint32_t, (size_t)config->partitions_max * config->session_window);
-    TAKE(ready_session, uint32_t, config->partitions_max);
-    TAKE(destinations, struct client_destination, config->destinations_max);
-    TAKE(destinations_before, struct client_destination, config->destinations_max);
-    TAKE(member_destination, uint32_t, config->members_max);
-    TAKE(member_destination_before, uint32_t, config->members_max);
-    TAKE(ready_destination, uint32_t, config->destinations_max);
-    TAKE(open_destination, uint32_t, config->destinations_max);
-    for (unsigned i = 0; i < 2; i++) {
-        void *memory = arena_take(arena, block);
-        if (core != NULL)
-            core->ring_memory[i] = memory;
-    }
-    cut_large(core, arena, config->large);
     /* An image's records are at most so much longer than what they describe. */
-    cut_fetch(core == NULL ? NULL : &core->ring_fetch, arena,
-        block + 8 * (size_t)config->partitions_max + 4096);
-    uint8_t *got = arena_take(arena, CLIENT_INFO_BYTES_MAX / CLIENT_PIECE_MIN + 1);
-    if (core != NULL) {
-        core->ring_capacity = block;
-        core->info_fetch.got = got;
-    }
-    return core;
+    core->ring_fetch.capacity = (uint32_t)(core->ring_capacity + 8 * (size_t)partitions + 4096);
+    core->ring_fetch.buffer = arena_take(arena, core->ring_fetch.capacity);
+    core->ring_fetch.got = arena_take(arena, core->ring_fetch.capacity / CLIENT_PIECE_MIN + 1);
+    core->info_fetch.got = arena_take(arena, CLIENT_INFO_BYTES_MAX / CLIENT_PIECE_MIN + 1);
 }
 
 size_t client_core_bytes(const struct client_config *config)
 {
     if (!config_is_sound(config))
         return 0;
-    struct arena arena;
-    arena_init(&arena, NULL, 0);
-    cut(&arena, config);
+    struct client_core scratch;
+    struct arena arena = {0};
+    (void)ARENA_ARRAY(&arena, struct client_core, 1);
+    cut(&scratch, &arena, config);
     return arena.used;
 }
 
-static void start(struct client_core *core, const struct client_config *config)
+struct client_core *client_core_create(
+    const struct client_config *config, void *memory, size_t bytes)
 {
+    if (!config_is_sound(config) || bytes < client_core_bytes(config))
+        return NULL;
+    struct arena arena;
+    arena_init(&arena, memory, bytes);
+    struct client_core *core = ARENA_ARRAY(&arena, struct client_core, 1);
+    cut(core, &arena, config);
+
     core->config = *config;
     core->prng.state = config->random;
     core->trouble = "";
@@ -182,8 +159,6 @@ static void start(struct client_core *core, const struct client_config *config)
     client_wheel_init(
         &core->wheel, &core->requests[0].timer, (uint32_t)sizeof(struct client_request));
     client_packets_are(core, WIRE_PACKET_BYTES);
-    core->submitted_mask = submitted_places(config) - 1;
-    core->recent_mask = recent_places(config) - 1;
     core->session_mask = config->session_window - 1;
     core->packet_number = client_random(core) << 32;
     core->life = prng_next(&(struct prng){~config->random}) | 1;
@@ -194,16 +169,5 @@ static void start(struct client_core *core, const struct client_config *config)
         core->read_mask = client_random(core) | UINT64_C(1) << 31;
     core->ring_wanted = true;
     core->answering = RING_NO_MEMBER;
-}
-
-struct client_core *client_core_create(
-    const struct client_config *config, void *memory, size_t bytes)
-{
-    if (!config_is_sound(config) || bytes < client_core_bytes(config))
-        return NULL;
-    struct arena arena;
-    arena_init(&arena, memory, bytes);
-    struct client_core *core = cut(&arena, config);
-    start(core, config);
     return core;
 }

@@ -9,28 +9,6 @@
 
 #define DENIALS 3u /* in a row. One node may just not know yet of a new account or secret. */
 
-static void take_reason(
-    struct client_core *core, struct torc_addr by, const struct wire_chunk *chunk)
-{
-    struct text text;
-    text_init(&text, core->reason, sizeof core->reason);
-    text_add(&text, "node ");
-    text_add_address(&text, by.ip, by.port);
-    text_add(&text, " says: ");
-    client_take_reason(core, (uint32_t)text.bytes, chunk);
-}
-
-static void end_calls(struct client_core *core)
-{
-    for (uint32_t i = 0; i < core->config.requests && client_core_pending(core) != 0; i++) {
-        struct client_request *request = &core->requests[i];
-        if (request->state != CLIENT_FREE && request->state != CLIENT_SUBMITTED)
-            client_end(
-                core, request, client_is_read(request) ? TORC_REFUSED : 0, TORC_STATUS_DENIED);
-    }
-    client_end_asks(core, TORC_STATUS_DENIED);
-}
-
 void client_denied(
     struct client_core *core, const struct client_fetch *fetch, const struct wire_chunk *chunk)
 {
@@ -38,10 +16,23 @@ void client_denied(
         core->denials = 0;
     core->denied_done = core->counters.done;
     core->denials += core->denials < DENIALS;
-    if ((core->ring == NULL && !core->ring_too_large) || client_core_is_denied(core))
-        take_reason(core, fetch->to, chunk);
-    if (client_core_is_denied(core))
-        end_calls(core);
+    if ((core->ring == NULL && !core->ring_too_large) || client_core_is_denied(core)) {
+        struct text text;
+        text_init(&text, core->reason, sizeof core->reason);
+        text_add(&text, "node ");
+        text_add_address(&text, fetch->to.ip, fetch->to.port);
+        text_add(&text, " says: ");
+        client_take_reason(core, (uint32_t)text.bytes, chunk);
+    }
+    if (client_core_is_denied(core)) {
+        for (uint32_t i = 0; i < core->config.requests && client_core_pending(core) != 0; i++) {
+            struct client_request *request = &core->requests[i];
+            if (request->state != CLIENT_FREE && request->state != CLIENT_SUBMITTED)
+                client_end(
+                    core, request, client_is_read(request) ? TORC_REFUSED : 0, TORC_STATUS_DENIED);
+        }
+        client_end_asks(core, TORC_STATUS_DENIED);
+    }
 }
 
 void client_accepted(struct client_core *core)

@@ -56,30 +56,20 @@ static bool send_info(struct client_core *core, const struct client_fetch *fetch
     return client_ask_control(core, &header, &info, fetch->packet_bytes, fetch->to);
 }
 
-static void ask(struct client_core *core, struct client_fetch *fetch)
+/* Requests the first piece, or up to `count` of the missing ones. */
+static void ask(struct client_core *core, struct client_fetch *fetch, uint32_t count)
 {
     if (fetch->first) {
         send_info(core, fetch, 0);
         return;
     }
-    uint32_t sent = 0;
-    while (fetch->next < fetch->pieces && sent < CLIENT_FETCH_WINDOW) {
-        if (!fetch->got[fetch->next]) {
-            if (!send_info(core, fetch, fetch->next * fetch->piece))
-                return;
-            sent++;
-        }
-        fetch->next++;
+    for (; fetch->next < fetch->pieces && count > 0; fetch->next++) {
+        if (fetch->got[fetch->next])
+            continue;
+        if (!send_info(core, fetch, fetch->next * fetch->piece))
+            return;
+        count--;
     }
-}
-
-/* One more for each that came. */
-static void ask_one(struct client_core *core, struct client_fetch *fetch)
-{
-    while (fetch->next < fetch->pieces && fetch->got[fetch->next])
-        fetch->next++;
-    if (fetch->next < fetch->pieces && send_info(core, fetch, fetch->next * fetch->piece))
-        fetch->next++;
 }
 
 /*
@@ -140,14 +130,6 @@ static bool is_silent(const struct client_core *core, uint32_t member)
     return false;
 }
 
-/* Serves as far as anybody knows here: neither gone, nor silent, nor unheard of. */
-static bool is_likely(const struct client_core *core, uint32_t member)
-{
-    return ring_member_serves(core->ring->member[member].state) &&
-           core->destinations[core->member_destination[member]].incarnation != 0 &&
-           !is_silent(core, member);
-}
-
 /*
  * Who is asked next. Without a ring the seeds in turn. With one a member drawn at random, so that
  * the clients of a cluster that changes do not all ask the same; all known addresses in turn where
@@ -156,8 +138,11 @@ static bool is_likely(const struct client_core *core, uint32_t member)
 struct torc_addr client_draw_member(struct client_core *core)
 {
     for (unsigned i = 0; core->ring != NULL && core->ring_polls % 2 == 0 && i < DRAWS; i++) {
-        const uint32_t member = (uint32_t)((client_random(core) >> 32) * core->ring->members >> 32);
-        if (is_likely(core, member))
+        const uint32_t member = prng_below(&core->prng, core->ring->members);
+        /* Serves as far as anybody knows here: neither gone, nor silent, nor unheard of. */
+        if (ring_member_serves(core->ring->member[member].state) &&
+            core->destinations[core->member_destination[member]].incarnation != 0 &&
+            !is_silent(core, member))
             return core->ring->member[member].address;
     }
     struct torc_addr address = {0};
@@ -311,7 +296,7 @@ static void ring_overdue(struct client_core *core)
     fetch->tries++;
     fetch->next = 0;
     fetch->due_ns = core->now_ns + (core->version_refused ? REFUSED_RETRY : answer_after(core));
-    ask(core, fetch);
+    ask(core, fetch, CLIENT_FETCH_WINDOW);
 }
 
 /* ---- statistics ---- */
@@ -345,8 +330,17 @@ int client_core_info(struct client_core *core, uint16_t member, enum wire_info_k
     return 0;
 }
 
-static void info_step(struct client_core *core)
+void client_fetch_step(struct client_core *core)
 {
+    /* Some of its nodes were not heard of yet, or have gone silent while calls wait for somebody.
+     */
+    if (core->ring != NULL && (!client_list_empty(&core->unrouted) ||
+                                  (core->silent != 0 && client_core_pending(core) != 0)))
+        core->ring_wanted = true;
+    if (TORC_UNLIKELY(core->ring_wanted))
+        ring_start(core);
+    if (TORC_UNLIKELY(core->ring_fetch.active) && core->now_ns >= core->ring_fetch.due_ns)
+        ring_overdue(core);
     struct client_fetch *fetch = &core->info_fetch;
     if (!fetch->active)
         return;
@@ -360,21 +354,7 @@ static void info_step(struct client_core *core)
         client_mtu_doubt(core, fetch->to);
     fetch->next = 0;
     fetch->due_ns = core->now_ns + STATS_RETRY;
-    ask(core, fetch);
-}
-
-void client_fetch_step(struct client_core *core)
-{
-    /* Some of its nodes were not heard of yet, or have gone silent while calls wait for somebody.
-     */
-    if (core->ring != NULL && (!client_list_empty(&core->unrouted) ||
-                                  (core->silent != 0 && client_core_pending(core) != 0)))
-        core->ring_wanted = true;
-    if (TORC_UNLIKELY(core->ring_wanted))
-        ring_start(core);
-    if (TORC_UNLIKELY(core->ring_fetch.active) && core->now_ns >= core->ring_fetch.due_ns)
-        ring_overdue(core);
-    info_step(core);
+    ask(core, fetch, CLIENT_FETCH_WINDOW);
 }
 
 /* ---- answers ---- */
@@ -390,11 +370,11 @@ static bool first_piece(
     fetch->generation = chunk->generation;
     fetch->total = chunk->total;
     fetch->piece = chunk->bytes;
-    fetch->pieces = (chunk->total + chunk->bytes - 1) / chunk->bytes;
+    fetch->pieces = fragment_count(chunk->total, chunk->bytes);
     fetch->have = 0;
     fetch->next = 1;
     memset(fetch->got, 0, fetch->pieces);
-    ask(core, fetch);
+    ask(core, fetch, CLIENT_FETCH_WINDOW);
     return true;
 }
 
@@ -407,9 +387,7 @@ static bool take_piece(
         core->counters.drop_unasked++;
         return false;
     }
-    const uint32_t rest = fetch->total - chunk->offset;
-    const uint32_t wanted = rest < fetch->piece ? rest : fetch->piece;
-    if (chunk->bytes != wanted) {
+    if (chunk->bytes != fragment_length(fetch->total, fetch->piece, chunk->offset)) {
         core->counters.drop_bad_reply++;
         return false;
     }
@@ -420,15 +398,15 @@ static bool take_piece(
     return ++fetch->have == fetch->pieces;
 }
 
-static enum torc_status chunk_problem(
+/* Begins the fetch again if the node no longer has its generation. True if so. */
+static bool is_outdated(
     struct client_core *core, struct client_fetch *fetch, const struct wire_chunk *chunk)
 {
-    if (chunk->status == TORC_STATUS_WRONG_EPOCH) {
-        restart(core, fetch); /* that generation is gone */
-        fetch->due_ns = core->now_ns + core->config.fetch_retry_ns / 8;
-        return TORC_STATUS_WRONG_EPOCH;
-    }
-    return (enum torc_status)chunk->status;
+    if (chunk->status != TORC_STATUS_WRONG_EPOCH)
+        return false;
+    restart(core, fetch);
+    fetch->due_ns = core->now_ns + core->config.fetch_retry_ns / 8;
+    return true;
 }
 
 /* True: the whole is there. */
@@ -441,7 +419,7 @@ static bool take_chunk(
     }
     if (take_piece(core, fetch, chunk))
         return true;
-    ask_one(core, fetch);
+    ask(core, fetch, 1);
     return false;
 }
 
@@ -486,7 +464,7 @@ static void ring_chunk(struct client_core *core, const struct wire_chunk *chunk)
         client_mtu_look(core, fetch->to);
     core->ring_unanswered = 0;
     if (chunk->status != TORC_STATUS_OK) {
-        if (chunk_problem(core, fetch, chunk) == TORC_STATUS_WRONG_EPOCH)
+        if (is_outdated(core, fetch, chunk))
             return;
         core->seed_status = (uint8_t)chunk->status; /* waits its time, then asks the next */
         if (chunk->status == TORC_STATUS_DENIED)
@@ -514,17 +492,13 @@ static void info_chunk(struct client_core *core, const struct wire_chunk *chunk)
 {
     struct client_fetch *fetch = &core->info_fetch;
     if (chunk->status != TORC_STATUS_OK) {
-        const enum torc_status status = chunk_problem(core, fetch, chunk);
-        if (status != TORC_STATUS_WRONG_EPOCH && status != TORC_STATUS_NOT_READY)
-            info_end(core, status, 0);
-        return;
-    }
-    if (fetch->first && chunk->total > fetch->capacity) {
+        if (!is_outdated(core, fetch, chunk) && chunk->status != TORC_STATUS_NOT_READY)
+            info_end(core, (enum torc_status)chunk->status, 0);
+    } else if (fetch->first && chunk->total > fetch->capacity) {
         info_end(core, TORC_STATUS_FULL, 0);
-        return;
-    }
-    if (chunk->total == 0 || take_chunk(core, fetch, chunk))
+    } else if (chunk->total == 0 || take_chunk(core, fetch, chunk)) {
         info_end(core, TORC_STATUS_OK, chunk->total);
+    }
 }
 
 static bool is_answer(const struct client_fetch *fetch, uint32_t kind, uint64_t number)
@@ -560,15 +534,6 @@ void client_chunk(struct client_core *core, uint64_t number, const struct wire_c
         core->counters.drop_unasked++;
 }
 
-/* Refused by all seeds: nothing that waits for a ring will get one. */
-static void refuse_unrouted(struct client_core *core)
-{
-    core->version_refused = true;
-    core->trouble = "the cluster speaks another protocol version than this client: install the "
-                    "same release of torc on both sides";
-    client_dispatch_unrouted(core);
-}
-
 void client_refused_version(struct client_core *core, uint64_t number)
 {
     struct client_fetch *fetch = &core->ring_fetch;
@@ -577,8 +542,12 @@ void client_refused_version(struct client_core *core, uint64_t number)
         return;
     core->seed_status = TORC_STATUS_VERSION;
     core->seeds_refused |= 1u << core->seed_next;
-    if (core->seeds_refused == (1u << core->config.seeds) - 1)
-        refuse_unrouted(core);
-    else
+    if (core->seeds_refused != (1u << core->config.seeds) - 1) {
         next_candidate(core);
+        return;
+    }
+    core->version_refused = true;
+    core->trouble = "the cluster speaks another protocol version than this client: install the "
+                    "same release of torc on both sides";
+    client_dispatch_unrouted(core); /* refuses the calls that wait for a ring */
 }

@@ -10,12 +10,6 @@
 
 #define RESTARTS_MAX 16u
 
-static uint32_t fragment_bytes(const struct client_large *large, uint32_t fragment)
-{
-    const uint32_t rest = large->total - fragment * large->fragment_bytes;
-    return rest < large->fragment_bytes ? rest : large->fragment_bytes;
-}
-
 /* Adds a READ for the rest of a fragment; false: the packet is full. */
 static bool add_read(struct client_core *core, const struct client_large *large,
     struct wire_builder *builder, uint32_t fragment)
@@ -38,44 +32,22 @@ static bool add_read(struct client_core *core, const struct client_large *large,
     return true;
 }
 
-/* Fills one packet with READs from `fragment` on; returns the next fragment wanted. */
-static uint32_t send_packet(struct client_core *core, struct client_large *large, uint32_t fragment)
-{
-    const struct client_request *request = &core->requests[large->request];
-    struct client_destination *destination = client_destination_of(core, request);
-    struct torc_tx *tx = client_tx(core);
-    if (tx == NULL)
-        return CLIENT_NONE;
-    struct wire_builder builder;
-    wire_start(&builder, tx->data, core->packet_bytes, client_packet_header(core, destination));
-    while (fragment != CLIENT_NONE && add_read(core, large, &builder, fragment)) {
-        client_large_fragment_sent(core, large, fragment);
-        fragment = client_large_next(core, large, fragment + 1);
-    }
-    tx->bytes = wire_seal(&builder, core->ring->cluster);
-    tx->to = destination->address;
-    return fragment;
-}
-
 void client_get_fragments_pump(struct client_core *core, struct client_large *large)
 {
     uint32_t fragment = client_large_next(core, large, 0);
-    while (fragment != CLIENT_NONE)
-        fragment = send_packet(core, large, fragment);
+    struct wire_builder builder;
+    struct torc_tx *tx;
+
+    while (fragment != CLIENT_NONE && (tx = client_large_packet(core, large, &builder)) != NULL) {
+        while (fragment != CLIENT_NONE && add_read(core, large, &builder, fragment)) {
+            client_large_fragment_sent(core, large, fragment);
+            fragment = client_large_next(core, large, fragment + 1);
+        }
+        tx->bytes = wire_seal(&builder, core->ring->cluster);
+    }
 }
 
 /* ---- answers ---- */
-
-static void begin(
-    struct client_core *core, struct client_large *large, const struct wire_reply *reply)
-{
-    large->total = reply->total;
-    large->version = reply->version;
-    large->stale = false;
-    large->fragment_bytes = client_value_max(core->packet_bytes);
-    client_large_begin(
-        core, large, (reply->total + large->fragment_bytes - 1) / large->fragment_bytes);
-}
 
 void client_get_restart(struct client_core *core, struct client_request *request)
 {
@@ -93,18 +65,6 @@ void client_get_restart(struct client_core *core, struct client_request *request
     client_delay(core, request, 0);
 }
 
-static void whole(
-    struct client_core *core, struct client_request *request, const struct client_large *large)
-{
-    struct client_result result = {.outcome = TORC_DONE,
-        .status = TORC_STATUS_OK,
-        .version = large->version,
-        .value = large->value,
-        .value_bytes = large->total,
-        .stale = large->stale};
-    client_finish(core, request, &result);
-}
-
 /* Takes the bytes of an answer if they are the next ones of their fragment. */
 static bool take(
     struct client_core *core, struct client_large *large, const struct wire_reply *reply)
@@ -114,7 +74,9 @@ static bool take(
         reply->offset != fragment * large->fragment_bytes + large->filled[fragment] ||
         reply->bytes == 0)
         return false;
-    const uint32_t wanted = fragment_bytes(large, fragment) - large->filled[fragment];
+    const uint32_t wanted =
+        fragment_length(large->total, large->fragment_bytes, fragment * large->fragment_bytes) -
+        large->filled[fragment];
     const uint32_t bytes = reply->bytes < wanted ? reply->bytes : wanted;
     memcpy(large->value + reply->offset, reply + 1, bytes);
     large->filled[fragment] = (uint16_t)(large->filled[fragment] + bytes);
@@ -146,8 +108,13 @@ __attribute__((noinline)) void client_get_fragment(
         return;
     }
     struct client_large *large = &core->large[request->large];
-    if (!large->active)
-        begin(core, large, reply);
+    if (!large->active) {
+        large->total = reply->total;
+        large->version = reply->version;
+        large->stale = false;
+        large->fragment_bytes = client_value_max(core->packet_bytes);
+        client_large_begin(core, large);
+    }
     if (reply->version != large->version || reply->total != large->total) {
         client_get_restart(core, request);
         return;
@@ -160,6 +127,13 @@ __attribute__((noinline)) void client_get_fragment(
         return;
     }
     client_large_progress(core, large);
-    if (large->base == large->fragments)
-        whole(core, request, large);
+    if (large->base != large->fragments)
+        return;
+    struct client_result result = {.outcome = TORC_DONE,
+        .status = TORC_STATUS_OK,
+        .version = large->version,
+        .value = large->value,
+        .value_bytes = large->total,
+        .stale = large->stale};
+    client_finish(core, request, &result);
 }

@@ -57,8 +57,10 @@ void client_large_release(struct client_core *core, struct client_request *reque
     core->waking = true;
 }
 
-void client_large_begin(struct client_core *core, struct client_large *large, uint32_t fragments)
+void client_large_begin(struct client_core *core, struct client_large *large)
 {
+    const uint32_t fragments = fragment_count(large->total, large->fragment_bytes);
+
     lands(core, large, large->in_flight);
     TORC_ASSERT(fragments > 0 && fragments <= CLIENT_FRAGMENTS_MAX);
     large->fragments = fragments;
@@ -128,6 +130,19 @@ uint32_t client_large_next(struct client_core *core, struct client_large *large,
             return i;
     large->pump = false;
     return CLIENT_NONE;
+}
+
+struct torc_tx *client_large_packet(
+    struct client_core *core, const struct client_large *large, struct wire_builder *builder)
+{
+    struct client_destination *destination = destination_of(core, large);
+    struct torc_tx *tx = client_tx(core);
+
+    if (tx == NULL)
+        return NULL;
+    tx->to = destination->address;
+    wire_start(builder, tx->data, core->packet_bytes, client_packet_header(core, destination));
+    return tx;
 }
 
 void client_large_fragment_sent(

@@ -32,21 +32,19 @@ static const uint16_t mtu_of[] = {
 
 /* ---- another length ---- */
 
-/* A write that was to go in one packet goes in fragments, if it is too long for one now. */
-static void shorten(struct client_core *core, struct client_request *request)
-{
-    if (request->state == CLIENT_FREE || client_is_read(request) || request->wants_large ||
-        client_payload(request) <= core->payload_max)
-        return;
-    request->wants_large = true;
-    if (request->state >= CLIENT_PENDING && !request->opening)
-        client_delay(core, request, 0);
-}
-
+/* Sends writes in fragments if they no longer fit a packet, and makes fragments shorter. */
 static void shorten_all(struct client_core *core)
 {
-    for (uint32_t i = 0; i < core->config.requests; i++)
-        shorten(core, &core->requests[i]);
+    for (uint32_t i = 0; i < core->config.requests; i++) {
+        struct client_request *request = &core->requests[i];
+
+        if (request->state == CLIENT_FREE || client_is_read(request) || request->wants_large ||
+            client_payload(request) <= core->payload_max)
+            continue;
+        request->wants_large = true;
+        if (request->state >= CLIENT_PENDING && !request->opening)
+            client_delay(core, request, 0);
+    }
     for (uint32_t i = 0; i < core->config.large; i++) {
         struct client_large *large = &core->large[i];
         if (large->request != CLIENT_NONE && large->active &&

@@ -17,24 +17,24 @@
 
 #define REORDERED 3u /* fragments that may overtake one before it is taken for lost */
 
-/* What lies between the header and the key. */
-static uint32_t expiry_of(
-    const struct client_core *core, const struct client_request *request, const uint64_t **expiry)
-{
-    *expiry = &core->expiry[client_index(core, request)];
-    return (request->flags & WIRE_EXPIRES) != 0 ? WIRE_EXPIRY_BYTES : 0;
-}
+/* A request is sent from where its four spans lie: header, expiry, key and value. */
+#define SPANS 4u
 
-static void sign(const struct client_core *core, struct wire_request *header,
-    const struct client_request *request)
+struct span {
+    const uint8_t *at;
+    uint32_t bytes;
+};
+
+static void spans_of(
+    const struct client_core *core, const struct client_large *large, struct span span[SPANS])
 {
-    const uint64_t *expiry;
-    const uint32_t expiry_bytes = expiry_of(core, request, &expiry);
-    uint32_t crc = wire_crc(WIRE_CRC_START, (const uint8_t *)header + WIRE_REQUEST_CRC_START,
-        sizeof *header - WIRE_REQUEST_CRC_START);
-    crc = wire_crc(crc, expiry, expiry_bytes);
-    crc = wire_crc(crc, request->key, request->key_bytes);
-    header->crc = wire_crc(crc, request->value, request->value_bytes);
+    const struct client_request *request = &core->requests[large->request];
+
+    span[0] = (struct span){(const uint8_t *)&large->header, sizeof large->header};
+    span[1] = (struct span){
+        (const uint8_t *)&core->expiry[large->request], wire_expiry_bytes(&large->header)};
+    span[2] = (struct span){request->key, request->key_bytes};
+    span[3] = (struct span){request->value, request->value_bytes};
 }
 
 /* What fills a packet of now. */
@@ -50,12 +50,17 @@ void client_put_fragments_start(struct client_core *core, struct client_large *l
     const struct client_request *request = &core->requests[large->request];
     client_wire_write(
         core, request, (uint32_t)sizeof large->header + client_payload(request), &large->header);
-    sign(core, &large->header, request);
+    struct span span[SPANS];
+    spans_of(core, large, span);
+    uint32_t crc = wire_crc(WIRE_CRC_START, span[0].at + WIRE_REQUEST_CRC_START,
+        span[0].bytes - WIRE_REQUEST_CRC_START);
+    for (unsigned i = 1; i < SPANS; i++)
+        crc = wire_crc(crc, span[i].at, span[i].bytes);
+    large->header.crc = crc;
     large->total = large->header.length;
     large->probing = false;
     large->fragment_bytes = fragment_bytes(core);
-    client_large_begin(
-        core, large, (large->total + large->fragment_bytes - 1) / large->fragment_bytes);
+    client_large_begin(core, large);
 }
 
 void client_put_fragments_shorten(struct client_core *core, struct client_large *large)
@@ -66,69 +71,54 @@ void client_put_fragments_shorten(struct client_core *core, struct client_large 
 
 void client_put_fragments_probe(struct client_core *core, struct client_large *large)
 {
-    client_large_begin(core, large, large->fragments);
+    client_large_begin(core, large);
     large->probing = true;
 }
 
-/* Copies [offset, offset + bytes) of header | expiry | key | value. */
+/* Copies `bytes` of the request, from `offset` on. */
 static void copy_range(const struct client_core *core, uint8_t *out,
     const struct client_large *large, uint32_t offset, uint32_t bytes)
 {
-    const struct client_request *request = &core->requests[large->request];
-    const uint64_t *expiry;
-    const uint32_t expiry_bytes = expiry_of(core, request, &expiry);
-    const struct {
-        const void *at;
-        uint32_t bytes;
-    } piece[] = {{&large->header, sizeof large->header}, {expiry, expiry_bytes},
-        {request->key, request->key_bytes}, {request->value, request->value_bytes}};
-    for (unsigned i = 0; i < 4 && bytes > 0; i++) {
-        if (offset >= piece[i].bytes) {
-            offset -= piece[i].bytes;
+    struct span span[SPANS];
+
+    spans_of(core, large, span);
+    for (unsigned i = 0; i < SPANS && bytes > 0; i++) {
+        if (offset >= span[i].bytes) {
+            offset -= span[i].bytes;
             continue;
         }
-        const uint32_t rest = piece[i].bytes - offset;
-        const uint32_t now = rest < bytes ? rest : bytes;
-        memcpy(out, (const uint8_t *)piece[i].at + offset, now);
+        const uint32_t now = fragment_length(span[i].bytes, bytes, offset);
+        memcpy(out, span[i].at + offset, now);
         out += now;
         bytes -= now;
         offset = 0;
     }
 }
 
-static bool send_part(struct client_core *core, struct client_large *large, uint32_t fragment)
-{
-    const struct client_request *request = &core->requests[large->request];
-    struct client_destination *destination = client_destination_of(core, request);
-    struct torc_tx *tx = client_tx(core);
-    if (tx == NULL)
-        return false;
-    const uint32_t offset = fragment * large->fragment_bytes;
-    const uint32_t rest = large->total - offset;
-    const uint32_t bytes = rest < large->fragment_bytes ? rest : large->fragment_bytes;
-    struct wire_builder builder;
-    wire_start(&builder, tx->data, core->packet_bytes, client_packet_header(core, destination));
-    struct wire_write_fragment *frame = (struct wire_write_fragment *)wire_add(
-        &builder, WIRE_FRAME_WRITE_FRAGMENT, (uint32_t)sizeof *frame + bytes);
-    client_name_partition(core, request->partition, &frame->frame);
-    frame->frame.flags = wire_fragment_flags(large->fragment_bytes);
-    frame->session = large->header.session;
-    frame->number = large->header.number;
-    frame->total = large->total;
-    frame->offset = offset;
-    copy_range(core, (uint8_t *)(frame + 1), large, offset, bytes);
-    tx->bytes = wire_seal(&builder, core->ring->cluster);
-    tx->to = destination->address;
-    core->sent_long |= tx->bytes > WIRE_MTU_MIN - WIRE_IP_UDP_BYTES;
-    client_large_fragment_sent(core, large, fragment);
-    return true;
-}
-
 void client_put_fragments_pump(struct client_core *core, struct client_large *large)
 {
     uint32_t fragment = client_large_next(core, large, 0);
-    while (fragment != CLIENT_NONE && send_part(core, large, fragment))
+    struct wire_builder builder;
+    struct torc_tx *tx;
+
+    while (fragment != CLIENT_NONE && (tx = client_large_packet(core, large, &builder)) != NULL) {
+        const uint32_t offset = fragment * large->fragment_bytes;
+        const uint32_t bytes = fragment_length(large->total, large->fragment_bytes, offset);
+        struct wire_write_fragment *frame = (struct wire_write_fragment *)wire_add(
+            &builder, WIRE_FRAME_WRITE_FRAGMENT, (uint32_t)sizeof *frame + bytes);
+
+        client_name_partition(core, core->requests[large->request].partition, &frame->frame);
+        frame->frame.flags = wire_fragment_flags(large->fragment_bytes);
+        frame->session = large->header.session;
+        frame->number = large->header.number;
+        frame->total = large->total;
+        frame->offset = offset;
+        copy_range(core, (uint8_t *)(frame + 1), large, offset, bytes);
+        tx->bytes = wire_seal(&builder, core->ring->cluster);
+        core->sent_long |= tx->bytes > WIRE_MTU_MIN - WIRE_IP_UDP_BYTES;
+        client_large_fragment_sent(core, large, fragment);
         fragment = client_large_next(core, large, fragment + 1);
+    }
 }
 
 /* The request that an acknowledgement speaks of, or NULL. */
@@ -147,14 +137,6 @@ static struct client_request *acknowledged(
     return request;
 }
 
-static void no_room(struct client_core *core, struct client_request *request, uint32_t delay_us)
-{
-    core->counters.busy++;
-    request->hint = TORC_STATUS_BUSY;
-    client_put_fragments_probe(core, &core->large[request->large]);
-    client_delay(core, request, (uint64_t)delay_us * 1000);
-}
-
 void client_fragment_ack(
     struct client_core *core, uint32_t partition, const struct wire_fragment_ack *ack)
 {
@@ -166,8 +148,11 @@ void client_fragment_ack(
     struct client_large *large = &core->large[request->large];
     struct client_destination *destination = client_destination_of(core, request);
     client_heard(core, destination);
-    if (ack->delay_us != 0) {
-        no_room(core, request, ack->delay_us);
+    if (ack->delay_us != 0) { /* the head has no buffer for the request */
+        core->counters.busy++;
+        request->hint = TORC_STATUS_BUSY;
+        client_put_fragments_probe(core, large);
+        client_delay(core, request, (uint64_t)ack->delay_us * 1000);
         return;
     }
     if (ack->fragments > large->fragments) {

@@ -15,14 +15,6 @@
 
 /* ---- checks ---- */
 
-static uint32_t destinations_needed(const struct ring *ring)
-{
-    uint32_t sum = 0;
-    for (uint32_t i = 0; i < ring->members; i++)
-        sum += ring->member[i].workers;
-    return sum;
-}
-
 void client_ring_too_large(struct client_core *core)
 {
     core->ring_too_large = true;
@@ -31,11 +23,16 @@ void client_ring_too_large(struct client_core *core)
     core->counters.ring_bad++;
 }
 
+/* True if the client's tables are large enough for the ring. */
 static bool fits(const struct client_core *core, const struct ring *ring)
 {
     const struct client_config *config = &core->config;
+    uint32_t destinations = 0;
+
+    for (uint32_t i = 0; i < ring->members; i++)
+        destinations += ring->member[i].workers;
     return ring->partitions <= config->partitions_max && ring->members <= config->members_max &&
-           destinations_needed(ring) <= config->destinations_max;
+           destinations <= config->destinations_max;
 }
 
 /* Returns the ring that was fetched, in the memory that is not in use, or NULL if it is not usable.
@@ -110,7 +107,7 @@ static void uproot(struct client_core *core, struct client_request *request, boo
     client_packet_release(core, request);
     if (request->large != CLIENT_NO_LARGE && core->large[request->large].active) {
         struct client_large *large = &core->large[request->large];
-        client_large_begin(core, large, large->fragments);
+        client_large_begin(core, large);
         large->probing = !client_is_read(request);
     }
     if (session_ends && !client_is_read(request))

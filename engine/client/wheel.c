@@ -42,13 +42,6 @@ void client_wheel_arm(struct client_wheel *wheel, uint32_t index, uint64_t when_
     wheel->words |= 1u << (slot / 64);
 }
 
-static void empty_slot(struct client_wheel *wheel, uint32_t slot)
-{
-    wheel->occupied[slot / 64] &= ~(1ull << (slot % 64));
-    if (wheel->occupied[slot / 64] == 0)
-        wheel->words &= ~(1u << (slot / 64));
-}
-
 void client_wheel_take(struct client_wheel *wheel, uint32_t index, struct client_timer *timer)
 {
     TORC_ASSERT(timer == timer_at(wheel, index));
@@ -58,8 +51,11 @@ void client_wheel_take(struct client_wheel *wheel, uint32_t index, struct client
         timer_at(wheel, timer->link.prev)->link.next = timer->link.next;
     } else {
         wheel->first[timer->slot] = timer->link.next;
-        if (timer->link.next == CLIENT_NONE)
-            empty_slot(wheel, timer->slot);
+        if (timer->link.next == CLIENT_NONE) {
+            wheel->occupied[timer->slot / 64] &= ~(1ull << (timer->slot % 64));
+            if (wheel->occupied[timer->slot / 64] == 0)
+                wheel->words &= ~(1u << (timer->slot / 64));
+        }
     }
     timer->slot = CLIENT_WHEEL_UNARMED;
 }

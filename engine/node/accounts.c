@@ -59,18 +59,14 @@ const struct account *accounts_sender(
 
 /* ---- rights and keys ---- */
 
-/* True for the engine's own operations, other than those of sessions and scans. */
-static bool is_of_engine(uint8_t operation)
-{
-    return (operation > WIRE_OP_SESSION_CLOSE && operation < WIRE_OP_PUT) ||
-           operation > WIRE_OP_SCAN;
-}
-
 static bool has_rights(const struct account *account, const struct wire_frame *frame)
 {
     const struct wire_request *request = request_of(frame);
     unsigned needed = frame->type == WIRE_FRAME_READ ? ACCOUNT_READ : ACCOUNT_WRITE;
-    if (request != NULL && is_of_engine(request->operation))
+    /* The engine's own operations, other than those of sessions and scans. */
+    if (request != NULL &&
+        ((request->operation > WIRE_OP_SESSION_CLOSE && request->operation < WIRE_OP_PUT) ||
+            request->operation > WIRE_OP_SCAN))
         needed = ACCOUNT_ADMIN;
     /* A restored record raises the versions of all keys of its partition. */
     if (request != NULL && (request->flags & WIRE_RESTORES) != 0 && !MUTANT(anybody_restores))
@@ -125,16 +121,6 @@ static const struct wire_frame *scan_within(
 
 /* ---- rate ---- */
 
-static uint64_t cost_ns(const struct account *account, const struct wire_frame *frame)
-{
-    const struct wire_request *request = request_of(frame);
-    const uint64_t whole_ns = 1000000000u / account->rate;
-    const bool continues =
-        request == NULL ||
-        (request->operation == WIRE_OP_GET && (uint32_t)request->argument >= TORC_KEY_BYTES_MAX);
-    return continues ? whole_ns / RATE_FRAGMENTS : whole_ns;
-}
-
 /*
  * Charges a request to the account and returns 0, or returns the ns until the account may send one.
  * All workers of the node share one number for each account: the time up to which it has used its
@@ -144,7 +130,12 @@ static uint64_t rate_wait_ns(
     struct worker *worker, const struct account *account, const struct wire_frame *frame)
 {
     uint64_t *shared = &worker->shared->account_used_ns[account->id % ACCOUNTS_MAX];
-    const uint64_t from_ns = worker->vnodes.chains.now_ns, cost = cost_ns(account, frame);
+    const struct wire_request *request = request_of(frame);
+    const bool continues =
+        request == NULL ||
+        (request->operation == WIRE_OP_GET && (uint32_t)request->argument >= TORC_KEY_BYTES_MAX);
+    const uint64_t cost = 1000000000u / account->rate / (continues ? RATE_FRAGMENTS : 1);
+    const uint64_t from_ns = worker->vnodes.chains.now_ns;
     uint64_t used_ns = __atomic_load_n(shared, __ATOMIC_RELAXED), next_ns;
     do {
         if (used_ns > from_ns + RATE_SAVED_NS && !MUTANT(rate_unlimited))

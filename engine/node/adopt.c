@@ -15,7 +15,10 @@
 
 #define ADOPT_GLANCE 64u /* chains that are compared at once: most rings change few */
 
-uint8_t worker_position(const struct ring *ring, uint32_t place, uint16_t self, uint16_t number)
+/* Returns this worker's position in the chain, joiner included; the number of positions if it has
+ * none. */
+static uint8_t worker_position(
+    const struct ring *ring, uint32_t place, uint16_t self, uint16_t number)
 {
     const struct ring_replica *chain = ring_chain(ring, place);
     uint8_t places = ring_chain_places(ring, place);
@@ -90,30 +93,23 @@ static uint32_t link_place(struct worker *worker)
     return WORKER_NO_LINK;
 }
 
-static uint32_t link_begin(
-    struct worker *worker, const struct ring *ring, uint16_t member, uint16_t peer_worker)
-{
-    struct chain_set *chains = &worker->vnodes.chains;
-    size_t peer = adopt_peer(worker, member, peer_worker);
-    uint32_t number = link_place(worker);
-    if (number == WORKER_NO_LINK)
-        return number;
-    struct torc_addr address = ring->member[member].address;
-    address.port = (uint16_t)(address.port + peer_worker);
-    link_init(&chains->link[number], member, peer_worker, address, worker->credit);
-    link_go_on(&chains->link[number], worker->number_by_peer[peer]);
-    chains->link[number].dead = !ring_member_serves(ring->member[member].state);
-    worker->link_by_peer[peer] = number;
-    return number;
-}
-
 static uint32_t link_to(struct worker *worker, const struct ring *ring, struct ring_replica replica)
 {
-    size_t peer = adopt_peer(worker, replica.member, replica.worker);
+    const size_t peer = adopt_peer(worker, replica.member, replica.worker);
+
     TORC_ASSERT(replica.member < worker->members && replica.worker < worker->workers_max);
-    uint32_t number = worker->link_by_peer[peer];
+    if (worker->link_by_peer[peer] != WORKER_NO_LINK)
+        return worker->link_by_peer[peer];
+    const uint32_t number = link_place(worker);
     if (number == WORKER_NO_LINK)
-        number = link_begin(worker, ring, replica.member, replica.worker);
+        return number;
+    struct link *link = &worker->vnodes.chains.link[number];
+    struct torc_addr address = ring->member[replica.member].address;
+    address.port = (uint16_t)(address.port + replica.worker);
+    link_init(link, replica.member, replica.worker, address, worker->credit);
+    link_go_on(link, worker->number_by_peer[peer]);
+    link->dead = !ring_member_serves(ring->member[replica.member].state);
+    worker->link_by_peer[peer] = number;
     return number;
 }
 
@@ -197,12 +193,11 @@ static uint32_t adopt_link(
     return number;
 }
 
-static struct chain_place adopt_place(
-    struct worker *worker, const struct ring *ring, uint32_t place, uint8_t position)
+static void adopt_change(struct worker *worker, const struct ring *ring, uint32_t vnode,
+    uint32_t place, uint8_t position)
 {
     const struct ring_replica *chain = ring_chain(ring, place);
     const struct ring_class *class = ring_class_of(ring, place);
-    uint8_t places = ring_chain_places(ring, place);
     struct chain_place to = {.epoch = ring->chain_epoch[place],
         .begun = ring->chain_begun[place],
         .position = position,
@@ -211,20 +206,14 @@ static struct chain_place adopt_place(
         .leased = class->on_loss == RING_ON_LOSS_EMPTY,
         .disk = class->durability == RING_DURABILITY_DISK,
         .link = {CHAIN_NO_LINK, CHAIN_NO_LINK}};
+    uint32_t tail_link = CHAIN_NO_LINK;
+
     if (position > 0)
         to.link[CHAIN_UP] = adopt_link(worker, ring, chain[position - 1]);
-    if (position + 1 < places)
+    if (position + 1 < ring_chain_places(ring, place))
         to.link[CHAIN_DOWN] = adopt_link(worker, ring, chain[position + 1]);
-    return to;
-}
-
-static void adopt_change(struct worker *worker, const struct ring *ring, uint32_t vnode,
-    uint32_t place, uint8_t position)
-{
-    struct chain_place to = adopt_place(worker, ring, place, position);
-    uint32_t tail_link = CHAIN_NO_LINK;
     if (position + 1 < to.length) /* a joiner reads nothing */
-        tail_link = adopt_link(worker, ring, ring_chain(ring, place)[to.length - 1]);
+        tail_link = adopt_link(worker, ring, chain[to.length - 1]);
     vnode_change(&worker->vnodes, vnode, &to, tail_link);
     worker->coming_count = 0;
     if (ring->leaver[place] == position + 1)
@@ -325,15 +314,6 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     adopt_change(worker, ring, vnode, place, position);
 }
 
-/* The index of this very incarnation; RING_NO_MEMBER if the ring knows another, or none. */
-static uint16_t adopt_self(const struct worker *worker, const struct ring *ring)
-{
-    uint16_t self = ring_member_by_id(ring, worker->self_id);
-    if (self == RING_NO_MEMBER)
-        return self;
-    return ring->member[self].incarnation == worker->incarnation ? self : RING_NO_MEMBER;
-}
-
 /* Drops the recovered vnodes that adopt_keeps no longer keeps. */
 static void adopt_drop_kept(struct worker *worker, const struct ring *ring, uint16_t self,
     enum adopt_short_chains short_chains)
@@ -366,7 +346,10 @@ static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t 
 
 static void adopt_chains(struct worker *worker, const struct ring *ring)
 {
-    uint16_t self = adopt_self(worker, ring);
+    uint16_t self = ring_member_by_id(ring, worker->self_id);
+
+    if (self != RING_NO_MEMBER && ring->member[self].incarnation != worker->incarnation)
+        self = RING_NO_MEMBER; /* the ring has another incarnation of this node */
     TORC_ASSERT(ring->class[0].partitions == worker->vnodes.partitions &&
                 ring->partitions <= worker->vnodes.places);
     worker->vnodes.lost_slots = 0;
@@ -394,32 +377,21 @@ void worker_adopt_again(struct worker *worker)
         adopt_chains(worker, worker->ring);
 }
 
-/* ---- what changes although the chain does not ---- */
-
-/* Is this member to leave a chain of a vnode here? */
-static void adopt_leaver(struct worker *worker, const struct ring *ring, uint32_t place)
-{
-    const uint32_t vnode = worker->vnodes.by_place[place];
-    if (vnode != VNODE_NONE && worker->vnodes.vnode[vnode].use == VNODE_IN_CHAIN &&
-        ring->leaver[place] == worker->vnodes.chains.chain[vnode].position + 1)
-        vnode_give_up(&worker->vnodes, vnode);
-}
-
-/* The ring says for which vnodes there is something: a look at each would stop the worker. */
-static void adopt_vnodes(struct worker *worker, const struct ring *ring)
-{
-    for (uint32_t p = 0; p < ring->partitions; p++)
-        if (TORC_UNLIKELY(ring->leaver[p] != 0))
-            adopt_leaver(worker, ring, p);
-}
-
 void worker_adopt(struct worker *worker, const struct ring *ring)
 {
     TORC_ASSERT(ring->revision > worker->revision && ring->members <= worker->members);
     TORC_ASSERT(ring->epoch >= worker->epoch);
     adopt_members(worker, ring);
     adopt_chains(worker, ring);
-    adopt_vnodes(worker, ring);
+    /* A chain gets a leaver without a new epoch. Reading each vnode for this would take long. */
+    for (uint32_t p = 0; p < ring->partitions; p++) {
+        if (TORC_LIKELY(ring->leaver[p] == 0))
+            continue;
+        const uint32_t vnode = worker->vnodes.by_place[p];
+        if (vnode != VNODE_NONE && worker->vnodes.vnode[vnode].use == VNODE_IN_CHAIN &&
+            ring->leaver[p] == worker->vnodes.chains.chain[vnode].position + 1)
+            vnode_give_up(&worker->vnodes, vnode);
+    }
     worker->revision = ring->revision;
     worker->epoch = ring->epoch;
 }
@@ -468,7 +440,6 @@ static void adopt_report(void *context, uint32_t vnode)
         return;
     const struct chain *chain = &worker->vnodes.chains.chain[vnode];
     const struct vnode *state = &worker->vnodes.vnode[vnode];
-    struct torc_service *service = worker->vnodes.service;
     bool here = state->use == VNODE_IN_CHAIN;
     struct shared_report now = {.place = here ? state->place : SHARED_NO_PLACE,
         .chain_epoch = here ? chain->epoch : 0,
@@ -479,9 +450,8 @@ static void adopt_report(void *context, uint32_t vnode)
         .last = log_last(worker->vnodes.chains.log, vnode),
         .committed = chain->committed,
         .applied = chain->applied};
-    struct torc_usage usage = {0};
-    if (here && service->ops->usage != NULL)
-        service->ops->usage(service, vnode, &usage);
+    const struct torc_usage usage =
+        here ? vnode_usage(&worker->vnodes, vnode) : (struct torc_usage){0};
     count_evicted(worker, vnode, usage.evicted);
     bool news = now.caught_up != report->caught_up || now.gave_up != report->gave_up ||
                 now.cleared != report->cleared || now.differs != report->differs ||

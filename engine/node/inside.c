@@ -40,11 +40,6 @@ uint64_t inside_log_capacity(const struct node *node, unsigned worker)
     return log_capacity_bytes(node->worker[worker]->vnodes.chains.log);
 }
 
-const struct counters *inside_counters(const struct node *node, unsigned worker)
-{
-    return &node->shared.worker[worker].counters;
-}
-
 const struct durations *inside_durations(const struct node *node, unsigned worker)
 {
     return &node->shared.worker[worker].durations;

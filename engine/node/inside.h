@@ -29,7 +29,6 @@ const struct wire_entry *inside_entry(const struct inside_vnode *vnode, uint64_t
 
 uint64_t inside_log_used(const struct node *node, unsigned worker);
 uint64_t inside_log_capacity(const struct node *node, unsigned worker);
-const struct counters *inside_counters(const struct node *node, unsigned worker);
 const struct durations *inside_durations(const struct node *node, unsigned worker);
 
 #endif

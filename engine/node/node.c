@@ -21,38 +21,22 @@
 #define NODE_DISK_SEGMENT    (64u << 20)
 #define NODE_DISK_STREAM     (UINT64_C(4) << 30)
 
-/* Alike on every node, however many members its own configuration names. */
-static void node_membership_defaults(struct node_config *config)
-{
-    const uint16_t most =
-        config->ring.members > NODE_MEMBERS_DEFAULT ? TORC_NODES_MAX : NODE_MEMBERS_DEFAULT;
-    if (config->members_max == 0)
-        config->members_max = most;
-    config->membership.members_max = config->members_max;
-    membership_config_defaults(&config->membership);
-}
-
-static void node_disk_defaults(struct node_disk_config *disk)
-{
-    if (disk->batch_bytes == 0)
-        disk->batch_bytes = NODE_DISK_BATCH;
-    if (disk->buffers == 0)
-        disk->buffers = NODE_DISK_BUFFERS;
-    if (disk->stream_bytes == 0)
-        disk->stream_bytes = NODE_DISK_STREAM;
-    if (disk->segment_bytes == 0) {
-        const uint64_t share = disk->stream_bytes / NODE_DISK_SEGMENTS / TORC_DISK_BLOCK;
-        disk->segment_bytes = share * TORC_DISK_BLOCK;
-        if (disk->segment_bytes > NODE_DISK_SEGMENT)
-            disk->segment_bytes = NODE_DISK_SEGMENT;
-    }
-    if (disk->snapshots_kept == 0)
-        disk->snapshots_kept = 1;
-}
-
 void node_config_defaults(struct node_config *config)
 {
-    node_disk_defaults(&config->disk);
+    if (config->disk.batch_bytes == 0)
+        config->disk.batch_bytes = NODE_DISK_BATCH;
+    if (config->disk.buffers == 0)
+        config->disk.buffers = NODE_DISK_BUFFERS;
+    if (config->disk.stream_bytes == 0)
+        config->disk.stream_bytes = NODE_DISK_STREAM;
+    if (config->disk.segment_bytes == 0) {
+        const uint64_t share = config->disk.stream_bytes / NODE_DISK_SEGMENTS / TORC_DISK_BLOCK;
+        config->disk.segment_bytes = share * TORC_DISK_BLOCK;
+        if (config->disk.segment_bytes > NODE_DISK_SEGMENT)
+            config->disk.segment_bytes = NODE_DISK_SEGMENT;
+    }
+    if (config->disk.snapshots_kept == 0)
+        config->disk.snapshots_kept = 1;
     if (config->packet_bytes == 0)
         config->packet_bytes = WIRE_PACKET_BYTES;
     if (config->receive_packets == 0)
@@ -63,7 +47,13 @@ void node_config_defaults(struct node_config *config)
         config->parked_packets = NODE_PARKED_DEFAULT;
     if (config->present_interval_ns == 0)
         config->present_interval_ns = NODE_PRESENT_DEFAULT;
-    node_membership_defaults(config);
+    /* Alike on every node, however many members its own configuration names. */
+    const uint16_t most =
+        config->ring.members > NODE_MEMBERS_DEFAULT ? TORC_NODES_MAX : NODE_MEMBERS_DEFAULT;
+    if (config->members_max == 0)
+        config->members_max = most;
+    config->membership.members_max = config->members_max;
+    membership_config_defaults(&config->membership);
 }
 
 const struct torc_service_type *node_service(const struct node_config *config)
@@ -175,11 +165,11 @@ static struct node *node_take(struct arena *arena, const struct node_config *con
     struct control *control =
         control_create(arena, &control_config, node != NULL ? &node->shared : NULL);
     struct restore *restore = NULL;
-    if (node_keeps_logs(config))
-        restore = restore_create(arena, config->plan->partitions, node_places(config));
     struct shared_kept *kept = NULL;
-    if (node_keeps_logs(config))
+    if (node_keeps_logs(config)) {
+        restore = restore_create(arena, config->plan->partitions, node_places(config));
         kept = ARENA_ARRAY(arena, struct shared_kept, node_places(config));
+    }
     if (node == NULL)
         return NULL;
     node->restore = restore;
@@ -202,16 +192,8 @@ uint64_t node_memory_bytes(
     arena_init(&counting, NULL, 0);
     node_take(&counting, config);
     uint64_t control = counting.used;
-    for (uint16_t i = 0; i < node_workers(config); i++) {
-        struct worker_sizes one = worker_sizes(config, i);
-        all.log += one.log;
-        all.sessions += one.sessions;
-        all.service += one.service;
-        all.assemblies += one.assemblies;
-        all.links += one.links;
-        all.disk += one.disk;
-        all.rest += one.rest;
-    }
+    for (uint16_t i = 0; i < node_workers(config); i++)
+        worker_add_sizes(config, i, &all);
     const struct node_memory_term sum[NODE_MEMORY_TERMS] = {
         {"control: rings, mailboxes, stats", control},
         {"log streams", all.log},

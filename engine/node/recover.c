@@ -62,55 +62,6 @@ static uint8_t served_by(struct restore *restore, const struct journal_begin *be
     return number;
 }
 
-static void look_begin(struct restore *restore, const struct recovery_pass *pass)
-{
-    const struct disk_scan_item *item = &pass->item;
-    const struct journal_head *head = item->body;
-    const struct journal_begin *begin = (const struct journal_begin *)head;
-    struct restore_coming *coming = &vnode_of(restore, head->class, head->partition)->coming;
-    if (begin->life >= restore->life)
-        restore->life = begin->life + 1;
-    *coming = (struct restore_coming){.stream = pass->stream->number,
-        .segment = pass->position,
-        .base = {.life = begin->life,
-            .epoch = begin->epoch,
-            .begun = begin->begun,
-            .number = head->number,
-            .batch = item->batch,
-            .offset = item->offset,
-            .place = head->place,
-            .class = head->class,
-            .served_by = served_by(restore, begin, item->bytes)}};
-}
-
-static void look_piece(struct restore *restore, uint32_t stream, const struct journal_head *head)
-{
-    const struct journal_piece *piece = (const struct journal_piece *)head;
-    struct restore_coming *coming = &vnode_of(restore, head->class, head->partition)->coming;
-    if (coming->stream != stream || head->number != coming->pieces) {
-        coming->stream = 0;
-        return;
-    }
-    coming->pieces++;
-    coming->base.former = piece->part == WIRE_SNAPSHOT_FORMER;
-    coming->ended = coming->base.former ? piece->ends != 0 : piece->ends == JOURNAL_ENDS_ALL;
-}
-
-static void look_whole(struct restore *restore, uint32_t stream, const struct journal_head *head)
-{
-    struct restore_vnode *vnode = vnode_of(restore, head->class, head->partition);
-    struct restore_coming *coming = &vnode->coming;
-    const bool whole =
-        coming->stream == stream && coming->ended && head->number == coming->base.number;
-    if (whole && look_newer(vnode, coming, stream)) {
-        vnode->base = coming->base;
-        vnode->base.places = head->place - coming->base.place;
-        vnode->stream = coming->stream;
-        vnode->segment = coming->segment;
-    }
-    coming->stream = 0;
-}
-
 /* Is there such a partition? Of other classes than the first, all that records name are. */
 static bool partition_sound(struct restore *restore, uint16_t class, uint16_t partition)
 {
@@ -122,9 +73,15 @@ static bool partition_sound(struct restore *restore, uint16_t class, uint16_t pa
     return false;
 }
 
-static bool places_sound(struct restore *restore, const struct disk_scan_item *item)
+static bool record_sound(struct restore *restore, const struct disk_scan_item *item)
 {
     const struct journal_head *head = item->body;
+
+    if (!journal_record_is_known(item->kind, item->body, item->bytes) ||
+        !partition_sound(restore, head->class, head->partition))
+        return false;
+    if (item->kind != JOURNAL_PLACES)
+        return true;
     const struct journal_place *place = (const struct journal_place *)(head + 1);
     const uint32_t count = (item->bytes - (uint32_t)sizeof *head) / (uint32_t)sizeof *place;
     for (uint32_t i = 0; i < count; i++)
@@ -133,30 +90,54 @@ static bool places_sound(struct restore *restore, const struct disk_scan_item *i
     return head->number == count;
 }
 
-static bool record_sound(struct restore *restore, const struct disk_scan_item *item)
-{
-    const struct journal_head *head = item->body;
-    if (!journal_record_is_known(item->kind, item->body, item->bytes) ||
-        !partition_sound(restore, head->class, head->partition))
-        return false;
-    return item->kind != JOURNAL_PLACES || places_sound(restore, item);
-}
-
+/* Follows the records of snapshots, to find the newest complete one of each vnode. */
 static void look_record(struct restore *restore, const struct recovery_pass *pass)
 {
     const struct disk_scan_item *item = &pass->item;
     const uint32_t stream = pass->stream->number;
     const struct journal_head *head = item->body;
     struct restore_vnode *vnode = vnode_of(restore, head->class, head->partition);
-    if (item->kind == JOURNAL_BEGIN)
-        look_begin(restore, pass);
-    else if (item->kind == JOURNAL_PIECE)
-        look_piece(restore, stream, head);
-    else if (item->kind == JOURNAL_WHOLE)
-        look_whole(restore, stream, head);
-    else if (item->kind == JOURNAL_LEFT && vnode->stream == stream &&
-             vnode->base.epoch <= head->number)
-        vnode->stream = 0; /* else it had come back already when the last of it went */
+    struct restore_coming *coming = &vnode->coming;
+
+    if (item->kind == JOURNAL_BEGIN) {
+        const struct journal_begin *begin = item->body;
+
+        if (begin->life >= restore->life)
+            restore->life = begin->life + 1;
+        *coming = (struct restore_coming){.stream = stream,
+            .segment = pass->position,
+            .base = {.life = begin->life,
+                .epoch = begin->epoch,
+                .begun = begin->begun,
+                .number = head->number,
+                .batch = item->batch,
+                .offset = item->offset,
+                .place = head->place,
+                .class = head->class,
+                .served_by = served_by(restore, begin, item->bytes)}};
+    } else if (item->kind == JOURNAL_PIECE) {
+        const struct journal_piece *piece = item->body;
+
+        if (coming->stream != stream || head->number != coming->pieces) {
+            coming->stream = 0;
+            return;
+        }
+        coming->pieces++;
+        coming->base.former = piece->part == WIRE_SNAPSHOT_FORMER;
+        coming->ended = coming->base.former ? piece->ends != 0 : piece->ends == JOURNAL_ENDS_ALL;
+    } else if (item->kind == JOURNAL_WHOLE) {
+        if (coming->stream == stream && coming->ended && head->number == coming->base.number &&
+            look_newer(vnode, coming, stream)) {
+            vnode->base = coming->base;
+            vnode->base.places = head->place - coming->base.place;
+            vnode->stream = coming->stream;
+            vnode->segment = coming->segment;
+        }
+        coming->stream = 0;
+    } else if (item->kind == JOURNAL_LEFT && vnode->stream == stream &&
+               vnode->base.epoch <= head->number) {
+        vnode->stream = 0; /* with a newer epoch, the vnode came back before LEFT was written */
+    }
 }
 
 static void look_damage(struct restore *restore, const struct recovery_pass *pass)
@@ -329,23 +310,18 @@ static bool end_damaged(const struct restore *restore, uint32_t except)
     return false;
 }
 
-/*
- * No snapshot of the partition is whole. A lost batch may have held the record that completed one,
- * so the member cannot claim that it never had the partition.
- */
-static void end_nowhere(struct node *node, uint32_t kept)
-{
-    if (end_damaged(node->restore, 0) && !MUTANT(lost_snapshot_unmissed))
-        node->shared.kept[kept].doubt = JOURNAL_DAMAGED;
-}
-
 /* `kept`: where control finds it. */
 static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
 {
     struct restore *restore = node->restore;
     const struct restore_vnode *vnode = &restore->vnode[index];
     if (vnode->worker == RESTORE_NOWHERE) {
-        end_nowhere(node, kept);
+        /*
+         * No snapshot of the partition is whole. A lost batch may have held the record that
+         * completed one, so the member cannot claim that it never had the partition.
+         */
+        if (end_damaged(node->restore, 0) && !MUTANT(lost_snapshot_unmissed))
+            node->shared.kept[kept].doubt = JOURNAL_DAMAGED;
         return;
     }
     const struct restore_stream *stream = &restore->stream[vnode->stream];
@@ -457,7 +433,7 @@ int node_restore(struct node *node, const struct recovery_stream *stream)
     for (uint32_t p = 0; p < restore->partitions + restore->others && error == 0; p++) {
         const struct restore_vnode *vnode = &restore->vnode[p];
         if (vnode->worker != RESTORE_NOWHERE)
-            vnode_restore_entries(&node->worker[vnode->worker]->vnodes, vnode->slot);
+            vnode_limits_wake(&node->worker[vnode->worker]->vnodes, vnode->slot);
     }
     if (error == 0)
         error = read_streams(node, stream, RESTORE_RECORDS);

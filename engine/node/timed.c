@@ -9,40 +9,29 @@
 #define TIMED_MAX_NS   10000000000u /* whoever waits longer is counted as that, and not followed */
 #define TIMED_PAUSE_NS 1000000u
 
-static void timed_begin(struct worker *worker, uint64_t now_ns)
-{
-    const struct chain_set *chains = &worker->vnodes.chains;
-    worker->timed = (struct worker_timed){.vnode = chains->created,
-        .place = worker->vnodes.vnode[chains->created].place,
-        .sequence = log_last(chains->log, chains->created),
-        .logged_ns = now_ns};
-}
-
-/* It is committed, or was given up; or the vnode is another chain's by now. */
-static void timed_end(struct worker *worker, uint64_t took_ns)
-{
-    struct worker_timed *timed = &worker->timed;
-    const struct chain *chain = &worker->vnodes.chains.chain[timed->vnode];
-    if (chain_is_head(chain) && worker->vnodes.vnode[timed->vnode].place == timed->place)
-        histogram_record(&worker->side->durations.commit, took_ns);
-    timed->vnode = CHAIN_NO_ITEM;
-}
-
 void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns)
 {
     struct chain_set *chains = &worker->vnodes.chains;
-    const struct worker_timed *timed = &worker->timed;
+    struct worker_timed *timed = &worker->timed;
     uint64_t since_ns = now_ns - worker->loop_ns;
     /* An idle worker that sleeps until it is needed has not paused. */
     if (TORC_UNLIKELY(since_ns >= slept_ns + TIMED_PAUSE_NS) && worker->loop_ns != 0)
         histogram_record(&worker->side->durations.pause, since_ns - slept_ns);
     worker->loop_ns = now_ns;
     if (timed->vnode == CHAIN_NO_ITEM && chains->created != CHAIN_NO_ITEM)
-        timed_begin(worker, now_ns);
+        *timed = (struct worker_timed){.vnode = chains->created,
+            .place = worker->vnodes.vnode[chains->created].place,
+            .sequence = log_last(chains->log, chains->created),
+            .logged_ns = now_ns};
     chains->created = CHAIN_NO_ITEM;
     if (timed->vnode == CHAIN_NO_ITEM)
         return;
-    uint64_t took_ns = now_ns - timed->logged_ns;
-    if (chains->chain[timed->vnode].committed >= timed->sequence || took_ns >= TIMED_MAX_NS)
-        timed_end(worker, took_ns);
+    const struct chain *chain = &chains->chain[timed->vnode];
+    const uint64_t took_ns = now_ns - timed->logged_ns;
+    if (chain->committed < timed->sequence && took_ns < TIMED_MAX_NS)
+        return;
+    /* The vnode may belong to another chain by now. */
+    if (chain_is_head(chain) && worker->vnodes.vnode[timed->vnode].place == timed->place)
+        histogram_record(&worker->side->durations.commit, took_ns);
+    timed->vnode = CHAIN_NO_ITEM;
 }

@@ -18,17 +18,14 @@ void worker_report_transfer(struct worker *worker, uint32_t vnode)
     const struct vnode_transfer now = vnode_transfer(set, vnode);
     const uint64_t now_ns = set->chains.now_ns, epoch = set->chains.chain[vnode].epoch;
     struct shared_transfer *report = &worker->transfer[vnode];
-    struct torc_usage usage = {0};
     if (report->chain_epoch != epoch || report->mark != now.mark) {
         report->mark = now.mark;
         report->moved_ns = now_ns;
     }
     const bool is_still = now_ns - report->moved_ns >= TRANSFER_STILL_NS;
-    if (set->service->ops->usage != NULL)
-        set->service->ops->usage(set->service, vnode, &usage);
     STORE(report->why, transfer_cause(now.why, is_still ? now.awaits : TRANSFER_MOVES));
     STORE(report->tries, now.tries);
-    STORE(report->bytes, usage.bytes);
+    STORE(report->bytes, vnode_usage(set, vnode).bytes);
     STORE(report->copied, now.copied);
     STORE(report->copy_ns, now.begun_ns != 0 ? now_ns - now.begun_ns : 0);
     __atomic_store_n(&report->chain_epoch, epoch, __ATOMIC_RELEASE);

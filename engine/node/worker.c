@@ -13,16 +13,7 @@
 #define WORKER_SLOTS_MORE 8u
 #define WORKER_CROWDED_NS 1000000u /* until it looks again whether quotas went down */
 
-#define WORKER_ASSEMBLIES                                                                          \
-    8u /* large entries, and as many large requests, that may come at once                         \
-        */
-
-static uint16_t worker_self(const struct node_config *config)
-{
-    uint16_t self = ring_member_by_id(config->plan, config->self);
-    TORC_ASSERT(self != RING_NO_MEMBER);
-    return self;
-}
+#define WORKER_ASSEMBLIES 8u /* large entries that may arrive at once; as many requests */
 
 /*
  * Slots for vnodes: if nobody says how many, about twice this worker's even share, and some, as
@@ -33,67 +24,32 @@ static uint32_t worker_slots(const struct node_config *config)
     const struct ring *plan = config->plan;
     if (config->vnodes_max > 0)
         return config->vnodes_max;
-    uint64_t workers = (uint64_t)plan->members * plan->member[worker_self(config)].workers;
+    const uint16_t self = ring_member_by_id(plan, config->self);
+    TORC_ASSERT(self != RING_NO_MEMBER);
+    uint64_t workers = (uint64_t)plan->members * plan->member[self].workers;
     uint64_t share = ((uint64_t)plan->partitions * plan->class[0].replicas + workers - 1) / workers;
     uint64_t slots = 2 * share + WORKER_SLOTS_MORE;
     return slots < plan->partitions ? (uint32_t)slots : plan->partitions;
 }
 
-static uint16_t worker_workers_max(const struct ring *ring)
+/* Sets the sizes of the worker's tables. */
+static void worker_dimensions(struct worker *worker, const struct node_config *config)
 {
-    uint16_t most = 1;
-    for (uint16_t i = 0; i < ring->members; i++)
-        if (ring->member[i].workers > most)
-            most = ring->member[i].workers;
-    return most;
-}
+    const struct ring *plan = config->plan;
 
-static uint16_t worker_members(const struct node_config *config)
-{
-    uint16_t members = config->plan->members;
-    return config->members_max > members ? config->members_max : members;
-}
-
-static uint16_t worker_peer_workers(const struct node_config *config)
-{
-    uint16_t workers = worker_workers_max(config->plan);
-    return config->peer_workers_max > workers ? config->peer_workers_max : workers;
-}
-
-/*
- * One for each worker of a peer, or as many as chains name: predecessor, successor and tail of each
- * vnode, and those of one more, as it changes; and one for peers that no chain names, who ask
- * whether anybody is here.
- */
-static uint32_t worker_count_links(const struct node_config *config, uint32_t vnodes)
-{
-    const uint32_t named = WORKER_CHAIN_LINKS * (vnodes + 1) + 1;
-    const uint32_t all = (uint32_t)(worker_members(config) - 1) * worker_peer_workers(config);
-    return all < named ? all : named;
-}
-
-/* Shares the receive descriptors out: half to the peers' links, half to clients. */
-static uint32_t worker_credit(const struct node_config *config, uint32_t links)
-{
-    uint32_t credit = config->receive_packets / 2 / (links > 0 ? links : 1);
-    return credit < 4 ? 4 : credit;
-}
-
-static void worker_set_up_senders(struct worker *worker, const struct node_config *config)
-{
-    struct wire_packet header = {.type = WIRE_DATA,
-        .sender = config->self,
-        .sender_worker = worker->number,
-        .sender_incarnation = config->incarnation};
-    worker->outlet = (struct chain_outlet){.header = header,
-        .incarnation = worker->incarnations,
-        .cluster = worker->cluster,
-        .packet_bytes = config->packet_bytes};
-    header.type = WIRE_REPLY;
-    worker->vnodes.outbox.header = header;
-    worker->vnodes.outbox.cluster = worker->cluster;
-    worker->vnodes.outbox.packet_bytes = config->packet_bytes;
-    worker->vnodes.outbox.counters = &worker->side->counters;
+    worker->vnodes_max = worker_slots(config);
+    worker->members = config->members_max > plan->members ? config->members_max : plan->members;
+    worker->workers_max = config->peer_workers_max > 1 ? config->peer_workers_max : 1;
+    for (uint16_t i = 0; i < plan->members; i++)
+        if (plan->member[i].workers > worker->workers_max)
+            worker->workers_max = plan->member[i].workers;
+    /*
+     * One link for each worker of each peer, or as many as chains need: three for each vnode and
+     * for one that changes, and one for peers outside of these chains, which send probes.
+     */
+    const uint32_t named = WORKER_CHAIN_LINKS * (worker->vnodes_max + 1) + 1;
+    const uint32_t all = (uint32_t)(worker->members - 1) * worker->workers_max;
+    worker->links_max = all < named ? all : named;
 }
 
 /* Bytes taken from the arena since *mark, which moves on. */
@@ -102,30 +58,6 @@ static uint64_t worker_cut(const struct arena *arena, size_t *mark)
     uint64_t bytes = arena->used - *mark;
     *mark = arena->used;
     return bytes;
-}
-
-/*
- * Blocks for what snapshots keep of the past: one vnode's quota, so that one at a time never
- * breaks, but at most an eighth of the store. Where that is less, a joiner may have to begin again.
- */
-static uint32_t worker_frozen_blocks(uint32_t vnodes, uint32_t quota)
-{
-    uint64_t share = (uint64_t)vnodes * quota / 8;
-    return share < quota ? (uint32_t)share : quota;
-}
-
-static struct journal_config worker_journal(
-    const struct node_config *config, uint16_t number, uint32_t vnodes)
-{
-    const struct node_disk_config *disk = &config->disk;
-    return (struct journal_config){.writer = {.identity = disk->identity,
-                                       .stream = TORC_DISK_STREAM_WORKER + number,
-                                       .buffers = disk->buffers,
-                                       .batch_bytes = disk->batch_bytes,
-                                       .segment_bytes = disk->segment_bytes},
-        .stream_bytes = disk->stream_bytes,
-        .snapshots = disk->snapshots_kept,
-        .vnodes = vnodes};
 }
 
 static uint32_t worker_quotas(const struct node_config *config, uint32_t vnodes)
@@ -150,8 +82,14 @@ static struct torc_service *worker_service(
     const uint32_t quotas = worker_quotas(config, vnodes);
     const uint32_t quota = (uint32_t)(worker_blocks(config, vnodes) / quotas);
     static_assert(KV_BLOCK_BYTES == ROOM_BLOCK_BYTES, "what members say counts in the same blocks");
-    const struct torc_service_config room = {
-        .vnodes = quotas, .blocks = quota, .frozen_blocks = worker_frozen_blocks(quotas, quota)};
+    /*
+     * For the old values that snapshots keep: one vnode's quota, so that a single snapshot never
+     * fails, but at most an eighth of the store. With less, a joiner may have to begin again.
+     */
+    const uint64_t eighth = (uint64_t)quotas * quota / 8;
+    const struct torc_service_config room = {.vnodes = quotas,
+        .blocks = quota,
+        .frozen_blocks = eighth < quota ? (uint32_t)eighth : quota};
     const struct torc_service_type *first = node_service(config);
     if (config->service_count > 0 && (first == &kv_type || service_shares(first)))
         return service_create_several(arena, config->services, config->service_count, &room);
@@ -160,23 +98,17 @@ static struct torc_service *worker_service(
 
 /* Cuts all of a worker's memory from the arena. With `sizes`, tells what went where. */
 static struct worker *worker_take(struct arena *arena, const struct node_config *config,
-    uint16_t number, struct worker_sizes *sizes)
+    uint16_t number, struct worker_sizes *size)
 {
     const struct ring_class *class = &config->plan->class[0];
     const uint32_t places = node_places(config);
-    struct worker_sizes unused;
-    struct worker_sizes *size = sizes != NULL ? sizes : &unused;
-    uint32_t vnodes = worker_slots(config);
-    uint32_t links = worker_count_links(config, vnodes);
     size_t mark = arena->used;
     struct worker *worker = ARENA_ARRAY(arena, struct worker, 1);
     struct worker scratch;
     struct worker *w = worker != NULL ? worker : &scratch;
     memset(w, 0, sizeof *w);
-    w->workers_max = worker_peer_workers(config);
-    w->members = worker_members(config);
-    w->links_max = links;
-    w->vnodes_max = vnodes;
+    worker_dimensions(w, config);
+    const uint32_t vnodes = w->vnodes_max, links = w->links_max;
     w->vnodes.vnode = ARENA_ARRAY(arena, struct vnode, vnodes);
     w->vnodes.limits = ARENA_ARRAY(arena, uint64_t, vnodes);
     w->vnodes.raised = ARENA_ARRAY(arena, uint64_t, vnodes);
@@ -193,23 +125,31 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->vnodes.waits = WORKER_WAITS;
     w->vnodes.early = ARENA_ARRAY(arena, struct vnode_early, VNODE_FETCHES * VNODE_FETCH_PIECES);
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
-    size->rest = worker_cut(arena, &mark);
+    size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
-    size->log = worker_cut(arena, &mark);
+    size->log += worker_cut(arena, &mark);
     w->vnodes.sessions = session_create(arena, vnodes, class->sessions, class->session_window);
-    size->sessions = worker_cut(arena, &mark);
+    size->sessions += worker_cut(arena, &mark);
     struct torc_service *service = worker_service(arena, config, vnodes);
-    size->service = worker_cut(arena, &mark);
+    size->service += worker_cut(arena, &mark);
     assembly_pool_init(&w->vnodes.chains.fragments, arena, WORKER_ASSEMBLIES);
     assembly_pool_init(&w->vnodes.requests, arena, WORKER_ASSEMBLIES);
-    size->assemblies = worker_cut(arena, &mark);
+    size->assemblies += worker_cut(arena, &mark);
     w->vnodes.chains.link = link_create(arena, links);
-    size->links = worker_cut(arena, &mark);
+    size->links += worker_cut(arena, &mark);
     if (node_keeps_logs(config)) {
-        const struct journal_config journal = worker_journal(config, number, vnodes);
+        const struct node_disk_config *disk = &config->disk;
+        const struct journal_config journal = {.writer = {.identity = disk->identity,
+                                                   .stream = TORC_DISK_STREAM_WORKER + number,
+                                                   .buffers = disk->buffers,
+                                                   .batch_bytes = disk->batch_bytes,
+                                                   .segment_bytes = disk->segment_bytes},
+            .stream_bytes = disk->stream_bytes,
+            .snapshots = disk->snapshots_kept,
+            .vnodes = vnodes};
         w->vnodes.disk = vnode_disk_create(arena, &journal, places);
     }
-    size->disk = worker_cut(arena, &mark);
+    size->disk += worker_cut(arena, &mark);
     const uint32_t quotas = worker_quotas(config, vnodes);
     w->vnodes.first_blocks[0] = class->kv_blocks;
     w->vnodes.service_blocks = worker_blocks(config, vnodes) / quotas * quotas;
@@ -225,19 +165,17 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     return worker;
 }
 
-struct worker_sizes worker_sizes(const struct node_config *config, uint16_t number)
+void worker_add_sizes(const struct node_config *config, uint16_t number, struct worker_sizes *sum)
 {
-    struct worker_sizes sizes;
-    struct arena counting;
-    arena_init(&counting, NULL, 0);
-    worker_take(&counting, config, number, &sizes);
-    return sizes;
+    struct arena counting = {0};
+
+    worker_take(&counting, config, number, sum);
 }
 
 struct worker *worker_create(
     struct arena *arena, const struct node_config *config, struct shared *shared, uint16_t number)
 {
-    struct worker *worker = worker_take(arena, config, number, NULL);
+    struct worker *worker = worker_take(arena, config, number, &(struct worker_sizes){0});
     if (worker == NULL)
         return NULL;
     struct chain_set *chains = &worker->vnodes.chains;
@@ -247,7 +185,10 @@ struct worker *worker_create(
     worker->cluster = config->plan->cluster;
     worker->self_id = config->self;
     worker->number = number;
-    worker->credit = worker_credit(config, worker->links_max);
+    /* Half of the receive descriptors are for the links, the other half for clients. */
+    const uint32_t credit =
+        config->receive_packets / 2 / (worker->links_max > 0 ? worker->links_max : 1);
+    worker->credit = credit < 4 ? 4 : credit;
     worker->side->silent = worker->silent + worker->members;
     worker->side->silent_count = worker->members;
     worker->silence_every_ns = config->membership.data_away_ns / ISOLATION_LOOKS;
@@ -255,13 +196,26 @@ struct worker *worker_create(
     worker->vnodes.partitions = config->plan->class[0].partitions;
     worker->vnodes.hash = config->plan->class[0].hash;
     worker->vnodes.join_percent = config->join_percent > 0 ? config->join_percent : 50;
-    worker->vnodes.outlet = chains->outlet = &worker->outlet;
+    chains->outlet = &worker->outlet;
     worker->vnodes.counters = chains->counters = &worker->side->counters;
     worker->vnodes.durations = &worker->side->durations;
     worker->timed.vnode = chains->created = CHAIN_NO_ITEM;
     chains->active = CHAIN_NO_LINK;
     chains->stalled = CHAIN_NO_ITEM;
-    worker_set_up_senders(worker, config);
+
+    struct wire_packet header = {.type = WIRE_DATA,
+        .sender = config->self,
+        .sender_worker = worker->number,
+        .sender_incarnation = config->incarnation};
+    worker->outlet = (struct chain_outlet){.header = header,
+        .incarnation = worker->incarnations,
+        .cluster = worker->cluster,
+        .packet_bytes = config->packet_bytes};
+    header.type = WIRE_REPLY;
+    worker->vnodes.outbox.header = header;
+    worker->vnodes.outbox.cluster = worker->cluster;
+    worker->vnodes.outbox.packet_bytes = config->packet_bytes;
+    worker->vnodes.outbox.counters = &worker->side->counters;
     worker_adopt_begin(worker);
     return worker;
 }
@@ -312,8 +266,8 @@ static bool worker_quiet(const struct worker *worker)
     return chain_quiet(chains);
 }
 
-/* What the host tells people of the log, and what it told the log. */
-static void worker_tell_disk(const struct worker *worker)
+/* Publishes the state of the log on disk. Reads the free space, and requests for snapshots. */
+static void worker_share_disk(struct worker *worker)
 {
     struct shared_worker *side = worker->side;
     struct journal *journal = worker->vnodes.disk->journal;
@@ -323,20 +277,15 @@ static void worker_tell_disk(const struct worker *worker)
     __atomic_store_n(&side->disk_live, journal->live, __ATOMIC_RELAXED);
     __atomic_store_n(&side->disk_sync_ms,
         journal_latency(journal, worker->vnodes.chains.now_ns) / 1000000, __ATOMIC_RELAXED);
+    __atomic_store_n(&side->elsewhere, journal->elsewhere, __ATOMIC_RELAXED);
     journal->room = __atomic_load_n(&side->disk_room, __ATOMIC_RELAXED) - 1;
-}
 
-/* Somebody asked for snapshots of all that this node holds: old segments are free then. */
-static void worker_renew(struct worker *worker)
-{
     const uint64_t wanted = __atomic_load_n(&worker->shared->renew, __ATOMIC_RELAXED);
-    __atomic_store_n(
-        &worker->side->elsewhere, worker->vnodes.disk->journal->elsewhere, __ATOMIC_RELAXED);
     if (worker->renewing != wanted) {
         worker->renewing = wanted;
-        journal_renew(worker->vnodes.disk->journal, UINT64_MAX);
-    } else if (worker->side->renewed != wanted && vnode_disk_renewed(&worker->vnodes)) {
-        __atomic_store_n(&worker->side->renewed, wanted, __ATOMIC_RELAXED);
+        journal_renew(journal, UINT64_MAX);
+    } else if (side->renewed != wanted && vnode_disk_renewed(&worker->vnodes)) {
+        __atomic_store_n(&side->renewed, wanted, __ATOMIC_RELAXED);
     }
 }
 
@@ -349,10 +298,8 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
     worker_listen(worker);
     worker_digests(worker);
-    if (worker->vnodes.disk != NULL) {
-        worker_tell_disk(worker);
-        worker_renew(worker);
-    }
+    if (worker->vnodes.disk != NULL)
+        worker_share_disk(worker);
     worker->vnodes.draining = __atomic_load_n(&worker->shared->draining, __ATOMIC_RELAXED) != 0;
     if (worker->vnodes.draining)
         __atomic_store_n(&worker->side->quiet, worker_quiet(worker), __ATOMIC_RELAXED);
@@ -375,13 +322,6 @@ static void worker_read_lease(struct worker *worker, uint64_t clock_ns)
                  (worker->ring->epoch >= worker->lease.epoch || MUTANT(lease_epoch_ignored));
     chains->lease =
         epoch && clock_ns < worker->lease.until_ns && worker->lease.serial != worker->lease_void;
-}
-
-/* The time since 1970, for entries that heads create in this step. */
-static void worker_read_time(struct worker *worker, uint64_t clock_ns)
-{
-    const uint64_t wall_ns = __atomic_load_n(&worker->shared->wall_ns, __ATOMIC_RELAXED);
-    worker->vnodes.time_ms = wall_ns == 0 ? 0 : (clock_ns + wall_ns) / 1000000;
 }
 
 static void worker_read_ring(struct worker *worker)
@@ -438,7 +378,9 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
     outbox_begin(&worker->vnodes.outbox, burst);
     worker_read_ring(worker);
     worker_read_lease(worker, burst->now_ns);
-    worker_read_time(worker, burst->now_ns);
+    /* The time since 1970, for entries that heads create in this step. */
+    const uint64_t wall_ns = __atomic_load_n(&worker->shared->wall_ns, __ATOMIC_RELAXED);
+    worker->vnodes.time_ms = wall_ns == 0 ? 0 : (burst->now_ns + wall_ns) / 1000000;
     if (TORC_UNLIKELY(worker->vnodes.disk != NULL))
         vnode_disk_synced(&worker->vnodes);
     if (worker->number == 0)

@@ -90,16 +90,14 @@ struct worker *worker_create(
 struct worker_sizes {
     uint64_t log, sessions, service, assemblies, links, disk, rest;
 };
-struct worker_sizes worker_sizes(const struct node_config *config, uint16_t number);
+
+/* Adds the bytes of a worker to *sum. */
+void worker_add_sizes(const struct node_config *config, uint16_t number, struct worker_sizes *sum);
 
 /* One loop. */
 void worker_step(struct worker *worker, struct torc_burst *burst);
 
 /* ---- adopt.c ---- */
-
-/* This member's position in the chain at a place of the ring, pinned to this worker, the joiner's
- * too; the length of the chain, joiner counted, if it has none. */
-uint8_t worker_position(const struct ring *ring, uint32_t place, uint16_t self, uint16_t number);
 
 /* At the start. */
 void worker_adopt_begin(struct worker *worker);

@@ -69,8 +69,12 @@ static void job_add_entry(struct store_job *job, const struct raft_entry *entry)
     job->last_index = entry->index;
 }
 
-static void job_begin(struct store_job *job, const struct raft_persist *persist)
+void raft_store_persist(
+    struct raft_store *store, const struct raft *raft, const struct raft_persist *persist)
 {
+    TORC_ASSERT(persist->token > store->persisted);
+    TORC_ASSERT(store->job_count < RAFT_STORE_PERSISTS_MAX);
+    struct store_job *job = store_job(store, store->job_count);
     *job = (struct store_job){.token = persist->token,
         .term = persist->term,
         .vote = persist->vote,
@@ -82,19 +86,11 @@ static void job_begin(struct store_job *job, const struct raft_persist *persist)
         .records = job->records};
     if (job->truncate_from != 0)
         job->record_bytes += disk_record_bytes(sizeof(struct raft_store_truncate));
-    if (persist->snapshot == NULL)
-        return;
-    job->image = *persist->snapshot;
-    job->record_bytes += disk_record_bytes(sizeof(struct raft_store_snapshot)) + STORE_STATE_BYTES;
-}
-
-void raft_store_persist(
-    struct raft_store *store, const struct raft *raft, const struct raft_persist *persist)
-{
-    TORC_ASSERT(persist->token > store->persisted);
-    TORC_ASSERT(store->job_count < RAFT_STORE_PERSISTS_MAX);
-    struct store_job *job = store_job(store, store->job_count);
-    job_begin(job, persist);
+    if (persist->snapshot != NULL) {
+        job->image = *persist->snapshot;
+        job->record_bytes +=
+            disk_record_bytes(sizeof(struct raft_store_snapshot)) + STORE_STATE_BYTES;
+    }
     for (uint64_t i = 0; i < persist->count; i++) {
         const struct raft_entry entry = raft_entry(raft, persist->first + i);
         job_add_entry(job, &entry);
@@ -164,25 +160,6 @@ static void store_put_piece(struct raft_store *store, struct store_job *job)
     job->image_offset += bytes;
 }
 
-static bool store_put_pieces(struct raft_store *store, struct store_job *job)
-{
-    while (job->image_offset < job->image.bytes) {
-        if (!store_open(store, STORE_PIECE_MIN))
-            return false;
-        store_put_piece(store, job);
-    }
-    return true;
-}
-
-static void store_put_entries(struct raft_store *store, const struct store_job *job)
-{
-    uint32_t bytes;
-    for (uint32_t at = 0; at < job->used; at += 8 + wire_pad(bytes)) {
-        memcpy(&bytes, job->records + at, sizeof bytes);
-        store_add(store, RAFT_STORE_ENTRY, job->records + at + 8, bytes);
-    }
-}
-
 /* Returns the oldest batch that is needed when the snapshot is complete: with one of its pieces, or
  * with an entry that it does not include. For synced batches, segments know the last entry. */
 static uint64_t store_first(struct raft_store *store, const struct store_job *job)
@@ -230,7 +207,11 @@ static void store_put_records(struct raft_store *store, struct store_job *job)
     }
     if (job->snapshot)
         store_put_snapshot(store, job);
-    store_put_entries(store, job);
+    uint32_t bytes;
+    for (uint32_t at = 0; at < job->used; at += 8 + wire_pad(bytes)) {
+        memcpy(&bytes, job->records + at, sizeof bytes);
+        store_add(store, RAFT_STORE_ENTRY, job->records + at + 8, bytes);
+    }
     if (job->last_index > batch->last_index)
         batch->last_index = job->last_index;
     job->batch = disk_writer_batch(store->writer);
@@ -238,8 +219,11 @@ static void store_put_records(struct raft_store *store, struct store_job *job)
 
 static bool store_put(struct raft_store *store, struct store_job *job)
 {
-    if (job->snapshot && !MUTANT(store_commit_first) && !store_put_pieces(store, job))
-        return false;
+    while (job->snapshot && job->image_offset < job->image.bytes && !MUTANT(store_commit_first)) {
+        if (!store_open(store, STORE_PIECE_MIN))
+            return false;
+        store_put_piece(store, job);
+    }
     if (!store_open(store, job->record_bytes))
         return false;
     store_put_records(store, job);
@@ -264,62 +248,48 @@ bool raft_store_proven(const struct raft_store *store)
     return disk_writer_synced(store->writer) >= store->proven || MUTANT(store_unproven_counts);
 }
 
-/* Removes only the oldest segment, since recovery counts batches without gaps. */
-static void store_prune(struct raft_store *store)
+uint32_t raft_store_requests(
+    struct raft_store *store, struct torc_disk_request *request, uint32_t max)
 {
+    /* Removes only the oldest segment, since recovery counts batches without gaps. */
     if (store->segments >= 2 && store->writer->remove == 0 &&
         store->segment[1].listed.first_batch <= store->first_synced)
         (void)disk_writer_remove(store->writer, store->segment[0].listed.segment);
-}
-
-static void store_pump(struct raft_store *store)
-{
-    store_prune(store);
     if (store->vouch)
         store->vouch = !store_open(store, 0);
     while (store->job_put < store->job_count && store_put(store, store_job(store, store->job_put)))
         store->job_put++;
     (void)disk_writer_close(store->writer);
-}
-
-uint32_t raft_store_requests(
-    struct raft_store *store, struct torc_disk_request *request, uint32_t max)
-{
-    store_pump(store);
     return disk_writer_requests(store->writer, request, max);
 }
 
 /* ---- completions ---- */
 
-/* A segment that could not be removed stays until the next start. Recovery ignores it. */
-static void store_removed(struct raft_store *store)
+bool raft_store_complete(struct raft_store *store, const struct torc_disk_completion *done)
 {
-    store->segments--;
-    memmove(store->segment, store->segment + 1, store->segments * sizeof *store->segment);
-}
+    const uint64_t before = disk_writer_synced(store->writer);
+    if (!disk_writer_complete(store->writer, done))
+        return false;
+    /* A segment beyond the maximum is not noted, and stays until the next start. */
+    if (done->what == TORC_DISK_START && done->outcome == TORC_DISK_OK &&
+        store->segments < RAFT_STORE_SEGMENTS_MAX)
+        store->segment[store->segments++] =
+            (struct store_segment){.listed = {.segment = done->segment,
+                                       .first_batch = done->batch,
+                                       .bytes = store->config.segment_bytes}};
+    /* So does a segment that could not be removed. Recovery ignores it. */
+    if (done->what == TORC_DISK_DELETE) {
+        store->segments--;
+        memmove(store->segment, store->segment + 1, store->segments * sizeof *store->segment);
+    }
+    for (uint64_t number = before + 1; number <= disk_writer_synced(store->writer); number++) {
+        const struct store_batch *batch = store_batch(store, number);
+        struct store_segment *segment = &store->segment[store->segments - 1];
 
-/* A segment beyond the maximum is not noted, and stays until the next start. */
-static void store_started(struct raft_store *store, const struct torc_disk_completion *done)
-{
-    if (done->outcome != TORC_DISK_OK || store->segments == RAFT_STORE_SEGMENTS_MAX)
-        return;
-    store->segment[store->segments++] =
-        (struct store_segment){.listed = {.segment = done->segment,
-                                   .first_batch = done->batch,
-                                   .bytes = store->config.segment_bytes}};
-}
-
-static void store_synced(struct raft_store *store, uint64_t number)
-{
-    const struct store_batch *batch = store_batch(store, number);
-    struct store_segment *segment = &store->segment[store->segments - 1];
-    store->first_synced = batch->first;
-    if (batch->last_index > segment->last_index)
-        segment->last_index = batch->last_index;
-}
-
-static void store_finish_jobs(struct raft_store *store)
-{
+        store->first_synced = batch->first;
+        if (batch->last_index > segment->last_index)
+            segment->last_index = batch->last_index;
+    }
     const uint64_t synced = disk_writer_synced(store->writer) + MUTANT(store_persisted_early);
     while (store->job_put > 0 && store_job(store, 0)->batch <= synced) {
         store->persisted = store_job(store, 0)->token;
@@ -327,20 +297,6 @@ static void store_finish_jobs(struct raft_store *store)
         store->job_count--;
         store->job_put--;
     }
-}
-
-bool raft_store_complete(struct raft_store *store, const struct torc_disk_completion *done)
-{
-    const uint64_t before = disk_writer_synced(store->writer);
-    if (!disk_writer_complete(store->writer, done))
-        return false;
-    if (done->what == TORC_DISK_START)
-        store_started(store, done);
-    if (done->what == TORC_DISK_DELETE)
-        store_removed(store);
-    for (uint64_t batch = before + 1; batch <= disk_writer_synced(store->writer); batch++)
-        store_synced(store, batch);
-    store_finish_jobs(store);
     return true;
 }
 

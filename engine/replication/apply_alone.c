@@ -33,20 +33,11 @@ __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const str
     const struct wire_entry *entry, const struct wire_session *session,
     const struct torc_answer *answer)
 {
-    const struct vnode_caller caller = {
-        .address = {.ip = entry->client_ip, .port = entry->client_port},
-        .class = entry->class,
-        .partition = entry->partition,
-        .session = *session,
-        .number = entry->request.number};
+    struct vnode_caller caller = vnode_caller_of_entry(entry);
+    caller.session = *session;
     if (answer->status == TORC_STATUS_FULL)
         COUNT(set->counters->refused_full);
     vnode_reply_answer(set, chain->epoch, &caller, answer);
-}
-
-static uint16_t vnode_verdict_status(enum session_verdict verdict)
-{
-    return verdict == SESSION_UNKNOWN ? TORC_STATUS_UNKNOWN_SESSION : TORC_STATUS_INVALID;
 }
 
 static void vnode_apply_request(struct vnode_set *set, const struct chain *chain,
@@ -61,7 +52,9 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
         return;
     }
     if (verdict != SESSION_NEW && verdict != SESSION_ANSWERED) {
-        *answer = (struct torc_answer){.status = vnode_verdict_status(verdict)};
+        *answer = (struct torc_answer){
+            .status =
+                (verdict == SESSION_UNKNOWN ? TORC_STATUS_UNKNOWN_SESSION : TORC_STATUS_INVALID)};
         return;
     }
     struct torc_command command =
@@ -73,17 +66,6 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
         command.operation = WIRE_OP_NOOP;
     set->service->ops->apply(set->service, vnode, &command, answer);
     session_applied(set->sessions, vnode, session, request, answer);
-}
-
-/* Time has passed. */
-static void vnode_apply_time(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
-{
-    const struct torc_command command = {.operation = TORC_OPERATION_TIME,
-        .sequence = vnode_service_number(set, vnode, entry->sequence),
-        .time_ms = set->chains.chain[vnode].time_ms};
-    struct torc_answer unused;
-    if (set->service->ops->due != NULL)
-        set->service->ops->apply(set->service, vnode, &command, &unused);
 }
 
 /* What the engine itself does with entries. */
@@ -108,7 +90,14 @@ static __attribute__((noinline)) void vnode_apply_own(
             vnode_digest_begin(set, vnode, entry);
         break;
     case WIRE_OP_TIME:
-        vnode_apply_time(set, vnode, entry);
+        if (set->service->ops->due != NULL) {
+            const struct torc_command command = {.operation = TORC_OPERATION_TIME,
+                .sequence = vnode_service_number(set, vnode, entry->sequence),
+                .time_ms = set->chains.chain[vnode].time_ms};
+            struct torc_answer unused;
+
+            set->service->ops->apply(set->service, vnode, &command, &unused);
+        }
         break;
     case WIRE_OP_CLEAR:
         vnode_clear_apply(set, vnode, entry);

@@ -56,7 +56,6 @@ enum chain_due {
     CHAIN_DUE_SYNC = 1,      /* down */
     CHAIN_DUE_ADVERTISE = 2, /* down, to a joiner: the commit number */
     CHAIN_DUE_SYNCED = 1,    /* up */
-    CHAIN_DUE_NUMBER = 2,    /* up: the commit number, or a joiner's acknowledgement */
 };
 
 /* Why a head takes no writes: bits of chain.refuses. */
@@ -220,6 +219,12 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
 /* Takes the vnode out of its chain, and empties its log. The caller clears its state. */
 void chain_leave(struct chain_set *set, uint32_t vnode);
 
+/* Replaces the epoch history of the vnode's log. */
+void chain_set_history(struct chain_set *set, uint32_t vnode, const struct epoch_history *history);
+
+/* Drops the entries after `number` from the log and from its epoch history. */
+void chain_cut(struct chain_set *set, uint32_t vnode, uint64_t number);
+
 /*
  * Repeats each SYNC that was not answered. Call once a loop when now_ns >= timed_ns. The first
  * repetitions follow quickly, since a successor may adopt the ring a moment later.
@@ -234,10 +239,11 @@ static inline bool chain_is_open(const struct chain *chain)
     return (chain->special & CHAIN_GATED) == 0;
 }
 
-/* True if all entries that this member had at the last change are committed (rule 5). */
-static inline bool chain_is_settled(const struct chain_set *set, uint32_t vnode)
+/* True if the tail is open, and has committed all that it had at the last change (rule 5). */
+static inline bool chain_is_ready(const struct chain_set *set, uint32_t vnode)
 {
-    return set->chain[vnode].committed >= set->cold[vnode].base;
+    return chain_is_open(&set->chain[vnode]) &&
+           set->chain[vnode].committed >= set->cold[vnode].base;
 }
 
 /* Commits what the tail may commit now. Call it also when the lease returns. */
@@ -280,14 +286,8 @@ void chain_is_stored(struct chain_set *set, uint32_t vnode, uint64_t number);
 /* The disk does not have the vnode's log until the next chain_is_stored. */
 void chain_is_not_stored(struct chain_set *set, uint32_t vnode);
 
-/*
- * At start, for a vnode in no chain: begins its log after `number`, with this epoch history. Then
- * add the entries in order. -TORC_ENOMEM: no memory is free.
- */
-void chain_restore_begin(
-    struct chain_set *set, uint32_t vnode, uint64_t number, const struct epoch_history *marks);
+/* At start: appends the next entry of a vnode that is in no chain. -TORC_ENOMEM: no memory. */
 int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire_entry *entry);
-void chain_restore_cut(struct chain_set *set, uint32_t vnode, uint64_t number);
 
 /* Whether a frame may be acknowledged. */
 enum chain_result {

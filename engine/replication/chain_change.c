@@ -23,6 +23,19 @@ __attribute__((noinline)) void chain_note_epoch(
     history_note(&set->cold[vnode].marks, epoch, log_last(set->log, vnode));
 }
 
+void chain_set_history(struct chain_set *set, uint32_t vnode, const struct epoch_history *history)
+{
+    set->cold[vnode].marks = *history;
+    set->chain[vnode].last_epoch = history_newest(history);
+}
+
+void chain_cut(struct chain_set *set, uint32_t vnode, uint64_t number)
+{
+    log_cut(set->log, vnode, number);
+    history_cut(&set->cold[vnode].marks, number);
+    set->chain[vnode].last_epoch = history_newest(&set->cold[vnode].marks);
+}
+
 void chain_say(
     struct chain_set *set, uint32_t vnode, enum chain_direction direction, enum chain_due due)
 {
@@ -78,21 +91,12 @@ void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t 
 
 /* ---- the change ---- */
 
-static void chain_drop_fragments(struct chain_set *set, uint32_t vnode)
-{
-    for (uint32_t i = 0; i < set->fragments.count && set->fragments.used > 0; i++) {
-        struct assembly *assembly = &set->fragments.assembly[i];
-        if (assembly->used && assembly->name.vnode == vnode)
-            assembly_end(&set->fragments, assembly);
-    }
-}
-
 void chain_drop_waiting(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
     while (chain->parked != PARK_NONE)
         park_drop_first(&set->park, &chain->parked);
-    chain_drop_fragments(set, vnode);
+    assembly_end_all(&set->fragments, vnode);
 }
 
 /* Drops what this member sent to its neighbours, or received from them, in the old chain epoch. The
@@ -126,19 +130,6 @@ static uint8_t chain_special_of(const struct chain *chain, const struct chain_pl
     return special;
 }
 
-static void chain_time(struct chain_set *set, uint32_t vnode)
-{
-    struct chain_cold *cold = &set->cold[vnode];
-    if (!cold->timed) {
-        cold->timed = true;
-        cold->timed_next = set->timed;
-        set->timed = vnode;
-    }
-    set->sync_ns = CHAIN_SYNC_FIRST_NS;
-    if (set->timed_ns > set->now_ns + CHAIN_SYNC_FIRST_NS)
-        set->timed_ns = set->now_ns + CHAIN_SYNC_FIRST_NS;
-}
-
 void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_place *place)
 {
     struct chain *chain = &set->chain[vnode];
@@ -156,7 +147,14 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     cold->base = log_last(set->log, vnode);
     if ((chain->special & CHAIN_UNSYNCED) != 0) {
         chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
-        chain_time(set, vnode);
+        if (!cold->timed) {
+            cold->timed = true;
+            cold->timed_next = set->timed;
+            set->timed = vnode;
+        }
+        set->sync_ns = CHAIN_SYNC_FIRST_NS;
+        if (set->timed_ns > set->now_ns + CHAIN_SYNC_FIRST_NS)
+            set->timed_ns = set->now_ns + CHAIN_SYNC_FIRST_NS;
     }
     chain_commit(set, vnode); /* it may be the tail now */
 }

@@ -19,9 +19,9 @@ static uint64_t chain_may_commit(const struct chain_set *set, uint32_t vnode)
     if ((!chain_is_open(chain) && !MUTANT(gate_open)) ||
         ((chain->special & CHAIN_LEASED) != 0 && !set->lease))
         return chain->committed;
+    /* A joiner that may be promoted must have all that is committed (rule 8). */
     if (cold->counted && cold->joined < last && !MUTANT(joiner_not_counted))
-        return cold
-            ->joined; /* a joiner that may be promoted must have all that is committed (rule 8) */
+        return cold->joined;
     return last;
 }
 

@@ -11,10 +11,10 @@ bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_data
     }
     datagram->link = &set->chains.link[link];
     datagram->tx = &burst->tx[burst->tx_used++];
-    struct wire_packet header = set->outlet->header;
-    header.receiver_incarnation = set->outlet->incarnation[datagram->link->member];
+    struct wire_packet header = set->chains.outlet->header;
+    header.receiver_incarnation = set->chains.outlet->incarnation[datagram->link->member];
     link_packet_start(datagram->link, &datagram->builder, datagram->tx->data,
-        set->outlet->packet_bytes, &header, set->chains.now_ns);
+        set->chains.outlet->packet_bytes, &header, set->chains.now_ns);
     return true;
 }
 
@@ -33,7 +33,7 @@ void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
 
 void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram)
 {
-    datagram->tx->bytes = wire_seal(&datagram->builder, set->outlet->cluster);
+    datagram->tx->bytes = wire_seal(&datagram->builder, set->chains.outlet->cluster);
     datagram->tx->to = datagram->link->address;
     link_packet_sent(datagram->link, set->chains.now_ns);
     COUNT(set->counters->tx_packets);

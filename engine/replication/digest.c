@@ -104,17 +104,14 @@ void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire
 {
     struct vnode_digest *digest = &set->digest;
     const struct torc_service_ops *ops = set->service->ops;
-    struct torc_usage usage = {0};
     if (set->vnode[vnode].use != VNODE_IN_CHAIN ||
         (set->chains.chain[vnode].special & CHAIN_JOINER) != 0)
         return; /* read from disk at start, or not part of the comparison */
     digest_end(set, WIRE_DIGEST_GAVE_WAY);
-    if (ops->usage != NULL)
-        ops->usage(set->service, vnode, &usage);
     /* `applied` counts the later entries of this burst already, but the service has none yet. */
     *digest = (struct vnode_digest){.comparison = entry->request.argument,
         .number = MUTANT(digest_of_later) ? set->chains.chain[vnode].applied : entry->sequence,
-        .keys = usage.keys,
+        .keys = vnode_usage(set, vnode).keys,
         .marked = digest->marked,
         .judged = digest->judged,
         .vnode = vnode,
@@ -131,23 +128,21 @@ void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire
     }
 }
 
-static void digest_step(struct vnode_set *set)
-{
-    const struct vnode_digest *digest = &set->digest;
-    TORC_ASSERT(digest->what == WIRE_DIGEST_WORKING && digest->vnode != VNODE_NONE);
-    const bool has_changed = set->chains.chain[digest->vnode].applied != digest->number;
-    if (digest->frozen == NULL && has_changed && !MUTANT(digest_of_now))
-        digest_end(set, WIRE_DIGEST_GAVE_WAY);
-    else
-        digest_add(set);
-}
-
 void vnode_digest_timer(struct vnode_set *set)
 {
-    if (set->chains.now_ns >= set->digest.step_ns)
-        digest_step(set);
-    if (set->digest.step_ns < set->join_ns)
-        set->join_ns = set->digest.step_ns;
+    const struct vnode_digest *digest = &set->digest;
+
+    if (set->chains.now_ns >= digest->step_ns) {
+        TORC_ASSERT(digest->what == WIRE_DIGEST_WORKING && digest->vnode != VNODE_NONE);
+        const bool has_changed = set->chains.chain[digest->vnode].applied != digest->number;
+
+        if (digest->frozen == NULL && has_changed && !MUTANT(digest_of_now))
+            digest_end(set, WIRE_DIGEST_GAVE_WAY);
+        else
+            digest_add(set);
+    }
+    if (digest->step_ns < set->join_ns)
+        set->join_ns = digest->step_ns;
 }
 
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)

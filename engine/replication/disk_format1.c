@@ -10,15 +10,6 @@
 #define FORMER_CRC_BYTES                                                                           \
     (sizeof(struct journal_former) - sizeof(struct wire_request) + 8u - WIRE_ENTRY_CRC_START)
 
-/* Where in its partition a key lies. */
-static uint16_t former_position(const struct vnode_set *set, const struct wire_request *request,
-    uint64_t hash, uint16_t partition)
-{
-    const struct ring_hash place = ring_hash_known(
-        (enum torc_hash)set->hash, hash, wire_request_key(request), request->key_bytes);
-    return ring_position(set->partitions, ring_hash_top(&place), partition);
-}
-
 /* What the former release ignored in a request, and today's would carry out or refuse, goes. */
 static void former_request_mend(struct wire_request *request)
 {
@@ -64,7 +55,9 @@ const struct wire_entry *former_entry_read(
         return NULL;
     if (entry->request.key_bytes != 0) {
         entry->hash = vnode_hash(&entry->request);
-        entry->position = former_position(set, &entry->request, entry->hash, former->partition);
+        const struct ring_hash hash = ring_hash_known((enum torc_hash)set->hash, entry->hash,
+            wire_request_key(&entry->request), entry->request.key_bytes);
+        entry->position = ring_position(set->partitions, ring_hash_top(&hash), former->partition);
     }
     wire_entry_sign(entry);
     *bytes = wire_entry_bytes(entry);

@@ -9,6 +9,7 @@
  * head refuses writes for that in vnode_create.
  */
 #include "engine/base/mutant.h"
+#include "engine/replication/chain_internal.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/replication/vnode_journal.h"
 
@@ -27,10 +28,8 @@ static void full_say(struct vnode_set *set, uint32_t vnode)
 enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_t from)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    if (chain->link[CHAIN_DOWN] != from) {
-        COUNT(set->counters->drop_not_neighbour);
+    if (!chain_from(&set->chains, chain, from, CHAIN_DOWN))
         return CHAIN_TAKEN;
-    }
     if (!set->vnode[vnode].durable ||
         ((chain->special & CHAIN_JOINED) != 0 && !set->chains.cold[vnode].counted))
         return CHAIN_TAKEN; /* no commit waits for that joiner yet */
@@ -46,7 +45,7 @@ enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_
 void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chains.chain[vnode];
-    if (set->no_space && !chain_is_head(&set->chains.chain[vnode]))
+    if (set->no_space && !chain_is_head(chain))
         full_say(set, vnode);
     if ((chain->refuses & CHAIN_REFUSES_DISK_FULL) != 0 &&
         set->chains.now_ns - set->disk->vnode[vnode].full_ns >= FULL_FORGET_NS)

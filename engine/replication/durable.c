@@ -134,16 +134,6 @@ enum chain_result chain_stored(
 
 /* ---- at start ---- */
 
-void chain_restore_begin(
-    struct chain_set *set, uint32_t vnode, uint64_t number, const struct epoch_history *marks)
-{
-    struct chain *chain = &set->chain[vnode];
-    log_begin(set->log, vnode, number);
-    chain->committed = chain->sent = number;
-    set->cold[vnode].marks = *marks;
-    chain->last_epoch = history_newest(marks);
-}
-
 int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const uint32_t bytes = wire_entry_bytes(entry);
@@ -154,11 +144,4 @@ int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire
     if (entry->epoch != chain->last_epoch)
         chain_note_epoch(set, vnode, entry->epoch);
     return 0;
-}
-
-void chain_restore_cut(struct chain_set *set, uint32_t vnode, uint64_t number)
-{
-    log_cut(set->log, vnode, number);
-    history_cut(&set->cold[vnode].marks, number);
-    set->chain[vnode].last_epoch = history_newest(&set->cold[vnode].marks);
 }

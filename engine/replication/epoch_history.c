@@ -62,14 +62,8 @@ uint64_t history_common(
 bool history_take(
     struct epoch_history *marks, const struct wire_epoch_start *mark, uint32_t count, uint64_t last)
 {
-    if (count > WIRE_HISTORY_MAX)
+    if (count > WIRE_HISTORY_MAX || !wire_history_is_sound(mark, count, last))
         return false;
-    for (uint32_t i = 0; i < count; i++) {
-        if (mark[i].epoch == 0 || mark[i].first == 0 || mark[i].first > last)
-            return false;
-        if (i > 0 && (mark[i].epoch <= mark[i - 1].epoch || mark[i].first <= mark[i - 1].first))
-            return false;
-    }
     memset(marks, 0, sizeof *marks);
     marks->count = count;
     memcpy(marks->mark, mark, sizeof *mark * count);

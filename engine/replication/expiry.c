@@ -24,7 +24,7 @@ static uint64_t time_of_vnode(struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
-    if (state->use != VNODE_IN_CHAIN || !chain_is_head(&set->chains.chain[vnode]))
+    if (state->use != VNODE_IN_CHAIN || !chain_is_head(chain))
         return UINT64_MAX;
     const uint64_t due_ms = set->service->ops->due(set->service, vnode);
     if (due_ms == 0)

@@ -22,14 +22,6 @@
 #define SCAN_SLOW_NS  UINT64_C(500000000) /* in which a client asks on, or makes way for others */
 #define SCAN_ID_BITS  24u                 /* of a snapshot's name; the rest is the chain epoch */
 
-static struct vnode_frozen *scan_under_way(struct vnode_set *set)
-{
-    for (uint32_t i = 0; i < VNODE_FROZEN; i++)
-        if (set->frozen[i].id != 0 && set->frozen[i].for_whom == VNODE_FOR_SCAN)
-            return &set->frozen[i];
-    return NULL;
-}
-
 /* The snapshot that the client's first question begins, or began if it is asked again. NULL: the
  * worker has no place for one now. */
 static struct vnode_frozen *scan_begin(
@@ -37,7 +29,11 @@ static struct vnode_frozen *scan_begin(
 {
     const uint64_t number = request->number;
     const uint16_t account = wire_session_account(&request->session);
-    struct vnode_frozen *frozen = scan_under_way(set);
+    struct vnode_frozen *frozen = NULL;
+
+    for (uint32_t i = 0; i < VNODE_FROZEN; i++)
+        if (set->frozen[i].id != 0 && set->frozen[i].for_whom == VNODE_FOR_SCAN)
+            frozen = &set->frozen[i];
     if (frozen != NULL && !frozen->thawing) {
         if (frozen->vnode == vnode && frozen->scan_life == life && frozen->scan_number == number &&
             frozen->scan_account == account)
@@ -62,14 +58,15 @@ static struct vnode_frozen *scan_begin(
     return frozen;
 }
 
-/* The one that a later question names; NULL: it is gone, or another account's. */
+/* Returns the snapshot that a later request names. NULL: it has ended, or is another account's. */
 static struct vnode_frozen *scan_named(
     struct vnode_set *set, uint32_t vnode, uint64_t id, uint16_t account)
 {
-    struct vnode_frozen *frozen = scan_under_way(set);
-    const bool is_it = frozen != NULL && !frozen->thawing && frozen->vnode == vnode &&
-                       (frozen->scan_account == account || MUTANT(frozen_scan_of_any_account));
-    return is_it && frozen->id == id ? frozen : NULL;
+    struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_SCAN);
+
+    if (frozen == NULL || frozen->id != id)
+        return NULL;
+    return frozen->scan_account == account || MUTANT(frozen_scan_of_any_account) ? frozen : NULL;
 }
 
 /* Answers from the snapshot. True if the answer is a piece of it. */
@@ -131,13 +128,6 @@ void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_
         frozen->touched_ns = set->chains.now_ns;
         frozen->scan_from = asked.from;
     }
-}
-
-void vnode_frozen_scan_end(struct vnode_set *set, uint32_t vnode)
-{
-    struct vnode_frozen *frozen = scan_under_way(set);
-    if (frozen != NULL && !frozen->thawing && frozen->vnode == vnode)
-        vnode_frozen_give(set, frozen);
 }
 
 void vnode_frozen_scan_tidy(struct vnode_set *set, struct vnode_frozen *frozen)

@@ -14,35 +14,15 @@ static void vnode_ack_fragments(struct vnode_set *set, const struct vnode_caller
         outbox_open(&set->outbox, caller->address, sizeof(struct wire_fragment_ack));
     if (builder == NULL)
         return;
-    struct wire_fragment_ack *ack =
-        (struct wire_fragment_ack *)wire_add(builder, WIRE_FRAME_FRAGMENT_ACK, sizeof *ack);
-    ack->frame.class = caller->class;
-    ack->frame.partition = caller->partition;
-    ack->frame.epoch = vnode_reply_epoch(set, caller);
+    struct wire_fragment_ack *ack = wire_add_for(builder, WIRE_FRAME_FRAGMENT_ACK, sizeof *ack,
+        wire_partition_word(&caller->class), vnode_reply_epoch(set, caller));
+
     ack->frame.flags = wire_fragment_flags(fragment_bytes);
     ack->session = caller->session;
     ack->number = caller->number;
     ack->fragments = fragments;
     ack->delay_us = delay_us;
     ack->bitmap = bitmap;
-}
-
-static struct assembly *vnode_assembly(
-    struct vnode_set *set, uint32_t vnode, const struct wire_write_fragment *fragment)
-{
-    struct assembly_name name = {.vnode = vnode,
-        .major = {fragment->session.epoch, fragment->session.number},
-        .minor = fragment->number};
-    const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
-    struct assembly *assembly = assembly_find(&set->requests, &name);
-    if (assembly == NULL &&
-        assembly_may_start(&set->requests, wire_session_account(&fragment->session)))
-        assembly = assembly_start(&set->requests, &name, fragment->total, set->chains.now_ns);
-    /* Another length than before: the client has found out what its path takes, and begins again.
-     */
-    if (assembly != NULL && assembly->fragment_bytes != fragment_bytes)
-        assembly_cut(assembly, fragment_bytes);
-    return assembly;
 }
 
 /*
@@ -62,32 +42,26 @@ static enum session_verdict vnode_fragment_verdict(struct vnode_set *set, uint32
     return session_request(set->sessions, vnode, &probe, life, set->chains.now_ns, answer);
 }
 
-static void vnode_whole_request(struct vnode_set *set, uint32_t vnode, struct assembly *assembly,
-    const struct vnode_caller *caller)
-{
-    const struct wire_request *request = (const struct wire_request *)assembly->bytes;
-    if (wire_request_check(request, assembly->total) != WIRE_TAKEN ||
-        request->number != caller->number ||
-        memcmp(&request->session, &caller->session, sizeof request->session) != 0) {
-        COUNT(set->counters->drop_bad_part);
-        vnode_ack_fragments(set, caller, assembly->fragment_bytes, 0, 0, VNODE_BUSY_DELAY_US);
-        assembly_end(&set->requests, assembly);
-        return;
-    }
-    head_request(set, vnode, request, caller);
-    assembly_end(&set->requests, assembly);
-}
-
+/* Adds a fragment of a new request and acknowledges it. Handles the request once it is complete. */
 static void vnode_take_fragment(struct vnode_set *set, uint32_t vnode,
     const struct wire_write_fragment *fragment, const struct vnode_caller *caller)
 {
+    const struct assembly_name name = {.vnode = vnode,
+        .major = {fragment->session.epoch, fragment->session.number},
+        .minor = fragment->number};
     const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
-    struct assembly *assembly = vnode_assembly(set, vnode, fragment);
+    struct assembly *assembly = assembly_find(&set->requests, &name);
+
+    if (assembly == NULL &&
+        assembly_may_start(&set->requests, wire_session_account(&fragment->session)))
+        assembly = assembly_start(&set->requests, &name, fragment->total, set->chains.now_ns);
     if (assembly == NULL) {
         COUNT(set->counters->busy_parts);
         vnode_ack_fragments(set, caller, fragment_bytes, 0, 0, 10 * VNODE_BUSY_DELAY_US);
         return;
     }
+    if (assembly->fragment_bytes != fragment_bytes)
+        assembly_cut(assembly, fragment_bytes); /* the client has adapted to its path's MTU */
     if (!assembly_add(assembly, fragment->total, fragment->offset, (const uint8_t *)(fragment + 1),
             set->chains.now_ns)) {
         COUNT(set->counters->drop_bad_part);
@@ -95,8 +69,19 @@ static void vnode_take_fragment(struct vnode_set *set, uint32_t vnode,
     }
     vnode_ack_fragments(
         set, caller, fragment_bytes, assembly->gapless, assembly_bitmap(assembly), 0);
-    if (assembly_whole(assembly))
-        vnode_whole_request(set, vnode, assembly, caller);
+    if (!assembly_whole(assembly))
+        return;
+
+    const struct wire_request *request = (const struct wire_request *)assembly->bytes;
+    if (wire_request_check(request, assembly->total) == WIRE_TAKEN &&
+        request->number == caller->number &&
+        memcmp(&request->session, &caller->session, sizeof request->session) == 0) {
+        head_request(set, vnode, request, caller);
+    } else {
+        COUNT(set->counters->drop_bad_part);
+        vnode_ack_fragments(set, caller, fragment_bytes, 0, 0, VNODE_BUSY_DELAY_US);
+    }
+    assembly_end(&set->requests, assembly);
 }
 
 void vnode_write_fragment(
@@ -121,7 +106,7 @@ void vnode_write_fragment(
     }
     const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
     if (verdict == SESSION_IN_FLIGHT) /* all fragments came: the client need not send them again */
-        vnode_ack_fragments(set, &caller, fragment_bytes,
-            (fragment->total + fragment_bytes - 1) / fragment_bytes, 0, 0);
+        vnode_ack_fragments(
+            set, &caller, fragment_bytes, fragment_count(fragment->total, fragment_bytes), 0, 0);
     head_answer_known(set, vnode, verdict, &caller, &answer);
 }

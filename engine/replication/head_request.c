@@ -32,30 +32,29 @@ __attribute__((noinline)) bool vnode_places_key_any(const struct ring *ring,
     return ring_partition(class, &place) == partition;
 }
 
-static void vnode_busy(
-    struct vnode_set *set, const struct vnode_caller *caller, const struct wire_request *request)
+/* Returns the version for a refusal: a SESSION_OPEN's nonce, by which its client recognizes it. */
+static uint64_t nonce_of(const struct wire_request *request)
 {
-    uint64_t nonce = request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
-    if (!MUTANT(busy_silent))
-        vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
+    return request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
 }
 
 void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     uint64_t hash, uint16_t position, const struct vnode_caller *caller)
 {
-    uint32_t bytes = (uint32_t)(sizeof(struct wire_entry) - sizeof *request) + request->length;
-    const bool draining = set->draining;
-    uint64_t *why = draining ? &set->counters->busy_draining
-                             : chain_refuses(&set->chains, &set->chains.chain[vnode], bytes);
-    if (draining || why != NULL) {
+    uint64_t *why = set->draining ? &set->counters->busy_draining
+                                  : chain_refuses(&set->chains, &set->chains.chain[vnode],
+                                        head_entry_bytes(request));
+
+    if (why != NULL) {
         COUNT(*why);
-        vnode_busy(set, caller, request);
+        if (!MUTANT(busy_silent))
+            vnode_reply(set, caller, TORC_STATUS_BUSY, nonce_of(request), VNODE_BUSY_DELAY_US);
         return;
     }
     if (TORC_UNLIKELY(set->no_space) && set->vnode[vnode].durable && !MUTANT(full_disk_ignored)) {
-        uint64_t nonce = request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
         COUNT(set->counters->refused_no_space);
-        vnode_reply(set, caller, TORC_STATUS_NO_SPACE, nonce, 100 * VNODE_BUSY_DELAY_US);
+        vnode_reply(
+            set, caller, TORC_STATUS_NO_SPACE, nonce_of(request), 100 * VNODE_BUSY_DELAY_US);
         return;
     }
     if (request->operation >= WIRE_OP_PUT)
@@ -200,13 +199,10 @@ void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_reque
         return;
     }
     if (request->operation == WIRE_OP_SESSION_OPEN) {
-        if (request->session.epoch != caller->life) {
+        if (request->session.epoch != caller->life)
             vnode_reply(set, caller, TORC_STATUS_INVALID, request->argument, 0);
-            return;
-        }
-        if (vnode_refused(set, vnode, caller, request->argument))
-            return;
-        head_open_session(set, vnode, request, *caller);
+        else if (!vnode_refused(set, vnode, caller, request->argument))
+            head_open_session(set, vnode, request, *caller);
         return;
     }
     if (request->operation == WIRE_OP_SESSION_CLOSE) {
@@ -266,8 +262,7 @@ __attribute__((noinline)) void head_write_rare(
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
     struct vnode_caller caller = vnode_caller_of(frame, request, client.address);
     caller.life = client.life;
-    uint64_t nonce = request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
-    uint32_t vnode = head_find(set, frame, &caller, nonce);
+    uint32_t vnode = head_find(set, frame, &caller, nonce_of(request));
     if (vnode != VNODE_NONE)
         head_request(set, vnode, request, &caller);
 }

@@ -84,17 +84,26 @@ static bool vnode_account_may_open(struct vnode_set *set, uint32_t vnode, uint16
     return true;
 }
 
-static void vnode_sessions_full(
-    struct vnode_set *set, const struct vnode_caller *caller, uint64_t nonce)
+/*
+ * True if there is a session for the request, perhaps after an entry that ends the idlest one. That
+ * entry goes first, so that the new client need not repeat its request.
+ */
+static bool make_room(struct vnode_set *set, uint32_t vnode, uint16_t account)
 {
-    COUNT(set->counters->refused_sessions_full);
-    vnode_reply(set, caller, TORC_STATUS_SESSIONS_FULL, nonce, 100 * VNODE_BUSY_DELAY_US);
+    const struct ring_class *class = &set->ring->class[0];
+
+    if (account != 0 && !vnode_account_may_open(set, vnode, account))
+        return false;
+    if (vnode_sessions_to_come(set, vnode) < class->sessions)
+        return true;
+    if (!vnode_close_idle(
+            set, vnode, MUTANT(session_ended_in_use) ? 0 : ring_session_kept_ns(class)))
+        return false;
+    COUNT(set->counters->sessions_ended);
+    return true;
 }
 
-/*
- * Opens a session. Where none is free the entry that ends the idlest one goes before the entry that
- * opens this one, so that the new client need not ask again.
- */
+/* Appends a SESSION_OPEN, unless it is a retry or no session is free. */
 void head_open_session(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     struct vnode_caller caller)
 {
@@ -109,21 +118,11 @@ void head_open_session(struct vnode_set *set, uint32_t vnode, const struct wire_
         COUNT(set->counters->retry_in_flight);
         return;
     }
-    const uint16_t account = session_opener(request).account;
-    if (account != 0 && head_takes_entries(set, vnode) &&
-        !vnode_account_may_open(set, vnode, account)) {
-        vnode_sessions_full(set, &caller, request->argument);
+    if (head_takes_entries(set, vnode) && !make_room(set, vnode, session_opener(request).account)) {
+        COUNT(set->counters->refused_sessions_full);
+        vnode_reply(
+            set, &caller, TORC_STATUS_SESSIONS_FULL, request->argument, 100 * VNODE_BUSY_DELAY_US);
         return;
-    }
-    if (head_takes_entries(set, vnode) &&
-        vnode_sessions_to_come(set, vnode) >= set->ring->class[0].sessions) {
-        const uint64_t kept_ns =
-            MUTANT(session_ended_in_use) ? 0 : ring_session_kept_ns(&set->ring->class[0]);
-        if (!vnode_close_idle(set, vnode, kept_ns)) {
-            vnode_sessions_full(set, &caller, request->argument);
-            return;
-        }
-        COUNT(set->counters->sessions_ended);
     }
     head_append(set, vnode, request, 0, 0, &caller);
 }

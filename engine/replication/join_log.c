@@ -49,11 +49,12 @@ enum chain_result chain_joined(
         cold->heard |= !cold->agreed && joined->serial == cold->serial;
         return CHAIN_TAKEN;
     }
-    if (joined->number > log_last(set->log, vnode) || joined->number < cold->joined) {
-        if (joined->number > log_last(set->log, vnode))
-            COUNT(set->counters->drop_bad_committed);
+    if (joined->number > log_last(set->log, vnode)) {
+        COUNT(set->counters->drop_bad_committed);
         return CHAIN_TAKEN;
     }
+    if (joined->number < cold->joined)
+        return CHAIN_TAKEN;
     cold->joined = joined->number;
     if (!cold->heard) { /* the joiner ignored what was sent before it agreed */
         cold->heard = true;
@@ -75,7 +76,7 @@ bool chain_join_caught_up(struct chain_set *set, uint32_t vnode)
     struct chain_cold *cold = &set->cold[vnode];
     if ((chain->special & CHAIN_JOINED) == 0 || cold->reported || !cold->agreed)
         return false;
-    bool ready = (chain_is_open(chain) && chain_is_settled(set, vnode)) || MUTANT(report_unready);
+    bool ready = chain_is_ready(set, vnode) || MUTANT(report_unready);
     if (!ready || (!cold->heard && !MUTANT(report_unheard)))
         return false;
     if (!cold->counted && cold->joined + (set->log->mask + 1) / CHAIN_NEAR < chain->committed &&
@@ -106,10 +107,7 @@ void chain_join_keep(struct chain_set *set, uint32_t vnode, uint64_t serial, uin
     struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT((chain->special & CHAIN_JOINER) != 0 && number >= chain->committed);
     chain_drop_waiting(set, vnode);
-    if (!MUTANT(suffix_kept))
-        log_cut(set->log, vnode, number);
-    history_cut(&cold->marks, log_last(set->log, vnode));
-    chain->last_epoch = history_newest(&cold->marks);
+    chain_cut(set, vnode, MUTANT(suffix_kept) ? log_last(set->log, vnode) : number);
     cold->serial = serial;
     cold->agreed = cold->whole = true;
     chain_pend(set, vnode, CHAIN_UP);
@@ -123,8 +121,7 @@ void chain_join_drop(struct chain_set *set, uint32_t vnode, uint64_t serial, uin
     chain_drop_waiting(set, vnode);
     log_cut(set->log, vnode, log_released(set->log, vnode));
     log_begin(set->log, vnode, number);
-    cold->marks = (struct epoch_history){0};
-    chain->last_epoch = 0;
+    chain_set_history(set, vnode, &(struct epoch_history){0});
     chain->committed = number;
     cold->serial = serial;
     cold->advertised = 0;
@@ -134,13 +131,14 @@ void chain_join_drop(struct chain_set *set, uint32_t vnode, uint64_t serial, uin
 void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct epoch_history *before)
 {
     struct chain_cold *cold = &set->cold[vnode];
-    struct epoch_history since = cold->marks; /* of entries that arrived during the transfer */
+    const struct epoch_history *since = &cold->marks; /* of entries that came during the transfer */
+    struct epoch_history all = *before;
+
     TORC_ASSERT(cold->agreed && !cold->whole);
-    cold->marks = *before;
-    for (uint32_t i = 0; i < since.count; i++)
-        if (since.mark[i].epoch > history_newest(&cold->marks))
-            history_note(&cold->marks, since.mark[i].epoch, since.mark[i].first);
-    set->chain[vnode].last_epoch = history_newest(&cold->marks);
+    for (uint32_t i = 0; i < since->count; i++)
+        if (since->mark[i].epoch > history_newest(&all))
+            history_note(&all, since->mark[i].epoch, since->mark[i].first);
+    chain_set_history(set, vnode, &all);
     cold->whole = true;
     chain_pend(set, vnode, CHAIN_UP);
     chain_join_commit(set, vnode);

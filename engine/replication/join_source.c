@@ -14,27 +14,20 @@
 #include "engine/replication/vnode_journal.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
-#define SNAPSHOT_TX_KEPT     8u /* send buffers that pieces leave to others */
-#define SNAPSHOT_LONG                                                                              \
-    64u /* pieces: a shorter snapshot is cheaper to send again than to follow up */
-#define SNAPSHOT_LAST_NS                                                                           \
-    (4 * VNODE_FETCH_WAIT_NS) /* a joiner that lacks the last piece asks within this */
+#define SNAPSHOT_TX_KEPT     8u  /* send buffers that pieces leave to others */
+#define SNAPSHOT_LONG        64u /* pieces: a shorter snapshot is sent again, without a delta */
+#define SNAPSHOT_LAST_NS     (4 * VNODE_FETCH_WAIT_NS) /* to request the last piece again */
 static_assert(WIRE_SNAPSHOT_BYTES_MAX >= TORC_FROZEN_BYTES_MIN, "a piece fits a packet");
 
 /* ---- frozen vnodes ---- */
 
-static struct vnode_frozen *frozen_of(struct vnode_set *set, uint32_t vnode)
+struct vnode_frozen *vnode_frozen_of(
+    const struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
 {
-    for (uint32_t i = 0; i < VNODE_FROZEN; i++)
-        if (set->frozen[i].id != 0 && set->frozen[i].vnode == vnode && !set->frozen[i].thawing &&
-            set->frozen[i].for_whom == VNODE_FOR_JOINER)
-            return &set->frozen[i];
+    for (const struct vnode_frozen *at = set->frozen; at < set->frozen + VNODE_FROZEN; at++)
+        if (at->id != 0 && at->vnode == vnode && !at->thawing && at->for_whom == for_whom)
+            return (struct vnode_frozen *)at;
     return NULL;
-}
-
-bool vnode_feeds(const struct vnode_set *set, uint32_t vnode)
-{
-    return frozen_of((struct vnode_set *)set, vnode) != NULL;
 }
 
 void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen)
@@ -46,22 +39,11 @@ void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen)
         frozen->id = 0;
 }
 
-void vnode_frozen_end(struct vnode_set *set, uint32_t vnode)
+void vnode_frozen_end(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
 {
-    struct vnode_frozen *frozen = frozen_of(set, vnode);
+    struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, for_whom);
     if (frozen != NULL)
         vnode_frozen_give(set, frozen);
-}
-
-/*
- * True for the first snapshot of a vnode on disk. A joiner acknowledges only after that one, and
- * its tail keeps a place until then. If it waited for the places of joiners, two workers that feed
- * each other would wait for each other.
- */
-static bool is_awaited(const struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
-{
-    return for_whom == VNODE_FOR_DISK && !set->disk->vnode[vnode].vouches &&
-           !MUTANT(first_snapshot_waits_for_joins);
 }
 
 /*
@@ -92,7 +74,13 @@ static struct vnode_frozen *frozen_place(
             return NULL;
         used += vnode_frozen_yields(other->for_whom) == scans;
     }
-    if (!is_awaited(set, vnode, for_whom))
+    /*
+     * The first snapshot of a vnode on disk may take any slot. A joiner acknowledges only after
+     * that one, and its tail keeps a slot until then. Otherwise two workers that feed each other
+     * would wait for each other.
+     */
+    if (for_whom != VNODE_FOR_DISK || set->disk->vnode[vnode].vouches ||
+        MUTANT(first_snapshot_waits_for_joins))
         return used < (scans ? 1 : VNODE_FROZEN - 1) ? place : NULL;
     if (place == NULL && of_scan != NULL)
         vnode_frozen_give(set, of_scan);
@@ -173,34 +161,31 @@ static void join_release(struct vnode_set *set, uint32_t vnode)
 static void join_cancel(struct vnode_set *set, uint32_t vnode)
 {
     join_release(set, vnode);
-    vnode_frozen_end(set, vnode);
+    vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     join_again(set, vnode);
-}
-
-/* Ends a snapshot that the joiner no longer reads. The agreement on it ends, too: otherwise
- * join_repeat would tell the joiner to continue from the log. */
-static void frozen_idle(struct vnode_set *set, struct vnode_frozen *frozen)
-{
-    const struct chain_cold *cold = &set->chains.cold[frozen->vnode];
-    if (cold->agreed && !cold->heard)
-        join_cancel(set, frozen->vnode);
-    else
-        vnode_frozen_give(set, frozen);
 }
 
 void vnode_frozen_tidy(struct vnode_set *set)
 {
     for (uint32_t i = 0; i < VNODE_FROZEN; i++) {
         struct vnode_frozen *frozen = &set->frozen[i];
+
         if (frozen->id == 0)
             continue;
-        if (frozen->thawing)
+        if (frozen->thawing) {
             vnode_frozen_give(set, frozen);
-        else if (frozen->for_whom == VNODE_FOR_SCAN)
+        } else if (frozen->for_whom == VNODE_FOR_SCAN) {
             vnode_frozen_scan_tidy(set, frozen);
-        else if (frozen->for_whom == VNODE_FOR_JOINER &&
-                 set->chains.now_ns - frozen->touched_ns > VNODE_FROZEN_IDLE_NS)
-            frozen_idle(set, frozen);
+        } else if (frozen->for_whom == VNODE_FOR_JOINER &&
+                   set->chains.now_ns - frozen->touched_ns > VNODE_FROZEN_IDLE_NS) {
+            const struct chain_cold *cold = &set->chains.cold[frozen->vnode];
+
+            /* End the agreement, too: a repeated JOIN_ASK would get WIRE_JOIN_LOG otherwise. */
+            if (cold->agreed && !cold->heard)
+                join_cancel(set, frozen->vnode);
+            else
+                vnode_frozen_give(set, frozen);
+        }
     }
 }
 
@@ -225,28 +210,6 @@ static bool join_common(
     uint64_t end = ask->last < last ? ask->last : last;
     *common = MUTANT(suffix_kept) ? end : history_common(&cold->marks, &marks, ask->applied, end);
     return true;
-}
-
-/* Repeats the last answer: the joiner has sent the same JOIN_ASK again. */
-static void join_repeat(struct vnode_set *set, uint32_t vnode)
-{
-    const struct chain_cold *cold = &set->chains.cold[vnode];
-    const struct vnode_frozen *frozen = frozen_of(set, vnode);
-    if (!cold->agreed)
-        join_again(set, vnode);
-    else if (frozen != NULL)
-        join_say_snapshot(set, frozen);
-    else if (!cold->heard)
-        join_say(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
-}
-
-/* True if the log has all entries after `number`. They may fill half a window: beyond that,
- * vnode_joiner_look cancels the join. */
-static bool join_fits(const struct vnode_set *set, uint32_t vnode, uint64_t number)
-{
-    const struct log_stream *log = set->chains.log;
-    return number >= log_released(log, vnode) &&
-           log_last(log, vnode) - number <= (log->mask + 1) / 2;
 }
 
 /*
@@ -274,11 +237,16 @@ static bool join_builds_on(
     return ops->frozen_since(set->service, frozen->vnode, since) == 0;
 }
 
+/* Answers a new JOIN_ASK: the joiner continues from the log, or gets a snapshot. */
 static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask)
 {
     struct chain_set *chains = &set->chains;
+    const struct log_stream *log = chains->log;
     uint64_t common;
-    if (join_common(set, vnode, ask, &common) && join_fits(set, vnode, common) &&
+
+    /* What the joiner lacks may fill half a window. Beyond that, vnode_joiner_look cancels. */
+    if (join_common(set, vnode, ask, &common) && common >= log_released(log, vnode) &&
+        log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
         !vnode_digest_wants_snapshot(set, vnode, common)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_say(set, vnode, WIRE_JOIN_LOG, common, 0);
@@ -308,15 +276,22 @@ enum chain_result vnode_join_ask(
         return CHAIN_TAKEN; /* the joiner asks the next tail, once this one has left */
     }
     if (ask->serial < cold->serial || (ask->serial > cold->serial && cold->counted))
-        return CHAIN_TAKEN; /* an old one; or commits already wait for this joiner */
-    if (ask->serial == cold->serial) {
-        join_repeat(set, vnode);
+        return CHAIN_TAKEN;            /* an old one; or commits already wait for this joiner */
+    if (ask->serial == cold->serial) { /* a repetition gets the last answer again */
+        const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
+
+        if (!cold->agreed)
+            join_again(set, vnode);
+        else if (frozen != NULL)
+            join_say_snapshot(set, frozen);
+        else if (!cold->heard)
+            join_say(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
         return CHAIN_TAKEN;
     }
     cold->held = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->held != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* it asks again */
-    vnode_frozen_end(set, vnode);
+    vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     if (cold->agreed)
         chain_join_cancel(&set->chains, vnode);
     join_answer(set, vnode, ask);
@@ -324,53 +299,6 @@ enum chain_result vnode_join_ask(
 }
 
 /* ---- pieces ---- */
-
-static int piece_history(const struct vnode_frozen *frozen, struct vnode_piece *piece)
-{
-    piece->read.bytes = frozen->marks.count * (uint32_t)sizeof(struct wire_epoch_start);
-    piece->read.ended = true;
-    memcpy(piece->out, frozen->marks.mark, piece->read.bytes);
-    return 0;
-}
-
-static int piece_vnode(
-    const struct vnode_set *set, const struct vnode_frozen *frozen, struct vnode_piece *piece)
-{
-    struct wire_vnode_record record = {.time = MUTANT(time_not_given) ? 0 : frozen->time_ms,
-        .limits = frozen->limits,
-        .ahead = MUTANT(raise_not_given) ? 0 : frozen->ahead,
-        .raised = frozen->raised};
-    if (MUTANT(limit_of_later))
-        record.limits = set->limits[frozen->vnode];
-    if (MUTANT(limit_not_given))
-        record.limits = 0;
-    piece->read.bytes = (uint32_t)sizeof record;
-    piece->read.ended = true;
-    memcpy(piece->out, &record, sizeof record);
-    return 0;
-}
-
-int vnode_piece_read(
-    struct vnode_set *set, const struct vnode_frozen *frozen, struct vnode_piece *piece)
-{
-    int result;
-    if (piece->part == WIRE_SNAPSHOT_HISTORY)
-        result = piece_history(frozen, piece);
-    else if (piece->part == WIRE_SNAPSHOT_SESSIONS)
-        result = session_frozen_read(
-            set->sessions, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
-    else if (piece->part == WIRE_SNAPSHOT_VNODE)
-        result = piece_vnode(set, frozen, piece);
-    else
-        result = set->service->ops->frozen_read(
-            set->service, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
-    piece->next_part = piece->part;
-    if (piece->read.ended) {
-        piece->next_part = wire_snapshot_next(piece->part);
-        piece->read.next = (struct torc_cursor){{0}};
-    }
-    return result;
-}
 
 /* Sends the piece, and moves `piece` on. False if nothing was sent, or this was the last one. */
 static bool piece_send(
@@ -401,15 +329,6 @@ static bool piece_send(
     return piece->part != WIRE_SNAPSHOT_END;
 }
 
-void vnode_piece_passed(struct vnode_set *set, const struct vnode_frozen *frozen, uint16_t part,
-    const struct torc_cursor *cursor)
-{
-    if (part == WIRE_SNAPSHOT_SESSIONS)
-        (void)session_frozen_done(set->sessions, frozen->vnode, cursor);
-    else if (part == WIRE_SNAPSHOT_SERVICE)
-        (void)set->service->ops->frozen_done(set->service, frozen->vnode, cursor);
-}
-
 enum chain_result vnode_snapshot_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_ask *ask)
 {
@@ -421,7 +340,7 @@ enum chain_result vnode_snapshot_ask(
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
-    struct vnode_frozen *frozen = frozen_of(set, vnode);
+    struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
     if (frozen == NULL || frozen->id != ask->snapshot) {
         if (!set->chains.cold[vnode].agreed)
             join_again(set, vnode); /* the snapshot was idle for too long, and has ended */
@@ -451,7 +370,7 @@ enum chain_result vnode_snapshot_ask(
  */
 static bool snapshot_goes_on(struct vnode_set *set, uint32_t vnode)
 {
-    const struct vnode_frozen *frozen = frozen_of(set, vnode);
+    const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
     return frozen != NULL && (!frozen->ended || MUTANT(snapshot_awaits_disk)) &&
            set->service->ops->frozen_since != NULL &&
            (frozen->pieces >= SNAPSHOT_LONG || join_is_limited(set)) &&
@@ -465,7 +384,7 @@ void vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
     if (cold->heard && !cold->agreed && vnode_feeds(set, vnode))
         join_again(set, vnode); /* for what changed since */
     if (cold->heard)
-        vnode_frozen_end(set, vnode); /* the joiner has the whole snapshot */
+        vnode_frozen_end(set, vnode, VNODE_FOR_JOINER); /* the joiner has the whole snapshot */
     if (chain_join_caught_up(&set->chains, vnode))
         vnode_report(set, vnode);
     if (!cold->agreed || cold->counted ||
@@ -491,13 +410,13 @@ static bool snapshot_blocks_disk(struct vnode_set *set, uint32_t vnode)
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_cold *cold = &set->chains.cold[vnode];
-    const struct vnode_frozen *frozen = frozen_of(set, vnode);
+    const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
     /* With `disk`, a joiner acknowledges only when it has written the snapshot: too late to wait
      * for. */
     const bool is_read = frozen != NULL && frozen->ended &&
                          set->chains.now_ns - frozen->touched_ns > SNAPSHOT_LAST_NS;
     if (is_read && !cold->agreed && !MUTANT(snapshot_awaits_disk))
-        vnode_frozen_end(set, vnode);
+        vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     else if (frozen != NULL && !cold->counted && snapshot_blocks_disk(set, vnode))
         join_cancel(set, vnode);
     if (!cold->agreed && cold->serial != 0 && !vnode_feeds(set, vnode))

@@ -8,40 +8,27 @@
 
 #define STATE_TRIES 3u /* a joiner that began again so often is outrun by writes */
 
-static const struct vnode_fetch *fetch_of(const struct vnode_set *set, uint32_t vnode)
-{
-    for (uint32_t i = 0; i < VNODE_FETCHES; i++)
-        if (set->fetch[i].vnode == vnode)
-            return &set->fetch[i];
-    return NULL;
-}
-
-/* The joiner has the whole snapshot. */
-static void look_at_whole(const struct vnode_set *set, uint32_t vnode, struct vnode_transfer *out)
-{
-    const struct chain_cold *cold = &set->chains.cold[vnode];
-    const struct link *link = &set->chains.link[set->chains.chain[vnode].link[CHAIN_UP]];
-    const uint64_t last = log_last(set->chains.log, vnode);
-    out->mark += set->chains.chain[vnode].applied;
-    if (set->vnode[vnode].durable && (!cold->durable || cold->stored < last))
-        out->awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
-    else if (link->in_flight > 0 || link->backoff > 0)
-        out->awaits = TRANSFER_NO_ANSWER;
-}
-
 static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
-    const struct vnode_fetch *fetch = fetch_of(set, vnode);
+    const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode_transfer out = {.tries = state->join_tries, .mark = state->join};
     if (state->join_tries >= STATE_TRIES)
         out.why = TRANSFER_WRITES;
-    if (state->join == VNODE_JOIN_NONE) {
-        look_at_whole(set, vnode, &out);
+    if (state->join == VNODE_JOIN_NONE) { /* the joiner has the whole snapshot */
+        const struct link *link = &set->chains.link[chain->link[CHAIN_UP]];
+
+        out.mark += chain->applied;
+        if (state->durable && (!cold->durable || cold->stored < chain->log.last))
+            out.awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
+        else if (link->in_flight > 0 || link->backoff > 0)
+            out.awaits = TRANSFER_NO_ANSWER;
     } else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY) {
         out.awaits = TRANSFER_CLEARING;
-    } else if (set->chains.cold[vnode].held != TRANSFER_MOVES && !MUTANT(stall_unnamed)) {
-        out.why = set->chains.cold[vnode].held;
+    } else if (cold->held != TRANSFER_MOVES && !MUTANT(stall_unnamed)) {
+        out.why = cold->held;
     } else if (state->join != VNODE_JOIN_FETCH || fetch->asked_ns != 0) {
         out.awaits = TRANSFER_NO_ANSWER;
     } else if (join_is_limited(set)) {
@@ -62,7 +49,7 @@ static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t 
 {
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
-    const bool is_ready = chain_is_open(chain) && chain_is_settled(&set->chains, vnode);
+    const bool is_ready = chain_is_ready(&set->chains, vnode);
     /* Entries that are not committed, or that follow the report, bring the join no nearer its end.
      */
     const uint64_t has = cold->joined < chain->committed ? cold->joined : chain->committed;

@@ -20,17 +20,17 @@
 #define JOIN_CLEAR_NS 20000u    /* between two steps of clearing the old state */
 #define JOIN_TRIES    4u        /* how often a joiner that begins again doubles its share of time */
 
-static struct vnode_fetch *fetch_of(struct vnode_set *set, uint32_t vnode)
+struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode)
 {
     for (uint32_t i = 0; i < VNODE_FETCHES; i++)
         if (set->fetch[i].vnode == vnode)
-            return &set->fetch[i];
+            return (struct vnode_fetch *)&set->fetch[i];
     return NULL;
 }
 
 static void fetch_end(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode_fetch *fetch = fetch_of(set, vnode);
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     if (fetch != NULL)
         fetch->vnode = VNODE_NONE;
 }
@@ -53,18 +53,6 @@ static void join_unlist(struct vnode_set *set, uint32_t vnode)
 
 /* ---- beginning and end ---- */
 
-/* Drops an incomplete snapshot, and the entries that were to follow it. */
-static void join_void(struct vnode_set *set, uint32_t vnode)
-{
-    struct vnode *state = &set->vnode[vnode];
-    struct chain *chain = &set->chains.chain[vnode];
-    chain_join_drop(&set->chains, vnode, set->chains.cold[vnode].serial, 0);
-    vnode_disk_void(set, vnode);
-    set->chains.cold[vnode].agreed = false;
-    chain->applied = 0;
-    state->join = VNODE_JOIN_CLEAR;
-}
-
 /*
  * Continues after a delta that broke off. Some keys are newer than the old state now. Another delta
  * for the old state gives them again, so the joiner asks as if it still had that state. False if
@@ -75,7 +63,7 @@ static bool join_mend(struct vnode_set *set, uint32_t vnode)
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
     struct chain_cold *cold = &set->chains.cold[vnode];
-    struct vnode_fetch *fetch = fetch_of(set, vnode);
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     if (fetch == NULL || fetch->since == 0 || state->join == VNODE_JOIN_CLEAR)
         return false;
     struct wire_epoch_start mixed = fetch->mixed;
@@ -88,8 +76,7 @@ static bool join_mend(struct vnode_set *set, uint32_t vnode)
         .mixed = mixed};
     chain_join_drop(&set->chains, vnode, ++set->join_serial, fetch->since);
     cold->agreed = false;
-    cold->marks = fetch->since_history;
-    set->chains.chain[vnode].last_epoch = history_newest(&cold->marks);
+    chain_set_history(&set->chains, vnode, &fetch->since_history);
     chain->applied = fetch->since;
     state->join = VNODE_JOIN_MEND;
     return true;
@@ -104,8 +91,13 @@ void vnode_join_begin(struct vnode_set *set, uint32_t vnode)
         bool whole = state->join == VNODE_JOIN_NONE || state->join == VNODE_JOIN_ASK;
         fetch_end(set, vnode);
         state->join = VNODE_JOIN_ASK;
-        if (!whole)
-            join_void(set, vnode);
+        if (!whole) { /* drop an incomplete snapshot, and the entries that were to follow it */
+            chain_join_drop(&set->chains, vnode, set->chains.cold[vnode].serial, 0);
+            vnode_disk_void(set, vnode);
+            set->chains.cold[vnode].agreed = false;
+            set->chains.chain[vnode].applied = 0;
+            state->join = VNODE_JOIN_CLEAR;
+        }
     }
     state->join_next = set->join_first;
     set->join_first = vnode;
@@ -171,8 +163,8 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     cold->held = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
     if (!has_memory && !MUTANT(fetch_held_for_memory))
         return; /* other vnodes have to give memory back first, which may need a fetch */
-    if (fetch_of(set, vnode) == NULL) {
-        struct vnode_fetch *fetch = fetch_of(set, VNODE_NONE);
+    if (vnode_fetch_of(set, vnode) == NULL) {
+        struct vnode_fetch *fetch = vnode_fetch_of(set, VNODE_NONE);
         if (fetch == NULL)
             return; /* all fetches are in use by other joiners */
         *fetch = (struct vnode_fetch){.vnode = vnode};
@@ -214,7 +206,7 @@ static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_j
 
 static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
 {
-    struct vnode_fetch *fetch = fetch_of(set, vnode);
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
     TORC_ASSERT(fetch != NULL);
@@ -245,22 +237,6 @@ static bool join_can_build(
     return applied != 0 && applied <= agreed->number && set->service->ops->restore_since != NULL;
 }
 
-/* Follows the verdict of the tail. */
-static void join_act(struct vnode_set *set, uint32_t vnode, const struct vnode_fetch *fetch,
-    const struct wire_join_agreed *agreed)
-{
-    const bool mends = set->vnode[vnode].join == VNODE_JOIN_MEND;
-    const bool log = agreed->verdict == WIRE_JOIN_LOG;
-    if (mends && (log || agreed->number < fetch->mixed.first))
-        join_with_nothing(set, vnode); /* a mixed state takes no entries and no older snapshot */
-    else if (log)
-        join_keep(set, vnode, agreed);
-    else if (agreed->verdict == WIRE_JOIN_SNAPSHOT || join_can_build(set, vnode, agreed))
-        join_drop(set, vnode, agreed);
-    else
-        COUNT(set->counters->drop_bad_sync);
-}
-
 enum chain_result vnode_join_agreed(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_agreed *agreed)
 {
@@ -277,10 +253,18 @@ enum chain_result vnode_join_agreed(
         join_anew(set, vnode);
         return CHAIN_TAKEN;
     }
-    const bool asks = state->join == VNODE_JOIN_ASK || state->join == VNODE_JOIN_MEND;
-    const struct vnode_fetch *fetch = fetch_of(set, vnode);
-    if (asks && fetch != NULL) /* otherwise a repetition */
-        join_act(set, vnode, fetch, agreed);
+    const bool mends = state->join == VNODE_JOIN_MEND, log = agreed->verdict == WIRE_JOIN_LOG;
+    const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    if (fetch == NULL || (state->join != VNODE_JOIN_ASK && !mends))
+        return CHAIN_TAKEN; /* a repetition */
+    if (mends && (log || agreed->number < fetch->mixed.first))
+        join_with_nothing(set, vnode); /* a mixed state takes no entries and no older snapshot */
+    else if (log)
+        join_keep(set, vnode, agreed);
+    else if (agreed->verdict == WIRE_JOIN_SNAPSHOT || join_can_build(set, vnode, agreed))
+        join_drop(set, vnode, agreed);
+    else
+        COUNT(set->counters->drop_bad_sync);
     return CHAIN_TAKEN;
 }
 
@@ -289,12 +273,6 @@ enum chain_result vnode_join_agreed(
 static struct vnode_early *early_of(const struct vnode_set *set, const struct vnode_fetch *fetch)
 {
     return &set->early[(size_t)(fetch - set->fetch) * VNODE_FETCH_PIECES];
-}
-
-static void early_forget(const struct vnode_set *set, const struct vnode_fetch *fetch)
-{
-    for (uint32_t i = 0; i < VNODE_FETCH_PIECES; i++)
-        early_of(set, fetch)[i].used = 0;
 }
 
 static bool is_next(const struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
@@ -347,7 +325,8 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
     struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
         set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
     join_at(set, vnode, set->chains.now_ns + fetch->wait_ns);
-    early_forget(set, fetch);
+    for (uint32_t i = 0; i < VNODE_FETCH_PIECES; i++)
+        early_of(set, fetch)[i].used = 0;
     if (ask == NULL)
         return;
     ask->snapshot = fetch->snapshot;
@@ -373,54 +352,6 @@ static void fetch_pace(struct vnode_set *set, struct vnode_fetch *fetch)
     join_at(set, fetch->vnode, next_ns);
 }
 
-static int piece_restore_vnode(
-    struct vnode_set *set, uint32_t vnode, uint64_t number, const void *records, uint32_t bytes)
-{
-    struct wire_vnode_record record;
-    if (bytes != sizeof record)
-        return -TORC_EINVAL;
-    memcpy(&record, records, sizeof record);
-    if (record.time > WIRE_TIME_MAX ||
-        (record.limits != 0 && !wire_limits_are_sane(record.limits)) ||
-        !vnode_raise_taken(set, vnode, number, &record))
-        return -TORC_EINVAL;
-    set->chains.chain[vnode].time_ms = record.time;
-    vnode_limits_set(set, vnode, record.limits);
-    return 0;
-}
-
-int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, uint16_t part,
-    bool ends, const void *records, uint32_t bytes, struct epoch_history *marks)
-{
-    const struct torc_service_ops *ops = set->service->ops;
-    int result = 0;
-    switch (part) {
-    case WIRE_SNAPSHOT_HISTORY:
-        return history_take(
-                   marks, records, bytes / (uint32_t)sizeof(struct wire_epoch_start), number)
-                   ? 0
-                   : -TORC_EINVAL;
-    case WIRE_SNAPSHOT_SESSIONS:
-        result = session_restore(set->sessions, vnode, records, bytes);
-        return result == 0 && ends ? session_restore_end(set->sessions, vnode) : result;
-    case WIRE_SNAPSHOT_VNODE:
-        return piece_restore_vnode(set, vnode, number, records, bytes);
-    case WIRE_SNAPSHOT_SERVICE:
-        number = vnode_service_number(set, vnode, number);
-        result = ops->restore(set->service, vnode, number, records, bytes);
-        return result == 0 && ends ? ops->restore_end(set->service, vnode) : result;
-    default:
-        return -TORC_EINVAL;
-    }
-}
-
-static int fetch_restore(
-    struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
-{
-    return vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
-        piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->marks);
-}
-
 /* True if the keys that an earlier delta brought belong to the same history as this delta. */
 static bool fetch_mends(const struct vnode_fetch *fetch)
 {
@@ -436,7 +367,8 @@ static bool fetch_take(
     struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
 {
     uint32_t vnode = fetch->vnode;
-    if (fetch_restore(set, fetch, piece) != 0) {
+    if (vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
+            piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->marks) != 0) {
         COUNT(set->counters->drop_bad_snapshot);
         join_with_nothing(set, vnode);
         return false;
@@ -450,8 +382,7 @@ static bool fetch_take(
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
     join_at(set, vnode, set->chains.now_ns + VNODE_FETCH_WAIT_NS);
     if (fetch->part == WIRE_SNAPSHOT_END) {
-        struct epoch_history marks = fetch->marks;
-        chain_join_whole(&set->chains, vnode, &marks);
+        chain_join_whole(&set->chains, vnode, &fetch->marks);
         COUNT(*(fetch->since != 0 ? &set->counters->joins_by_delta
                                   : &set->counters->joins_by_snapshot));
         join_whole(set, vnode);
@@ -466,7 +397,7 @@ static bool fetch_take(
 enum chain_result vnode_snapshot_piece(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_piece *piece)
 {
-    struct vnode_fetch *fetch = fetch_of(set, vnode);
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     if (fetch == NULL || set->chains.chain[vnode].link[CHAIN_UP] != from ||
         set->vnode[vnode].join != VNODE_JOIN_FETCH || piece->snapshot != fetch->snapshot)
         return CHAIN_TAKEN; /* of another snapshot */
@@ -484,7 +415,7 @@ enum chain_result vnode_snapshot_piece(
 
 static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode_fetch *fetch = fetch_of(set, vnode);
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     TORC_ASSERT(fetch != NULL);
     if (fetch->asked_ns != 0 && join_is_limited(set) && set->join_paid_ns > set->chains.now_ns) {
         fetch->asked_ns = 0; /* a repetition keeps to the bandwidth, too */
@@ -499,7 +430,7 @@ static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 static void join_clear(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
-    struct vnode_fetch *fetch = state->join == VNODE_JOIN_EMPTY ? fetch_of(set, vnode) : NULL;
+    struct vnode_fetch *fetch = state->join == VNODE_JOIN_EMPTY ? vnode_fetch_of(set, vnode) : NULL;
     const bool builds = fetch != NULL && fetch->since != 0;
     if (!(builds ? vnode_clear_sessions(set, vnode) : vnode_clear(set, vnode))) {
         join_at(set, vnode, set->chains.now_ns + JOIN_CLEAR_NS);
@@ -516,32 +447,22 @@ static void join_clear(struct vnode_set *set, uint32_t vnode)
         join_ask(set, vnode);
 }
 
-static void join_timer(struct vnode_set *set, uint32_t vnode)
-{
-    switch (set->vnode[vnode].join) {
-    case VNODE_JOIN_ASK:
-    case VNODE_JOIN_MEND:
-        join_ask(set, vnode);
-        break;
-    case VNODE_JOIN_CLEAR:
-    case VNODE_JOIN_EMPTY:
-        join_clear(set, vnode);
-        break;
-    default:
-        fetch_timer(set, vnode);
-    }
-}
-
 void vnode_join_timers(struct vnode_set *set)
 {
-    uint64_t now_ns = set->chains.now_ns;
     set->join_ns = UINT64_MAX;
-    for (uint32_t vnode = set->join_first; vnode != VNODE_NONE;) {
-        uint32_t next = set->vnode[vnode].join_next;
-        if (now_ns >= set->vnode[vnode].join_ns)
-            join_timer(set, vnode);
-        if (set->vnode[vnode].join_ns < set->join_ns)
-            set->join_ns = set->vnode[vnode].join_ns;
-        vnode = next;
+    for (uint32_t vnode = set->join_first, next; vnode != VNODE_NONE; vnode = next) {
+        const struct vnode *state = &set->vnode[vnode];
+
+        next = state->join_next;
+        if (set->chains.now_ns >= state->join_ns) {
+            if (state->join == VNODE_JOIN_ASK || state->join == VNODE_JOIN_MEND)
+                join_ask(set, vnode);
+            else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY)
+                join_clear(set, vnode);
+            else
+                fetch_timer(set, vnode);
+        }
+        if (state->join_ns < set->join_ns)
+            set->join_ns = state->join_ns;
     }
 }

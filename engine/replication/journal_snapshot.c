@@ -21,7 +21,6 @@
 #define SAVE_BEGIN_BYTES 8192u  /* what it costs to find the next vnode: all are looked at */
 #define SAVE_LOOKS       256u   /* vnodes looked at in one loop */
 #define SAVE_OLDEST_NS   10000000u
-#define SAVE_WAKE_NS     20000u /* between two loops while there is something to write */
 
 /* ---- which one ---- */
 
@@ -72,15 +71,6 @@ bool vnode_disk_renewed(const struct vnode_set *set)
     return set->disk->unbased == 0 && journal_renewed(set->disk->journal);
 }
 
-/* Not now: it is frozen for its joiner, say. Others may go first. */
-static void save_later(struct vnode_set *set, uint32_t vnode)
-{
-    if (set->disk->unbased == 0)
-        return;
-    set->disk->unbased = 2;
-    set->disk->look = vnode + 1;
-}
-
 /* ---- its parts ---- */
 
 static bool save_begin(struct vnode_set *set, uint32_t vnode)
@@ -94,10 +84,9 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     if (frozen == NULL)
         return false;
     if (!stored->vouches) {
-        struct journal_head *anew =
-            vnode_disk_add(set, vnode, JOURNAL_ANEW, (uint32_t)sizeof *anew);
-        TORC_ASSERT(anew != NULL);
-        anew->number = 0;
+        const bool is_added = vnode_disk_note(set, vnode, JOURNAL_ANEW, 0);
+
+        TORC_ASSERT(is_added);
     }
     journal_snapshot_begins(disk->journal, vnode);
     const char *service = set->chains.chain[vnode].class != 0 ? service_name(set->service, vnode)
@@ -159,10 +148,8 @@ static bool save_whole(struct vnode_set *set)
     struct chain_cold *cold = &set->chains.cold[vnode];
     if (!vnode_disk_entries(set, vnode))
         return false; /* what is not committed, and any doubt, must stand behind its beginning */
-    struct journal_head *head = vnode_disk_add(set, vnode, JOURNAL_WHOLE, (uint32_t)sizeof *head);
-    if (head == NULL)
+    if (!vnode_disk_note(set, vnode, JOURNAL_WHOLE, disk->save.frozen->number))
         return false;
-    head->number = disk->save.frozen->number;
     disk->vnode[vnode].whole = disk_writer_batch(disk->journal->writer);
     disk->vnode[vnode].vouches = true;
     vnode_frozen_give(set, disk->save.frozen);
@@ -183,12 +170,6 @@ void vnode_save_end(struct vnode_set *set, uint32_t vnode)
     disk->save.frozen = NULL;
 }
 
-uint64_t vnode_save_wake(const struct vnode_set *set)
-{
-    const bool busy = set->disk->save.frozen != NULL || set->disk->unbased > 0;
-    return busy ? set->chains.now_ns + SAVE_WAKE_NS : UINT64_MAX;
-}
-
 void vnode_save_step(struct vnode_set *set)
 {
     struct vnode_save *save = &set->disk->save;
@@ -198,7 +179,11 @@ void vnode_save_step(struct vnode_set *set)
             if (vnode == VNODE_NONE)
                 return;
             if (!save_begin(set, vnode)) {
-                save_later(set, vnode);
+                if (set->disk->unbased !=
+                    0) { /* it may be frozen for its joiner: others go first */
+                    set->disk->unbased = 2;
+                    set->disk->look = vnode + 1;
+                }
                 return;
             }
         }

@@ -13,6 +13,7 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/replication/vnode_journal.h"
 
+#define WRITTEN_SAVE_NS   20000u /* between two loops while a snapshot is to be written */
 #define WRITTEN_TIDY_NS   10000000u
 #define WRITTEN_PLACES_NS 1000000000u
 #define WRITTEN_RETRY_NS  100000000u /* between two looks whether there is space again */
@@ -43,6 +44,15 @@ struct journal_head *vnode_disk_add(
     struct journal_head *head = journal_add(set->disk->journal, vnode, kind, &of, bytes);
     set->disk->vnode[vnode].known |= head != NULL;
     return head;
+}
+
+bool vnode_disk_note(struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint64_t number)
+{
+    struct journal_head *head = vnode_disk_add(set, vnode, kind, (uint32_t)sizeof *head);
+
+    if (head != NULL)
+        head->number = number;
+    return head != NULL;
 }
 
 /* ---- what was synced ---- */
@@ -82,39 +92,30 @@ static bool written_cut(struct vnode_set *set, uint32_t vnode)
     struct vnode_stored *stored = &set->disk->vnode[vnode];
     if (stored->cut == STORED_NO_CUT || MUTANT(cut_unwritten))
         return true;
-    struct journal_head *head = vnode_disk_add(set, vnode, JOURNAL_CUT, (uint32_t)sizeof *head);
-    if (head == NULL)
+    if (!vnode_disk_note(set, vnode, JOURNAL_CUT, stored->cut))
         return false;
-    head->number = stored->cut;
     stored->cut = STORED_NO_CUT;
     if (stored->vouches)
         journal_touch(set->disk->journal, vnode, set->chains.cold[vnode].written);
     return true;
 }
 
-static bool written_committed(struct vnode_set *set, uint32_t vnode)
-{
-    struct vnode_stored *stored = &set->disk->vnode[vnode];
-    const uint64_t committed = set->chains.chain[vnode].committed;
-    if (!stored->based || committed <= stored->committed)
-        return true;
-    if (!written_cut(set, vnode))
-        return false;
-    struct journal_head *head =
-        vnode_disk_add(set, vnode, JOURNAL_COMMITTED, (uint32_t)sizeof *head);
-    if (head == NULL)
-        return false;
-    head->number = stored->committed = committed;
-    return true;
-}
-
+/* Writes the commit indexes that have grown. False: there is no buffer for all of them. */
 static bool written_all_committed(struct vnode_set *set)
 {
     struct vnode_disk *disk = set->disk;
+
     while (disk->committed_first != VNODE_NONE) {
-        struct vnode_stored *stored = &disk->vnode[disk->committed_first];
-        if (!written_committed(set, disk->committed_first))
-            return false;
+        const uint32_t vnode = disk->committed_first;
+        const uint64_t committed = set->chains.chain[vnode].committed;
+        struct vnode_stored *stored = &disk->vnode[vnode];
+
+        if (stored->based && committed > stored->committed) {
+            if (!written_cut(set, vnode) ||
+                !vnode_disk_note(set, vnode, JOURNAL_COMMITTED, committed))
+                return false;
+            stored->committed = committed;
+        }
         stored->listed = false;
         disk->committed_first = stored->next;
     }
@@ -126,10 +127,9 @@ static bool written_doubt(struct vnode_set *set, uint32_t vnode)
     struct vnode_stored *stored = &set->disk->vnode[vnode];
     if (TORC_LIKELY(stored->doubt == stored->doubt_written))
         return true;
-    struct journal_head *head = vnode_disk_add(set, vnode, JOURNAL_DOUBT, (uint32_t)sizeof *head);
-    if (head == NULL)
+    if (!vnode_disk_note(set, vnode, JOURNAL_DOUBT, stored->doubt))
         return false;
-    head->number = stored->doubt_written = stored->doubt;
+    stored->doubt_written = stored->doubt;
     stored->doubted = disk_writer_batch(set->disk->journal->writer);
     return true;
 }
@@ -216,28 +216,24 @@ static void written_places(struct vnode_set *set)
 
 /* ---- the disk itself ---- */
 
-static void written_retry(struct vnode_set *set, uint64_t *wake_ns)
-{
-    struct vnode_disk *disk = set->disk;
-    if (set->chains.now_ns >= disk->retry_ns) {
-        disk->retry_ns = set->chains.now_ns + WRITTEN_RETRY_NS;
-        disk_writer_retry(disk->journal->writer);
-    }
-    if (disk->retry_ns < *wake_ns)
-        *wake_ns = disk->retry_ns;
-}
-
 void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
 {
     struct vnode_disk *disk = set->disk;
-    if (TORC_UNLIKELY(disk_writer_state(disk->journal->writer) != DISK_WRITER_FINE))
-        written_retry(set, wake_ns);
+    if (TORC_UNLIKELY(disk_writer_state(disk->journal->writer) != DISK_WRITER_FINE)) {
+        if (set->chains.now_ns >= disk->retry_ns) {
+            disk->retry_ns = set->chains.now_ns + WRITTEN_RETRY_NS;
+            disk_writer_retry(disk->journal->writer);
+        }
+        if (disk->retry_ns < *wake_ns)
+            *wake_ns = disk->retry_ns;
+    }
     if (set->chains.unwritten != CHAIN_NO_ITEM && !journal_full(disk->journal) &&
         written_all_committed(set))
         written_entries(set);
     vnode_save_step(set);
-    if (vnode_save_wake(set) < *wake_ns)
-        *wake_ns = vnode_save_wake(set);
+    if ((disk->save.frozen != NULL || disk->unbased > 0) &&
+        set->chains.now_ns + WRITTEN_SAVE_NS < *wake_ns)
+        *wake_ns = set->chains.now_ns + WRITTEN_SAVE_NS;
     if (set->chains.now_ns >= disk->tidy_ns) {
         disk->tidy_ns = set->chains.now_ns + WRITTEN_TIDY_NS;
         journal_tidy(disk->journal);
@@ -305,14 +301,10 @@ bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)
     struct vnode_disk *disk = set->disk;
     if (disk == NULL)
         return true;
-    if (disk->vnode[vnode].known) {
-        struct journal_head *head =
-            vnode_disk_add(set, vnode, JOURNAL_LEFT, (uint32_t)sizeof *head);
-        if (head == NULL && disk_writer_state(disk->journal->writer) != DISK_WRITER_DEAD)
-            return false;
-        if (head != NULL)
-            head->number = set->chains.chain[vnode].epoch;
-    }
+    if (disk->vnode[vnode].known &&
+        !vnode_disk_note(set, vnode, JOURNAL_LEFT, set->chains.chain[vnode].epoch) &&
+        disk_writer_state(disk->journal->writer) != DISK_WRITER_DEAD)
+        return false;
     disk->vnode[vnode].known = false;
     journal_let_go(disk->journal, vnode);
     return true;

@@ -16,16 +16,16 @@
 #define LIMITS_STEP 1024u /* blocks that one entry evicts at most, but for the last key: 0.5 ms */
 
 /*
- * Returns the quota in blocks for the argument of the last LIMITS entry, or 0 if there was none.
- * Without one, the vnode has the quota with which its class began. Before there is a ring, only
- * that of class 0 is known. It serves for other classes, too, since vnodes without a LIMITS entry
- * have no keys there.
+ * Returns the vnode's quota in blocks: that of its last LIMITS entry, or else the one with which
+ * its class began. Before there is a ring, only that of class 0 is known. It serves for other
+ * classes, too, since vnodes without a LIMITS entry have no keys there.
  */
-static uint64_t limits_blocks(const struct vnode_set *set, uint32_t vnode, uint64_t limits)
+static uint64_t limits_blocks(const struct vnode_set *set, uint32_t vnode)
 {
     const uint64_t first = set->first_blocks[set->chains.chain[vnode].class];
-    if (limits != 0)
-        return limits & WIRE_LIMITS_BLOCKS;
+
+    if (set->limits[vnode] != 0)
+        return set->limits[vnode] & WIRE_LIMITS_BLOCKS;
     return first != 0 ? first : set->first_blocks[0];
 }
 
@@ -37,7 +37,7 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
         set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
     if (ops->limit == NULL || set->vnode[vnode].rests)
         return true;
-    if (!ops->limit(set->service, vnode, limits_blocks(set, vnode, limits)))
+    if (!ops->limit(set->service, vnode, limits_blocks(set, vnode)))
         return false;
     if (ops->evict != NULL)
         ops->evict(set->service, vnode, (limits & WIRE_LIMITS_EVICTS) != 0, 0);
@@ -55,11 +55,9 @@ void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire
 /* Returns the blocks that the vnode uses, or its quota if the service cannot tell. */
 static uint64_t limits_used(const struct vnode_set *set, uint32_t vnode)
 {
-    struct torc_usage usage = {0};
     if (set->service->ops->usage == NULL)
-        return limits_blocks(set, vnode, set->limits[vnode]);
-    set->service->ops->usage(set->service, vnode, &usage);
-    return (usage.bytes + ROOM_BLOCK_BYTES - 1) / ROOM_BLOCK_BYTES;
+        return limits_blocks(set, vnode);
+    return (vnode_usage(set, vnode).bytes + ROOM_BLOCK_BYTES - 1) / ROOM_BLOCK_BYTES;
 }
 
 void vnode_limits_rest(struct vnode_set *set, uint32_t vnode)
@@ -84,7 +82,7 @@ bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes)
         for (uint32_t i = 0; i < set->chains.vnodes; i++) {
             if (set->vnode[i].use == VNODE_FREE)
                 continue;
-            promised += limits_blocks(set, i, set->limits[i]);
+            promised += limits_blocks(set, i);
             used += limits_used(set, i);
         }
         set->replay_room = used < set->service_blocks ? set->service_blocks - used : 0;
@@ -132,13 +130,12 @@ void vnode_limits_former(struct vnode_set *set, uint32_t vnode)
 
 bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
 {
-    struct torc_usage usage = {0};
     if (TORC_LIKELY((set->limits[vnode] & WIRE_LIMITS_EVICTS) == 0) || MUTANT(evicted_is_clean))
         return false;
     /* A service may make a long record of a short command. */
     const uint64_t most = 2 * (uint64_t)(TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX);
     const uint64_t entries = log_last(set->chains.log, vnode) - set->chains.chain[vnode].applied;
-    set->service->ops->usage(set->service, vnode, &usage);
+    const struct torc_usage usage = vnode_usage(set, vnode);
     return usage.bytes + entries * most > usage.quota;
 }
 
@@ -160,7 +157,7 @@ static bool limits_may_change(const struct vnode_set *set, uint32_t vnode)
     const uint8_t refuses =
         chain->refuses & (uint8_t) ~(CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_NO_QUOTA);
     return set->ring != NULL && set->service->ops->limit != NULL && state->gave_up == 0 &&
-           chain_is_head(&set->chains.chain[vnode]) &&
+           chain_is_head(chain) &&
            (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
 }
 
@@ -170,7 +167,7 @@ static uint64_t limits_promised(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->vnode[vnode].rests)
         return limits_used(set, vnode);
-    const uint64_t has = limits_blocks(set, vnode, set->limits[vnode]);
+    const uint64_t has = limits_blocks(set, vnode);
     const uint64_t gets =
         set->vnode[vnode].use == VNODE_IN_CHAIN ? vnode_class(set, vnode)->kv_blocks : 0;
     return has > gets ? has : gets;
@@ -193,21 +190,16 @@ static bool limits_fit(const struct vnode_set *set, uint32_t vnode, uint64_t blo
            MUTANT(limit_beyond_memory);
 }
 
-/* Is as much promised to the vnode already? One that came back with its log, and an older quota,
- * gives memory back once it has joined; others may wait for that. */
-static bool limits_have(const struct vnode_set *set, uint32_t vnode, uint64_t blocks)
-{
-    return set->limits[vnode] != 0 && !set->vnode[vnode].rests &&
-           limits_blocks(set, vnode, set->limits[vnode]) >= blocks && !MUTANT(joiners_block_others);
-}
-
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->ring == NULL || set->service->ops->limit == NULL)
         return true;
     const uint64_t blocks = vnode_class(set, vnode)->kv_blocks;
-    return limits_have(set, vnode, blocks) || limits_fit(set, vnode, blocks) ||
-           MUTANT(joins_beyond_memory);
+    /* A vnode that came back with a higher quota frees memory once it has joined. Others may wait
+     * for that. */
+    const bool has_them = set->limits[vnode] != 0 && !set->vnode[vnode].rests &&
+                          limits_blocks(set, vnode) >= blocks && !MUTANT(joiners_block_others);
+    return has_them || limits_fit(set, vnode, blocks) || MUTANT(joins_beyond_memory);
 }
 
 bool vnode_limits_all_fit(const struct vnode_set *set)
@@ -236,8 +228,7 @@ bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
 {
     const uint64_t blocks = set->ring != NULL ? vnode_class(set, vnode)->kv_blocks : 0;
-    return blocks == 0 || set->service->ops->limit == NULL ||
-           limits_blocks(set, vnode, set->limits[vnode]) <= blocks;
+    return blocks == 0 || set->service->ops->limit == NULL || limits_blocks(set, vnode) <= blocks;
 }
 
 /*
@@ -250,8 +241,7 @@ static uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
     const uint64_t wanted = vnode_limits_wanted(set, vnode_class(set, vnode));
     const uint64_t blocks = wanted & WIRE_LIMITS_BLOCKS;
     const bool shrinks = (set->limits[vnode] & WIRE_LIMITS_EVICTS) != 0 &&
-                         limits_blocks(set, vnode, set->limits[vnode]) > blocks &&
-                         !MUTANT(shrinks_without_evicting);
+                         limits_blocks(set, vnode) > blocks && !MUTANT(shrinks_without_evicting);
     if ((wanted & WIRE_LIMITS_EVICTS) == 0 && !shrinks)
         return wanted;
     const uint64_t used = limits_used(set, vnode);
@@ -265,7 +255,7 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
         return;
     const uint64_t limits = limits_next(set, vnode);
     const uint64_t blocks = limits & WIRE_LIMITS_BLOCKS;
-    const uint64_t has = limits_blocks(set, vnode, set->limits[vnode]);
+    const uint64_t has = limits_blocks(set, vnode);
     const bool is_alike =
         blocks == has && ((limits ^ set->limits[vnode]) & WIRE_LIMITS_EVICTS) == 0;
     /* A log on disk is read before there is a ring, so it must contain its quota. */

@@ -35,18 +35,6 @@ uint64_t log_bytes_min(void)
            (uint64_t)LOG_LARGE_MIN * LOG_LARGE_BYTES;
 }
 
-static void log_limits(struct log_stream *log)
-{
-    uint64_t small = log_segments_capacity(log->segments);
-    uint64_t small_step =
-        small / LOG_SHARES > LOG_SMALL_BYTES ? small / LOG_SHARES : LOG_SMALL_BYTES;
-    uint32_t large_step = log->large_slots > LOG_SHARES ? log->large_slots / LOG_SHARES : 1;
-    for (uint32_t steps = 0; steps < LOG_CLASSES; steps++) {
-        log->limit[steps] = small - steps * small_step;
-        log->large_limit[steps] = log->large_slots - steps * large_step;
-    }
-}
-
 struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window,
     struct log_index *first, size_t stride)
 {
@@ -89,7 +77,14 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
         free[log->free_count++] = i;
     for (uint32_t i = large; i-- > 0;)
         large_free[log->large_free_count++] = i;
-    log_limits(log);
+    uint64_t small = log_segments_capacity(log->segments);
+    uint64_t small_step =
+        small / LOG_SHARES > LOG_SMALL_BYTES ? small / LOG_SHARES : LOG_SMALL_BYTES;
+    uint32_t large_step = log->large_slots > LOG_SHARES ? log->large_slots / LOG_SHARES : 1;
+    for (uint32_t steps = 0; steps < LOG_CLASSES; steps++) {
+        log->limit[steps] = small - steps * small_step;
+        log->large_limit[steps] = log->large_slots - steps * large_step;
+    }
     return log;
 }
 

@@ -6,4 +6,4 @@ engine_sources += files(
   'journal_snapshot.c', 'journal_write.c', 'limits.c', 'log.c', 'middle.c', 'out_of_order.c', 'outbox.c', 'pending.c',
   'prefetch.c', 'read.c', 'read_index.c', 'reassembly.c', 'recover.c', 'removed_buckets.c', 'reorder.c', 'reply.c',
   'restored.c', 'send.c', 'send_rare.c', 'session.c', 'session_apply.c', 'session_head.c', 'session_restore.c',
-  'session_snapshot.c', 'vnode_change.c')
+  'session_snapshot.c', 'snapshot.c', 'vnode_change.c')

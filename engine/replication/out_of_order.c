@@ -7,11 +7,6 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/chain_internal.h"
 
-static struct assembly_name chain_fragment_name(uint32_t vnode, uint64_t sequence)
-{
-    return (struct assembly_name){.vnode = vnode, .minor = sequence};
-}
-
 static void chain_stall(struct chain_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->cold[vnode];
@@ -27,7 +22,7 @@ static void chain_stall(struct chain_set *set, uint32_t vnode)
 static bool chain_append_assembled(struct chain_set *set, uint32_t vnode)
 {
     uint64_t next = log_last(set->log, vnode) + 1;
-    struct assembly_name name = chain_fragment_name(vnode, next);
+    const struct assembly_name name = {.vnode = vnode, .minor = next};
     struct assembly *assembly = assembly_find(&set->fragments, &name);
     if (assembly == NULL || !assembly_whole(assembly))
         return false;
@@ -82,36 +77,14 @@ __attribute__((noinline)) enum chain_result chain_park(
     }
 }
 
-/*
- * An assembly for a fragment. The last free one is for an entry that is the next of its vnode: it
- * can be appended and freed as soon as it is whole, whatever else waits, so that assemblies never
- * all wait for one that finds none.
- */
-static struct assembly *chain_assembly(
-    struct chain_set *set, uint32_t vnode, const struct wire_forward_fragment *fragment)
-{
-    struct assembly_name name = chain_fragment_name(vnode, fragment->sequence);
-    struct assembly *assembly = assembly_find(&set->fragments, &name);
-    const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
-    bool next = fragment->sequence == log_last(set->log, vnode) + 1;
-    if (assembly == NULL && !next && set->fragments.used + 1 >= set->fragments.count)
-        return NULL;
-    if (assembly == NULL)
-        assembly = assembly_start(&set->fragments, &name, fragment->total, set->now_ns);
-    if (assembly != NULL && assembly->fragment_bytes != fragment_bytes && !assembly_whole(assembly))
-        assembly_cut(assembly, fragment_bytes); /* the path to here takes less than it did */
-    return assembly;
-}
-
 /* A whole entry out of fragments: is it what its frame and its signatures say? */
 static bool chain_assembled_right(
     struct chain_set *set, uint32_t vnode, const struct assembly *assembly)
 {
     const struct chain *chain = &set->chain[vnode];
     const struct wire_entry *entry = (const struct wire_entry *)assembly->bytes;
-    return wire_entry_check(entry, assembly->total) == WIRE_TAKEN && entry->class == chain->class &&
-           entry->partition == chain->partition && entry->epoch <= chain->epoch &&
-           entry->sequence == assembly->name.minor;
+    return wire_entry_check(entry, assembly->total) == WIRE_TAKEN && chain_has(chain, entry) &&
+           entry->epoch <= chain->epoch && entry->sequence == assembly->name.minor;
 }
 
 enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, uint32_t from,
@@ -124,11 +97,22 @@ enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, 
         COUNT(set->counters->drop_duplicate_entry);
         return CHAIN_TAKEN;
     }
-    struct assembly *assembly = chain_assembly(set, vnode, fragment);
+    const struct assembly_name name = {.vnode = vnode, .minor = fragment->sequence};
+    const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
+    const bool is_next = fragment->sequence == log_last(set->log, vnode) + 1;
+    struct assembly *assembly = assembly_find(&set->fragments, &name);
+    /*
+     * The last free assembly is reserved for the next entry of a vnode. That entry is appended as
+     * soon as it is complete, so assemblies never all wait for an entry that finds none.
+     */
+    if (assembly == NULL && (is_next || set->fragments.used + 1 < set->fragments.count))
+        assembly = assembly_start(&set->fragments, &name, fragment->total, set->now_ns);
     if (assembly == NULL) {
         COUNT(set->counters->drop_withheld);
         return CHAIN_WITHHELD;
     }
+    if (assembly->fragment_bytes != fragment_bytes && !assembly_whole(assembly))
+        assembly_cut(assembly, fragment_bytes); /* the path's MTU has changed */
     bool was_whole = assembly_whole(assembly);
     if (!assembly_add(assembly, fragment->total, fragment->offset, (const uint8_t *)(fragment + 1),
             set->now_ns)) {

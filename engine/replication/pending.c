@@ -16,11 +16,6 @@ void chain_activate(struct chain_set *set, uint32_t number)
     set->active = number;
 }
 
-static uint32_t *chain_item_next(struct chain_set *set, uint32_t item)
-{
-    return &set->chain[item / 2].pending_next[item % 2];
-}
-
 __attribute__((noinline)) void chain_pend(
     struct chain_set *set, uint32_t vnode, enum chain_direction direction)
 {
@@ -35,7 +30,7 @@ static void chain_unpend_item(struct chain_set *set, uint32_t vnode, enum chain_
     const uint32_t item = chain_item(vnode, direction), class = chain_class(chain, direction);
     uint32_t *place = &link->pending_first[class];
     while (*place != item)
-        place = chain_item_next(set, *place);
+        place = &set->chain[*place / 2].pending_next[*place % 2];
     *place = chain_item_done(chain, direction);
     if (*place == CHAIN_NO_ITEM)
         link->pending_end[class] = place;
@@ -64,28 +59,19 @@ void chain_unpend_link(struct chain_set *set, uint32_t number)
 
 /* ---- chains that are stuck ---- */
 
-/* True if this member waits for one behind it. */
-static bool chain_scan_waits(const struct chain_set *set, uint32_t vnode)
-{
-    const struct chain *chain = &set->chain[vnode];
-    if (chain->link[CHAIN_DOWN] == CHAIN_NO_LINK || !chain_sends(set, vnode))
-        return false;
-    return log_last(set->log, vnode) > chain_passed(set, vnode);
-}
-
 void chain_scan(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
     struct chain_cold *cold = &set->cold[vnode];
-    bool waiting = chain_scan_waits(set, vnode);
+    const bool waiting = chain->link[CHAIN_DOWN] != CHAIN_NO_LINK && chain_sends(set, vnode) &&
+                         log_last(set->log, vnode) > chain_passed(set, vnode);
     uint64_t awaited = waiting ? chain_passed(set, vnode) + 1 : CHAIN_NOTHING_AWAITED;
     if (awaited != cold->scan_awaited) {
         cold->scan_awaited = awaited;
         cold->scan_ns = set->now_ns;
     }
-    if (!waiting)
-        return;
-    if (set->now_ns - cold->scan_ns < CHAIN_STUCK_NS || set->link[chain->link[CHAIN_DOWN]].dead)
+    if (!waiting || set->now_ns - cold->scan_ns < CHAIN_STUCK_NS ||
+        set->link[chain->link[CHAIN_DOWN]].dead)
         return;
     COUNT(set->counters->chains_resent);
     cold->scan_ns = set->now_ns;

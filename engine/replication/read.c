@@ -10,17 +10,6 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
 
-static bool read_is(const struct wire_frame *frame, enum wire_read_level level)
-{
-    return frame->flags == level;
-}
-
-/* May the tail answer, or give its word, in this chain epoch? */
-static bool tail_ready(const struct vnode_set *set, uint32_t vnode)
-{
-    return chain_is_open(&set->chains.chain[vnode]) && chain_is_settled(&set->chains, vnode);
-}
-
 /* Why a member does not answer a read that is not local; OK if it does. */
 static uint16_t read_refusal_strict(
     const struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame)
@@ -31,30 +20,26 @@ static uint16_t read_refusal_strict(
         (state->gave_up != 0 && !MUTANT(gave_up_reads)))
         return TORC_STATUS_WRONG_NODE;
     if (!chain_is_tail(chain))
-        return read_is(frame, WIRE_READ_TAIL) ? TORC_STATUS_WRONG_NODE : TORC_STATUS_OK;
-    return tail_ready(set, vnode) ? TORC_STATUS_OK : TORC_STATUS_SETTLING;
-}
-
-/* Nobody here plays a role for it. */
-static uint16_t read_refusal_nobody(const struct vnode_set *set, const struct wire_frame *frame)
-{
-    return vnode_waits(set, frame) ? TORC_STATUS_WAITING : TORC_STATUS_WRONG_NODE;
+        return frame->flags == WIRE_READ_TAIL ? TORC_STATUS_WRONG_NODE : TORC_STATUS_OK;
+    return chain_is_ready(&set->chains, vnode) ? TORC_STATUS_OK : TORC_STATUS_SETTLING;
 }
 
 /* Is the request for the vnode's partition? A scan names it by its frame alone. */
 static bool read_belongs(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
+    uint16_t position;
+
     return request->operation == WIRE_OP_SCAN ||
-           vnode_owns_key(set->ring, vnode_class(set, vnode), request, vnode_hash(request),
-               set->chains.chain[vnode].partition);
+           vnode_places_key(set->ring, vnode_class(set, vnode), request, vnode_hash(request),
+               set->chains.chain[vnode].partition, &position);
 }
 
 static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
     const struct wire_frame *frame, const struct wire_request *request)
 {
     if (vnode == VNODE_NONE)
-        return read_refusal_nobody(set, frame);
+        return vnode_waits(set, frame) ? TORC_STATUS_WAITING : TORC_STATUS_WRONG_NODE;
     const struct chain *chain = &set->chains.chain[vnode];
     if (frame->epoch != chain->epoch)
         return TORC_STATUS_WRONG_EPOCH;
@@ -64,10 +49,10 @@ static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
         return TORC_STATUS_NO_SERVICE;
     if (!WIRE_OP_IS_READ(request->operation) || request->flags != 0 ||
         request->length > VNODE_WAIT_BYTES ||
-        (vnode_is_frozen_scan(request) && !read_is(frame, WIRE_READ_TAIL)))
+        (vnode_is_frozen_scan(request) && frame->flags != WIRE_READ_TAIL))
         return TORC_STATUS_INVALID;
     uint16_t status = TORC_STATUS_OK;
-    if (TORC_UNLIKELY(read_is(frame, WIRE_READ_LOCAL)))
+    if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL))
         status = set->vnode[vnode].join != VNODE_JOIN_NONE ? TORC_STATUS_WRONG_NODE : status;
     else
         status = read_refusal_strict(set, vnode, frame);
@@ -113,7 +98,7 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
     const struct wire_request *request, struct torc_addr client)
 {
     struct vnode_caller caller = vnode_caller_of(frame, request, client);
-    uint8_t flags = read_is(frame, WIRE_READ_LOCAL) ? WIRE_REPLY_STALE : 0;
+    uint8_t flags = frame->flags == WIRE_READ_LOCAL ? WIRE_REPLY_STALE : 0;
     const uint64_t time_ms = MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms;
     struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0, time_ms);
     const uint32_t most = wire_read_value_max(request);
@@ -156,25 +141,6 @@ static bool read_is_dirty(
            (vnode_time_matters(set, vnode, request) || vnode_eviction_matters(set, vnode));
 }
 
-static void read_dirty(
-    struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame, struct torc_addr client)
-{
-    COUNT(set->counters->reads_dirty);
-    if (vnode_wait(set, vnode, frame, client))
-        return;
-    struct vnode_caller caller =
-        vnode_caller_of(frame, (const struct wire_request *)(frame + 1), client);
-    COUNT(set->counters->busy_reads);
-    vnode_reply(set, &caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
-}
-
-static bool read_needs_word(
-    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
-{
-    return !chain_is_tail(&set->chains.chain[vnode]) && !MUTANT(read_anywhere) &&
-           !MUTANT(dirty_answered) && read_is_dirty(set, vnode, request);
-}
-
 /* ---- without a lease ---- */
 
 /* To the successor, in the same chain epoch; it need not arrive. */
@@ -197,19 +163,6 @@ static void read_pass_down(struct vnode_set *set, uint32_t vnode,
     vnode_datagram_send(set, &datagram);
 }
 
-/*
- * The tail, at the end of the way. A joiner that it counts may have been promoted by now, and all
- * others removed: then a newer ring has none of those that the read went through.
- */
-static uint16_t read_down_refusal(const struct vnode_set *set, uint32_t vnode)
-{
-    if (!tail_ready(set, vnode))
-        return TORC_STATUS_SETTLING;
-    if (set->chains.cold[vnode].counted && !MUTANT(read_down_counted))
-        return TORC_STATUS_NO_LEASE;
-    return TORC_STATUS_OK;
-}
-
 /* One more member that the read went through; the last one answers. */
 static void read_on_its_way(struct vnode_set *set, uint32_t vnode,
     const struct wire_request *request, struct vnode_client client)
@@ -221,14 +174,16 @@ static void read_on_its_way(struct vnode_set *set, uint32_t vnode,
     }
     struct wire_frame frame = {
         .class = chain->class, .partition = chain->partition, .epoch = chain->epoch};
-    uint16_t refusal = read_down_refusal(set, vnode);
-    if (refusal == TORC_STATUS_OK) {
+    const struct vnode_caller caller = vnode_caller_of(&frame, request, client.address);
+    if (!chain_is_ready(&set->chains, vnode)) {
+        vnode_reply(set, &caller, TORC_STATUS_SETTLING, 0, VNODE_BUSY_DELAY_US);
+    } else if (set->chains.cold[vnode].counted && !MUTANT(read_down_counted)) {
+        /* The joiner may have been promoted, and all members that the read passed removed. */
+        vnode_reply(set, &caller, TORC_STATUS_NO_LEASE, 0, VNODE_BUSY_DELAY_US);
+    } else {
         COUNT(set->counters->reads_down);
         vnode_read_answer(set, vnode, &frame, request, client.address);
-        return;
     }
-    struct vnode_caller caller = vnode_caller_of(&frame, request, client.address);
-    vnode_reply(set, &caller, refusal, 0, VNODE_BUSY_DELAY_US);
 }
 
 enum chain_result vnode_read_down(
@@ -253,22 +208,16 @@ static void read_without_lease(struct vnode_set *set, uint32_t vnode,
 {
     const struct chain *chain = &set->chains.chain[vnode];
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
-    if (set->ring != NULL && chain_is_head(chain) && read_is(frame, WIRE_READ_LINEARIZABLE) &&
+    if (set->ring != NULL && chain_is_head(chain) && frame->flags == WIRE_READ_LINEARIZABLE &&
         vnode_class(set, vnode)->on_loss != RING_ON_LOSS_EMPTY) {
         read_on_its_way(set, vnode, request, client);
         return;
     }
-    struct vnode_caller caller = vnode_caller_of(frame, request, client.address);
     COUNT(set->counters->reads_refused_lease);
-    vnode_reply(set, &caller, TORC_STATUS_NO_LEASE, 0, VNODE_BUSY_DELAY_US);
+    vnode_refuse_frame(set, frame, client.address, TORC_STATUS_NO_LEASE, VNODE_BUSY_DELAY_US);
 }
 
 /* ---- a client's read ---- */
-
-static bool read_delays(uint16_t status)
-{
-    return status == TORC_STATUS_SETTLING || status == TORC_STATUS_WAITING;
-}
 
 void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
 {
@@ -277,17 +226,23 @@ void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vn
     COUNT(set->counters->client_requests);
     uint16_t refusal = read_refusal(set, vnode, frame, request);
     if (refusal != TORC_STATUS_OK) {
-        struct vnode_caller caller = vnode_caller_of(frame, request, client.address);
-        vnode_reply(set, &caller, refusal, 0, read_delays(refusal) ? VNODE_BUSY_DELAY_US : 0);
-    } else if (TORC_UNLIKELY(read_is(frame, WIRE_READ_LOCAL))) {
+        const bool delays = refusal == TORC_STATUS_SETTLING || refusal == TORC_STATUS_WAITING;
+
+        vnode_refuse_frame(set, frame, client.address, refusal, delays ? VNODE_BUSY_DELAY_US : 0);
+    } else if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL)) {
         COUNT(set->counters->reads_local);
         vnode_read_answer(set, vnode, frame, request, client.address);
     } else if (TORC_UNLIKELY(!vnode_lease_in_force(set))) {
         read_without_lease(set, vnode, frame, client);
     } else if (TORC_UNLIKELY(vnode_is_frozen_scan(request))) {
         vnode_frozen_scan(set, vnode, frame, request, client);
-    } else if (read_needs_word(set, vnode, request)) {
-        read_dirty(set, vnode, frame, client.address);
+    } else if (!chain_is_tail(&set->chains.chain[vnode]) && !MUTANT(read_anywhere) &&
+               !MUTANT(dirty_answered) && read_is_dirty(set, vnode, request)) {
+        COUNT(set->counters->reads_dirty);
+        if (!vnode_wait(set, vnode, frame, client.address)) {
+            COUNT(set->counters->busy_reads);
+            vnode_refuse_frame(set, frame, client.address, TORC_STATUS_BUSY, VNODE_BUSY_DELAY_US);
+        }
     } else {
         COUNT(set->counters->reads_clean);
         vnode_read_answer(set, vnode, frame, request, client.address);

@@ -38,16 +38,13 @@ static void waits_put(struct vnode_set *set, uint32_t vnode, uint16_t number)
     state->read_last = number;
 }
 
-static struct vnode_caller wait_caller(const struct vnode_wait *wait)
-{
-    return vnode_caller_of(&wait->frame, (const struct wire_request *)wait->request, wait->client);
-}
-
 void vnode_waits_refuse(struct vnode_set *set, uint32_t vnode, uint16_t status)
 {
     for (uint16_t number = waits_take(set, vnode); number != VNODE_NO_WAIT;) {
-        struct vnode_caller caller = wait_caller(&set->wait[number]);
-        uint16_t next = set->wait[number].next;
+        const struct vnode_wait *wait = &set->wait[number];
+        const struct vnode_caller caller =
+            vnode_caller_of(&wait->frame, (const struct wire_request *)wait->request, wait->client);
+        const uint16_t next = wait->next;
         vnode_reply(
             set, &caller, status, 0, status == TORC_STATUS_WRONG_EPOCH ? 0 : VNODE_BUSY_DELAY_US);
         wait_free(set, number);
@@ -134,30 +131,13 @@ void vnode_waits_ask(struct vnode_set *set, uint32_t vnode)
     uint64_t now_ns = set->chains.now_ns;
     if (chain->read_first == VNODE_NO_WAIT || now_ns < state->read_ns)
         return;
-    if (now_ns - set->wait[chain->read_first].came_ns > VNODE_READ_IDLE_NS) {
+    if (now_ns - set->wait[chain->read_first].came_ns > VNODE_READ_IDLE_NS)
         vnode_waits_refuse(set, vnode, TORC_STATUS_BUSY);
-        return;
-    }
-    if (state->read_asked != state->read_answered)
-        waits_send(set, vnode);
     else
         waits_ask_next(set, vnode);
 }
 
 /* ---- frames ---- */
-
-/* May the tail give its word? */
-static uint16_t word_refusal(const struct vnode_set *set, uint32_t vnode)
-{
-    if (set->vnode[vnode].gave_up != 0 && !MUTANT(gave_up_reads))
-        return TORC_STATUS_NO_LEASE;
-    if (!vnode_lease_in_force(set) && !MUTANT(word_without_lease))
-        return TORC_STATUS_NO_LEASE;
-    if ((!chain_is_open(&set->chains.chain[vnode]) || !chain_is_settled(&set->chains, vnode)) &&
-        !MUTANT(word_unsettled))
-        return TORC_STATUS_SETTLING;
-    return TORC_STATUS_OK;
-}
 
 enum chain_result vnode_read_index_request(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_request *ask)
@@ -174,7 +154,13 @@ enum chain_result vnode_read_index_request(
         return CHAIN_TAKEN;
     word->number = ask->number;
     word->committed = chain->committed;
-    word->status = word_refusal(set, vnode);
+    if ((set->vnode[vnode].gave_up != 0 && !MUTANT(gave_up_reads)) ||
+        (!vnode_lease_in_force(set) && !MUTANT(word_without_lease)))
+        word->status = TORC_STATUS_NO_LEASE;
+    else if (!chain_is_ready(&set->chains, vnode) && !MUTANT(word_unsettled))
+        word->status = TORC_STATUS_SETTLING;
+    else
+        word->status = TORC_STATUS_OK;
     word->reserved = 0;
     vnode_datagram_send(set, &datagram);
     COUNT(set->counters->read_words);

@@ -18,20 +18,15 @@ void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_
         *pool = (struct assembly_pool){.assembly = assembly, .count = count};
 }
 
-static bool assembly_named(const struct assembly *assembly, const struct assembly_name *name)
-{
-    return assembly->used && assembly->name.vnode == name->vnode &&
-           assembly->name.minor == name->minor && assembly->name.major[0] == name->major[0] &&
-           assembly->name.major[1] == name->major[1];
-}
-
 struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly_name *name)
 {
-    if (pool->used == 0)
-        return NULL;
-    for (uint32_t i = 0; i < pool->count; i++)
-        if (assembly_named(&pool->assembly[i], name))
+    for (uint32_t i = 0; i < pool->count && pool->used > 0; i++) {
+        const struct assembly_name *other = &pool->assembly[i].name;
+
+        if (pool->assembly[i].used && other->vnode == name->vnode && other->minor == name->minor &&
+            other->major[0] == name->major[0] && other->major[1] == name->major[1])
             return &pool->assembly[i];
+    }
     return NULL;
 }
 
@@ -68,8 +63,7 @@ void assembly_cut(struct assembly *assembly, uint32_t fragment_bytes)
 {
     TORC_ASSERT(fragment_bytes >= WIRE_FRAGMENT_BYTES_MIN);
     assembly->fragment_bytes = fragment_bytes;
-    assembly->fragments = assembly->missing =
-        (assembly->total + fragment_bytes - 1) / fragment_bytes;
+    assembly->fragments = assembly->missing = fragment_count(assembly->total, fragment_bytes);
     assembly->gapless = 0;
     memset(assembly->came, 0, sizeof assembly->came);
 }
@@ -89,8 +83,8 @@ bool assembly_add(struct assembly *assembly, uint32_t total, uint32_t offset, co
     assembly->touched_ns = now_ns;
     if (assembly_came(assembly, fragment) && !(MUTANT(part_counted_twice) && assembly->missing > 0))
         return true;
-    uint32_t left = total - offset - MUTANT(part_short);
-    memcpy(assembly->bytes + offset, bytes, left < fragment_bytes ? left : fragment_bytes);
+    memcpy(assembly->bytes + offset, bytes,
+        fragment_length(total - MUTANT(part_short), fragment_bytes, offset));
     assembly->came[fragment >> 6] |= (uint64_t)1 << (fragment & 63);
     assembly->missing--;
     while (assembly->gapless < assembly->fragments && assembly_came(assembly, assembly->gapless))
@@ -114,6 +108,13 @@ void assembly_end(struct assembly_pool *pool, struct assembly *assembly)
     TORC_ASSERT(assembly->used && pool->used > 0);
     assembly->used = false;
     pool->used--;
+}
+
+void assembly_end_all(struct assembly_pool *pool, uint32_t vnode)
+{
+    for (uint32_t i = 0; i < pool->count && pool->used > 0; i++)
+        if (pool->assembly[i].used && pool->assembly[i].name.vnode == vnode)
+            assembly_end(pool, &pool->assembly[i]);
 }
 
 struct assembly *assembly_oldest(struct assembly_pool *pool, uint64_t before_ns)

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 
 #include "engine/base/arena.h"
+#include "engine/wire/fragments.h"
 #include "engine/wire/messages.h"
 
 #define ASSEMBLY_PARTS_MAX                                                                         \
@@ -20,7 +21,6 @@
 
 struct assembly_name {
     uint32_t vnode;
-    uint32_t reserved;
     uint64_t major[2]; /* entry: its epoch, 0; request: its session */
     uint64_t minor;    /* number */
 };
@@ -77,6 +77,7 @@ static inline bool assembly_whole(const struct assembly *assembly)
 uint64_t assembly_bitmap(const struct assembly *assembly);
 
 void assembly_end(struct assembly_pool *pool, struct assembly *assembly);
+void assembly_end_all(struct assembly_pool *pool, uint32_t vnode);
 
 /* The one that was not touched for the longest, if that is since before `before_ns`; else NULL. */
 struct assembly *assembly_oldest(struct assembly_pool *pool, uint64_t before_ns);

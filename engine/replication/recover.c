@@ -27,18 +27,17 @@ uint32_t vnode_restore_begin(
     while (vnode == VNODE_NONE && set->free_first != VNODE_NONE);
     if (vnode == VNODE_NONE)
         return VNODE_NONE;
-    const struct epoch_history none = {0};
     struct chain *chain = &set->chains.chain[vnode];
     if (base->former)
         vnode_limits_former(set, vnode);
     set->vnode[vnode].use = VNODE_KEPT;
     set->vnode[vnode].empty = false;
-    set->chains.chain[vnode].applied = base->number;
+    chain->applied = chain->committed = chain->sent = base->number;
     chain->special = CHAIN_CLOSED;
     chain_set_position(chain, 0, 2, 2); /* as a head, since a tail would answer clients */
     chain->epoch = base->epoch;
     set->chains.cold[vnode].begun = base->begun;
-    chain_restore_begin(&set->chains, vnode, base->number, &none);
+    log_begin(set->chains.log, vnode, base->number);
     set->disk->journal->vnode[vnode].place = base->place;
     if (base->class == 0) {
         set->disk->kept[partition] = vnode;
@@ -84,10 +83,8 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
                            ? former_piece_restore(set, vnode, base->number, piece, bytes, &marks)
                            : vnode_piece_restore(set, vnode, base->number, piece->part,
                                  piece->ends != 0, piece + 1, bytes, &marks);
-    if (result == 0 && piece->part == WIRE_SNAPSHOT_HISTORY) {
-        set->chains.cold[vnode].marks = marks;
-        set->chains.chain[vnode].last_epoch = history_newest(&marks);
-    }
+    if (result == 0 && piece->part == WIRE_SNAPSHOT_HISTORY)
+        chain_set_history(&set->chains, vnode, &marks);
     return result;
 }
 
@@ -135,17 +132,6 @@ static int restore_entry(
     return chain_restore_entry(&set->chains, vnode, entry);
 }
 
-static int restore_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
-{
-    if (number < set->chains.chain[vnode].committed) {
-        restore_damaged(set, vnode); /* what is committed is never cut */
-        return 0;
-    }
-    if (number < log_last(set->chains.log, vnode) && !MUTANT(cut_unread))
-        chain_restore_cut(&set->chains, vnode, number);
-    return 0;
-}
-
 int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     const struct journal_head *head, uint32_t bytes)
 {
@@ -164,7 +150,11 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
         restore_committed(set, vnode, head->number);
         return 0;
     case JOURNAL_CUT:
-        return restore_cut(set, vnode, head->number);
+        if (head->number < set->chains.chain[vnode].committed)
+            restore_damaged(set, vnode); /* committed entries are never cut */
+        else if (head->number < log_last(set->chains.log, vnode) && !MUTANT(cut_unread))
+            chain_cut(&set->chains, vnode, head->number);
+        return 0;
     case JOURNAL_DOUBT:
         stored->doubt = stored->doubt_written =
             (uint8_t)(head->number & (JOURNAL_TORN | JOURNAL_DAMAGED | JOURNAL_DIFFERS));
@@ -188,22 +178,6 @@ void vnode_restore_place(struct vnode_set *set, uint32_t vnode, uint32_t place, 
         journal->batch = batch; /* nothing that was lost before was its own */
 }
 
-/*
- * In doubt because of damage: nothing is written of it, and nothing goes that may be its own, until
- * its chain made up for it or an operator gave that up. A restart finds the same again.
- */
-static void restore_hold(struct vnode_set *set, uint32_t vnode)
-{
-    struct journal_vnode *journal = &set->disk->journal->vnode[vnode];
-    journal->until = journal->batch;
-    journal_hold(set->disk->journal, vnode);
-}
-
-void vnode_restore_entries(struct vnode_set *set, uint32_t vnode)
-{
-    vnode_limits_wake(set, vnode);
-}
-
 void vnode_restore_end(
     struct vnode_set *set, uint32_t vnode, const struct vnode_base *base, bool here, uint8_t doubt)
 {
@@ -223,8 +197,12 @@ void vnode_restore_end(
         disk->journal->vnode[vnode].base[0] = base->batch; /* until then this one is needed */
     else
         journal_from_elsewhere(disk->journal, vnode);
+    /*
+     * Write nothing of a damaged vnode, and remove no segment that may have its records, until its
+     * chain has replaced the loss or an operator has accepted it. So a restart finds the same.
+     */
     if (damaged)
-        restore_hold(set, vnode);
+        journal_hold(disk->journal, vnode);
     if (anew) {
         vnode_disk_wants(set, vnode);
         return;

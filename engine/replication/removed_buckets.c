@@ -8,26 +8,16 @@
 #include "engine/replication/vnode_internal.h"
 
 #define CLEAR_BLOCKS 4096u /* of the vnode's memory, that one entry looks through, at most */
-#define CLEAR_SHARES 20u   /* as a power of 2: the most shares */
+#define CLEAR_SHARES 20u   /* log2 of the maximum number of shares */
 
-/* The argument of CLEAR: number of the share, and how many there are as a power of 2. */
-static uint64_t clear_argument(uint32_t share, uint32_t bits)
-{
-    return share | (uint64_t)bits << 32;
-}
-
-static bool clear_is_sane(uint64_t argument)
-{
-    const uint64_t bits = argument >> 32;
-    return bits <= CLEAR_SHARES && (uint32_t)argument < UINT32_C(1) << bits;
-}
+/* The argument of CLEAR has the share's number, and above 32 bits log2 of the number of shares. */
 
 void vnode_clear_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const struct torc_service_ops *ops = set->service->ops;
     const uint64_t argument = entry->request.argument;
     const uint32_t bits = (uint32_t)(argument >> 32);
-    if (ops->forget == NULL || !clear_is_sane(argument))
+    if (ops->forget == NULL || bits > CLEAR_SHARES || (uint32_t)argument >= UINT32_C(1) << bits)
         return;
     const uint64_t share = bits == 0 ? UINT64_MAX : (UINT64_C(1) << (64 - bits)) - 1;
     const uint64_t first = bits == 0 ? 0 : (argument & UINT32_MAX) << (64 - bits);
@@ -54,17 +44,6 @@ static const struct ring_bucket *next_gone(const struct vnode_set *set, uint32_t
     return NULL;
 }
 
-static uint32_t share_bits(const struct vnode_set *set, uint32_t vnode)
-{
-    struct torc_usage usage = {0};
-    uint32_t bits = 0;
-    if (set->service->ops->usage != NULL)
-        set->service->ops->usage(set->service, vnode, &usage);
-    while (bits < CLEAR_SHARES && (usage.quota / 128 >> bits) > CLEAR_BLOCKS)
-        bits++;
-    return bits;
-}
-
 uint16_t vnode_cleared(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
@@ -82,21 +61,23 @@ void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode)
         state->cleared = state->clearing = 0;
     }
     if (set->ring == NULL || TORC_LIKELY(set->ring->buckets_gone == 0) || !chain_is_head(chain) ||
-        state->gave_up != 0 || (chain->refuses & ~CHAIN_REFUSES_UNLEASED) != 0 ||
-        (chain->refuses != 0 && !set->chains.lease) || !vnode_may_append(set, vnode))
+        !vnode_may_append_unasked(set, vnode))
         return;
     const struct ring_bucket *bucket = next_gone(set, vnode);
     if (bucket == NULL || MUTANT(removed_keys_stay))
         return;
     if (state->clearing != bucket->id) {
+        const uint64_t blocks = vnode_usage(set, vnode).quota / 128; /* may change meanwhile */
+
         state->clearing = bucket->id;
-        state->clear_share = 0;
-        state->clear_bits = share_bits(set, vnode) & UINT8_MAX; /* its quota may change meanwhile */
+        state->clear_share = state->clear_bits = 0;
+        while (state->clear_bits < CLEAR_SHARES && blocks >> state->clear_bits > CLEAR_BLOCKS)
+            state->clear_bits++;
     }
     struct wire_request request = {.length = sizeof request,
         .operation = WIRE_OP_CLEAR,
         .bucket = bucket->id,
-        .argument = clear_argument(state->clear_share, state->clear_bits)};
+        .argument = state->clear_share | (uint64_t)state->clear_bits << 32};
     vnode_append_own(set, vnode, &request);
     state->clear_share++;
     if (state->clear_share >> state->clear_bits != 0) {

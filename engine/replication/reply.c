@@ -16,27 +16,43 @@ bool vnode_waits(const struct vnode_set *set, const struct wire_frame *frame)
     return place != RING_NO_PLACE && (set->ring->chain_flags[place] & RING_CHAIN_WAITING) != 0;
 }
 
+/* Adds a REPLY with room for `bytes` of value. NULL: there is no send buffer. */
+static struct wire_reply *reply_add(
+    struct vnode_set *set, uint64_t epoch, const struct vnode_caller *caller, uint32_t bytes)
+{
+    struct wire_builder *builder =
+        outbox_open(&set->outbox, caller->address, (uint32_t)sizeof(struct wire_reply) + bytes);
+
+    if (builder == NULL)
+        return NULL;
+    COUNT(set->counters->client_replies);
+    return vnode_reply_frame(builder, epoch, caller, bytes);
+}
+
 void vnode_reply(struct vnode_set *set, const struct vnode_caller *caller, uint16_t status,
     uint64_t version, uint32_t delay_us)
 {
-    vnode_reply_in(set, vnode_reply_epoch(set, caller), caller, status, version, delay_us);
+    struct wire_reply *reply = reply_add(set, vnode_reply_epoch(set, caller), caller, 0);
+
+    if (reply == NULL)
+        return;
+    reply->status = status;
+    reply->version = version;
+    reply->delay_us = delay_us;
 }
 
-void vnode_reply_result(struct vnode_set *set, uint64_t epoch, const struct vnode_caller *caller,
+void vnode_reply_answer(struct vnode_set *set, uint64_t epoch, const struct vnode_caller *caller,
     const struct torc_answer *answer)
 {
-    const uint32_t bytes = sizeof answer->result;
-    struct wire_builder *builder =
-        outbox_open(&set->outbox, caller->address, (uint32_t)sizeof(struct wire_reply) + bytes);
-    if (builder == NULL)
+    const uint16_t bytes = answer->bytes != 0 ? sizeof answer->result : 0;
+    struct wire_reply *reply = reply_add(set, epoch, caller, bytes);
+
+    if (reply == NULL)
         return;
-    struct wire_reply *reply = vnode_reply_frame(builder, epoch, caller, bytes);
     reply->status = answer->status;
     reply->version = answer->version;
-    reply->total = bytes;
-    reply->bytes = (uint16_t)bytes;
+    reply->total = reply->bytes = bytes;
     memcpy(reply + 1, &answer->result, bytes);
-    COUNT(set->counters->client_replies);
 }
 
 struct vnode_caller vnode_caller_of(
@@ -48,6 +64,15 @@ struct vnode_caller vnode_caller_of(
         .partition = frame->partition,
         .session = opens ? wire_no_session(request->session.number) : request->session,
         .number = request->number};
+}
+
+struct vnode_caller vnode_caller_of_entry(const struct wire_entry *entry)
+{
+    return (struct vnode_caller){.address = {.ip = entry->client_ip, .port = entry->client_port},
+        .class = entry->class,
+        .partition = entry->partition,
+        .session = entry->request.session,
+        .number = entry->request.number};
 }
 
 void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,

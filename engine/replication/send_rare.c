@@ -14,7 +14,7 @@ static enum chain_fill chain_put_fragment(
     const struct chain *chain = &packet->set->chain[vnode];
     uint32_t total = wire_entry_bytes(entry);
     uint32_t offset = fragment * WIRE_FRAGMENT_BYTES;
-    uint32_t bytes = total - offset < WIRE_FRAGMENT_BYTES ? total - offset : WIRE_FRAGMENT_BYTES;
+    uint32_t bytes = fragment_length(total, WIRE_FRAGMENT_BYTES, offset);
     struct wire_forward_fragment *frame = chain_add_frame(
         packet->link, chain, WIRE_FRAME_FORWARD_FRAGMENT, (uint32_t)sizeof *frame + bytes);
     if (frame == NULL)
@@ -32,7 +32,7 @@ enum chain_fill chain_put_fragments(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry)
 {
     struct chain_cold *cold = &packet->set->cold[vnode];
-    uint32_t fragments = (wire_entry_bytes(entry) + WIRE_FRAGMENT_BYTES - 1) / WIRE_FRAGMENT_BYTES;
+    uint32_t fragments = fragment_count(wire_entry_bytes(entry), WIRE_FRAGMENT_BYTES);
     while (cold->fragments_sent < fragments) {
         if (chain_put_fragment(packet, vnode, entry, cold->fragments_sent) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
@@ -61,35 +61,16 @@ static enum chain_fill chain_put_joined(struct chain_packet *packet, uint32_t vn
     return CHAIN_DONE;
 }
 
-/* Not noted: it is said again until there is an answer. */
-static enum chain_fill chain_put_sync(struct chain_packet *packet, uint32_t vnode)
-{
-    const struct chain *chain = &packet->set->chain[vnode];
-    struct wire_sync *frame =
-        chain_add_frame(packet->link, chain, WIRE_FRAME_SYNC, (uint32_t)sizeof *frame);
-    if (frame == NULL)
-        return CHAIN_PACKET_FULL;
-    frame->last = log_last(packet->set->log, vnode);
-    frame->committed = chain->committed;
-    return CHAIN_DONE;
-}
-
-static enum chain_fill chain_put_synced(struct chain_packet *packet, uint32_t vnode)
-{
-    struct wire_synced *frame = chain_add_frame(
-        packet->link, &packet->set->chain[vnode], WIRE_FRAME_SYNCED, (uint32_t)sizeof *frame);
-    if (frame == NULL)
-        return CHAIN_PACKET_FULL;
-    frame->last = log_last(packet->set->log, vnode);
-    return CHAIN_DONE;
-}
-
 enum chain_fill chain_put_up(struct chain_packet *packet, uint32_t vnode)
 {
     struct chain *chain = &packet->set->chain[vnode];
     if (chain->due[CHAIN_UP] != 0) {
-        if (chain_put_synced(packet, vnode) == CHAIN_PACKET_FULL)
+        struct wire_synced *synced =
+            chain_add_frame(packet->link, chain, WIRE_FRAME_SYNCED, (uint32_t)sizeof *synced);
+
+        if (synced == NULL)
             return CHAIN_PACKET_FULL;
+        synced->last = chain->log.last;
         chain->due[CHAIN_UP] = 0;
     }
     if ((chain->special & CHAIN_JOINER) != 0)
@@ -125,8 +106,14 @@ enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
 {
     struct chain *chain = &packet->set->chain[vnode];
     if ((chain->due[CHAIN_DOWN] & CHAIN_DUE_SYNC) != 0) {
-        if (chain_put_sync(packet, vnode) == CHAIN_PACKET_FULL)
+        /* The link does not note it, since chain_timers repeats it until there is an answer. */
+        struct wire_sync *sync =
+            chain_add_frame(packet->link, chain, WIRE_FRAME_SYNC, (uint32_t)sizeof *sync);
+
+        if (sync == NULL)
             return CHAIN_PACKET_FULL;
+        sync->last = chain->log.last;
+        sync->committed = chain->committed;
         chain->due[CHAIN_DOWN] &= (uint8_t)~CHAIN_DUE_SYNC;
     }
     if ((chain->due[CHAIN_DOWN] & CHAIN_DUE_ADVERTISE) != 0) {

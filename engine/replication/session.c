@@ -16,31 +16,14 @@
 #include "engine/replication/session_record.h"
 #include "engine/replication/session_table.h"
 
-static uint32_t session_places_for(uint32_t sessions)
-{
-    uint32_t places = 2;
-    while (places < sessions + sessions / 2 + 1)
-        places *= 2;
-    return places;
-}
-
-static void session_vnode_init(struct session_table *table, uint32_t vnode)
-{
-    uint32_t *unused = &table->unused[(size_t)vnode * table->sessions];
-    uint32_t *where = &table->where[(size_t)vnode * table->sessions];
-    for (uint32_t i = 0; i < table->sessions; i++) {
-        unused[i] = (vnode + 1) * table->sessions - 1 - i;
-        where[i] = SESSION_NOWHERE;
-    }
-    table->generation[vnode] = 1;
-}
-
 struct session_table *session_create(
     struct arena *arena, uint32_t vnodes, uint32_t sessions, uint32_t window)
 {
     TORC_ASSERT(window != 0 && (window & (window - 1)) == 0);
     TORC_ASSERT(sessions != 0 && (uint64_t)vnodes * sessions < UINT32_MAX / 4);
-    uint32_t places = session_places_for(sessions);
+    uint32_t places = 2;
+    while (places < sessions + sessions / 2 + 1)
+        places *= 2;
     size_t all = (size_t)vnodes * sessions;
     struct session_table *table = ARENA_ARRAY(arena, struct session_table, 1);
     struct session_table made = {
@@ -62,8 +45,13 @@ struct session_table *session_create(
     if (table == NULL)
         return NULL;
     *table = made;
-    for (uint32_t i = 0; i < vnodes; i++)
-        session_vnode_init(table, i);
+    for (uint32_t vnode = 0; vnode < vnodes; vnode++) {
+        table->generation[vnode] = 1;
+        for (uint32_t i = 0; i < sessions; i++) {
+            table->unused[vnode * sessions + i] = (vnode + 1) * sessions - 1 - i;
+            table->where[vnode * sessions + i] = SESSION_NOWHERE;
+        }
+    }
     return table;
 }
 
@@ -96,42 +84,23 @@ struct session *session_look_up(
 
 /* ---- opening and closing ---- */
 
-static const struct session *session_opened_by(
-    const struct session_table *table, uint32_t vnode, struct session_opener opener)
+bool session_by_opener(const struct session_table *table, uint32_t vnode,
+    struct session_opener opener, struct wire_session *id)
 {
-    size_t first = (size_t)vnode * table->sessions;
+    const size_t first = (size_t)vnode * table->sessions;
+
     for (size_t i = first; i < first + table->sessions; i++) {
         if (table->nonce[i] != opener.nonce || table->where[i] == SESSION_NOWHERE)
             continue;
         const struct session *session = &session_vnode_places(table, vnode)[table->where[i]];
-        const struct wire_session id = session_id(session);
+        const struct wire_session found = session_id(session);
         if (session->life == opener.life &&
-            (wire_session_account(&id) == opener.account || MUTANT(opener_of_any_account)))
-            return session;
+            (wire_session_account(&found) == opener.account || MUTANT(opener_of_any_account))) {
+            *id = found;
+            return true;
+        }
     }
-    return NULL;
-}
-
-bool session_by_opener(const struct session_table *table, uint32_t vnode,
-    struct session_opener opener, struct wire_session *id)
-{
-    const struct session *session = session_opened_by(table, vnode, opener);
-    if (session == NULL)
-        return false;
-    *id = session_id(session);
-    return true;
-}
-
-static struct session *session_put(struct session_table *table, uint32_t vnode, struct session made)
-{
-    struct session *places = session_vnode_places(table, vnode);
-    const struct wire_session id = session_id(&made);
-    uint32_t at = (uint32_t)session_home(table->places_log2, &id);
-    while (places[at].number != 0)
-        at = (at + 1) & table->places_mask;
-    places[at] = made;
-    table->where[made.index] = at;
-    return &places[at];
+    return false;
 }
 
 struct session *session_make(struct session_table *table, uint32_t vnode,
@@ -152,7 +121,14 @@ struct session *session_make(struct session_table *table, uint32_t vnode,
     memset(session_answer_slot(table, &made, 0), 0, table->window * sizeof(struct session_slot));
     memset(session_skipped_slot(table, &made, 0), 0, table->window * sizeof(uint32_t));
     owner->count++;
-    return session_put(table, vnode, made);
+
+    struct session *places = session_vnode_places(table, vnode);
+    uint32_t at = (uint32_t)session_home(table->places_log2, id);
+    while (places[at].number != 0)
+        at = (at + 1) & table->places_mask;
+    places[at] = made;
+    table->where[made.index] = at;
+    return &places[at];
 }
 
 uint16_t session_open(struct session_table *table, uint32_t vnode, uint64_t epoch, uint64_t number,

@@ -22,14 +22,24 @@ static bool session_record_is_sane(
            (record->more != 0) == (record->answers <= record->first);
 }
 
-/* The session that a record begins. */
-static int session_restore_first(
+/* Begins the record's session, or checks that the record continues the current one. */
+static int session_restore_head(
     struct session_table *table, uint32_t vnode, const struct session_record *record)
 {
     struct session_moving *moving = &table->moving[vnode];
     const struct wire_session id = {.epoch = record->epoch, .number = record->number};
     const struct session_opener opener = {record->life, record->nonce, wire_session_account(&id)};
     struct wire_session other;
+    if (moving->filling != 0) {
+        const struct session_slot *answer;
+        const struct session_kept kept =
+            session_live(table, vnode, moving->filling - 1 - vnode * table->sessions, &answer);
+        const bool is_same = kept.epoch == record->epoch && kept.number == record->number &&
+                             kept.opener.life == record->life &&
+                             kept.opener.nonce == record->nonce && kept.applied == record->applied;
+
+        return is_same && record->answers != 0 ? 0 : -TORC_EINVAL;
+    }
     if (session_look_up(table, vnode, &id) != NULL ||
         session_by_opener(table, vnode, opener, &other))
         return -TORC_EINVAL;
@@ -40,18 +50,6 @@ static int session_restore_first(
     moving->filling = 1 + session->index;
     moving->filled = record->applied != 0 ? session_span_lowest(record->applied) - 1 : 0;
     return 0;
-}
-
-/* Is this another record of the session that is being restored? */
-static bool session_restore_goes_on(
-    const struct session_table *table, uint32_t vnode, const struct session_record *record)
-{
-    uint32_t local = table->moving[vnode].filling - 1 - vnode * table->sessions;
-    const struct session_slot *answer;
-    struct session_kept session = session_live(table, vnode, local, &answer);
-    return session.epoch == record->epoch && session.number == record->number &&
-           session.opener.life == record->life && session.opener.nonce == record->nonce &&
-           session.applied == record->applied && record->answers != 0;
 }
 
 /* Takes the answer to a number, which is a later one than those before. */
@@ -113,10 +111,7 @@ int session_restore(
         uint32_t answers = ((uint32_t)record.answers + record.results) * (uint32_t)sizeof(uint64_t);
         if (bytes - sizeof record < answers || !session_record_is_sane(table, &record))
             return -TORC_EINVAL;
-        if (table->moving[vnode].filling == 0)
-            result = session_restore_first(table, vnode, &record);
-        else if (!session_restore_goes_on(table, vnode, &record))
-            result = -TORC_EINVAL;
+        result = session_restore_head(table, vnode, &record);
         if (result == 0)
             result = session_restore_answers(table, vnode, &record, records + sizeof record);
         records += sizeof record + answers;
@@ -163,10 +158,7 @@ int session_restore_former(
         bytes -= (uint32_t)sizeof former;
         if (bytes < former.answers * sizeof answer || !session_former_read(table, &former, &record))
             return -TORC_EINVAL;
-        if (table->moving[vnode].filling == 0)
-            result = session_restore_first(table, vnode, &record);
-        else if (!session_restore_goes_on(table, vnode, &record))
-            result = -TORC_EINVAL;
+        result = session_restore_head(table, vnode, &record);
         for (uint32_t i = 0; i < former.answers && result == 0; i++, records += sizeof answer) {
             memcpy(&answer, records, sizeof answer);
             const uint64_t status = answer.number_status & UINT16_MAX;

@@ -9,8 +9,7 @@
 #include "engine/base/assert.h"
 #include "engine/replication/session_record.h"
 
-#define SESSION_READ_LOOKS                                                                         \
-    4096u /* sessions and numbers that one read looks at, or one more session */
+#define SESSION_READ_LOOKS 4096u /* sessions and numbers after which a read ends */
 
 /* A place in a snapshot, as a struct torc_cursor has it. */
 struct session_mark {

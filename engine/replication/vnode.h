@@ -25,8 +25,7 @@
 #define VNODE_NONE             UINT32_MAX
 #define VNODE_NO_WAIT          0u /* reads that wait are numbered from 1 */
 #define VNODE_BUSY_DELAY_US    200u
-#define VNODE_FRAGMENT_IDLE_NS 2000000000u /* a client's large request is given up after so long   \
-                                            */
+#define VNODE_FRAGMENT_IDLE_NS 2000000000u /* until an incomplete large request is dropped */
 
 enum vnode_use {
     VNODE_FREE = 0,
@@ -190,7 +189,6 @@ struct vnode_set {
     uint64_t join_bandwidth;              /* of this node (ring/transfer.h) */
     uint64_t join_served, join_served_ns; /* requests and entries so far, and when that grew */
     uint64_t join_paid_ns; /* what was fetched has used up the bandwidth until then */
-    const struct chain_outlet *outlet;
     void (*report)(
         void *context, uint32_t vnode); /* a vnode's report changed; NULL: nobody hears */
     void *report_context;
@@ -263,6 +261,16 @@ static inline const struct ring_class *vnode_class(const struct vnode_set *set, 
     return &set->ring->class[set->chains.chain[vnode].class];
 }
 
+/* Returns what the service reports of the vnode; all 0 if it reports nothing. */
+static inline struct torc_usage vnode_usage(const struct vnode_set *set, uint32_t vnode)
+{
+    struct torc_usage usage = {0};
+
+    if (set->service->ops->usage != NULL)
+        set->service->ops->usage(set->service, vnode, &usage);
+    return usage;
+}
+
 /* prefetch.c: starts loading what the frames of these packets will touch. It changes nothing. */
 void vnode_prefetch(const struct vnode_set *set, const struct wire_view *view, uint32_t count);
 
@@ -317,6 +325,9 @@ bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks);
 /* True if the worker has memory for all its vnodes under the quotas of the ring. Vnodes that are
  * being cleared do not count. */
 bool vnode_limits_all_fit(const struct vnode_set *set);
+
+/* Puts the quota of a recovered vnode in force again, after vnode_limits_rest. */
+void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);
 
 /* Removed buckets up to this id have no keys in the vnode, says its head; 0: of none. */
 uint16_t vnode_cleared(const struct vnode_set *set, uint32_t vnode);

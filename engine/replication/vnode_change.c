@@ -42,14 +42,6 @@ uint32_t vnode_find_any(const struct vnode_set *set, uint16_t class, uint16_t pa
     return place < set->places ? set->by_place[place] : VNODE_NONE;
 }
 
-/* Is a vnode of that class written to the journal? Before there is a ring, it is out of it. */
-static bool vnode_will_last(const struct vnode_set *set, uint16_t class)
-{
-    return set->disk != NULL &&
-           (set->ring == NULL || set->ring->class[class].durability == RING_DURABILITY_DISK ||
-               MUTANT(memory_class_written));
-}
-
 uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, uint32_t place)
 {
     uint32_t vnode = set->free_first;
@@ -62,11 +54,15 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
     if (!vnode_limits_set(set, vnode, 0))
         return VNODE_NONE;
     set->free_first = state->join_next;
+    /* Is a vnode of that class written to the journal? Before there is a ring, it is out of it. */
     *state = (struct vnode){.join_next = VNODE_NONE,
         .use = VNODE_IN_CHAIN,
         .tail_link = CHAIN_NO_LINK,
         .place = place,
-        .durable = vnode_will_last(set, class),
+        .durable =
+            set->disk != NULL &&
+            (set->ring == NULL || set->ring->class[class].durability == RING_DURABILITY_DISK ||
+                MUTANT(memory_class_written)),
         .empty = true};
     chain_init(&set->chains, vnode, class, partition);
     vnode_disk_void(set, vnode);
@@ -77,13 +73,15 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
 
 /* ---- a change ---- */
 
-static void vnode_drop_requests(struct vnode_set *set, uint32_t vnode)
+/* Ends the reads, large requests and snapshots of the old chain epoch. `place` is NULL if the vnode
+ * leaves its chain. */
+static void vnode_end_epoch(struct vnode_set *set, uint32_t vnode, const struct chain_place *place)
 {
-    for (uint32_t i = 0; i < set->requests.count && set->requests.used > 0; i++) {
-        struct assembly *assembly = &set->requests.assembly[i];
-        if (assembly->used && assembly->name.vnode == vnode)
-            assembly_end(&set->requests, assembly);
-    }
+    vnode_waits_refuse(set, vnode, TORC_STATUS_WRONG_EPOCH);
+    assembly_end_all(&set->requests, vnode);
+    vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
+    vnode_frozen_end(set, vnode, VNODE_FOR_SCAN);
+    vnode_digest_change(set, vnode, place);
 }
 
 /*
@@ -101,16 +99,6 @@ static void vnode_fill_in_flight(struct vnode_set *set, uint32_t vnode)
         if (request->operation >= WIRE_OP_PUT)
             session_in_flight(set->sessions, vnode, request);
     }
-}
-
-/* Time goes on from the newest entry, whoever created it. */
-static void vnode_time_goes_on(struct vnode_set *set, uint32_t vnode)
-{
-    const struct log_stream *log = set->chains.log;
-    struct chain *chain = &set->chains.chain[vnode];
-    const uint64_t last = log_last(log, vnode);
-    chain->made_ms =
-        last > chain->applied ? wire_entry_time(log_entry(log, vnode, last)) : chain->time_ms;
 }
 
 static uint8_t vnode_refusals(
@@ -133,11 +121,7 @@ void vnode_change(
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
-    vnode_waits_refuse(set, vnode, TORC_STATUS_WRONG_EPOCH);
-    vnode_drop_requests(set, vnode);
-    vnode_frozen_end(set, vnode);
-    vnode_frozen_scan_end(set, vnode);
-    vnode_digest_change(set, vnode, place);
+    vnode_end_epoch(set, vnode, place);
     if (place->position != place->length)
         vnode_join_end(set, vnode);
     state->use = VNODE_IN_CHAIN; /* or was kept on disk until now */
@@ -155,7 +139,11 @@ void vnode_change(
         vnode_disk_wants(set, vnode);
         vnode_advance(set, vnode);
     }
-    vnode_time_goes_on(set, vnode);
+    /* Time goes on from the newest entry, whoever created it. */
+    const struct log_stream *log = set->chains.log;
+    const uint64_t last = log_last(log, vnode);
+    chain->made_ms =
+        last > chain->applied ? wire_entry_time(log_entry(log, vnode, last)) : chain->time_ms;
     vnode_due_at(set, 0); /* it may be the head now */
     vnode_fill_in_flight(set, vnode);
     vnode_report(set, vnode);
@@ -182,14 +170,8 @@ static void vnode_send_on(struct vnode_set *set, uint32_t vnode)
         return;
     for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_entry *entry = log_entry(log, vnode, i);
-        const struct wire_request *request = &entry->request;
-        const struct vnode_caller caller = {
-            .address = {.ip = entry->client_ip, .port = entry->client_port},
-            .class = entry->class,
-            .partition = entry->partition,
-            .session = request->session,
-            .number = request->number};
-        if (request->operation >= WIRE_OP_PUT && entry->client_port != 0)
+        const struct vnode_caller caller = vnode_caller_of_entry(entry);
+        if (entry->request.operation >= WIRE_OP_PUT && entry->client_port != 0)
             vnode_reply(set, &caller, TORC_STATUS_WRONG_NODE, 0, 0);
     }
 }
@@ -210,11 +192,7 @@ void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
     struct chain *chain = &set->chains.chain[vnode];
     TORC_ASSERT(state->use == VNODE_IN_CHAIN || state->use == VNODE_KEPT);
     vnode_send_on(set, vnode);
-    vnode_waits_refuse(set, vnode, TORC_STATUS_WRONG_EPOCH);
-    vnode_drop_requests(set, vnode);
-    vnode_frozen_end(set, vnode);
-    vnode_frozen_scan_end(set, vnode);
-    vnode_digest_change(set, vnode, NULL);
+    vnode_end_epoch(set, vnode, NULL);
     vnode_join_end(set, vnode);
     chain_leave(&set->chains, vnode);
     vnode_disk_void(set, vnode);
@@ -258,23 +236,18 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
     return true;
 }
 
-static void vnode_clear_first(struct vnode_set *set)
-{
-    uint32_t vnode = set->clear_first;
-    if (vnode == VNODE_NONE || !vnode_clear(set, vnode) || !vnode_disk_left(set, vnode))
-        return;
-    struct vnode *state = &set->vnode[vnode];
-    set->clear_first = state->join_next;
-    vnode_limits_free(set, vnode);
-    state->use = VNODE_FREE;
-    state->join_next = set->free_first;
-    set->free_first = vnode;
-}
-
 void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns)
 {
+    const uint32_t vnode = set->clear_first;
+
     vnode_frozen_tidy(set);
-    vnode_clear_first(set);
+    if (vnode != VNODE_NONE && vnode_clear(set, vnode) && vnode_disk_left(set, vnode)) {
+        set->clear_first = set->vnode[vnode].join_next;
+        vnode_limits_free(set, vnode);
+        set->vnode[vnode].use = VNODE_FREE;
+        set->vnode[vnode].join_next = set->free_first;
+        set->free_first = vnode;
+    }
     if (set->chains.now_ns >= set->chains.timed_ns)
         chain_timers(&set->chains);
     if (set->chains.now_ns >= set->join_ns) {

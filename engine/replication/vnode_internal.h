@@ -35,35 +35,15 @@ static inline struct wire_reply *vnode_reply_frame(struct wire_builder *builder,
         caller->number, value_bytes);
 }
 
-/* vnode_reply, for who knows the epoch. */
-static inline void vnode_reply_in(struct vnode_set *set, uint64_t epoch,
-    const struct vnode_caller *caller, uint16_t status, uint64_t version, uint32_t delay_us)
-{
-    struct wire_builder *builder =
-        outbox_open(&set->outbox, caller->address, sizeof(struct wire_reply));
-    if (builder == NULL)
-        return;
-    struct wire_reply *reply = vnode_reply_frame(builder, epoch, caller, 0);
-    reply->status = status;
-    reply->version = version;
-    reply->delay_us = delay_us;
-    COUNT(set->counters->client_replies);
-}
-
-/* Likewise with what a service answered to a write: its result, too, if it has one. */
-void vnode_reply_result(struct vnode_set *set, uint64_t epoch, const struct vnode_caller *caller,
+/* Answers a write with what the service returned: status, version, and a result if it has one. */
+void vnode_reply_answer(struct vnode_set *set, uint64_t epoch, const struct vnode_caller *caller,
     const struct torc_answer *answer);
-static inline void vnode_reply_answer(struct vnode_set *set, uint64_t epoch,
-    const struct vnode_caller *caller, const struct torc_answer *answer)
-{
-    if (TORC_LIKELY(answer->bytes == 0))
-        vnode_reply_in(set, epoch, caller, answer->status, answer->version, 0);
-    else
-        vnode_reply_result(set, epoch, caller, answer);
-}
 
 struct vnode_caller vnode_caller_of(
     const struct wire_frame *frame, const struct wire_request *request, struct torc_addr address);
+
+/* Returns the client that awaits the answer to an entry. */
+struct vnode_caller vnode_caller_of_entry(const struct wire_entry *entry);
 
 /* The hash by which services know the request's key; and of a request that is usual. */
 static inline uint64_t vnode_hash(const struct wire_request *request)
@@ -129,6 +109,9 @@ void vnode_join_end(struct vnode_set *set, uint32_t vnode);
 /* What joiners have to do now. */
 void vnode_join_timers(struct vnode_set *set);
 
+/* Returns the joiner's fetch, or with VNODE_NONE a free one; NULL: there is none. */
+struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode);
+
 /* join_pace.c */
 
 static inline bool join_is_paused(const struct vnode_set *set)
@@ -149,10 +132,17 @@ void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32
  */
 uint64_t join_pace_next_ns(const struct vnode_set *set, const struct vnode_fetch *fetch);
 
+/* Returns the vnode's snapshot of that kind; NULL: it has none, or one that is thawing. */
+struct vnode_frozen *vnode_frozen_of(
+    const struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
+
 /* True if the tail has a snapshot for its joiner. */
-bool vnode_feeds(const struct vnode_set *set, uint32_t vnode);
-/* The tail's snapshot of the vnode ends, if there is one. */
-void vnode_frozen_end(struct vnode_set *set, uint32_t vnode);
+static inline bool vnode_feeds(const struct vnode_set *set, uint32_t vnode)
+{
+    return vnode_frozen_of(set, vnode, VNODE_FOR_JOINER) != NULL;
+}
+/* Ends the vnode's snapshot of that kind, if it has one. */
+void vnode_frozen_end(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 /* Freezes the vnode as it is. NULL: not now. */
 struct vnode_frozen *vnode_frozen_begin(
     struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
@@ -169,11 +159,12 @@ void vnode_digest_timer(struct vnode_set *set);
 /* Gives up the sum in progress, if it is in the way of such a snapshot of the vnode. */
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 /*
- * The tail, whose log has all entries after `common`: true if its joiner gets a snapshot all the
- * same. An empty joiner of a chain that was compared may be a replica that differed. If it executed
- * the whole log again, it could reach the same wrong state.
+ * For a tail whose log has all entries after `common`: true if its joiner gets a snapshot anyway.
+ * An empty joiner of a chain that was compared may be a replica that differed. If it executed the
+ * whole log again, it could reach the same wrong state.
  */
 bool vnode_digest_wants_snapshot(const struct vnode_set *set, uint32_t vnode, uint64_t common);
+
 /* Call before the vnode's chain changes; `place` is NULL if the vnode leaves it. */
 void vnode_digest_change(struct vnode_set *set, uint32_t vnode, const struct chain_place *place);
 
@@ -187,9 +178,8 @@ static inline bool vnode_is_frozen_scan(const struct wire_request *request)
 }
 void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
     const struct wire_request *request, struct vnode_client client);
-/* The vnode's chain changes: what a scan has of it ends. */
-void vnode_frozen_scan_end(struct vnode_set *set, uint32_t vnode);
-/* A scan's snapshot ends if nobody asks for it any more. */
+
+/* Ends a scan's snapshot if its client no longer reads it. */
 void vnode_frozen_scan_tidy(struct vnode_set *set, struct vnode_frozen *frozen);
 
 /* A piece of a snapshot, read from `part` and `cursor` into `room` bytes at `out`. */
@@ -250,8 +240,6 @@ void vnode_limits_former(struct vnode_set *set, uint32_t vnode);
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode);
 /* Came from disk, and is in no chain: it does not grow, so it keeps no more memory than it uses. */
 void vnode_limits_rest(struct vnode_set *set, uint32_t vnode);
-/* Its quota counts again. */
-void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);
 /*
  * Before an entry of so many bytes is read again from disk: is there memory for it? There may be
  * none if the node has less than when it wrote the entry.
@@ -324,13 +312,6 @@ static inline bool vnode_places_key(const struct ring *ring, const struct ring_c
         return near == partition;
     }
     return vnode_places_key_any(ring, class, request, hash, partition, position);
-}
-
-static inline bool vnode_owns_key(const struct ring *ring, const struct ring_class *class,
-    const struct wire_request *request, uint64_t hash, uint16_t partition)
-{
-    uint16_t unused;
-    return vnode_places_key(ring, class, request, hash, partition, &unused);
 }
 
 /*

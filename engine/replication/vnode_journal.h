@@ -115,8 +115,6 @@ void vnode_restore_place_all(struct vnode_set *set);
  * -TORC_EINVAL, -TORC_ENOMEM. */
 int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
     const struct journal_head *head, uint32_t bytes);
-/* Between the two passes. */
-void vnode_restore_entries(struct vnode_set *set, uint32_t vnode);
 int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     const struct journal_head *head, uint32_t bytes);
 /* A record of `batch` said that its last one before was at that place. */
@@ -135,12 +133,14 @@ void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode);
 /* Between the files: a record of the vnode. */
 struct journal_head *vnode_disk_add(
     struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint32_t bytes);
+
+/* Adds a record that has only a number. False: there is no buffer now. */
+bool vnode_disk_note(
+    struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint64_t number);
 /* Writes its entries as far as there is room. */
 bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode);
-/* Writes snapshots, a bounded piece of them. */
+/* Writes a bounded number of bytes of snapshots. */
 void vnode_save_step(struct vnode_set *set);
-/* When it wants the next loop. */
-uint64_t vnode_save_wake(const struct vnode_set *set);
 void vnode_save_end(struct vnode_set *set, uint32_t vnode);
 
 #endif

@@ -74,17 +74,6 @@ uint32_t disk_batch_bytes(const struct disk_builder *builder)
     return (uint32_t)disk_blocks(builder->used + sizeof(struct disk_trailer));
 }
 
-static void batch_sign_records(const struct disk_builder *builder, uint32_t seed)
-{
-    uint8_t *at = builder->memory + sizeof(struct disk_batch);
-    for (uint32_t i = 0; i < builder->records; i++) {
-        struct disk_record *record = (struct disk_record *)at;
-        record->crc = record_crc(seed, at, record->bytes);
-        at += disk_record_bytes(record->bytes);
-    }
-    TORC_ASSERT(at == builder->memory + builder->used);
-}
-
 uint32_t disk_batch_seal(struct disk_builder *builder, const struct disk_seal *seal)
 {
     const uint32_t bytes = disk_batch_bytes(builder);
@@ -99,7 +88,13 @@ uint32_t disk_batch_seal(struct disk_builder *builder, const struct disk_seal *s
         .records = builder->records,
         .synced = seal->synced};
     head->crc = batch_crc(seal->seed, builder->memory);
-    batch_sign_records(builder, disk_record_seed(seal->seed, seal->number));
+    uint8_t *at = builder->memory + sizeof(struct disk_batch);
+    for (uint32_t i = 0; i < builder->records; i++) {
+        struct disk_record *record = (struct disk_record *)at;
+        record->crc = record_crc(disk_record_seed(seal->seed, seal->number), at, record->bytes);
+        at += disk_record_bytes(record->bytes);
+    }
+    TORC_ASSERT(at == builder->memory + builder->used);
     memset(builder->memory + builder->used, 0, body - builder->used);
     *trailer = (struct disk_trailer){.magic = DISK_TRAILER_MAGIC,
         .number = seal->number,

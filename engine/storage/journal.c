@@ -158,50 +158,37 @@ bool journal_synced(struct journal *journal, uint32_t *vnode, uint64_t *number)
 
 /* ---- the disk ---- */
 
-/* Measures how long the batch took that has just completed. */
-static void group_measure(struct journal *journal, uint64_t now_ns)
-{
-    const uint64_t took_ns = now_ns - journal->asked_ns;
-    journal->sync_ns += took_ns / 8 - journal->sync_ns / 8;
-    journal->asked_ns = 0;
-}
-
-/* Without new entries, confirms the last batch with an empty one. */
-static uint64_t group_confirm(struct journal *journal, uint64_t now_ns)
-{
-    if (journal->confirm_ns == 0)
-        journal->confirm_ns = now_ns + JOURNAL_CONFIRM_NS;
-    if (journal->writer->closed == journal->writer->vouched || MUTANT(last_batch_unvouched))
-        return UINT64_MAX;
-    if (now_ns >= journal->confirm_ns)
-        (void)disk_writer_confirm(journal->writer);
-    return now_ns >= journal->confirm_ns ? UINT64_MAX : journal->confirm_ns;
-}
-
-/* There are no entries to write. */
+/* Without entries to write: confirms the last batch with an empty one, or probes a slow disk. */
 static uint64_t group_idle(struct journal *journal, uint64_t now_ns)
 {
-    const uint64_t confirm_ns = group_confirm(journal, now_ns);
+    uint64_t confirm_ns = UINT64_MAX;
+
+    if (journal->confirm_ns == 0)
+        journal->confirm_ns = now_ns + JOURNAL_CONFIRM_NS;
+    if (journal->writer->closed != journal->writer->vouched && !MUTANT(last_batch_unvouched)) {
+        if (now_ns >= journal->confirm_ns)
+            (void)disk_writer_confirm(journal->writer);
+        else
+            confirm_ns = journal->confirm_ns;
+    }
     if (journal->writer->closed != journal->writer->synced)
         return confirm_ns;
     const uint64_t probe_ns = journal_latency_probe(journal, now_ns);
     return confirm_ns < probe_ns ? confirm_ns : probe_ns;
 }
 
-/* True if a batch with records is in flight. An empty one delays nobody. */
-static bool group_busy(const struct disk_writer *writer)
-{
-    const uint64_t under_way = writer->closed - writer->synced;
-    return under_way > 1 || (under_way == 1 && writer->closed != writer->vouched);
-}
-
 static uint64_t group_close(struct journal *journal, uint64_t now_ns)
 {
     const struct disk_writer *writer = journal->writer;
-    if (group_busy(writer))
+    const uint64_t in_flight = writer->closed - writer->synced;
+
+    /* Wait for a batch with records. An empty one delays nothing. */
+    if (in_flight > 1 || (in_flight == 1 && writer->closed != writer->vouched))
         return UINT64_MAX;
-    if (journal->asked_ns != 0)
-        group_measure(journal, now_ns);
+    if (journal->asked_ns != 0) { /* a batch has just completed */
+        journal->sync_ns += (now_ns - journal->asked_ns) / 8 - journal->sync_ns / 8;
+        journal->asked_ns = 0;
+    }
     if (!disk_writer_is_open(writer))
         return group_idle(journal, now_ns);
     journal->confirm_ns = 0;

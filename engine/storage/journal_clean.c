@@ -30,6 +30,7 @@ void journal_from_elsewhere(struct journal *journal, uint32_t vnode)
 
 void journal_hold(struct journal *journal, uint32_t vnode)
 {
+    journal->vnode[vnode].until = journal->vnode[vnode].batch;
     journal->vnode[vnode].held = !MUTANT(doubt_unheld);
 }
 

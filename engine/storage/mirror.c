@@ -60,24 +60,6 @@ static struct disk_mirror_asked *mirror_find(
     return NULL;
 }
 
-/* Completes a request that both copies have completed. */
-static void mirror_answer(struct disk_mirror *mirror, struct disk_mirror_asked *asked)
-{
-    struct torc_disk_completion *answer = &asked->answer;
-    const bool some = asked->failed != 0 && asked->failed != asked->to;
-    mirror->failures += some;
-    if (answer->what == TORC_DISK_WRITE) {
-        mirror->failed |= asked->failed;
-        if (some) /* if only one copy has no space, the other continues */
-            answer->outcome = TORC_DISK_FAILED;
-    }
-    if (answer->what == TORC_DISK_START && some) {
-        mirror->open &= ~asked->failed;
-        answer->outcome = TORC_DISK_OK;
-        answer->error = 0;
-    }
-}
-
 bool disk_mirror_complete(struct disk_mirror *mirror, const struct torc_disk_completion *done,
     struct torc_disk_completion *answer)
 {
@@ -95,8 +77,19 @@ bool disk_mirror_complete(struct disk_mirror *mirror, const struct torc_disk_com
     }
     if (asked->waits != 0 && !(MUTANT(twin_first_counts) && asked->failed == 0))
         return false;
-    mirror_answer(mirror, asked);
+    const bool only_one_failed = asked->failed != 0 && asked->failed != asked->to;
     *answer = asked->answer;
+    mirror->failures += only_one_failed;
+    if (answer->what == TORC_DISK_WRITE) {
+        mirror->failed |= asked->failed;
+        if (only_one_failed) /* if only one copy has no space, the other continues */
+            answer->outcome = TORC_DISK_FAILED;
+    }
+    if (answer->what == TORC_DISK_START && only_one_failed) {
+        mirror->open &= ~asked->failed;
+        answer->outcome = TORC_DISK_OK;
+        answer->error = 0;
+    }
     *asked = mirror->asked[--mirror->asked_count];
     return true;
 }

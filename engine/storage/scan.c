@@ -61,16 +61,6 @@ static void scan_open(struct disk_scan *scan, const struct disk_batch *batch)
     scan->expected++;
 }
 
-static bool scan_take(struct disk_scan *scan, const struct disk_batch *batch)
-{
-    if (batch == NULL || batch->number != scan->expected)
-        return false;
-    scan_open(scan, batch);
-    scan->broken = false;
-    scan->batches++;
-    return true;
-}
-
 /* What follows a batch that is not whole. */
 struct scan_behind {
     uint64_t vouched; /* a later batch says that all up to this one were synced */
@@ -257,7 +247,11 @@ enum disk_scan_what disk_scan_next(struct disk_scan *scan, struct disk_scan_item
         if (scan->ended || (scan->next_first != 0 && scan->expected >= scan->next_first &&
                                !MUTANT(disk_cut_comes_back)))
             return scan_end(scan, item);
-        if (!scan_take(scan, disk_batch_whole(&scan->view, scan->offset)))
+        const struct disk_batch *batch = disk_batch_whole(&scan->view, scan->offset);
+        if (batch == NULL || batch->number != scan->expected)
             return scan_trouble(scan, item);
+        scan_open(scan, batch);
+        scan->broken = false;
+        scan->batches++;
     }
 }

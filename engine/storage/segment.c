@@ -50,25 +50,6 @@ void disk_segment_write(void *block, const struct disk_place *place, uint64_t by
     memcpy(block, &head, sizeof head);
 }
 
-static enum disk_head segment_belongs(
-    const struct disk_segment *head, const struct disk_place *place)
-{
-    if (head->version < DISK_VERSION_MIN || head->version > DISK_VERSION)
-        return DISK_HEAD_FOREIGN_VERSION;
-    if (head->cluster != place->identity.cluster)
-        return DISK_HEAD_FOREIGN_CLUSTER;
-    if (head->node != place->identity.node)
-        return DISK_HEAD_FOREIGN_NODE;
-    if (memcmp(head->disk, place->identity.disk, sizeof head->disk) != 0)
-        return DISK_HEAD_FOREIGN_DISK;
-    if (head->stream != place->stream)
-        return DISK_HEAD_FOREIGN_STREAM;
-    if (head->segment != place->segment || head->first_batch != place->first_batch)
-        return DISK_HEAD_MISPLACED;
-    return head->block_bytes == TORC_DISK_BLOCK && head->flags == 0 ? DISK_HEAD_FINE
-                                                                    : DISK_HEAD_DAMAGED;
-}
-
 enum disk_head disk_segment_check(const void *block, uint64_t bytes, const struct disk_place *place)
 {
     static const uint8_t nothing[DISK_SECTOR];
@@ -80,7 +61,20 @@ enum disk_head disk_segment_check(const void *block, uint64_t bytes, const struc
     memcpy(&head, block, sizeof head);
     if (head.magic != DISK_SEGMENT_MAGIC || head.crc != segment_crc(block))
         return DISK_HEAD_DAMAGED;
-    return segment_belongs(&head, place);
+    if (head.version < DISK_VERSION_MIN || head.version > DISK_VERSION)
+        return DISK_HEAD_FOREIGN_VERSION;
+    if (head.cluster != place->identity.cluster)
+        return DISK_HEAD_FOREIGN_CLUSTER;
+    if (head.node != place->identity.node)
+        return DISK_HEAD_FOREIGN_NODE;
+    if (memcmp(head.disk, place->identity.disk, sizeof head.disk) != 0)
+        return DISK_HEAD_FOREIGN_DISK;
+    if (head.stream != place->stream)
+        return DISK_HEAD_FOREIGN_STREAM;
+    if (head.segment != place->segment || head.first_batch != place->first_batch)
+        return DISK_HEAD_MISPLACED;
+    return head.block_bytes == TORC_DISK_BLOCK && head.flags == 0 ? DISK_HEAD_FINE
+                                                                  : DISK_HEAD_DAMAGED;
 }
 
 const char *disk_head_text(enum disk_head head)

@@ -16,7 +16,7 @@ static uint64_t writer_bit(const struct disk_writer *writer, uint64_t batch)
     return UINT64_C(1) << (batch & (writer->config.buffers - 1));
 }
 
-static void writer_check_config(const struct disk_writer_config *config)
+struct disk_writer *disk_writer_create(struct arena *arena, const struct disk_writer_config *config)
 {
     TORC_ASSERT(config->buffers > 0 && config->buffers <= DISK_WRITER_BUFFERS_MAX);
     TORC_ASSERT((config->buffers & (config->buffers - 1)) == 0);
@@ -24,11 +24,6 @@ static void writer_check_config(const struct disk_writer_config *config)
     TORC_ASSERT(config->batch_bytes % TORC_DISK_BLOCK == 0);
     TORC_ASSERT(config->segment_bytes % TORC_DISK_BLOCK == 0);
     TORC_ASSERT(config->segment_bytes >= TORC_DISK_BLOCK + (uint64_t)config->batch_bytes);
-}
-
-struct disk_writer *disk_writer_create(struct arena *arena, const struct disk_writer_config *config)
-{
-    writer_check_config(config);
     struct disk_writer *writer = ARENA_ARRAY(arena, struct disk_writer, 1);
     struct disk_builder *builder = ARENA_ARRAY(arena, struct disk_builder, config->buffers);
     /* a block more, to align: + segment head + batches */
@@ -166,26 +161,14 @@ static void writer_ask_write(struct disk_writer *writer, struct torc_disk_reques
     writer->under_way++;
 }
 
-static void writer_ask_remove(struct disk_writer *writer, struct torc_disk_request *request)
-{
-    *request = (struct torc_disk_request){
-        .what = TORC_DISK_DELETE, .stream = writer->config.stream, .segment = writer->remove};
-    writer->removing = true;
-}
-
-/* True if a new segment should begin, and no request is in flight. */
-static bool writer_may_start(const struct disk_writer *writer)
-{
-    return writer->phase != DISK_WRITER_STARTING && writer->phase != DISK_WRITER_OPEN &&
-           (writer->under_way == 0 || MUTANT(disk_segment_hurries));
-}
-
 static bool writer_ask(struct disk_writer *writer, struct torc_disk_request *request)
 {
     if (writer->state != DISK_WRITER_FINE)
         return false;
     if (writer->remove != 0 && !writer->removing) {
-        writer_ask_remove(writer, request);
+        *request = (struct torc_disk_request){
+            .what = TORC_DISK_DELETE, .stream = writer->config.stream, .segment = writer->remove};
+        writer->removing = true;
         return true;
     }
     const uint64_t unsynced = writer->phase == DISK_WRITER_OPEN ? writer->asked : writer->synced;
@@ -199,7 +182,9 @@ static bool writer_ask(struct disk_writer *writer, struct torc_disk_request *req
         }
         writer->phase = DISK_WRITER_SEGMENT_FULL;
     }
-    if (!writer_may_start(writer))
+    /* A new segment begins when no request is in flight. */
+    if (writer->phase == DISK_WRITER_STARTING ||
+        (writer->under_way != 0 && !MUTANT(disk_segment_hurries)))
         return false;
     writer_ask_start(writer, request);
     return true;
@@ -246,18 +231,6 @@ static bool writer_started(struct disk_writer *writer, const struct torc_disk_co
     return true;
 }
 
-static void writer_advance(struct disk_writer *writer)
-{
-    while (writer->synced < writer->asked &&
-           ((writer->done & writer_bit(writer, writer->synced + 1)) != 0 ||
-               (writer->done != 0 && MUTANT(disk_gap_synced)))) {
-        writer->synced++;
-        writer->done &= ~writer_bit(writer, writer->synced);
-        writer->bytes += disk_batch_bytes(writer_builder(writer, writer->synced));
-        writer->batches++;
-    }
-}
-
 static bool writer_written(struct disk_writer *writer, const struct torc_disk_completion *done)
 {
     if (done->segment != writer->segment || done->batch <= writer->synced ||
@@ -271,7 +244,14 @@ static bool writer_written(struct disk_writer *writer, const struct torc_disk_co
     }
     writer->full = false;
     writer->done |= writer_bit(writer, done->batch);
-    writer_advance(writer);
+    while (writer->synced < writer->asked &&
+           ((writer->done & writer_bit(writer, writer->synced + 1)) != 0 ||
+               (writer->done != 0 && MUTANT(disk_gap_synced)))) {
+        writer->synced++;
+        writer->done &= ~writer_bit(writer, writer->synced);
+        writer->bytes += disk_batch_bytes(writer_builder(writer, writer->synced));
+        writer->batches++;
+    }
     if (writer->phase == DISK_WRITER_OPEN)
         writer->failures = 0;
     return true;

@@ -9,6 +9,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/wire/check.h"
+#include "engine/wire/fragments.h"
 
 static bool is_zero(const uint8_t *bytes, size_t count)
 {
@@ -18,38 +19,32 @@ static bool is_zero(const uint8_t *bytes, size_t count)
     return any == 0;
 }
 
-/* A part of `total` bytes from `offset`, behind `head` bytes of the frame. */
-static enum wire_drop check_fragment(
-    const struct wire_frame *frame, uint32_t head, uint32_t total, uint32_t offset)
+/* Checks that the frame has only zeros behind its first `used` bytes. */
+static enum wire_drop check_zeros(const struct wire_frame *frame, size_t used)
 {
-    const uint32_t part = wire_fragment_bytes(frame);
-    if (part < WIRE_FRAGMENT_BYTES_MIN)
+    return is_zero((const uint8_t *)frame + used, frame->length - used) ? WIRE_TAKEN
+                                                                        : WIRE_DROP_bad_padding;
+}
+
+/* Checks that a text ends within its field. */
+static enum wire_drop check_text(const char *text, size_t bytes)
+{
+    return memchr(text, 0, bytes) != NULL ? WIRE_TAKEN : WIRE_DROP_bad_request;
+}
+
+/* Checks a fragment behind `head` bytes of its frame. The whole has `min` to `max` bytes. */
+static enum wire_drop check_fragment(const struct wire_frame *frame, uint32_t head, uint32_t total,
+    uint32_t offset, size_t min, size_t max)
+{
+    const uint32_t size = wire_fragment_bytes(frame);
+
+    if (total < min || total > max)
+        return WIRE_DROP_bad_request;
+    if (size < WIRE_FRAGMENT_BYTES_MIN)
         return WIRE_DROP_bad_flags;
-    if (offset % part != 0 || offset >= total)
+    if (offset % size != 0 || offset >= total)
         return WIRE_DROP_bad_request;
-    const uint32_t rest = total - offset;
-    return check_end(frame, head + (rest < part ? rest : part));
-}
-
-static enum wire_drop check_forward_fragment(const struct wire_frame *frame)
-{
-    const struct wire_forward_fragment *part = (const struct wire_forward_fragment *)frame;
-    if (part->total < sizeof(struct wire_entry) || part->total > WIRE_ENTRY_BYTES_MAX)
-        return WIRE_DROP_bad_request;
-    return check_fragment(frame, sizeof *part, part->total, part->offset);
-}
-
-static enum wire_drop check_write_fragment(const struct wire_frame *frame)
-{
-    const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
-    if (part->total < sizeof(struct wire_request) || part->total > WIRE_REQUEST_BYTES_MAX)
-        return WIRE_DROP_bad_request;
-    return check_fragment(frame, sizeof *part, part->total, part->offset);
-}
-
-static enum wire_drop check_fragment_ack(const struct wire_frame *frame)
-{
-    return wire_fragment_bytes(frame) >= WIRE_FRAGMENT_BYTES_MIN ? WIRE_TAKEN : WIRE_DROP_bad_flags;
+    return check_end(frame, head + fragment_length(total, size, offset));
 }
 
 static enum wire_drop check_chunk(const struct wire_frame *frame)
@@ -60,21 +55,6 @@ static enum wire_drop check_chunk(const struct wire_frame *frame)
     return check_end(frame, (uint32_t)sizeof *chunk + chunk->bytes);
 }
 
-/* As long as its sender likes, all zeros behind its fields. */
-static enum wire_drop check_info(const struct wire_frame *frame)
-{
-    const size_t used = sizeof(struct wire_info);
-    if (!is_zero((const uint8_t *)frame + used, frame->length - used))
-        return WIRE_DROP_bad_padding;
-    return WIRE_TAKEN;
-}
-
-static enum wire_drop check_hello(const struct wire_frame *frame)
-{
-    const struct wire_hello *hello = (const struct wire_hello *)frame;
-    return memchr(hello->name, 0, sizeof hello->name) != NULL ? WIRE_TAKEN : WIRE_DROP_bad_request;
-}
-
 static enum wire_drop check_refuse(const struct wire_frame *frame)
 {
     const struct wire_refuse *refuse = (const struct wire_refuse *)frame;
@@ -83,8 +63,7 @@ static enum wire_drop check_refuse(const struct wire_frame *frame)
     return refuse->version_min <= refuse->version_max ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
 
-/* Whence a joiner's entries are: in order, without a number or an epoch twice. */
-static bool history_is_sound(const struct wire_epoch_start *mark, uint32_t count, uint64_t last)
+bool wire_history_is_sound(const struct wire_epoch_start *mark, uint32_t count, uint64_t last)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (mark[i].epoch == 0 || mark[i].first == 0 || mark[i].first > last)
@@ -106,7 +85,7 @@ static enum wire_drop check_join_ask(const struct wire_frame *frame)
         (uint32_t)sizeof *ask + ask->marks * (uint32_t)sizeof(struct wire_epoch_start);
     if (frame->length != used)
         return WIRE_DROP_bad_frame_length;
-    return history_is_sound((const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last)
+    return wire_history_is_sound((const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last)
                ? WIRE_TAKEN
                : WIRE_DROP_bad_request;
 }
@@ -150,12 +129,6 @@ static enum wire_drop check_snapshot_piece(const struct wire_frame *frame)
     return check_end(frame, (uint32_t)sizeof *piece + piece->bytes);
 }
 
-static enum wire_drop check_read_index_reply(const struct wire_frame *frame)
-{
-    const struct wire_read_index_reply *word = (const struct wire_read_index_reply *)frame;
-    return word->reserved == 0 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
-}
-
 static enum wire_drop check_read_down(const struct wire_frame *frame)
 {
     const struct wire_read_down *down = (const struct wire_read_down *)frame;
@@ -170,14 +143,6 @@ static enum wire_drop check_read_down(const struct wire_frame *frame)
     if (!WIRE_OP_IS_READ(request->operation))
         return WIRE_DROP_bad_request;
     return check_end(frame, (uint32_t)sizeof *down + request->length);
-}
-
-static enum wire_drop check_present(const struct wire_frame *frame)
-{
-    const struct wire_present *present = (const struct wire_present *)frame;
-    return present->name[0] != 0 && memchr(present->name, 0, sizeof present->name) != NULL
-               ? WIRE_TAKEN
-               : WIRE_DROP_bad_request;
 }
 
 static bool fact_sound(const struct wire_fact *fact)
@@ -216,33 +181,23 @@ static enum wire_drop check_digest(const struct wire_frame *frame)
                : WIRE_DROP_bad_request;
 }
 
-static enum wire_drop check_probe(const struct wire_frame *frame)
-{
-    return is_zero((const uint8_t *)(frame + 1), frame->length - sizeof *frame)
-               ? WIRE_TAKEN
-               : WIRE_DROP_bad_padding;
-}
-
 static enum wire_drop check_admin(const struct wire_frame *frame)
 {
     const struct wire_admin *admin = (const struct wire_admin *)frame;
     const size_t used = wire_admin_bytes(admin);
     if (frame->length < used)
         return WIRE_DROP_bad_frame_length;
-    if (!is_zero((const uint8_t *)frame + used, frame->length - used))
-        return WIRE_DROP_bad_padding;
-    return memchr(admin->name, 0, sizeof admin->name) != NULL ? WIRE_TAKEN : WIRE_DROP_bad_request;
-}
-
-static enum wire_drop check_answer(const struct wire_frame *frame)
-{
-    const struct wire_answer *answer = (const struct wire_answer *)frame;
-    return memchr(answer->text, 0, sizeof answer->text) != NULL ? WIRE_TAKEN
-                                                                : WIRE_DROP_bad_request;
+    const enum wire_drop drop = check_zeros(frame, used);
+    return drop != WIRE_TAKEN ? drop : check_text(admin->name, sizeof admin->name);
 }
 
 static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
 {
+    const struct wire_forward_fragment *forward = (const struct wire_forward_fragment *)frame;
+    const struct wire_write_fragment *write = (const struct wire_write_fragment *)frame;
+    const struct wire_hello *hello = (const struct wire_hello *)frame;
+    const struct wire_present *present = (const struct wire_present *)frame;
+
     switch ((enum wire_frame_type)type) {
     case WIRE_FRAME_FORWARD:
     case WIRE_FRAME_WRITE:
@@ -252,15 +207,18 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_COMMITTED:
         return check_usual_body(frame, type);
     case WIRE_FRAME_FORWARD_FRAGMENT:
-        return check_forward_fragment(frame);
+        return check_fragment(frame, sizeof *forward, forward->total, forward->offset,
+            sizeof(struct wire_entry), WIRE_ENTRY_BYTES_MAX);
     case WIRE_FRAME_WRITE_FRAGMENT:
-        return check_write_fragment(frame);
+        return check_fragment(frame, sizeof *write, write->total, write->offset,
+            sizeof(struct wire_request), WIRE_REQUEST_BYTES_MAX);
     case WIRE_FRAME_FRAGMENT_ACK:
-        return check_fragment_ack(frame);
+        return wire_fragment_bytes(frame) >= WIRE_FRAGMENT_BYTES_MIN ? WIRE_TAKEN
+                                                                     : WIRE_DROP_bad_flags;
     case WIRE_FRAME_HELLO:
-        return check_hello(frame);
+        return check_text(hello->name, sizeof hello->name);
     case WIRE_FRAME_INFO:
-        return check_info(frame);
+        return check_zeros(frame, sizeof(struct wire_info));
     case WIRE_FRAME_CHUNK:
         return check_chunk(frame);
     case WIRE_FRAME_REFUSE:
@@ -274,19 +232,21 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_SNAPSHOT_PIECE:
         return check_snapshot_piece(frame);
     case WIRE_FRAME_READ_INDEX_REPLY:
-        return check_read_index_reply(frame);
+        return ((const struct wire_read_index_reply *)frame)->reserved == 0 ? WIRE_TAKEN
+                                                                            : WIRE_DROP_bad_flags;
     case WIRE_FRAME_READ_DOWN:
         return check_read_down(frame);
     case WIRE_FRAME_PRESENT:
-        return check_present(frame);
+        return present->name[0] != 0 ? check_text(present->name, sizeof present->name)
+                                     : WIRE_DROP_bad_request;
     case WIRE_FRAME_REPORT:
         return check_report(frame);
     case WIRE_FRAME_ADMIN:
         return check_admin(frame);
     case WIRE_FRAME_ANSWER:
-        return check_answer(frame);
+        return check_text(((const struct wire_answer *)frame)->text, WIRE_ANSWER_TEXT);
     case WIRE_FRAME_PROBE:
-        return check_probe(frame);
+        return check_zeros(frame, sizeof *frame);
     case WIRE_FRAME_DIGEST:
         return check_digest(frame);
     case WIRE_FRAME_HEARTBEAT:

@@ -383,6 +383,9 @@ struct WIRE_PACKED wire_epoch_start {
 };
 #define WIRE_HISTORY_MAX 16u
 
+/* True if epochs and numbers both grow, none is 0, and no number is beyond `last`. */
+bool wire_history_is_sound(const struct wire_epoch_start *mark, uint32_t count, uint64_t last);
+
 /* What a joiner has: entries to `last`, those to `applied` in its state, and whence they are. */
 struct WIRE_PACKED wire_join_ask {
     struct wire_frame frame;
@@ -530,8 +533,9 @@ struct WIRE_PACKED wire_write_fragment {
 };
 static_assert(sizeof(struct wire_write_fragment) == 48, "write part");
 
-#define WIRE_FRAGMENT_BYTES     1344u /* a part's payload; every part but the last has exactly this, \
-                                       */
+#define WIRE_FRAGMENT_BYTES                                                                        \
+    1344u /* a part's payload; every part but the last has exactly this,                           \
+           */
 #define WIRE_FRAGMENT_BYTES_MIN 1088u /* or, from a client whose path takes less, at least this */
 
 /* How long the parts are that a WRITE_FRAGMENT or FRAGMENT_ACK speaks of: its flags, in units of 8

@@ -7,15 +7,13 @@
 #include "engine/base/mutant.h"
 #include "engine/wire/frames.h"
 
-static bool asks(uint8_t type)
-{
-    return type == WIRE_HELLO || type == WIRE_REQUEST || type == WIRE_INFO || type == WIRE_PRESENT;
-}
-
 uint32_t wire_refuse(void *buffer, const struct wire_packet *asked, size_t asked_bytes,
     const struct wire_packet *header)
 {
-    if ((asked_bytes < WIRE_REFUSE_BYTES || !asks(asked->type)) && !MUTANT(refuse_anything))
+    const bool is_request = asked->type == WIRE_HELLO || asked->type == WIRE_REQUEST ||
+                            asked->type == WIRE_INFO || asked->type == WIRE_PRESENT;
+
+    if ((asked_bytes < WIRE_REFUSE_BYTES || !is_request) && !MUTANT(refuse_anything))
         return 0;
     const struct wire_packet answer = {.type = WIRE_REFUSE,
         .sender = header->sender,

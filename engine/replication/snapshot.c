@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A snapshot as a sequence of pieces: the same for a joiner and for the disk. Its parts are the
+ * epoch history, the sessions, the vnode's own record, and the service's state. A part and a cursor
+ * name each piece, and each piece names the next one.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/replication/vnode_internal.h"
+
+int vnode_piece_read(
+    struct vnode_set *set, const struct vnode_frozen *frozen, struct vnode_piece *piece)
+{
+    int result = 0;
+
+    if (piece->part == WIRE_SNAPSHOT_HISTORY) {
+        piece->read.bytes = frozen->marks.count * (uint32_t)sizeof(struct wire_epoch_start);
+        piece->read.ended = true;
+        memcpy(piece->out, frozen->marks.mark, piece->read.bytes);
+    } else if (piece->part == WIRE_SNAPSHOT_SESSIONS) {
+        result = session_frozen_read(
+            set->sessions, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
+    } else if (piece->part == WIRE_SNAPSHOT_VNODE) {
+        const uint64_t limits =
+            MUTANT(limit_of_later) ? set->limits[frozen->vnode] : frozen->limits;
+        const struct wire_vnode_record record = {
+            .time = MUTANT(time_not_given) ? 0 : frozen->time_ms,
+            .limits = MUTANT(limit_not_given) ? 0 : limits,
+            .ahead = MUTANT(raise_not_given) ? 0 : frozen->ahead,
+            .raised = frozen->raised};
+
+        piece->read.bytes = (uint32_t)sizeof record;
+        piece->read.ended = true;
+        memcpy(piece->out, &record, sizeof record);
+    } else {
+        result = set->service->ops->frozen_read(
+            set->service, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
+    }
+    piece->next_part = piece->part;
+    if (piece->read.ended) {
+        piece->next_part = wire_snapshot_next(piece->part);
+        piece->read.next = (struct torc_cursor){{0}};
+    }
+    return result;
+}
+
+void vnode_piece_passed(struct vnode_set *set, const struct vnode_frozen *frozen, uint16_t part,
+    const struct torc_cursor *cursor)
+{
+    if (part == WIRE_SNAPSHOT_SESSIONS)
+        (void)session_frozen_done(set->sessions, frozen->vnode, cursor);
+    else if (part == WIRE_SNAPSHOT_SERVICE)
+        (void)set->service->ops->frozen_done(set->service, frozen->vnode, cursor);
+}
+
+int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, uint16_t part,
+    bool ends, const void *records, uint32_t bytes, struct epoch_history *marks)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    struct wire_vnode_record record;
+    int result;
+
+    switch (part) {
+    case WIRE_SNAPSHOT_HISTORY:
+        return history_take(marks, records, bytes / sizeof *marks->mark, number) ? 0 : -TORC_EINVAL;
+    case WIRE_SNAPSHOT_SESSIONS:
+        result = session_restore(set->sessions, vnode, records, bytes);
+        return result == 0 && ends ? session_restore_end(set->sessions, vnode) : result;
+    case WIRE_SNAPSHOT_VNODE:
+        if (bytes != sizeof record)
+            return -TORC_EINVAL;
+        memcpy(&record, records, sizeof record);
+        if (record.time > WIRE_TIME_MAX ||
+            (record.limits != 0 && !wire_limits_are_sane(record.limits)) ||
+            !vnode_raise_taken(set, vnode, number, &record))
+            return -TORC_EINVAL;
+        set->chains.chain[vnode].time_ms = record.time;
+        vnode_limits_set(set, vnode, record.limits);
+        return 0;
+    case WIRE_SNAPSHOT_SERVICE:
+        number = vnode_service_number(set, vnode, number);
+        result = ops->restore(set->service, vnode, number, records, bytes);
+        return result == 0 && ends ? ops->restore_end(set->service, vnode) : result;
+    default:
+        return -TORC_EINVAL;
+    }
+}
