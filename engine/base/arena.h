@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * An arena: memory handed out once, at start, and never given back piece by piece. Every pool of
- * the engine is cut from one, so that what a node needs is a sum known before it runs: run the
- * same cutting code over an arena with base NULL and read `used`.
+ * the engine is cut from one, so that what a node needs is a sum known before it runs: run the same
+ * cutting code over an arena with base NULL and read `used`.
  *
- * Context: whoever owns the arena, while it starts. Not thread-safe.
+ * Context: the arena's owner, at start. Not thread-safe.
  */
 #ifndef BASE_ARENA_H
 #define BASE_ARENA_H

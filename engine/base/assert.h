@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Assertions over our own state, on in every build. Nothing that a packet, a disk or a client
- * says may trip one: that is checked and counted, not asserted.
+ * Assertions about the engine's own state, enabled in every build. No input from a packet, a disk
+ * or a client may trip one: such input is checked and counted.
  */
 #ifndef BASE_ASSERT_H
 #define BASE_ASSERT_H

@@ -98,7 +98,7 @@
     X(drop_bad_sync, "dropped: an impossible SYNC of another replica")                             \
     X(drop_bad_snapshot, "dropped: an impossible part of a snapshot")
 
-/* That nothing counts any more. Whoever reads them by name still finds them. */
+/* No longer counted. They stay for programs that read them by name. */
 #define COUNTERS_RETIRED(X) X(refused_member_lost, "always 0: a member that restarts joins again")
 
 #define COUNTERS(X) COUNTERS_STEADY(X) COUNTERS_LIVE(X) COUNTERS_RETIRED(X)
@@ -109,8 +109,7 @@ struct counters {
 #undef COUNTERS_FIELD
 };
 
-/* Writer: the owner. A plain add on every machine; atomic only so that readers see whole numbers.
- */
+/* Only the owner writes. This is a plain add, and atomic only so that readers see whole numbers. */
 #define COUNT_ADD(field, n) __atomic_store_n(&(field), (field) + (n), __ATOMIC_RELAXED)
 #define COUNT(field)        COUNT_ADD(field, 1)
 #define COUNT_READ(field)   __atomic_load_n(&(field), __ATOMIC_RELAXED)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * How long things took at a worker: written by that worker alone, read by control. Nothing of it is
- * on the way of a put.
+ * How long things took at a worker: written by that worker alone, read by control. None of this is
+ * on the path of a put.
  */
 #ifndef BASE_DURATIONS_H
 #define BASE_DURATIONS_H

@@ -3,7 +3,7 @@
  * Pseudo-random numbers from a seed: SplitMix64 (Steele, Lea, Flood, 2014). For jitter, tests and
  * the simulator; never for secrets. The same seed gives the same numbers everywhere, for ever.
  *
- * Context: whoever owns the state.
+ * Context: the owner of the state.
  */
 #ifndef BASE_PRNG_H
 #define BASE_PRNG_H

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Operators' words to control: asked of any member, sent on to the leader that it names, and asked
- * again until there is an answer. Every verb may come twice, so that nothing need be known about
- * what was lost on the way.
+ * Sends an operator's command to any member, then to the leader that this member names, and repeats
+ * it until there is an answer. Every verb is idempotent, so it does not matter which packet was
+ * lost.
  */
 #include <string.h>
 
@@ -11,7 +11,7 @@
 #include "engine/client/core.h"
 
 #define ADMIN_RETRY    200000000u /* ns without an answer: another member is asked */
-#define ADMIN_PAUSE    20000000u  /* ns before whoever knew no leader is asked again */
+#define ADMIN_PAUSE    20000000u  /* ns until the next attempt, if a member knew no leader */
 #define ADMIN_REDIRECT 1000000u   /* ns for each time that a leader was named in vain */
 
 static void admin_end(
@@ -21,8 +21,8 @@ static void admin_end(
     core->admin.done(core->admin.context, status, answer);
 }
 
-/* Where packets are signed, a command that was recorded must not reach another member: it names the
- * life of the one that is asked. */
+/* Returns the receiver's incarnation if packets are signed, so that a recorded command cannot be
+ * replayed to another member. */
 static uint64_t receiver(const struct client_core *core, struct torc_addr to)
 {
     const struct ring *ring = core->ring;
@@ -96,7 +96,7 @@ void client_admin_step(struct client_core *core)
         return;
     if (admin->asked) {
         admin->to = client_draw_member(core);
-        if (core->config.is_signed) /* it may have restarted, and takes nothing for its last life */
+        if (core->config.is_signed) /* it may have restarted with another incarnation */
             client_ring_want(core);
     }
     admin->asked = admin->awaiting = true;
@@ -120,20 +120,20 @@ void client_answer(struct client_core *core, const struct wire_answer *answer)
         return;
     }
     const bool leader = answer->status == TORC_STATUS_WRONG_NODE && answer->leader_port != 0;
-    if (answer->status == TORC_STATUS_MISMATCH) /* what was looked at may be old */
+    if (answer->status == TORC_STATUS_MISMATCH) /* the operator may have seen an old ring */
         client_ring_want(core);
     if (answer->status != TORC_STATUS_NOT_READY && answer->status != TORC_STATUS_WRONG_NODE) {
         admin_end(core, (enum torc_status)answer->status, answer);
     } else if (!admin->awaiting) {
-        core->counters.drop_unasked++; /* twice on its way */
+        core->counters.drop_unasked++; /* a duplicate */
     } else if (leader) {
-        /* The leader is asked at once; two that name each other are asked ever more slowly. */
+        /* Ask the leader at once. If two members name each other, ask ever more slowly. */
         admin->to = (struct torc_addr){.ip = answer->leader_ip, .port = answer->leader_port};
         admin->asked = false;
         admin->due_ns = core->now_ns + (uint64_t)ADMIN_REDIRECT * admin->redirects;
         admin->redirects += admin->redirects < 100;
     } else {
-        client_ring_want(core); /* all that this one names may have been removed since */
+        client_ring_want(core); /* its members may all have been removed since */
         admin->hint = TORC_STATUS_NOT_READY;
         admin->due_ns = core->now_ns + ADMIN_PAUSE;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a client asks of the control of nodes, while calls go to their workers: texts and tables,
- * among them the ring (fetch.c); how long packets may be (mtu.c); changes (admin.c).
+ * What a client requests from the control threads of nodes: texts and tables, among them the ring
+ * (fetch.c); the path's MTU (mtu.c); an operator's changes (admin.c).
  */
 #ifndef CLIENT_ASKS_H
 #define CLIENT_ASKS_H
@@ -17,9 +17,9 @@ struct client_fetch {
     struct torc_addr to;
     uint64_t incarnation;
     uint64_t nonce;        /* upper half of the packet numbers; the lower is 0 */
-    uint32_t packet_bytes; /* length of questions, and so of answers */
+    uint32_t packet_bytes; /* length of requests, and so of answers */
     uint64_t generation;
-    uint64_t due_ns; /* to be asked again */
+    uint64_t due_ns; /* when to repeat the request */
     uint64_t deadline_ns;
     uint32_t total;
     uint32_t piece; /* bytes of every piece but the last */
@@ -38,20 +38,20 @@ struct client_mtu {
     struct torc_addr to;  /* the node that is asked */
     uint64_t nonce;       /* upper half of the packet numbers; the lower says which length */
     uint32_t answered;    /* bitmap of lengths */
-    uint32_t rounds;      /* of questions so far */
+    uint32_t rounds;      /* of probes so far */
     uint64_t due_ns;      /* of the next round */
     uint64_t next_ns;     /* no other search before */
     uint32_t vain;        /* searches in a row that changed nothing */
-    uint64_t longer_ns;   /* when to look whether longer packets pass; 0: they are the longest */
+    uint64_t longer_ns;   /* when to try longer packets; 0: they are the longest */
     uint32_t small_seeds; /* bitmap: those that packets of WIRE_MTU_MIN do not reach */
     bool narrow;          /* that is true of all of them, and there is no ring */
-    char text[160];       /* says so, for people */
+    char text[160];       /* explains that to a person */
 };
 
-/* An operator's word on its way. */
+/* An operator's command in progress. */
 struct client_admin {
     bool active;
-    bool asked;    /* the one at `to`; the next time another is */
+    bool asked;    /* `to` was asked, so the next attempt goes to another member */
     bool awaiting; /* no answer came since it was last sent */
     uint8_t hint;
     uint32_t redirects;

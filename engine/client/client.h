@@ -43,9 +43,9 @@ struct client_config {
     uint64_t rto_min_ns;
     uint64_t rto_max_ns;     /* bound of the exponential backoff */
     uint64_t fetch_retry_ns; /* before the next seed is asked for the ring */
-    uint64_t ring_poll_ns;   /* between looks for a newer ring, at first; up to a few times that */
+    uint64_t ring_poll_ns;   /* between polls for a newer ring, at first; later a few times that */
     uint16_t account;        /* id, as the secret says; 0: none */
-    bool is_signed;          /* its packets may be: an answer to another client must not pass */
+    bool is_signed;          /* its packets may be signed: see read_mask */
     bool spread_reads;       /* over all full members of a chain; else its tail answers them */
 };
 
@@ -55,11 +55,8 @@ void client_config_defaults(struct client_config *config);
 /* How a call ended. */
 struct client_result {
     enum torc_outcome outcome;
-    /*
-     * DONE: OK, or NOT_FOUND from a get, look, delete or expire. REFUSED: why. UNKNOWN: the last
-     * thing that a node said about it (BUSY, NOT_READY, WAITING, ...), TIMED_OUT if none said
-     * anything.
-     */
+    /* DONE: OK, or NOT_FOUND from a get, look, delete or expire. REFUSED: why. UNKNOWN: the last
+     * status from a node (BUSY, NOT_READY, WAITING, ...), or TIMED_OUT if none came. */
     enum torc_status status;
     uint64_t version;     /* of the key: after a put, at a get, found by a cas that did not match */
     const uint8_t *value; /* of a get that found the key; of an add the new number, 8 bytes; of a
@@ -76,7 +73,7 @@ enum client_to {
     CLIENT_TO_ANY = 0, /* as the level and spread_reads say */
     CLIENT_TO_HEAD,
     CLIENT_TO_TAIL,
-    CLIENT_TO_MEMBER, /* the one with a certain id, or nobody */
+    CLIENT_TO_MEMBER, /* only the member with a certain id */
 };
 
 struct client_call {
@@ -85,11 +82,11 @@ struct client_call {
                           beside its key into TORC_KEY_BYTES_MAX */
     uint32_t value_bytes;
     uint16_t key_bytes;
-    uint16_t bucket;      /* that has the key; one but 0 says the class by itself */
+    uint16_t bucket;      /* of the key; any but 0 implies the class */
     uint16_t operation;   /* a service's: PUT to below ENGINE_READS of enum wire_operation */
     uint8_t level;        /* reads: enum wire_read_level; else 0 */
     uint8_t to;           /* reads: enum client_to; else 0 */
-    uint8_t class;        /* that has the key; one that the cluster does not have is refused */
+    uint8_t class;        /* of the key; an unknown class is refused */
     uint8_t flags;        /* writes: enum wire_request_flag; else 0 */
     uint32_t member;      /* CLIENT_TO_MEMBER: its id; else 0 */
     uint64_t argument;    /* of the operation; of reads, below 2^32 */
@@ -123,22 +120,21 @@ int client_core_submit(struct client_core *core, const struct client_call *call)
  */
 int client_core_scan(struct client_core *core, struct client_call *call, uint16_t partition);
 
-/* One loop: takes what came, sends what can go, ends what is over. See struct torc_burst. */
+/* One loop: receives, sends, and ends calls. See struct torc_burst. */
 void client_core_step(struct client_core *core, struct torc_burst *burst);
 
-/* Ends all calls with status STOPPED: REFUSED where never sent, else UNKNOWN. Takes no more. */
+/* Ends all calls with status STOPPED: REFUSED where never sent, else UNKNOWN. Later calls are
+ * refused. */
 void client_core_stop(struct client_core *core);
 
-/*
- * After stop, while it returns true and as long as the caller cares: packets that give up this
- * client's sessions, so that they need not end by idleness. Nothing answers them.
- */
+/* After stop: gets packets that close this client's sessions, which otherwise end by idleness. Call
+ * it again while it returns true. These packets get no answers. */
 bool client_core_leave(struct client_core *core, struct torc_burst *burst);
 
 /* In done(): id of the member whose answer ended the call; 0: none did. */
 uint32_t client_core_answering(const struct client_core *core);
 
-/* By which nodes know the client; not 0. */
+/* Returns the random number by which nodes know the client; not 0. */
 uint64_t client_core_life(const struct client_core *core);
 
 /* Calls under way. */
@@ -147,7 +143,7 @@ uint32_t client_core_pending(const struct client_core *core);
 /* The ring in use; NULL while none has come. Valid until the next step. */
 const struct ring *client_core_ring(const struct client_core *core);
 
-/* What stands in the way, as a sentence for a person; "" if nothing is known to. */
+/* Returns the client's problem as a sentence for a person; "" if none is known. */
 const char *client_core_trouble(const struct client_core *core);
 
 /* There is no ring, and waiting will not bring one: trouble says why. */
@@ -156,13 +152,13 @@ bool client_core_is_stuck(const struct client_core *core);
 bool client_core_is_denied(const struct client_core *core);
 
 /*
- * The caller's port could not send a packet to `to`: the way there has that MTU. What was too long
- * is sent again, shorter. An MTU below WIRE_MTU_MIN is too small; while there is no ring, all calls
- * are refused then (SMALL_MTU), and client_core_trouble names the MTU.
+ * Call it if the port refused a packet to `to`, since the path has this MTU. The core sends it
+ * again in shorter packets. If the MTU is below WIRE_MTU_MIN and there is no ring yet, all calls
+ * are refused (SMALL_MTU), and client_core_trouble names the MTU.
  */
 void client_core_mtu(struct client_core *core, struct torc_addr to, uint32_t mtu);
 
-/* Looks whether there is a newer ring, soon. */
+/* Polls for a newer ring, soon. */
 void client_core_look(struct client_core *core);
 
 /*

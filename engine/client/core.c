@@ -83,7 +83,7 @@ __attribute__((noinline)) void client_park(
     request->state = (uint8_t)state;
     request->due_ns = request->deadline_ns;
     struct client_list *list = list_of(core, request);
-    TORC_ASSERT(list != NULL); /* states that one parks in have one */
+    TORC_ASSERT(list != NULL); /* these states have a list */
     client_push(core, list, request);
     client_arm(core, request);
 }
@@ -205,11 +205,8 @@ static void begin(const struct client_core *core, struct client_request *restric
     }
 }
 
-/*
- * A call for another bucket than the first, whose keys may end by themselves: the key of a write
- * that says nothing of its end gets that of the bucket. Adding to a number does not make it live
- * longer.
- */
+/* For a call in another bucket than 0: a write without an expiry gets the bucket's time to live. An
+ * ADD does not extend the life of an existing key. */
 static __attribute__((noinline)) void begin_in_bucket(
     struct client_core *core, struct client_request *request)
 {

@@ -34,7 +34,7 @@ struct client_core {
     struct torc_burst *burst; /* of the step under way, else NULL */
     struct prng prng;
     bool stopped;
-    uint32_t left; /* sessions of partitions before it were given up */
+    uint32_t left; /* client_core_leave has closed the sessions before this one */
     bool waking;   /* something is left that the next step can do at once */
 
     struct client_mtu mtu;
@@ -57,35 +57,35 @@ struct client_core {
     struct ring *ring; /* NULL: none yet; one of ring_memory */
     void *ring_memory[2];
     size_t ring_capacity;
-    uint32_t ring_used;     /* index of the one in use */
-    uint32_t ring_crc;      /* of the image in use */
-    uint32_t ring_image;    /* its bytes */
-    uint32_t ring_head_crc; /* that the image names itself */
-    uint64_t ring_next_ns;  /* not before */
-    uint64_t ring_told_ns;  /* likewise, if a node said that there is a newer one: ring_teller */
-    struct torc_addr ring_teller; /* its control; port 0: none did since the last was asked for */
+    uint32_t ring_used;           /* index of the one in use */
+    uint32_t ring_crc;            /* of the image in use */
+    uint32_t ring_image;          /* its bytes */
+    uint32_t ring_head_crc;       /* that the image names itself */
+    uint64_t ring_next_ns;        /* earliest time of the next fetch */
+    uint64_t ring_told_ns;        /* the same, if ring_teller has reported a newer ring */
+    struct torc_addr ring_teller; /* control of that node; port 0: none since the last fetch */
     uint32_t ring_polls;          /* in a row that brought nothing new */
-    uint32_t ring_tellers;        /* asked since the last one was taken */
-    bool ring_wanted;             /* a newer one, when it may be asked for */
+    uint32_t ring_tellers;        /* such nodes asked since the last ring was adopted */
+    bool ring_wanted;             /* a newer ring is to be fetched when it is due */
     bool ring_whole;              /* the image is complete and waits to be taken */
     uint32_t seed_next;
-    uint32_t seeds_refused;   /* bitmap: those that do not speak our version */
-    bool version_refused;     /* none of the seeds does */
-    uint32_t ring_unanswered; /* questions for the ring in a row */
+    uint32_t seeds_refused;   /* bitmap: seeds with another protocol version */
+    bool version_refused;     /* all seeds have one */
+    uint32_t ring_unanswered; /* requests for the ring in a row */
     bool ring_too_large;      /* for this configuration */
     uint8_t seed_status;  /* last enum torc_status that a node gave instead of the ring; 0: none */
     uint8_t denials;      /* refusals of this client's packets in a row (denied.c) */
     uint64_t denied_done; /* counters.done at the last of them */
     const char *trouble;
-    char reason[1024]; /* why a node has no ring, as it says */
+    char reason[1024]; /* a node's text on why it has no ring */
     struct client_fetch ring_fetch, info_fetch;
     struct client_admin admin;
     client_info_done info_done;
     void *info_context;
 
-    uint32_t session_mask;           /* of the window in use */
-    uint64_t session_idle_ns;        /* unused for longer, the head may be about to end it */
-    bool session_lost;               /* a node did not know one: others may need sessions */
+    uint32_t session_mask;    /* of the window in use */
+    uint64_t session_idle_ns; /* after this idle time, the head may be about to end a session */
+    bool session_lost;        /* a node has ended a session, so other clients may need sessions */
     struct client_session *sessions; /* [partitions_max] */
     uint32_t *numbers;               /* [partitions_max * config.session_window] the sessions' */
     uint32_t *ready_session;
@@ -96,7 +96,7 @@ struct client_core {
     uint32_t destinations_used;
     uint32_t *member_destination; /* [members_max] of the member's worker 0 */
     uint32_t *member_destination_before;
-    uint32_t silent; /* destinations that are (client_is_silent) */
+    uint32_t silent; /* number of silent destinations (client_is_silent) */
     uint32_t *ready_destination;
     uint32_t ready_destinations;
     uint32_t *open_destination; /* with a packet being filled */
@@ -104,7 +104,7 @@ struct client_core {
     uint32_t packet; /* last stamp given; never 0 */
     uint64_t packet_number;
     uint64_t read_mask; /* over the numbers of reads on the wire; 0: there is none */
-    uint64_t life;      /* by which nodes know whose a session is; not 0 */
+    uint64_t life;      /* identifies this client as the owner of its sessions; not 0 */
     uint16_t sender_member[CLIENT_SENDERS]; /* cache: member index by sender id */
     uint16_t answering; /* member whose packet of answers is being read; RING_NO_MEMBER: none */
 
@@ -115,10 +115,8 @@ struct client_core {
     struct client_counters counters;
 };
 
-/*
- * Timeouts in a row after which a core is asked last, and the ring is looked at again; one is
- * enough for a core that never answered, whose timeout is a long one.
- */
+/* Timeouts in a row after which a destination is silent: reads go elsewhere, and the ring is
+ * fetched. One is enough if it never answered, since its timeout is long then. */
 #define CLIENT_SILENT 3u
 
 static inline bool client_is_silent(const struct client_destination *destination)
@@ -132,7 +130,7 @@ static inline uint32_t client_mtu_packet_bytes(const struct client_core *core, u
     return wire_mtu_packet_bytes(mtu) - (core->config.is_signed ? WIRE_AUTH_BYTES : 0);
 }
 
-/* It answered, whatever it said. */
+/* Call it for any answer of the destination. */
 static inline void client_heard(struct client_core *core, struct client_destination *destination)
 {
     if (TORC_LIKELY(destination->timeouts == 0))
@@ -146,7 +144,7 @@ static inline uint64_t client_random(struct client_core *core)
     return prng_next(&core->prng);
 }
 
-/* What a frame says of the partition at that place of the ring. */
+/* Sets class, partition and epoch of a frame for the partition at that place of the ring. */
 static inline void client_name_partition(
     const struct client_core *core, uint32_t partition, struct wire_frame *frame)
 {
@@ -219,16 +217,16 @@ void client_remove(
     struct client_core *core, struct client_list *list, const struct client_request *request);
 /* NULL: it is empty. */
 struct client_request *client_pop(struct client_core *core, struct client_list *list);
-/* Takes a request off the list that its state says it is on, if any. */
+/* Takes a request off the list of its state, if there is one. */
 void client_unlist(struct client_core *core, struct client_request *request);
 /* Puts it on the list of that state, its timer at its deadline. */
 void client_park(struct client_core *core, struct client_request *request, enum client_state state);
 /* The timer at due_ns or the deadline, whichever comes first. */
 void client_arm(struct client_core *core, struct client_request *request);
-/* Ends a call: lists, timer, session, packet and large slot let go of it; then done(). */
+/* Ends a call: frees its list entry, timer, number, packet and large slot, and calls done(). */
 void client_finish(
     struct client_core *core, struct client_request *request, struct client_result *result);
-/* Ends it without a value: outcome by whether it was ever sent if outcome is 0. */
+/* Ends it without a value. Outcome 0 means UNKNOWN if it was ever sent, else REFUSED. */
 void client_end(struct client_core *core, struct client_request *request, enum torc_outcome outcome,
     enum torc_status status);
 
@@ -236,11 +234,11 @@ void client_end(struct client_core *core, struct client_request *request, enum t
 
 /* Sends a request that is on no list, or puts it on the list of what it waits for. */
 void client_dispatch(struct client_core *core, struct client_request *request);
-/* The partition and destination of a request in flight, after the ring changed. A read stays with
- * the core of the old ring that it asked, if that is in its chain still. */
+/* Sets partition and destination of a request in flight after the ring changed. A read stays with
+ * its worker, if that is still in the chain. */
 void client_reroute(struct client_core *core, struct client_request *request,
     const struct client_destination *before);
-/* One core of a member, with the same incarnation? */
+/* True if both are the same worker, with the same incarnation. */
 bool client_same_core(const struct client_destination *a, const struct client_destination *b);
 /* A read that was not answered, or not served: another member is asked next. */
 void client_read_elsewhere(struct client_core *core, struct client_request *request);
@@ -285,10 +283,8 @@ bool client_send_close(struct client_core *core, uint32_t partition);
 /* Sends what waits on destinations that have room again. */
 void client_dispatch_destinations(struct client_core *core);
 void client_destination_ready(struct client_core *core, struct client_destination *destination);
-/*
- * The packet that the request went in last arrived, or is taken for lost. True if that was news:
- * the first of its requests tells.
- */
+/* Ends the request's last packet, which arrived or counts as lost. True for the first of that
+ * packet's requests. */
 bool client_packet_release(struct client_core *core, struct client_request *request);
 /* A buffer for a packet of its own; NULL: none left. Filled in and sealed by the caller. */
 struct torc_tx *client_tx(struct client_core *core);
@@ -312,7 +308,7 @@ void client_sent(struct client_core *core, struct client_request *request,
     const struct client_destination *destination);
 /* An answer came: measures the round trip (Karn: of what was sent once). */
 void client_answered(struct client_core *core, struct client_request *request);
-/* To be sent again after delay_ns and a bit. */
+/* Sends the request again after delay_ns and some jitter. */
 void client_delay(struct client_core *core, struct client_request *request, uint64_t delay_ns);
 uint64_t client_rto(struct client_core *core, const struct client_request *request);
 
@@ -320,8 +316,8 @@ uint64_t client_rto(struct client_core *core, const struct client_request *reque
 
 /* What may come of sending a request again that got this status (enum torc_status). */
 enum client_advice {
-    CLIENT_GIVE_UP,   /* nothing else */
-    CLIENT_TRY_AGAIN, /* another answer, in a while */
+    CLIENT_GIVE_UP,   /* the same status */
+    CLIENT_TRY_AGAIN, /* another status, after a while */
     CLIENT_TRY_RING,  /* the same; sooner with a newer ring, which the answering node may have */
 };
 enum client_advice client_advice_on(uint16_t status);
@@ -336,19 +332,19 @@ void client_large_send(struct client_core *core, struct client_request *request)
 /* A slot for the request, or false: all are in use. */
 bool client_large_take(struct client_core *core, struct client_request *request);
 void client_large_release(struct client_core *core, struct client_request *request);
-/* All fragments are wanted; halt: none is, and none is in flight. */
+/* Makes all fragments wanted. After halt, none is wanted or in flight. */
 void client_large_begin(struct client_core *core, struct client_large *large);
 void client_large_halt(struct client_core *core, struct client_large *large);
 void client_large_fragment_here(
     struct client_core *core, struct client_large *large, uint32_t fragment);
 void client_large_fragment_sent(
     struct client_core *core, struct client_large *large, uint32_t fragment);
-/* Parts before `end`, in flight and sent at least age_ns ago, are wanted again. */
+/* Makes fragments before `end` wanted again if they have been in flight for at least age_ns. */
 void client_large_want_again(
     struct client_core *core, struct client_large *large, uint32_t end, uint64_t age_ns);
 /* The next fragment to send from `from` on, within the windows; CLIENT_NONE: nothing now. */
 uint32_t client_large_next(struct client_core *core, struct client_large *large, uint32_t from);
-/* Something was heard of it: the timeout starts anew. */
+/* Restarts the timeout after an answer. */
 void client_large_progress(struct client_core *core, struct client_large *large);
 /* Begins a packet for fragments, or for their READs. NULL: there is no send buffer. */
 struct torc_tx *client_large_packet(
@@ -370,26 +366,25 @@ void client_get_restart(struct client_core *core, struct client_request *request
 
 /* ---- mtu.c ---- */
 
-/* The most bytes of value that fit a REPLY in packets of packet_bytes. */
+/* Returns the maximum bytes of value of a REPLY in packets of packet_bytes. */
 static inline uint32_t client_value_max(uint32_t packet_bytes)
 {
     return packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN - (uint32_t)sizeof(struct wire_reply);
 }
 
-/* Packets of every call are so long from now on, as wire_start counts. */
+/* Sets the length of all further packets, as wire_start counts it. */
 void client_packets_are(struct client_core *core, uint32_t packet_bytes);
-/* Long packets to or from that node seem not to pass: finds out what does, soon. */
+/* Long packets to or from that node seem to be lost: begins a search, unless one was recent. */
 void client_mtu_doubt(struct client_core *core, struct torc_addr node);
-/* That node answered after a long silence: finds out at once. */
+/* The node answered after a long silence: begins a search at once. */
 void client_mtu_look(struct client_core *core, struct torc_addr node);
 /* Another seed is asked for the first ring: a search without an answer so far asks it, too. */
 void client_mtu_next_seed(struct client_core *core);
 void client_mtu_step(struct client_core *core);
 uint64_t client_mtu_due(const struct client_core *core); /* UINT64_MAX: no search is under way */
-/* True if the CHUNK of that number answers a question of the search. */
+/* True if the CHUNK of that number answers a probe of the search. */
 bool client_mtu_chunk(struct client_core *core, uint64_t number);
-/* How long packets may be by what a search that is under way knows already; at most as long as they
- * are now. */
+/* Returns the packet length by what the current search knows so far; at most the present one. */
 uint32_t client_mtu_passes(const struct client_core *core);
 
 /* ---- admin.c ---- */
@@ -400,7 +395,7 @@ void client_answer(struct client_core *core, const struct wire_answer *answer);
 
 /* ---- fetch.c, ring.c ---- */
 
-/* Was it last sent back only because this client's ring is not that of whom it asked? */
+/* True if the request was last refused only because the node has another ring. */
 static inline bool client_refused_for_ring(const struct client_request *request)
 {
     const uint8_t hint = request->hint;
@@ -408,16 +403,13 @@ static inline bool client_refused_for_ring(const struct client_request *request)
            hint == TORC_STATUS_NO_BUCKET;
 }
 
-/* A member's control, at random, of those that seem to serve; else any address that is known. */
+/* Returns the address of a random member that seems to serve; else any known address. */
 struct torc_addr client_draw_member(struct client_core *core);
 
-/*
- * Writes a question for a piece of what control keeps, padded so that the packet is as long as
- * packet_bytes lets it be. False: there is no send buffer.
- */
+/* Sends an INFO, padded to packet_bytes. False: there is no send buffer. */
 bool client_ask_control(struct client_core *core, const struct wire_packet *header,
     const struct wire_info *info, uint32_t packet_bytes, struct torc_addr to);
-/* All questions under way are asked anew, in packets that may have another length now. */
+/* Begins all fetches again, since the packet length has changed. */
 void client_fetch_again(struct client_core *core);
 
 void client_fetch_step(struct client_core *core);
@@ -428,18 +420,17 @@ void client_take_reason(struct client_core *core, uint32_t from, const struct wi
 void client_denied(
     struct client_core *core, const struct client_fetch *fetch, const struct wire_chunk *chunk);
 void client_accepted(struct client_core *core);
-/* Ends the questions for texts and the operator's command, if there are any. */
+/* Ends the fetch of a text and the operator's command, if there are any. */
 void client_end_asks(struct client_core *core, enum torc_status status);
 void client_refused_version(struct client_core *core, uint64_t number);
-/* Asks for a newer ring, soon; how soon depends on how often that was in vain. */
+/* Fetches a newer ring soon. The pause grows with each fetch that brought none. */
 void client_ring_want(struct client_core *core);
 /* Call when a newer ring is in use. The next change may follow at once: its ring is not fetched
  * late because earlier fetches brought nothing. */
 void client_ring_taken(struct client_core *core);
-/* The same, where the node that a request went to said that there is one. */
+/* Like client_ring_want, if the request's destination has reported a newer ring. */
 void client_ring_told(struct client_core *core, const struct client_request *request);
-/* The same, where an answer shows the epoch of its chain: a call of another chain may hang on it.
- */
+/* The same, if an answer has a newer chain epoch. Calls of other chains may need that ring. */
 void client_ring_seen(struct client_core *core, uint64_t epoch);
 /* When the ring may be asked for next. */
 uint64_t client_ring_due(const struct client_core *core);

@@ -146,8 +146,8 @@ struct client_core *client_core_create(
     core->trouble = "";
     client_list_init(&core->unrouted);
     client_list_init(&core->large_waiting);
-    /* Not where the last life of this client began, which may have had the same address: a late
-     * answer to one of its reads must not name one of ours. */
+    /* An earlier client may have had the same address. A late answer to one of its reads must not
+     * match a read of this one. */
     const uint32_t generation = MUTANT(read_numbers_restart) ? 0 : (uint32_t)client_random(core);
     for (uint32_t i = 0; i < config->requests; i++) {
         core->requests[i].generation = generation;
@@ -162,9 +162,8 @@ struct client_core *client_core_create(
     core->session_mask = config->session_window - 1;
     core->packet_number = client_random(core) << 32;
     core->life = prng_next(&(struct prng){~config->random}) | 1;
-    /* Any node signs an answer in the same way for all clients. So where packets are signed, the
-     * numbers of reads are of 64 bits that no other client uses; 0 stays no read's number, as no
-     * index has bit 31. */
+    /* A node signs answers in the same way for all clients. So signed reads have numbers of 64 bits
+     * that no other client uses. No read gets the number 0, since no index has bit 31. */
     if (config->is_signed)
         core->read_mask = client_random(core) | UINT64_C(1) << 31;
     core->ring_wanted = true;

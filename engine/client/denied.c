@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Nodes do not take this client's packets (engine/seal/refusal.c). Their refusal is unsigned, so
- * anybody who sees the question may have sent it. It says why there is no answer. For an account,
+ * anybody who sees the request may have forged it. It says why there is no answer. For an account,
  * several refusals in a row also end the calls, which dropping the packets would do later.
  */
 #include "engine/base/text.h"

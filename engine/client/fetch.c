@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A text or table from a node's control, in pieces: INFO asks for one, padded to the length of the
- * CHUNK that answers. The first answer says how many pieces there are and of which generation;
- * a window of the others is then asked for. All pieces must be of one generation.
+ * Pulls a text or table from a node's control. An INFO requests one piece, and is padded to the
+ * length of the CHUNK that answers it. The first answer has the total length and the generation.
+ * Then a window of further pieces is requested, which must all be of that generation.
  *
  * The ring comes this way: from the seeds in turn, and, once there is one, its members too.
  */
@@ -15,15 +15,15 @@
 
 #define DRAWS          8u
 #define SEED_DOUBLINGS 3u     /* 50 to 400 ms: some seeds are far away */
-#define POLL_DOUBLINGS 1u     /* 10, then 20 ms and what chance adds */
-#define DOUBTED        2u     /* questions in a row without an answer: perhaps they are too long */
-#define TOLD_PAUSE     50000u /* ns, for each so many pieces of a ring that there is news of: */
+#define POLL_DOUBLINGS 1u     /* 10, then 20 ms, plus jitter */
+#define DOUBTED        2u     /* timeouts in a row after which the MTU is searched */
+#define TOLD_PAUSE     50000u /* ns between fetches of a reported ring, per TOLD_PIECES */
 #define TOLD_PIECES    32u
 #define TOLD_DOUBLINGS 8u
-#define TRIES_MAX      4u          /* without an answer, for one that did answer before */
-#define SILENT_SHARE   4u          /* of a pause, for an answer from who answers no calls */
+#define TRIES_MAX      4u          /* timeouts of a node that has sent the first piece */
+#define SILENT_SHARE   4u          /* a silent node gets this share of the usual timeout */
 #define STATS_RETRY    50000000u   /* ns */
-#define REFUSED_RETRY  1000000000u /* ns, when no seed speaks our version */
+#define REFUSED_RETRY  1000000000u /* ns, if all seeds have another protocol version */
 
 /* ---- asking ---- */
 
@@ -73,8 +73,8 @@ static void ask(struct client_core *core, struct client_fetch *fetch, uint32_t c
 }
 
 /*
- * Where searches for the right length found nobody, the next one may be minutes away. Until then
- * all nodes are asked in turn with long packets and with short ones, which pass through every
+ * Returns the length of an INFO. After MTU searches without an answer, the next one may be minutes
+ * away. Until then, rounds of long packets alternate with rounds of short ones, which pass every
  * tunnel.
  */
 static uint32_t question_bytes(const struct client_core *core)
@@ -120,7 +120,7 @@ static uint32_t candidates(const struct client_core *core)
     return core->config.seeds + (core->ring != NULL ? core->ring->members : 0);
 }
 
-/* A worker that does not answer calls speaks for its node: all of them go down together. */
+/* True if any worker of the member is silent. The workers of a node fail together. */
 static bool is_silent(const struct client_core *core, uint32_t member)
 {
     const struct client_destination *worker = &core->destinations[core->member_destination[member]];
@@ -131,15 +131,14 @@ static bool is_silent(const struct client_core *core, uint32_t member)
 }
 
 /*
- * Who is asked next. Without a ring the seeds in turn. With one a member drawn at random, so that
- * the clients of a cluster that changes do not all ask the same; all known addresses in turn where
- * the draw finds nobody, and every other time, in case that all is news here.
+ * Without a ring, the seeds are asked in turn. With one, a random member is asked, so that clients
+ * do not all ask the same one. All known addresses are asked in turn if no draw finds a member that
+ * serves, and on every second poll, since the whole ring may be out of date.
  */
 struct torc_addr client_draw_member(struct client_core *core)
 {
     for (unsigned i = 0; core->ring != NULL && core->ring_polls % 2 == 0 && i < DRAWS; i++) {
         const uint32_t member = prng_below(&core->prng, core->ring->members);
-        /* Serves as far as anybody knows here: neither gone, nor silent, nor unheard of. */
         if (ring_member_serves(core->ring->member[member].state) &&
             core->destinations[core->member_destination[member]].incarnation != 0 &&
             !is_silent(core, member))
@@ -148,7 +147,7 @@ struct torc_addr client_draw_member(struct client_core *core)
     struct torc_addr address = {0};
     for (uint32_t i = candidates(core); i > 0 && address.port == 0; i--) {
         core->seed_next = (core->seed_next + 1) % candidates(core);
-        address = candidate(core, core->seed_next); /* none of a member's place that is empty */
+        address = candidate(core, core->seed_next); /* port 0 for an unused member slot */
     }
     return address;
 }
@@ -164,7 +163,7 @@ static void next_candidate(struct client_core *core)
         client_mtu_next_seed(core);
 }
 
-/* How long until the next look for a ring, or for an answer to one: never all clients at once. */
+/* Returns the pause until the next poll, with jitter so that clients do not poll together. */
 static uint64_t poll_after(struct client_core *core)
 {
     if (core->ring == NULL) {
@@ -178,10 +177,8 @@ static uint64_t poll_after(struct client_core *core)
     return pause + client_random(core) % (pause / 4 + 1);
 }
 
-/*
- * Who is silent is asked in its turn, but hardly waited for; every other time, so that a client
- * that hears nobody asks no more than twice as often.
- */
+/* Returns the timeout of a request for the ring. A silent node gets a short one on every second
+ * poll, so a client that hears no node polls at most twice as often. */
 static uint64_t answer_after(struct client_core *core)
 {
     const struct torc_addr to = core->ring_fetch.to;
@@ -231,7 +228,7 @@ static void told_by(struct client_core *core, uint16_t member)
     core->ring_teller = core->ring->member[member].address;
     if (!fetch->active || !fetch->first || core->now_ns < core->ring_told_ns)
         return;
-    ring_told_asks(core, fetch); /* whoever was asked may be gone */
+    ring_told_asks(core, fetch); /* the node that was asked may be gone */
     restart(core, fetch);
 }
 
@@ -244,7 +241,7 @@ void client_ring_seen(struct client_core *core, uint64_t epoch)
 {
     const struct client_fetch *fetch = &core->ring_fetch;
     TORC_ASSERT(epoch > core->ring->epoch);
-    /* What is under way will bring that one, or else the next answer says it again. */
+    /* A fetch in progress will bring that ring, or else the next answer reports it again. */
     if (!fetch->active || (fetch->first && core->now_ns >= core->ring_told_ns))
         told_by(core, core->answering);
 }
@@ -332,8 +329,7 @@ int client_core_info(struct client_core *core, uint16_t member, enum wire_info_k
 
 void client_fetch_step(struct client_core *core)
 {
-    /* Some of its nodes were not heard of yet, or have gone silent while calls wait for somebody.
-     */
+    /* Calls wait for a node whose incarnation is unknown, or for a silent one. */
     if (core->ring != NULL && (!client_list_empty(&core->unrouted) ||
                                   (core->silent != 0 && client_core_pending(core) != 0)))
         core->ring_wanted = true;
@@ -359,7 +355,7 @@ void client_fetch_step(struct client_core *core)
 
 /* ---- answers ---- */
 
-/* The first piece: how long the whole is. False: it cannot be. */
+/* Takes total length and generation from the first piece. False: they are impossible. */
 static bool first_piece(
     struct client_core *core, struct client_fetch *fetch, const struct wire_chunk *chunk)
 {
@@ -409,7 +405,7 @@ static bool is_outdated(
     return true;
 }
 
-/* True: the whole is there. */
+/* Takes a piece and requests the next one. True: all pieces have arrived. */
 static bool take_chunk(
     struct client_core *core, struct client_fetch *fetch, const struct wire_chunk *chunk)
 {
@@ -423,10 +419,8 @@ static bool take_chunk(
     return false;
 }
 
-/*
- * The first piece begins with the image's head. One that is not newer ends the fetch there: to look
- * for a ring costs a packet, however large the ring is.
- */
+/* True unless the first piece shows that the ring is not newer. So a poll costs one packet, however
+ * large the ring is. */
 static bool is_news(struct client_core *core, const struct wire_chunk *chunk)
 {
     struct ring_image_head head;
@@ -445,7 +439,7 @@ static bool is_news(struct client_core *core, const struct wire_chunk *chunk)
     return false;
 }
 
-/* Why there is no ring: in the node's own words, if it has some. They may end up on a terminal. */
+/* Replaces unprintable bytes, since the text may reach a terminal. */
 void client_take_reason(struct client_core *core, uint32_t from, const struct wire_chunk *chunk)
 {
     const char *text = (const char *)(chunk + 1);
@@ -466,7 +460,7 @@ static void ring_chunk(struct client_core *core, const struct wire_chunk *chunk)
     if (chunk->status != TORC_STATUS_OK) {
         if (is_outdated(core, fetch, chunk))
             return;
-        core->seed_status = (uint8_t)chunk->status; /* waits its time, then asks the next */
+        core->seed_status = (uint8_t)chunk->status; /* the next node is asked after the timeout */
         if (chunk->status == TORC_STATUS_DENIED)
             client_denied(core, fetch, chunk);
         else if (core->ring == NULL && !core->ring_too_large)
@@ -506,10 +500,8 @@ static bool is_answer(const struct client_fetch *fetch, uint32_t kind, uint64_t 
     return fetch->active && fetch->kind == kind && number >> 32 == fetch->nonce >> 32;
 }
 
-/*
- * A refusal of packets that are not signed as they should be (engine/seal/refusal.c) is not signed,
- * so anybody may have sent it. It says why there is no ring, or why an account gets no answers.
- */
+/* A DENIED (engine/seal/refusal.c) is not signed, so it may be forged. It only explains why there
+ * is no ring, or why an account gets no answers. */
 void client_chunk(struct client_core *core, uint64_t number, const struct wire_chunk *chunk)
 {
     const bool is_hint = chunk->status == TORC_STATUS_DENIED && !MUTANT(refusal_measures_path);

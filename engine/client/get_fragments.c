@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A get whose value fits no packet: the first answer says how long it is and which version; the
- * rest is asked for by ranges, which must all be of that version. If the value changes meanwhile,
- * all over again, a few times.
+ * Pulls a value that fits no packet. The first answer has its length and version. The rest is read
+ * by ranges, which must all be of that version. If the value changes meanwhile, the get begins
+ * again, up to RESTARTS_MAX times.
  */
 #include <string.h>
 
@@ -60,7 +60,7 @@ void client_get_restart(struct client_core *core, struct client_request *request
         }
         client_large_halt(core, large);
     }
-    request->number = 0; /* another: late answers to the old one mean nothing */
+    request->number = 0; /* a new number, so that late answers are dropped */
     request->tries = 0;
     client_delay(core, request, 0);
 }
@@ -88,7 +88,7 @@ static bool take(
     return true;
 }
 
-/* True if there was more to answer, and it had to be asked for little: longer answers got lost. */
+/* True if the answer is short only because longer ones were lost. */
 static bool is_short(const struct client_core *core, const struct wire_reply *reply)
 {
     const uint32_t least = client_value_max(client_mtu_packet_bytes(core, WIRE_MTU_MIN));
@@ -102,7 +102,7 @@ __attribute__((noinline)) void client_get_fragment(
     if (request->large == CLIENT_NO_LARGE && !client_large_take(core, request)) {
         client_packet_release(core, request);
         client_unlist(core, request);
-        request->number = 0; /* asked again once there is a slot to keep it in */
+        request->number = 0; /* it is sent again when a slot is free */
         request->wants_large = true;
         client_park(core, request, CLIENT_LARGE);
         return;

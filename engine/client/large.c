@@ -177,7 +177,7 @@ void client_large_progress(struct client_core *core, struct client_large *large)
         request->due_ns = core->now_ns + client_rto(core, request);
 }
 
-/* Nothing was heard of it for long: all that is in flight is taken for lost. */
+/* After a timeout, all fragments in flight count as lost. */
 void client_large_timeout(struct client_core *core, struct client_request *request)
 {
     struct client_large *large = &core->large[request->large];

@@ -2,24 +2,24 @@
  *
  * How long packets between this client and its nodes may be.
  *
- * A client begins with packets as long as there are, which an MTU of WIRE_MTU_FULL takes. A tunnel
- * on the way takes less, and one of two things shows it:
+ * A client begins with the longest packets, which need an MTU of WIRE_MTU_FULL. A tunnel on the
+ * path carries less, and one of two things shows it:
  *
  *   The client's port refuses a packet, and the kernel knows the path's MTU (client_core_mtu).
  *
- *   The network drops long packets and says nothing. Then questions, requests or answers get lost
+ *   The network drops long packets silently. Then requests or their answers get lost
  *   again and again, and a search finds the length (as in RFC 8899, but for all lengths at once):
  *
  *     client -- INFO of 1476, 1460, ... 576 bytes --> node
  *            <-- CHUNK of 1420, 1400, ... ----------          1420 is what passes both ways
  *
- * One length serves for all nodes, since what takes less is most often at the client's end.
+ * One length serves for all nodes, since the tunnel is most often at the client's end.
  */
 #include "engine/base/mutant.h"
 #include "engine/base/text.h"
 #include "engine/client/core.h"
 
-#define ROUNDS    4u            /* of questions, so that what is merely lost does not count */
+#define ROUNDS    4u            /* of probes, so that a lost packet does not count */
 #define ROUND_NS  100000000u    /* for an answer to come */
 #define PAUSE_NS  1000000000u   /* between searches; doubled by each that changes nothing */
 #define DOUBLINGS 9u            /* at most: 8.5 minutes */
@@ -70,7 +70,7 @@ void client_packets_are(struct client_core *core, uint32_t packet_bytes)
     client_fetch_again(core);
 }
 
-/* Says so, for people. `most`: the MTU is at least `mtu`, and at most this. */
+/* Reports an MTU that is too small. It is between `mtu` and `most`. */
 static void too_small(struct client_core *core, struct torc_addr to, uint32_t mtu, uint32_t most)
 {
     struct text text;
@@ -129,7 +129,7 @@ void client_mtu_look(struct client_core *core, struct torc_addr node)
         search(core, node);
 }
 
-/* The longest that was answered, as an index; LENGTHS: none was. */
+/* Returns the index of the longest probe that was answered; LENGTHS: none was. */
 static uint32_t longest(const struct client_mtu *mtu)
 {
     return mtu->answered == 0 ? LENGTHS : (uint32_t)__builtin_ctz(mtu->answered);
@@ -144,7 +144,7 @@ uint32_t client_mtu_passes(const struct client_core *core)
     return passes < core->packet_bytes ? passes : core->packet_bytes;
 }
 
-/* All lengths that are longer than what passes for sure. */
+/* Sends a probe of each length that is not known to pass. */
 static void ask(struct client_core *core)
 {
     struct client_mtu *mtu = &core->mtu;
@@ -173,7 +173,7 @@ void client_mtu_next_seed(struct client_core *core)
         ask(core);
 }
 
-/* What was answered is what passes. If nothing was, the node is down, and nothing is known. */
+/* Ends the search. If no probe was answered, the node is down, and the length stays. */
 static void conclude(struct client_core *core)
 {
     struct client_mtu *mtu = &core->mtu;

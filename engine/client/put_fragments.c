@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A put whose request fits no packet: WRITE_PARTs, acknowledged by the head one by one until it
- * has them all and the answer comes.
+ * Pushes a request that fits no packet, as WRITE_FRAGMENTs. The head acknowledges each with a
+ * bitmap of those that it has, until it has all and the answer comes.
  *
  *   request   header | expiry, if it has one | key | value ......................
  *   fragments     |  0   |  1  |  2  | ...  large->fragment_bytes each, the last one shorter
  *
- * The request is signed once, over the pieces where they lie, so that the fragments of all retries
- * fit together. When the head has everything and does not answer, or has no room, only the first
- * fragment is sent until it says what it has: it may have answered already, or have dropped the
- * fragments.
+ * The request is signed once, so the fragments of all retries fit together. If the head has all
+ * fragments and no answer comes, or if it has no buffer, only the first fragment is sent until the
+ * head reports what it has. It may have answered already, or have dropped the fragments.
  */
 #include <string.h>
 
@@ -37,7 +36,7 @@ static void spans_of(
     span[3] = (struct span){request->value, request->value_bytes};
 }
 
-/* What fills a packet of now. */
+/* Returns the length of a fragment that fills a packet. */
 static uint32_t fragment_bytes(const struct client_core *core)
 {
     const uint32_t room = core->packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN -
@@ -121,7 +120,7 @@ void client_put_fragments_pump(struct client_core *core, struct client_large *la
     }
 }
 
-/* The request that an acknowledgement speaks of, or NULL. */
+/* Returns the request that a FRAGMENT_ACK names, or NULL. */
 static struct client_request *acknowledged(
     struct client_core *core, uint32_t partition, const struct wire_fragment_ack *ack)
 {
@@ -172,8 +171,8 @@ void client_fragment_ack(
     }
     large->probing = false;
     large->pump = true;
-    /* What it says of fewer fragments than before is late, or the head has dropped those it had.
-     * Then nothing new comes, and the timeout begins from the first fragment again. */
+    /* An acknowledgement of fewer fragments than before is late, or the head has dropped them. In
+     * the second case no progress follows, and the timeout begins again with the first fragment. */
     large->fewer = large->here == here && ack->fragments < large->base;
     if (!large->fewer)
         client_large_progress(core, large);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What came in: whole, ours, and of the node's incarnation that the ring names.
+ * Checks a received packet and its sender's incarnation, and hands its frames on.
  */
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
@@ -17,10 +17,8 @@ static uint16_t member_of(struct client_core *core, uint32_t id)
     return member;
 }
 
-/*
- * An answer from a life of the node that the ring does not know must not be believed: it may speak
- * of sessions that had the same names. Ask for a newer ring.
- */
+/* True if the ring has the sender's incarnation. Another incarnation may have sessions with the
+ * same ids, so its answer is dropped, and a newer ring is fetched. */
 static bool sender_is_current(struct client_core *core, const struct wire_packet *header)
 {
     const uint16_t member = member_of(core, header->sender);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What an answer means for the call (design rule 12).
+ * What an answer means for the call (rule 12).
  *
  *   OK; NOT_FOUND                               done
  *   MISMATCH, FULL, NOT_A_NUMBER, OUT_OF_RANGE, refused: a committed entry says so
@@ -29,7 +29,7 @@ enum client_advice client_advice_on(uint16_t status)
     case TORC_STATUS_NO_LEASE:
     case TORC_STATUS_TOO_FEW:
     case TORC_STATUS_WAITING:
-    case TORC_STATUS_NO_BUCKET: /* of a node that does not know it yet, or a client still */
+    case TORC_STATUS_NO_BUCKET: /* the node's ring, or the client's, may be old */
         return CLIENT_TRY_RING;
     default:
         return CLIENT_GIVE_UP;
@@ -60,9 +60,9 @@ static void later(
 }
 
 /*
- * A member without a lease, or that is not in the chain as this client's ring says, does not serve
- * the read. The head can always send it down the chain; whoever asked the head, or the tail and
- * nobody else, asks again later.
+ * Handles a read that a member refused, since it has no lease or is not in the chain. The head can
+ * always send a read down the chain, so it is asked next. A read that was for the head, or only for
+ * the tail, is repeated later.
  */
 static void read_refused(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
@@ -215,10 +215,8 @@ static struct client_request *answered_read(
     return request;
 }
 
-/*
- * A head without a lease lets the tail answer. That is no answer of the member that the caller
- * chose: it is asked again until it has a lease.
- */
+/* True if another member answered than the caller chose: a head without a lease lets the tail
+ * answer. Then the read is repeated until the head has a lease. */
 static __attribute__((noinline)) bool is_of_another(
     struct client_core *core, struct client_request *request)
 {

@@ -6,7 +6,7 @@
  * The timeout of a destination follows RFC 6298, with `rto_min_ns` as its minimum. By Karn's rule,
  * a request that was sent twice measures no round trip. So after a timeout, all requests to the
  * destination have a doubled timeout until one that was sent only once is answered. The timeout
- * also doubles with each try of a request, up to a limit. From the second try on, a random fragment
+ * also doubles with each try of a request, up to a limit. From the second try on, a random delay
  * keeps clients from sending at the same time.
  *
  * After one slow answer, the RFC's timeout grows with each quick answer for a while, since the

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Where a request goes: key -> partition -> the head's core for writes, and for reads that of any
- * full member, drawn anew for each, so that all share the load: the tail alone where the level is
- * tail, or where reads are not spread. Whoever has been silent is asked last.
+ * Finds a request's destination: key, partition, worker. A write goes to the head. A read goes to a
+ * random full member, so that all share the load, and to a silent one last. With level tail, or
+ * without spread_reads, it goes to the tail.
  */
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
@@ -15,7 +15,7 @@ static bool asks_tail(const struct client_core *core, const struct client_reques
            (request->level == WIRE_READ_TAIL && !MUTANT(read_tail_anywhere));
 }
 
-/* A key of a bucket: what of it is hashed, and with what, the bucket says. */
+/* Routes a key of a bucket, which defines the hashed part of the key and the class. */
 static void route_in_bucket(
     struct client_core *core, struct client_request *request, const struct ring_bucket *bucket)
 {
@@ -28,7 +28,7 @@ static void route_in_bucket(
     request->routed = true;
 }
 
-/* NULL: the first, or one that is not there; and for a scan, which has no key to be hashed. */
+/* Returns the request's bucket. NULL: it is bucket 0 or unknown, or the request is a scan. */
 static inline const struct ring_bucket *bucket_of(
     const struct client_core *core, const struct client_request *request)
 {
@@ -63,14 +63,14 @@ static uint32_t destination_at(const struct client_core *core, uint32_t partitio
     return core->member_destination[replica->member] + replica->worker;
 }
 
-/* Does a read have a chance there? Neither where nobody answers, nor at a member that leaves. */
+/* True if a read may go there: the member is neither silent nor the leaver. */
 static bool place_reads(const struct client_core *core, uint32_t partition, uint32_t place)
 {
     return !client_is_silent(&core->destinations[destination_at(core, partition, place)]) &&
            core->ring->leaver[partition] != place + 1;
 }
 
-/* The first place from `first` on, around the chain, where a read has a chance; else the first. */
+/* Returns the first such position from `first` on, around the chain; else `first`. */
 static uint32_t place_from(const struct client_core *core, uint32_t partition, uint32_t first)
 {
     const uint32_t length = core->ring->chain_length[partition];
@@ -83,7 +83,7 @@ static uint32_t place_from(const struct client_core *core, uint32_t partition, u
     return first;
 }
 
-/* The place of whom the caller chose; CLIENT_ANYWHERE: that member is not in the chain. */
+/* Returns the position of the member that the caller chose; CLIENT_ANYWHERE: not in the chain. */
 static uint8_t chosen_place(const struct client_core *core, const struct client_request *request)
 {
     const uint32_t length = core->ring->chain_length[request->partition];
@@ -138,7 +138,7 @@ static inline uint32_t destination_of(struct client_core *core, struct client_re
             core, request->partition, (request->deadline_ns & 1) != 0 ? length - 1 : 0);
     if (request->place >= length)
         choose_place(core, request);
-    /* Nobody has the member that the caller chose: prepare ends the call before it is sent. */
+    /* If the chosen member is not in the chain, prepare ends the call before it is sent. */
     return destination_at(core, request->partition, request->place < length ? request->place : 0);
 }
 
@@ -148,7 +148,7 @@ bool client_same_core(const struct client_destination *a, const struct client_de
            a->incarnation == b->incarnation && a->worker == b->worker;
 }
 
-/* Where the core of the old ring stands in the chain now, if it may be asked there. */
+/* Returns the new position of a read's old destination, if the read may stay there. */
 static uint8_t place_of(const struct client_core *core, const struct client_request *request,
     const struct client_destination *before)
 {
@@ -176,7 +176,7 @@ void client_reroute(struct client_core *core, struct client_request *request,
     request->destination = destination_of(core, request);
 }
 
-/* A read's number says its slot, and which use of the slot it is. */
+/* Gives a read its number: its slot, and which use of the slot it is. */
 static void number_read(struct client_request *request, uint32_t index)
 {
     if (++request->generation == 0)
@@ -199,10 +199,8 @@ static void without_ring(struct client_core *core, struct client_request *reques
     client_ring_want(core);
 }
 
-/*
- * Gives a write its number; false: it waits for its session. Whatever has no number yet keeps no
- * slot for a large value, since those that its session waits for may need one.
- */
+/* Gives a write its number. False: it waits for its session. Without a number it keeps no slot for
+ * a large value, since the writes that its session waits for may need one. */
 static inline bool admit_write(struct client_core *core, struct client_request *request)
 {
     if (request->number != 0)
@@ -213,7 +211,7 @@ static inline bool admit_write(struct client_core *core, struct client_request *
     return admitted;
 }
 
-/* What a request needs before it can be sent: true if it has it. */
+/* Gives a request its partition, slot and number. False: it waits, or has ended. */
 static bool prepare(struct client_core *core, struct client_request *request)
 {
     const struct ring_bucket *bucket = bucket_of(core, request);
@@ -283,7 +281,8 @@ static inline void dispatch_write(struct client_core *core, struct client_reques
 
 static inline bool is_usual_write(const struct client_request *request)
 {
-    return !request->read && !request->wants_large && (request->bucket | request->class | request->flags) == 0;
+    return !request->read && !request->wants_large &&
+           (request->bucket | request->class | request->flags) == 0;
 }
 
 static inline struct client_request *submitted_at(const struct client_core *core, uint32_t number)
@@ -291,7 +290,7 @@ static inline struct client_request *submitted_at(const struct client_core *core
     return &core->requests[core->submitted[number & core->submitted_mask]];
 }
 
-/* With many partitions, a write's session is in no near cache. Asks for those of all at once. */
+/* With many partitions, a write's session is in no near cache. Prefetches all of them. */
 static __attribute__((noinline)) void prefetch_sessions(struct client_core *core, uint32_t end)
 {
     for (uint32_t i = core->submitted_taken; i != end; i++) {
@@ -314,8 +313,9 @@ static __attribute__((noinline)) void prefetch_sessions(struct client_core *core
 /* All that a usual write takes is compiled into this loop. */
 __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core)
 {
-    /* Only what is there now: a callback that submits what is refused at once must not keep the
-     * step for ever. */
+    /*
+     * Only the calls submitted so far: a callback may submit one that is refused at once, for ever.
+     */
     const uint32_t end = core->submitted_put;
     if (core->ring != NULL && core->ring->partitions >= PREFETCH_PARTITIONS_MIN)
         prefetch_sessions(core, end);
@@ -329,7 +329,7 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
     }
 }
 
-/* Takes all that is on the list now through dispatch once; what stays goes to the list's end. */
+/* Dispatches each request of the list once. One that still waits goes to the list's end. */
 void client_dispatch_unrouted(struct client_core *core)
 {
     const struct client_request *last = client_request_at(core, core->unrouted.last);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Scans: reads that name a partition instead of a key. All else is as with other reads: retries,
- * other members, answers in parts.
+ * other members, answers in fragments.
  */
 #include <torc/error.h>
 #include <torc/service.h>

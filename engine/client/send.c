@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Requests into packets: all that goes to one core in one step shares them.
+ * Puts requests into packets. All requests to one worker in one step share packets.
  */
 #include <string.h>
 
@@ -139,10 +139,8 @@ void client_wire_write(struct client_core *core, const struct client_request *re
     wire->awaited_behind = (uint16_t)(request->number - session->lowest);
 }
 
-/*
- * How many bytes of value one answer may carry. A read that was sent in vain twice asks for few:
- * perhaps long answers do not pass.
- */
+/* Returns the maximum bytes of value of one answer. After two timeouts a read asks for few, since
+ * long answers may not pass. */
 static uint32_t answer_bytes(const struct client_core *core, const struct client_request *request)
 {
     const uint32_t most =
@@ -170,7 +168,7 @@ static inline struct wire_request *add_frame(const struct client_core *core,
     return (struct wire_request *)(frame + 1);
 }
 
-/* What opens a session, or gives it up; false: the destination takes nothing now. */
+/* Adds a SESSION_OPEN or SESSION_CLOSE. False: the destination takes nothing now. */
 static __attribute__((noinline)) bool add_session_word(struct client_core *core,
     struct client_destination *destination, uint32_t partition, const struct wire_request *word)
 {
@@ -224,7 +222,9 @@ static inline __attribute__((always_inline)) bool add_request(struct client_core
     return true;
 }
 
-/* A session that this one replaces is given up first: others may need its place. */
+/*
+ * Adds a SESSION_OPEN. Closes the session that it replaces first, since others may need its slot.
+ */
 static bool add_opening(struct client_core *core, struct client_destination *destination,
     const struct client_request *request)
 {

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A session a partition, opened when the first write needs it (design rule 11).
+ * One session for each partition, opened when the first write needs it (rule 11).
  *
  *   CLOSED -- a write is its carrier: SESSION_OPEN with a nonce --> OPENING -- the answer --> OPEN
  *     ^                                                                                      |
  *     '---- unknown to a node; or unused for so long that the head may end it soon ----------'
  *
- * While it opens, and while its window is full, writes wait. Numbers are given when a request is
- * first sent, so that what waits was never sent and can be refused. A request that was sent in a
- * session that turns out to be unknown ends as unknown (rule 12), even if sent only once: a copy
- * that the network made may have been taken while the session was open.
+ * Writes wait while the session opens, and while its window is full. A request gets its number when
+ * it is first sent, so one that waits can be refused. A request that was sent in an unknown session
+ * ends as unknown (rule 12), even if it was sent only once: the network may have duplicated it
+ * while the session was open.
  *
- * So that this does not happen to a client that writes seldom, a session is given up for a new one,
- * before anything is sent in it, once it was unused for half the time after which the head may end
- * it. That is session_idle_ms; and, once a session was lost, the short time after which heads end
- * idle sessions because other clients need them (ring_session_kept_ns).
+ * To spare clients that write seldom, an idle session is replaced before its next write, after half
+ * the time at which the head may end it. That time is session_idle_ms. Once a session was lost, it
+ * is the shorter time after which heads end idle sessions for other clients (ring_session_kept_ns).
  */
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
@@ -51,7 +50,7 @@ void client_session_limit(struct client_core *core, const struct ring_class *cla
     core->session_idle_ns = idle_ns != 0 ? idle_ns / 2 : UINT64_MAX;
 }
 
-/* Might the head have ended it, or be about to? */
+/* True if the head may have ended the session, or be about to. */
 static bool is_stale(const struct client_core *core, const struct client_session *session)
 {
     return core->now_ns - session->used_ns > core->session_idle_ns;
@@ -171,9 +170,9 @@ bool client_core_leave(struct client_core *core, struct torc_burst *burst)
     return core->left < core->ring->partitions;
 }
 
-/* ---- what nodes say ---- */
+/* ---- answers ---- */
 
-/* The carrier goes on as the request that it is, the first of those that wait. */
+/* Makes the carrier an ordinary request again, the first of those that wait. */
 static void drop_carrier(struct client_core *core, struct client_session *session)
 {
     struct client_request *request = client_request_at(core, session->carrier);
@@ -195,7 +194,7 @@ static void drop_carrier(struct client_core *core, struct client_session *sessio
     session->waiting.last = behind.last;
 }
 
-/* Nothing that waits was sent: all is refused. */
+/* Refuses all writes that wait for the session. None of them was sent. */
 static void refuse_all(
     struct client_core *core, struct client_session *session, enum torc_status status)
 {
@@ -207,7 +206,7 @@ static void refuse_all(
         client_end(core, request, TORC_REFUSED, status);
 }
 
-/* An answer that does not open it: its carrier asks again, or all that wait are refused. */
+/* Handles a refused SESSION_OPEN: its carrier repeats it, or all waiting writes are refused. */
 static void not_opened(
     struct client_core *core, struct client_session *session, const struct wire_reply *reply)
 {
@@ -256,7 +255,7 @@ __attribute__((noinline)) void client_session_opened(
     ready(core, session);
 }
 
-/* Sent in a session that is gone: unknown. Not sent yet: goes on, in the next session. */
+/* Ends a request that was sent in a lost session as unknown. Others wait for the next session. */
 static void leave_session(struct client_core *core, struct client_request *request)
 {
     if (request->sent && !MUTANT(resent_in_new_session)) {

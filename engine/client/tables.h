@@ -12,7 +12,7 @@
 
 enum client_state {
     CLIENT_FREE = 0,
-    CLIENT_SUBMITTED, /* in core->submitted, which is no list: to be taken whole */
+    CLIENT_SUBMITTED, /* in the queue core->submitted */
     CLIENT_UNROUTED,  /* on core->unrouted */
     CLIENT_LARGE,     /* on core->large_waiting */
     CLIENT_SESSION,   /* on its session's waiting list */
@@ -21,21 +21,21 @@ enum client_state {
     CLIENT_DELAYED,
 };
 
-/* Two cache lines: what it takes to send it, and what its answer needs. What the call says is in
- * the order of struct client_call, and copied in few pieces. */
+/* Two cache lines: what sending needs, and what the answer needs. The call's fields are in the
+ * order of struct client_call, so that few moves copy them. */
 struct client_request {
     const uint8_t *key;
     const uint8_t *value;
     uint32_t value_bytes;
     uint16_t key_bytes;
-    uint16_t bucket; /* that has the key */
+    uint16_t bucket; /* of the key */
     uint8_t operation;
     uint8_t flags : 4;   /* enum wire_request_flag */
     uint8_t level : 2;   /* reads: enum wire_read_level */
     uint8_t to : 2;      /* reads: enum client_to */
-    uint8_t class;       /* that has the key */
-    uint8_t place;       /* reads: in the chain, who is asked; CLIENT_ANYWHERE: not chosen yet */
-    uint32_t generation; /* reads: makes the number of each use of the slot its own; never 0 */
+    uint8_t class;       /* of the key */
+    uint8_t place;       /* reads: position of the member to ask; CLIENT_ANYWHERE: none yet */
+    uint32_t generation; /* reads: counts uses of the slot, for unique numbers; never 0 */
     uint64_t argument;   /* reads: in the upper half; below it the id of CLIENT_TO_MEMBER */
     uint64_t deadline_ns;
     uint64_t due_ns; /* SENT: to be sent again; DELAYED: likewise; else the deadline */
@@ -89,7 +89,7 @@ struct client_session {
     uint32_t *numbers; /* requests by their numbers: that of n at n & core->session_mask */
     uint32_t carrier;  /* request that carries SESSION_OPEN, or CLIENT_NONE */
     uint64_t nonce;    /* of the opening under way */
-    uint64_t full_ns;  /* when the head last had no room for it; 0: it never said so */
+    uint64_t full_ns;  /* when the head last answered SESSIONS_FULL; 0: never */
 } __attribute__((aligned(64)));
 
 /* How long a core takes to answer. */
@@ -107,8 +107,7 @@ struct client_destination {
     struct wire_packet header; /* of every packet there, but for its number */
     struct torc_addr address;
     uint16_t member, worker;
-    uint32_t timeouts;    /* in a row; one of a path never measured, which is long, counts as
-                             CLIENT_SILENT */
+    uint32_t timeouts; /* in a row; one of a path that was never measured counts as CLIENT_SILENT */
     uint64_t incarnation; /* 0: its node was not heard of yet */
     uint64_t busy;        /* bit i: a packet of slot i is in flight */
     struct client_list pending;
@@ -143,10 +142,10 @@ struct client_large {
     uint32_t fragments;
     uint32_t base;      /* all fragments before it are HERE */
     uint32_t here;      /* fragments that are HERE */
-    bool fewer;         /* put: the head last said that it has fewer than `base` */
+    bool fewer;         /* put: the last FRAGMENT_ACK had fewer than `base` */
     uint32_t in_flight; /* fragments */
     bool pump;          /* there may be something to send */
-    bool probing;       /* put: only the first fragment, until the head said what it has */
+    bool probing;       /* put: sends only the first fragment, until a FRAGMENT_ACK comes */
     bool active;        /* the fragments go out; a get before its first answer: not yet */
     struct wire_request
         header;       /* put: signed once, so that fragments of all retries fit together */
@@ -159,12 +158,10 @@ struct client_large {
     uint8_t *value; /* get: TORC_VALUE_BYTES_MAX */
 };
 
-/*
- * What was sent lately. Most is answered before it could time out, so that a place in this queue,
- * which nobody need look for again, stands in for a timer until it is old enough.
- */
+/* A request that was sent recently. Most are answered before they could time out. So an element of
+ * this queue, which needs no removal, stands in for a timer until it is old enough. */
 struct client_recent {
-    uint64_t sent_ns; /* of the request when it was put here: another now, it was sent again */
+    uint64_t sent_ns; /* if the request has another by now, it was sent again */
     uint32_t index;
 };
 #define CLIENT_RECENT_MAX (1u << 17)

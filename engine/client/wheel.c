@@ -87,7 +87,7 @@ uint32_t client_wheel_expired(struct client_wheel *wheel, uint64_t now_ns)
         wheel->tick = now; /* nothing lies between */
         return CLIENT_NONE;
     }
-    /* Stays one behind the slot until it is empty: what is armed meanwhile goes to later ones. */
+    /* Stay one tick behind the slot until it is empty, so that new timers go to later slots. */
     wheel->tick += ahead - 1;
     const uint32_t index = wheel->first[(wheel->tick + 1) & SLOT_MASK];
     client_wheel_disarm(wheel, index);

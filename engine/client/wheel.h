@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A timer wheel: one coarse timer a request. Arming and disarming touch the slot's first request
- * and the neighbours, nothing else; time that passes without a timer costs a look at a bitmap.
+ * A timer wheel with one coarse timer for each request. Arming and disarming take constant time,
+ * and a bitmap skips slots without timers.
  *
- * Timers fire up to one tick late, and, when further away than the wheel reaches, early: who is
- * called looks at the time that it wanted and arms again.
+ * A timer fires up to one tick late. One that is beyond the wheel's range fires early, so its owner
+ * checks the time and arms it again.
  */
 #ifndef CLIENT_WHEEL_H
 #define CLIENT_WHEEL_H
@@ -44,7 +44,7 @@ void client_wheel_arm(struct client_wheel *wheel, uint32_t index, uint64_t when_
 /* Disarms one that is armed. */
 void client_wheel_take(struct client_wheel *wheel, uint32_t index, struct client_timer *timer);
 
-/* Nothing if it is not armed, which is most often so. */
+/* Disarms a timer if it is armed, which it seldom is. */
 static inline void client_wheel_disarm(struct client_wheel *wheel, uint32_t index)
 {
     struct client_timer *timer =

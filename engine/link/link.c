@@ -103,7 +103,7 @@ void link_packet_sent(struct link *link, uint64_t now_ns)
 {
     uint64_t number = link->next_number++;
     if (link->building == 0)
-        return; /* acknowledgements alone need not arrive: the next one says it all again */
+        return; /* a lone acknowledgement may be lost, since the next one includes it */
     struct link_sent *sent = link_sent_at(link, number);
     TORC_ASSERT(sent->number == 0);
     *sent = (struct link_sent){.number = number,

@@ -40,30 +40,30 @@
 enum link_frame_kind {
     LINK_FRAME_ENTRY = 1,      /* entry `sequence` of `vnode`, whole */
     LINK_FRAME_FRAGMENT = 2,   /* one fragment of it */
-    LINK_FRAME_COMMITTED = 3,  /* what `vnode` says upwards, whatever it is by then */
-    LINK_FRAME_ADVERTISED = 4, /* the commit number that a tail tells its joiner */
-    LINK_FRAME_STORED = 5,     /* the number up to which all is on disk, whatever it is by then */
+    LINK_FRAME_COMMITTED = 3,  /* the vnode's current commit index, or JOINED */
+    LINK_FRAME_ADVERTISED = 4, /* the current commit index, for a joiner */
+    LINK_FRAME_STORED = 5,     /* the current STORED */
 };
 
 struct link_frame {
     uint64_t sequence;
     uint16_t vnode;
-    uint16_t generation; /* of the vnode's chain: a frame of another one is of no use any more */
+    uint16_t generation; /* of the vnode's chain; a frame of an earlier one is out of date */
     uint16_t fragment;
     uint8_t kind;
-    uint8_t class; /* below LINK_CLASSES: what is of a lower one goes first */
+    uint8_t class; /* below LINK_CLASSES; lower classes go first */
 };
 static_assert(sizeof(struct link_frame) == 16, "four in a cache line");
 
 struct link_sent {
-    uint64_t number; /* 0: the place is free */
+    uint64_t number; /* 0: the slot is free */
     uint64_t sent_ns;
     uint32_t frames_at; /* position of its first frame in `frames` */
     uint32_t frames;
 };
 
 struct link {
-    /* who */
+    /* the peer */
     uint16_t member; /* of the peer, in the ring */
     uint16_t peer_worker;
     bool dead;     /* the peer is lost: send nothing */
@@ -80,7 +80,7 @@ struct link {
     uint64_t oldest;      /* lowest number that may still be in flight */
     uint64_t largest_acked;
     uint32_t in_flight;  /* packets */
-    uint32_t credit_now; /* packets that may be in flight, by the peer's last word */
+    uint32_t credit_now; /* packets that may be in flight, by the peer's last LINK_ACK */
     uint32_t building;   /* frames noted of the packet being built */
     uint32_t backoff;    /* timeouts in a row */
     uint64_t srtt_ns, rttvar_ns, rto_ns;
@@ -105,8 +105,7 @@ struct link {
     uint32_t pending_first[LINK_CLASSES];
     uint32_t *pending_end[LINK_CLASSES]; /* where the next one is written: behind the last */
     uint32_t pending_classes;            /* bit c: the list of class c is not empty */
-    uint32_t
-        stored_due_first; /* vnodes with a word on their disks; LINK_STORED_DUE: there are some */
+    uint32_t stored_due_first;           /* vnodes with a STORED due; valid with LINK_STORED_DUE */
 };
 
 /* `links` links, cut from the arena; NULL when it only counts. Each must then be link_init'ed. */
@@ -115,24 +114,22 @@ struct link *link_create(struct arena *arena, uint32_t links);
 void link_init(struct link *link, uint16_t member, uint16_t peer_worker, struct torc_addr address,
     uint32_t credit);
 
-/* Its packet numbers go on where those of an earlier link to the same peer ended; 0: from 1. */
+/* Continues the packet numbers of an earlier link to the same peer; 0: begins with 1. */
 void link_go_on(struct link *link, uint64_t next_number);
 
 /* ---- sending ---- */
 
-/* Does a lost frame wait to be sent again? */
+/* True if a lost frame waits to be sent again. */
 static inline bool link_resend_any(const struct link *link)
 {
     return link->resend_put != link->resend_taken;
 }
 
-/* May a packet with frames that must arrive be sent now? */
+/* True if a packet with frames that must arrive may be sent now. */
 bool link_may_send(const struct link *link);
 
-/*
- * May it have frames of a class that were not sent before? What is in flight and what waits to be
- * sent again are never more than LINK_FRAMES together, so that what was lost finds room.
- */
+/* True if that packet may have new frames of this class. Frames in flight and lost frames are at
+ * most LINK_FRAMES together, so a lost frame always fits the queue. */
 static inline bool link_may_note(const struct link *link, uint32_t class)
 {
     return link->unresolved + (link->resend_put - link->resend_taken) <=
@@ -157,7 +154,7 @@ static inline void link_packet_note(struct link *link, const struct link_frame *
     link->frames[link->frames_put++ & (LINK_FRAMES - 1)] = *frame;
 }
 
-/* May the packet that is being filled have another frame of so many bytes? */
+/* True if another frame of so many bytes fits the packet that is being filled. */
 static inline bool link_packet_takes(const struct link *link, uint32_t bytes)
 {
     return wire_room(&link->packet) >= bytes && link->building < LINK_PACKET_FRAMES;
@@ -172,30 +169,29 @@ static inline uint32_t link_resend_class(const struct link *link)
     return link_resend_any(link) ? link->resend[link->resend_taken & (LINK_FRAMES - 1)].class
                                  : LINK_CLASSES;
 }
-/* The next frame that was lost and is to be looked at again. False: none. */
+/* Takes the next lost frame. False: there is none. */
 bool link_resend_take(struct link *link, struct link_frame *frame);
-/* Puts back the one just taken: there was no room for it. */
+/* Puts back the frame just taken, since it did not fit. */
 void link_resend_untake(struct link *link);
 
-/* Is an acknowledgement to go out even alone? */
+/* True if an acknowledgement is due, even in a packet of its own. */
 bool link_ack_due(const struct link *link, uint64_t now_ns);
 
 /* An acknowledgement came. Frames of packets now known as lost go to the resend queue. */
 void link_acknowledged(
     struct link *link, const struct wire_link_ack *ack, uint64_t now_ns, struct counters *counters);
 
-/* Has a packet timed out? Its frames, and those of all older than the timeout, go to the resend
- * queue. */
+/* Queues the frames of all packets that have timed out, to be sent again. */
 void link_timer(struct link *link, uint64_t now_ns, struct counters *counters);
 
-/* When link_timer or link_ack_due want to be asked again; UINT64_MAX: never. */
+/* Returns when to call link_timer and link_ack_due again; UINT64_MAX: never. */
 uint64_t link_wake(const struct link *link);
 
 /* ---- receiving ---- */
 
 enum link_receipt { LINK_NEW, LINK_DUPLICATE, LINK_OLD };
 
-/* Was a packet of this number received before? Changes nothing. */
+/* Returns whether a packet with this number was received before. Changes nothing. */
 enum link_receipt link_seen(const struct link *link, uint64_t number);
 
 /*

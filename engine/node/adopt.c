@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A worker adopts a ring: for each chain that changed and that has, or had, a replica here, its
- * vnode comes, changes or goes; chains that did not change are left undisturbed. And the links:
- * begun when a peer first appears, begun anew when it is another incarnation.
+ * A worker adopts a ring. For each changed chain that has or had a replica here, a vnode begins,
+ * changes or ends. Other chains are not disturbed. A link begins when a peer first appears, and
+ * begins again when the peer has another incarnation.
  */
 #include <string.h>
 
@@ -35,7 +35,7 @@ static size_t adopt_peer(const struct worker *worker, uint16_t member, uint16_t 
     return (size_t)member * worker->workers_max + peer_worker;
 }
 
-/* Is a chain's neighbour, or its tail, at the other end? */
+/* True if the link leads to a neighbour or the tail of any chain. */
 static bool link_in_use(const struct worker *worker, uint32_t number)
 {
     for (uint32_t i = 0; i < worker->coming_count && !MUTANT(link_given_away); i++)
@@ -61,7 +61,9 @@ static void link_unqueue(struct chain_set *chains, uint32_t number)
     chains->link[number].queued = false;
 }
 
-/* What came on it is acknowledged first: else its peer hears nothing, and takes us for silent. */
+/*
+ * Ends a link. Sends its last acknowledgement first, or the peer would count this node as silent.
+ */
 static void link_forget(struct worker *worker, uint32_t number)
 {
     struct chain_set *chains = &worker->vnodes.chains;
@@ -78,7 +80,7 @@ static void link_forget(struct worker *worker, uint32_t number)
     link_unqueue(chains, number);
 }
 
-/* A place in the table of links: a new one, or that of a link which nobody uses. */
+/* Returns a slot for a link: a new one, or that of a link that no chain uses. */
 static uint32_t link_place(struct worker *worker)
 {
     struct chain_set *chains = &worker->vnodes.chains;
@@ -124,7 +126,7 @@ uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worke
     return link_to(worker, worker->ring, (struct ring_replica){member, peer_worker});
 }
 
-/* No packet to anybody had a higher number. */
+/* Returns a packet number that is higher than all that this worker has sent. */
 static uint64_t numbers_used(const struct worker *worker)
 {
     uint64_t most = 0;
@@ -137,10 +139,8 @@ static uint64_t numbers_used(const struct worker *worker)
     return most;
 }
 
-/*
- * Another node, or another life of it, has that place: nothing said to the one before counts. But
- * it may be one that was no member for a while, and remembers which numbers it has seen.
- */
+/* Begins the links to a member again, since it is another node or incarnation. Packet numbers
+ * continue: the peer may have been no member for a while, and still remember them. */
 static void links_renew(struct worker *worker, uint16_t member, uint64_t used)
 {
     struct chain_set *chains = &worker->vnodes.chains;
@@ -173,7 +173,7 @@ static void adopt_members(struct worker *worker, const struct ring *ring)
         bool there = link->member < ring->members, dead = link->dead;
         link->dead = !there || !ring_member_serves(ring->member[link->member].state);
         if (dead && !link->dead)
-            chain_activate(chains, i); /* what is in flight must time out; nobody looked at it */
+            chain_activate(chains, i); /* its packets in flight have to time out now */
         if (!there)
             continue;
         link->address = ring->member[link->member].address;
@@ -183,7 +183,7 @@ static void adopt_members(struct worker *worker, const struct ring *ring)
 
 /* ---- chains ---- */
 
-/* Nobody else gets the link before the chain names it. */
+/* Returns the link to a replica, and reserves it until the chain names it. */
 static uint32_t adopt_link(
     struct worker *worker, const struct ring *ring, struct ring_replica replica)
 {
@@ -221,7 +221,7 @@ static void adopt_change(struct worker *worker, const struct ring *ring, uint32_
     COUNT(worker->side->counters.chains_changed);
 }
 
-/* Does the member have a place in the chain, on whatever worker? */
+/* True if the member is in the chain, on any worker. */
 static bool adopt_is_in_chain(const struct ring *ring, uint32_t place, uint16_t self)
 {
     for (uint8_t i = 0; i < ring_chain_places(ring, place); i++)
@@ -249,15 +249,15 @@ static bool adopt_keeps(const struct worker *worker, const struct ring *ring, ui
     if (__atomic_load_n(&worker->shared->stopping, __ATOMIC_RELAXED) != 0 && !MUTANT(stop_forgets))
         return true;
     if (ring->chain_length[place] == 0 || (kept && self == RING_NO_MEMBER))
-        return true; /* that ring is of before this node came back */
+        return true; /* the ring is older than this node's restart */
     if (short_chains == SHORT_CHAINS_DROPPED && !MUTANT(kept_while_chain_is_short))
         return false;
     return kept && ring->chain_begun[place] == worker->vnodes.chains.cold[vnode].begun &&
            ring->chain_length[place] < ring_class_of(ring, place)->replicas;
 }
 
-/* A class more takes its memory off the first one, whose vnodes lower their quotas one by one. So
- * a vnode of it waits until that has happened here. */
+/* Takes a slot for a vnode. A new class gets its memory from class 0, whose vnodes lower their
+ * quotas one by one. So a vnode of the new class waits until this has happened here. */
 static uint32_t adopt_take(struct vnode_set *set, const struct ring *ring, uint32_t place)
 {
     const struct ring_class *class = ring_class_of(ring, place);
@@ -269,7 +269,7 @@ static uint32_t adopt_take(struct vnode_set *set, const struct ring *ring, uint3
     return vnode_take(set, class->number, (uint16_t)(place - class->first), place);
 }
 
-/* One chain that is another than the one adopted before. */
+/* Adopts one chain that has changed. */
 static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t place,
     uint16_t self, enum adopt_short_chains short_chains)
 {
@@ -285,7 +285,7 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     worker->seen_epoch[place] = ring->chain_epoch[place];
     if (vnode != VNODE_NONE && !here &&
         adopt_keeps(worker, ring, vnode, place, self, short_chains)) {
-        /* it keeps what it has, but has no say any more: others may have gone on without it */
+        /* The vnode keeps its data, but stops serving: the chain may have continued without it. */
         if (set->vnode[vnode].use == VNODE_IN_CHAIN)
             vnode_stay_outside(set, vnode);
         worker->keeps_unneeded |= self == RING_NO_MEMBER || ring->chain_length[place] > 0;
@@ -303,8 +303,7 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     }
     if (!here)
         return;
-    if (vnode == VNODE_NONE &&
-        set->lost_slots == 0) /* where one found none, others need not look */
+    if (vnode == VNODE_NONE && set->lost_slots == 0) /* after one failure, others need not try */
         vnode = adopt_take(set, ring, place);
     if (vnode == VNODE_NONE) {
         worker->seen_epoch[place] = 0;
@@ -398,10 +397,8 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
 
 /* ---- reports ---- */
 
-/*
- * Does the report say it already? What the service holds changes with `applied`, or comes to a
- * joiner, whose chain gets another epoch once it is whole.
- */
+/* True if the report is current. The service's usage changes only with `applied` or, at a joiner,
+ * before its chain gets another epoch. */
 static inline bool is_reported(
     const struct vnode_set *set, uint32_t vnode, const struct shared_report *report)
 {
@@ -416,8 +413,7 @@ static inline bool is_reported(
            (report->cleared | state->cleared | report->differs | state->differs) == 0;
 }
 
-/* Adds the keys that the vnode evicted since its last report: at its head, so once in the cluster.
- */
+/* Counts the keys evicted since the last report. Only the head does, so each counts once. */
 static void count_evicted(struct worker *worker, uint32_t vnode, uint64_t evicted)
 {
     const struct chain *chain = &worker->vnodes.chains.chain[vnode];

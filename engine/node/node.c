@@ -151,7 +151,7 @@ static uint16_t node_workers(const struct node_config *config)
     return config->plan->member[ring_member_by_id(config->plan, config->self)].workers;
 }
 
-/* Cuts everything but the workers. */
+/* Takes everything but the workers from the arena. */
 static struct node *node_take(struct arena *arena, const struct node_config *config)
 {
     uint16_t workers = node_workers(config);

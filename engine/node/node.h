@@ -6,8 +6,8 @@
  *   thread of worker i:   node_worker_step(node, i, &burst)
  *   thread of control:    node_control_step(node, now_ns)
  *
- * Worker i and control meet at the published ring and at mailboxes, nowhere else. A host may run
- * all of them on one thread.
+ * Workers and control share only what engine/ring/shared.h has. A host may run all of them on one
+ * thread.
  */
 #ifndef NODE_NODE_H
 #define NODE_NODE_H
@@ -43,44 +43,36 @@ struct node_config {
     struct ring_spec ring; /* the cluster as configured; members without incarnations */
     uint32_t self;         /* id of the member that this node is */
     uint64_t incarnation;  /* random, not 0, new at each start; drawn by the host */
-    uint64_t config_hash;  /* of what must be alike on every node; compared when nodes meet */
+    uint64_t config_hash;  /* of the settings that must be equal on every node */
     uint32_t packet_bytes; /* largest UDP payload of this node's port; at least WIRE_PACKET_BYTES */
     uint32_t receive_packets;     /* receive descriptors of one worker: the sum of all credits */
     uint64_t log_bytes;           /* memory of one worker's log stream */
     uint32_t parked_packets;      /* out-of-order frames that one worker may keep */
-    uint32_t present_interval_ns; /* between two questions to a member not heard yet */
+    uint32_t present_interval_ns; /* between two PRESENT frames to a silent member */
     /*
-     * Rings may differ in members and chains. Workers own nothing before they see the first ring,
-     * and are sized by these, not by the plan, of which only self's number of workers, Q, the hash
-     * and the class must be right. 0: as many as the plan has, or its even share.
+     * Workers are sized by these fields, since rings may differ from the plan in members and
+     * chains. Of the plan, only this node's number of workers, the partitions, the hash and the
+     * class must be right. 0: as in the plan, or its even share.
      */
-    uint16_t members_max;      /* places for members, of whatever ring */
+    uint16_t members_max;      /* in any ring */
     uint16_t peer_workers_max; /* workers of one member */
     uint32_t vnodes_max;       /* of one worker */
-    uint32_t places_max;       /* partitions of all classes that there ever are; alike on every
-                                   node */
-    uint32_t kv_vnodes;        /* so many vnodes' quotas of the class's kv_blocks each worker has
-                                  memory for; 0: vnodes_max */
-    uint16_t join_percent;     /* of a worker's time, that all its joins may fetch; 0: 50 */
+    uint32_t places_max;       /* partitions of all classes; equal on every node */
+    uint32_t kv_vnodes;        /* quotas of kv_blocks that a worker has memory for; 0: vnodes_max */
+    uint16_t join_percent;     /* of a worker's time, for all its joins; 0: 50 */
     struct membership_config membership; /* its members_max is the one above */
     struct node_disk_config disk;
     bool logs; /* keep logs, though the first class is in memory: other classes may be on disk */
-    /*
-     * The services that this node has beside the key-value store, each as service_wrong wants it.
-     * They stay until the last step.
-     */
+    /* The services beside the key-value store. Each passes service_wrong, and outlives the node. */
     const struct torc_service_type *const *services;
     uint32_t service_count;
     const char *service; /* name of the one that serves the cluster's keys; NULL: "kv" */
-    /*
-     * How control gives back a ring that no worker reads any more: ring_retire, or, where all share
-     * one thread, NULL: it is reused at once.
-     */
+    /* Frees a ring that no worker reads any more: ring_retire. NULL if all share one thread. */
     void (*retire)(
         struct ring *ring, void (*release)(struct ring *ring, void *context), void *context);
 };
 
-/* Does the node have logs? Some class may be on disk then. */
+/* True if the node has logs on disk, so that a class may have durability `disk`. */
 static inline bool node_keeps_logs(const struct node_config *config)
 {
     return config->logs || config->plan->class[0].durability == RING_DURABILITY_DISK;
@@ -132,17 +124,15 @@ void node_time_of_day(struct node *node, uint64_t now_ns, uint64_t since_1970_ms
 /* One loop of control. Its thread only. Returns when it wants to be called again at the latest. */
 uint64_t node_control_step(struct node *node, uint64_t now_ns);
 
-/*
- * After that, on control's thread: has it left something for a worker that this one has not taken
- * yet? The host then wakes it, if it sleeps.
- */
+/* Control's thread, after a step: true if the worker has a packet or a ring to take. The host then
+ * wakes it. */
 bool node_worker_called(const struct node *node, unsigned worker);
 
 /* Control's thread: true if it has no packet to handle, and waits for workers to adopt a ring. */
 bool node_control_awaits_workers(struct node *node);
 
-/* After a worker's step, on its thread: how often it has left something for control so far. The
- * host wakes control when that is more. */
+/* The worker's thread, after a step: counts its packets and reports for control. The host wakes
+ * control when this number has grown. */
 uint64_t node_control_mail(const struct node *node, unsigned worker);
 
 /*
@@ -158,19 +148,18 @@ uint64_t node_control_mail(const struct node *node, unsigned worker);
  * Where it is `memory` there is never a request.
  */
 
-/* What to ask the driver for now, `max` at most; all of it must be handed to the driver. */
+/* Gets up to `max` requests. The host must give all of them to the driver. */
 uint32_t node_disk_requests(
     struct node *node, unsigned worker, struct torc_disk_request *request, uint32_t max);
 
-/* Where the data of all these requests lies, for the driver's `lend`. NULL: durability is `memory`.
- */
+/* Returns the memory of all these requests, for the driver's `lend`. NULL: there is no log. */
 const void *node_disk_memory(const struct node *node, unsigned worker, uint64_t *bytes);
 
-/* What the driver answered. The next step acts on it. */
+/* Takes the driver's completions. The next step acts on them. */
 void node_disk_complete(struct node *node, unsigned worker,
     const struct torc_disk_completion *completion, uint32_t count);
 
-/* How a worker's log does, for whoever tells people. Any thread. */
+/* The health of a worker's log, for operators. Any thread. */
 struct node_disk_state {
     enum disk_health how;
     uint32_t failed; /* segments that were given up, as a write failed */
@@ -180,33 +169,31 @@ struct node_disk_state {
 void node_disk_state(const struct node *node, unsigned worker, struct node_disk_state *state);
 
 /*
- * What the disk has left for more segments of the worker, those counted that the driver made ahead.
- * Said now and then, by one thread: a log that knows it stops taking entries while there is still
- * room to write anew what counts, and so to remove what does not.
+ * Sets the free bytes for more segments of the worker, including those that the driver made ahead.
+ * One thread calls it now and then. The log then stops taking entries while it still has space for
+ * the snapshots that free segments.
  */
 void node_disk_room(struct node *node, unsigned worker, uint64_t bytes);
 
-/*
- * Whatever is still needed of the worker's segments up to this one is written anew, vnode by vnode
- * in the background, and they are removed: one was found damaged, or an operator wants snapshots.
- */
+/* Replaces the worker's segments up to this one by new snapshots, in the background. Call it for a
+ * damaged segment, or for an operator's request. */
 void node_disk_renew(struct node *node, unsigned worker, uint64_t segment);
 
 struct node_restore_report {
-    uint64_t segments, batches; /* that there are */
+    uint64_t segments, batches; /* on disk */
     uint64_t vnodes, entries;   /* restored; entries: replayed on top of snapshots */
-    uint64_t torn;              /* streams whose end was cut: what nobody was told of */
+    uint64_t torn;              /* streams whose unsynced end was cut off */
     uint64_t damaged;           /* batches, and heads of segments */
-    uint64_t vnodes_damaged;    /* that lost something by it: their chains bring it back */
-    uint32_t partition;         /* that it was refused for: there are not so many; 0: for none */
-    char service[32]; /* -TORC_ENOTFOUND: that wrote some of it, and that this node lacks */
+    uint64_t vnodes_damaged;    /* that lost records; their chains replace them */
+    uint32_t partition;         /* the partition on disk that does not exist; 0: none */
+    char service[32];           /* with -TORC_ENOTFOUND: the service that this node lacks */
     struct recovery_fault fault;
 };
 
 /*
- * Before anything else of a data directory is read, by whoever starts the node: does this node's
- * configuration fit the cluster that the directory knows? NULL: it does, or there is none; else
- * what to change, for the operator. The node must not start then.
+ * Call it before the workers' logs are read. Returns NULL if this node's configuration fits the
+ * cluster of its data directory, or if there is none. Otherwise the node must not start, and the
+ * text tells the operator what to change.
  */
 const char *node_kept_fault(struct node *node);
 
@@ -225,16 +212,12 @@ const struct node_restore_report *node_restore_report(const struct node *node);
 /* Any thread. One of STARTING, SERVING, DEGRADED and REFUSED; the other states are the host's. */
 enum torc_node_state node_state(const struct node *node);
 
-/*
- * Any thread. A sentence about what stands in the way ("member 3 (n3) restarted: ..."), or "".
- * Copies at most `bytes` with the final 0.
- */
+/* Any thread. Copies a sentence about the node's problem ("member 3 (n3) restarted: ..."), or "".
+ * At most `bytes` with the final 0. */
 void node_trouble(const struct node *node, char *text, size_t bytes);
 
-/*
- * Control's thread, after a step. Something new that stands in the way, until the next step: each
- * once, when it begins, whatever else changes. NULL: there is no more.
- */
+/* Control's thread, after a step. Returns the next new problem, each one once, valid until the next
+ * step. NULL: there are no more. */
 const char *node_news(struct node *node);
 
 /* Control's thread, between two steps: the texts of control_stats_text and control_status_text, and
@@ -243,10 +226,11 @@ const char *node_stats_text(struct node *node, uint32_t *bytes);
 const char *node_status_text(struct node *node, uint32_t *bytes);
 const struct ring *node_ring(const struct node *node);
 
-/* Any thread. Are all entries that this node's heads created committed, and nothing left to send?
+/*
+ * Any thread. True if all entries of this node's heads are committed, and nothing is left to send.
  */
 bool node_drained(const struct node *node);
-/* Any thread. From now on heads refuse new writes with BUSY; what is under way ends. */
+/* Any thread. From now on heads refuse new writes with BUSY; writes in progress complete. */
 void node_drain(struct node *node);
 
 /*
@@ -254,16 +238,16 @@ void node_drain(struct node *node);
  * hands leadership over. It goes on answering; see node_left.
  */
 void node_leave(struct node *node);
-/* Any thread. How far that is. */
+/* Any thread. Returns the progress of node_leave. */
 enum shared_left node_left(const struct node *node);
 
 /* The host tells control what the driver counts: appended to the node's stats. Control's thread. */
 void node_net_stats(
     struct node *node, const struct torc_net_stats *stats, enum torc_link_state link);
-/* The same of what it found on its disk (engine/membership/control.h). */
+/* The same for the host's disk (engine/membership/control.h). */
 struct control_disk;
 void node_disk_stats(struct node *node, const struct control_disk *stats);
-/* And of protected packets. */
+/* The same for signed packets. */
 struct control_protect;
 void node_protect_stats(struct node *node, const struct control_protect *stats);
 

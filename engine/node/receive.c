@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Packets in. Every packet is checked whole before anything of it is believed; then the fence
- * (rule 3): the sender's incarnation is the bound one, the receiver it means is this one, the
- * frame's epoch is the chain's.
+ * Handles received packets. Each is checked completely before anything in it is used. Then it
+ * passes the fence (rule 3): the incarnations of sender and receiver are current, and each frame
+ * has the epoch of its chain.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
@@ -18,7 +18,7 @@ static void receive_to_control(struct worker *worker, const struct torc_rx *rx)
         COUNT(worker->side->counters.drop_control_full);
 }
 
-/* The link that a packet came on; WORKER_NO_LINK, counted, if it is not from the member it says. */
+/* Returns the link of a packet. WORKER_NO_LINK, counted: sender or receiver is not current. */
 static uint32_t receive_link(struct worker *worker, const struct wire_packet *header)
 {
     struct counters *counters = &worker->side->counters;
@@ -58,14 +58,14 @@ static void receive_newer(struct worker *worker, uint64_t epoch)
         __atomic_store_n(&worker->side->newer_epoch, epoch, __ATOMIC_RELEASE);
 }
 
-/* A frame that speaks of a partition in another epoch than the vnode's, or of none here. */
+/* Counts a frame whose partition has no vnode here, or one in another epoch. */
 static __attribute__((noinline)) void receive_stray(
     struct worker *worker, const struct wire_frame *frame, uint16_t partition)
 {
     struct counters *counters = &worker->side->counters;
     uint64_t epoch = receive_epoch(worker, frame->class, partition);
     if (frame->type == WIRE_FRAME_PROBE)
-        return; /* of no vnode: that it came is all */
+        return; /* it only needs to be acknowledged */
     if (frame->epoch > epoch)
         receive_newer(worker, frame->epoch);
     else if (frame->epoch < epoch && epoch != UINT64_MAX)
@@ -74,7 +74,8 @@ static __attribute__((noinline)) void receive_stray(
         COUNT(counters->drop_not_a_vnode);
 }
 
-/* Returns the chain of a vnode (or VNODE_NONE) if it is in the frame's epoch. Else NULL, counted.
+/*
+ * Returns the vnode's chain if it is in the frame's epoch. Else, or for VNODE_NONE: NULL, counted.
  */
 static inline struct chain *receive_chain(
     struct worker *worker, const struct wire_frame *frame, uint16_t partition, uint32_t vnode)
@@ -108,7 +109,7 @@ static __attribute__((noinline, flatten)) void receive_committed(
         receive_commit(worker, link, &committed->frame, wire_commit(committed, i));
 }
 
-/* Parts of large entries, and frames of chains that change, of joiners, and of reads. */
+/* Fragments of large entries, and frames of chains that change, of joiners, and of reads. */
 static enum chain_result receive_rare_frame(
     struct worker *worker, uint32_t vnode, uint32_t link, const struct wire_frame *frame)
 {
@@ -184,7 +185,7 @@ static __attribute__((noinline)) enum chain_result receive_chain_frame(
     return result;
 }
 
-/* Of the partitions that a frame speaks of, the one in the newest chain epoch. */
+/* Returns the frame's partition with the newest chain epoch. A COMMITTED may name several. */
 static uint16_t receive_newest(const struct worker *worker, const struct wire_frame *frame)
 {
     const struct wire_committed *committed = (const struct wire_committed *)frame;
@@ -199,7 +200,9 @@ static uint16_t receive_newest(const struct worker *worker, const struct wire_fr
     return newest;
 }
 
-/* Adds an EPOCH for each frame of an older chain epoch: the ring that it names has all others. */
+/*
+ * Adds an EPOCH for each frame of an older chain epoch. The ring of the newest one has all others.
+ */
 static void receive_add_epochs(
     struct worker *worker, const struct wire_view *view, struct wire_builder *builder)
 {
@@ -218,10 +221,7 @@ static void receive_add_epochs(
     }
 }
 
-/*
- * Tells a peer the epochs of the chains that it spoke of in an older one: one packet for one. Need
- * not arrive.
- */
+/* Answers a packet with frames of older chain epochs by one packet, which may be lost. */
 static void receive_answer_epochs(
     struct worker *worker, uint32_t link, const struct wire_view *view)
 {
@@ -272,7 +272,7 @@ static void receive_data(struct worker *worker, const struct wire_view *view)
             if (frame->epoch > receive_epoch(worker, frame->class, frame->partition))
                 receive_newer(worker, frame->epoch);
             else
-                COUNT(counters->drop_old_epoch_answer); /* of before this ring came */
+                COUNT(counters->drop_old_epoch_answer); /* this ring has that epoch already */
         } else {
             eliciting = true;
             withheld |= receive_chain_frame(worker, number, frame) == CHAIN_WITHHELD;
@@ -352,7 +352,7 @@ static void receive_request(
         receive_request_frame(worker, frame, &client);
 }
 
-/* One who speaks another version is told which ones are spoken here; control says who it is. */
+/* Answers a packet of another protocol version with REFUSE. Control reports such a node. */
 static void receive_other_version(
     struct worker *worker, const struct wire_view *view, const struct torc_rx *rx)
 {

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * At start: all streams that workers of this node ever wrote are read, and each vnode goes to a
- * worker, whatever their number is now. Three times:
+ * At start, reads the streams of all workers that this node ever had, and gives each vnode to one
+ * of the present workers. There are three passes:
  *
  *   LOOK     finds all damage, and the newest whole snapshot of each vnode
  *   PIECES   restores those
  *   RECORDS  replays what was written behind them
  *
- * so that a snapshot, which lies among entries that came while it was written, is there before
- * them.
+ * A snapshot's pieces lie among the entries that came while it was written, and must be restored
+ * before them.
  */
 #include <string.h>
 #include <torc/error.h>
@@ -36,8 +36,8 @@ static struct restore_vnode *vnode_of(
 
 /* ---- LOOK ---- */
 
-/* Of two snapshots of a vnode the one of the later start counts, then that of the later chain; in
- * one stream the one that comes later. */
+/* True if this snapshot replaces the vnode's newest one. Within a stream the later one counts.
+ * Between streams, that of the later start counts, then that of the later chain epoch. */
 static bool look_newer(
     const struct restore_vnode *vnode, const struct restore_coming *coming, uint32_t stream)
 {
@@ -62,7 +62,7 @@ static uint8_t served_by(struct restore *restore, const struct journal_begin *be
     return number;
 }
 
-/* Is there such a partition? Of other classes than the first, all that records name are. */
+/* True if the partition exists. In other classes than 0, each one does that a record names. */
 static bool partition_sound(struct restore *restore, uint16_t class, uint16_t partition)
 {
     if (restore_index(restore, class, partition) != RESTORE_NONE)
@@ -150,9 +150,9 @@ static void look_damage(struct restore *restore, const struct recovery_pass *pas
         restore->stream[pass->stream->number].damaged = item->batch + item->count - 1;
 }
 
-/* ---- whose a vnode is ---- */
+/* ---- which worker gets a vnode ---- */
 
-/* The worker whose stream it is, or else the one with the fewest. */
+/* Gives the vnode to the worker of its stream, or else to the one with the fewest vnodes. */
 static bool assign(struct node *node, uint32_t index)
 {
     const struct restore *restore = node->restore;
@@ -199,10 +199,8 @@ static int assign_all(struct node *node)
 
 /* ---- PIECES, RECORDS ---- */
 
-/*
- * Does a record that concerns a partition stand behind the beginning of the snapshot that counts,
- * in its stream? Places do not tell: one that left and came back may count from lower ones.
- */
+/* True if the record follows the BEGIN of the vnode's newest snapshot, in the same stream. Places
+ * cannot show this, since a vnode that left and came back may have lower ones. */
 static bool record_counts(const struct recovery_pass *pass, const struct restore_vnode *vnode)
 {
     const struct disk_scan_item *item = &pass->item;
@@ -211,7 +209,9 @@ static bool record_counts(const struct recovery_pass *pass, const struct restore
     return item->batch > vnode->base.batch || item->offset > vnode->base.offset;
 }
 
-/* Who has fewer records than it had then lost some; who has as many did not. */
+/*
+ * Compares each vnode's number of records with a PLACES record. A vnode with fewer has lost some.
+ */
 static void replay_places(struct node *node, const struct recovery_pass *pass)
 {
     const struct disk_scan_item *item = &pass->item;
@@ -235,7 +235,7 @@ static int replay(struct node *node, const struct recovery_pass *pass, enum rest
     if (item->kind == JOURNAL_PLACES && which == RESTORE_RECORDS)
         replay_places(node, pass);
     if (item->kind == JOURNAL_PLACES ||
-        item->kind == JOURNAL_LEFT || /* said by a slot that it had before */
+        item->kind == JOURNAL_LEFT || /* written for its earlier slot */
         !record_counts(pass, vnode))
         return 0;
     struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
@@ -262,7 +262,7 @@ static int read_stream(
     struct recovery_pass pass;
     int error = 0;
     recovery_begin(&pass, stream, from, stream->segments);
-    pass.scan.salvages = true; /* places tell what is missing */
+    pass.scan.salvages = true; /* places show what is missing */
     while (error == 0 && recovery_next(&pass)) {
         if (pass.item.what == DISK_SCAN_DAMAGED && which == RESTORE_LOOK)
             look_damage(restore, &pass);
@@ -310,7 +310,7 @@ static bool end_damaged(const struct restore *restore, uint32_t except)
     return false;
 }
 
-/* `kept`: where control finds it. */
+/* Ends the recovery of a vnode. `kept` is its index in shared.kept. */
 static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
 {
     struct restore *restore = node->restore;
@@ -328,7 +328,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
     const bool here = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
     struct journal_vnode *journal = &set->disk->journal->vnode[vnode->slot];
-    /* whose last record came out of the damaged batch may have had one more there */
+    /* A vnode whose last record is from the damaged batch may have had one more there. */
     const bool in_it = journal->batch == stream->damaged && !MUTANT(salvaged_proves);
     const bool behind = stream->damaged > 0 && (in_it || journal->batch < stream->damaged);
     /* the log of a worker that no longer exists may be older than what another stream lost */
@@ -336,7 +336,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     const bool damaged = behind || (former && end_damaged(restore, vnode->stream));
     const uint8_t doubt = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
     if (behind)
-        journal->batch = stream->damaged; /* what was lost may be its own */
+        journal->batch = stream->damaged; /* the lost batch may have had its records */
     vnode_restore_end(set, vnode->slot, &vnode->base, here, doubt);
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .here = 1,
@@ -346,7 +346,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     restore->report.vnodes_damaged += (set->disk->vnode[vnode->slot].doubt & JOURNAL_DAMAGED) != 0;
 }
 
-/* A worker that there is no more. */
+/* Notes the segments of a worker that no longer exists, to remove them later. */
 static void end_stream(struct restore *restore, const struct recovery_stream *stream)
 {
     for (uint32_t i = 0; i < stream->segments; i++) {
@@ -362,7 +362,7 @@ static void end_stream(struct restore *restore, const struct recovery_stream *st
     }
 }
 
-/* Is anything on disk only in the logs of workers that there are no more? */
+/* True if a vnode is on disk only in the stream of a worker that no longer exists. */
 static bool former_needed(const struct node *node)
 {
     for (uint32_t i = 0; i < node->shared.workers; i++)

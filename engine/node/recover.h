@@ -10,7 +10,7 @@
 
 #define RESTORE_NOWHERE    UINT16_MAX
 #define RESTORE_FORMER_MAX 256u
-#define RESTORE_REMOVE_NS  10000000u /* between two segments: others wait for the disk, too */
+#define RESTORE_REMOVE_NS  10000000u /* between two removals, since writes share the disk */
 
 /* A snapshot whose end was not seen yet. */
 struct restore_coming {
@@ -23,8 +23,8 @@ struct restore_coming {
 
 /* By partition. */
 struct restore_vnode {
-    struct vnode_base base; /* the newest whole snapshot, */
-    uint32_t stream;        /* where it is; 0: there is none */
+    struct vnode_base base; /* the newest complete snapshot */
+    uint32_t stream;        /* that has it; 0: there is none */
     uint32_t segment;       /* index of the segment in which it begins */
     uint32_t slot;
     uint16_t worker; /* RESTORE_NOWHERE: none */
@@ -32,8 +32,8 @@ struct restore_vnode {
 };
 
 struct restore_stream {
-    uint32_t from;    /* the first that is needed after LOOK */
-    bool needed;      /* at all */
+    uint32_t from;    /* first segment that is needed after LOOK */
+    bool needed;      /* any segment is needed */
     bool torn;        /* its end was cut */
     uint64_t damaged; /* the last batch that is lost; 0: none */
     uint64_t next_batch, next_segment;
@@ -42,9 +42,9 @@ struct restore_stream {
 struct restore {
     struct node_restore_report report;
     struct restore_stream stream[TORC_DISK_STREAMS_MAX];
-    const struct torc_service *service; /* of any worker: all have the same ones */
-    /* [places] Those of class 0 by partition, then those of other classes as they were found:
-     * before there is a ring, nobody knows how many partitions these have. */
+    const struct torc_service *service; /* of any worker, since all have the same services */
+    /* [places] Class 0 by partition, then other classes in the order in which they were found.
+     * Their numbers of partitions are not known before there is a ring. */
     struct restore_vnode *vnode;
     uint32_t *name;      /* [places] of the others: class << 16 and partition */
     uint32_t *order;     /* [places] restore_index_sort: the others by rising name, */
@@ -56,17 +56,17 @@ struct restore {
     uint32_t others;
     uint32_t kept[TORC_WORKERS_MAX]; /* vnodes by worker */
     uint64_t life;                   /* one more than the highest found */
-    /* Segments of workers that there are no more, in runs of numbers, oldest first: they go once
-     * all that was restored out of them is in other logs. */
+    /* Segments of workers that no longer exist, in runs of numbers, oldest first. They are removed
+     * once all their vnodes have snapshots in other streams. */
     struct restore_former {
         uint32_t stream;
         uint64_t segment, last;
-    } former[RESTORE_FORMER_MAX]; /* what finds no room goes after the next start */
+    } former[RESTORE_FORMER_MAX]; /* further ones wait for the next start */
     uint32_t formers, removed;    /* runs; those that are gone */
     uint64_t remove_ns;           /* not before */
 };
 
-/* A request to remove one of them, if that is due; for worker 0. Returns how many: 0 or 1. */
+/* For worker 0: gets a request to remove such a segment, if it is due. Returns 0 or 1. */
 uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
 
 /* ---- recover_index.c ---- */
@@ -74,14 +74,14 @@ uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
 /* NULL when the arena only counts. */
 struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_t places);
 
-/* Where in restore->vnode a partition is; NONE: nowhere. */
+/* restore_index returns a partition's index in restore->vnode, or RESTORE_NONE. */
 #define RESTORE_NONE UINT32_MAX
 uint32_t restore_index(const struct restore *restore, uint16_t class, uint16_t partition);
 
-/* Makes room for a partition that was not found yet. False: there is no memory for so many. */
+/* Adds a partition that was not found before. False: there are too many. */
 bool restore_index_add(struct restore *restore, uint16_t class, uint16_t partition);
 
-/* All were found: fills in `order` and `sorted`. */
+/* Fills in `order` and `sorted`. Call it when all partitions were found. */
 void restore_index_sort(struct restore *restore);
 
 #endif

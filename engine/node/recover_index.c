@@ -34,7 +34,7 @@ struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_
     return restore;
 }
 
-/* Where the name is in the hash table, or the free place where it belongs. */
+/* Returns the name's slot in the hash table, or the free slot where it belongs. */
 static uint32_t *find(const struct restore *restore, uint32_t name)
 {
     uint32_t at = (name * INDEX_SPREAD >> 8) & restore->found_last;

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Who does not answer on the data path? A member's heartbeats show that its control runs. Its
- * chains need more: that packets pass from worker to worker, the longest too, and back. Only who
- * sends them can tell.
+ * Finds peers that do not answer on the data path. A member's heartbeats show only that its control
+ * runs. Its chains need packets of full length to pass between workers, and only a sender can check
+ * that.
  *
- * A link on which something was acknowledged since the last look is well, and costs nothing more.
- * On one where nothing was, because nothing passes or because there was nothing to say, a PROBE
- * goes out: as long as a packet may be, where entries go, and taken also by one who has no room for
- * them. What counts is looks without an answer, not time: a worker that stood still, or whose clock
- * leapt, holds nobody for silent.
+ * A link is healthy if something was acknowledged since the last check. Otherwise the worker sends
+ * a PROBE of full length, which the peer accepts even without free memory. The worker counts checks
+ * without an answer, and not time. So a pause of its own, or a jump of its clock, makes no peer
+ * silent.
  */
 #include <string.h>
 
@@ -26,7 +25,7 @@ static void silence_probe(struct worker *worker, uint32_t link)
     vnode_datagram_send(&worker->vnodes, &datagram);
 }
 
-/* How long has this link been silent, as the meeting has it? */
+/* Checks a link. Returns how long it has been silent, as shared_worker.silent has it. */
 static uint32_t silence_look(struct worker *worker, uint32_t number)
 {
     const struct link *link = &worker->vnodes.chains.link[number];

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * How long a write takes, as its head sees it. One entry at a time is followed, the newest of the
- * loop in which nothing was: that is a loop's work, not a put's, and with clients that wait for
- * their answers each put is as likely to be the one.
+ * Samples how long a write takes, as its head sees it. One entry is timed at a time: the newest one
+ * of a loop in which no other is timed. So the cost is per loop, and not per put. With clients that
+ * wait for their answers, each put has the same chance.
  */
 #include "engine/node/worker.h"
 
-#define TIMED_MAX_NS   10000000000u /* whoever waits longer is counted as that, and not followed */
+#define TIMED_MAX_NS   10000000000u /* an entry is timed no longer than this */
 #define TIMED_PAUSE_NS 1000000u
 
 void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns)

@@ -9,16 +9,14 @@
 #include "engine/services/kv.h"
 #include "engine/services/service.h"
 
-#define WORKER_WAITS      256u /* reads that may wait for a tail's word */
+#define WORKER_WAITS      256u /* reads that may wait for a read index */
 #define WORKER_SLOTS_MORE 8u
 #define WORKER_CROWDED_NS 1000000u /* until it looks again whether quotas went down */
 
 #define WORKER_ASSEMBLIES 8u /* large entries that may arrive at once; as many requests */
 
-/*
- * Slots for vnodes: if nobody says how many, about twice this worker's even share, and some, as
- * others may go.
- */
+/* Returns the number of slots for vnodes. The default is a little more than twice this worker's
+ * even share, since other nodes may fail. */
 static uint32_t worker_slots(const struct node_config *config)
 {
     const struct ring *plan = config->plan;
@@ -65,17 +63,15 @@ static uint32_t worker_quotas(const struct node_config *config, uint32_t vnodes)
     return config->kv_vnodes > vnodes ? config->kv_vnodes : vnodes;
 }
 
-/* Blocks for keys and values: as many vnodes of the first class's first quota take. */
+/* Returns the blocks for keys and values: the first quota of class 0 for each vnode. */
 static uint64_t worker_blocks(const struct node_config *config, uint32_t vnodes)
 {
     const uint32_t quotas = config->kv_vnodes > 0 ? config->kv_vnodes : vnodes;
     return (uint64_t)quotas * config->plan->class[0].kv_blocks;
 }
 
-/*
- * Memory for keys and values, in equal parts. Where the quota grew, or slots are kept for other
- * classes, fewer vnodes are in use than there are parts: the rest lend theirs to them.
- */
+/* Creates the service, with its memory in equal shares. If the quota has grown, or slots are kept
+ * for other classes, the vnodes in use borrow the unused shares. */
 static struct torc_service *worker_service(
     struct arena *arena, const struct node_config *config, uint32_t vnodes)
 {
@@ -96,7 +92,7 @@ static struct torc_service *worker_service(
     return service_create(arena, first, &room);
 }
 
-/* Cuts all of a worker's memory from the arena. With `sizes`, tells what went where. */
+/* Takes all of a worker's memory from the arena, and adds the bytes of each kind to *size. */
 static struct worker *worker_take(struct arena *arena, const struct node_config *config,
     uint16_t number, struct worker_sizes *size)
 {
@@ -305,10 +301,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
         __atomic_store_n(&worker->side->quiet, worker_quiet(worker), __ATOMIC_RELAXED);
 }
 
-/*
- * Is a lease in force (rule 6)? By the host's own clock: one that is seen to go back ends the lease
- * there is.
- */
+/* Decides whether a lease is in force (rule 6). If the host's clock goes back, the lease ends. */
 static void worker_read_lease(struct worker *worker, uint64_t clock_ns)
 {
     struct chain_set *chains = &worker->vnodes.chains;
@@ -340,7 +333,7 @@ static void worker_read_ring(struct worker *worker)
     __atomic_store_n(&worker->side->adopted, worker->revision, __ATOMIC_RELEASE);
 }
 
-/* What there is to do only while chains may change. */
+/* Runs timers, and retries chains that found no slot. */
 static void worker_tidy(struct worker *worker, struct torc_burst *burst)
 {
     vnode_tidy(&worker->vnodes, &burst->wake_ns);
@@ -354,7 +347,7 @@ static void worker_tidy(struct worker *worker, struct torc_burst *burst)
         burst->wake_ns = now_ns; /* the service still frees its memory */
 }
 
-/* Durability `disk`: what there is to write; and how the disk does, for heads and for control. */
+/* Writes to the journal, and publishes the disk's state for heads and for control. */
 static void worker_write(struct worker *worker, struct torc_burst *burst)
 {
     vnode_disk_write(&worker->vnodes, &burst->wake_ns);

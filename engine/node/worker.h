@@ -7,8 +7,8 @@
  *   worker.c   the loop itself
  *   adopt.c    a new ring: vnodes that come, change and go, links to peers
  *   timed.c    how long things take
- *   silence.c  who does not answer on the data path
- *   digests.c  what control wants for comparisons of replicas, and what it gets
+ *   silence.c  which peers do not answer on the data path
+ *   digests.c  comparisons of replicas, between control and the worker
  *   transfers.c  limits and progress of joins
  */
 #ifndef NODE_WORKER_H
@@ -32,9 +32,9 @@ struct worker_timed {
     uint64_t logged_ns;
 };
 
-/* Of a link: what was acknowledged last on it, and looks at it since. */
+/* A link's last acknowledged packet, and the number of checks since then. */
 struct worker_silence {
-    uint64_t incarnation; /* of who is at its other end: its place may be another's by now */
+    uint64_t incarnation; /* of the peer, since the link may be reused for another */
     uint64_t acked;
     uint32_t looks;
     uint16_t peer_worker;
@@ -51,8 +51,8 @@ struct worker {
     uint64_t cluster;
     uint32_t self_id;
     uint16_t number;      /* of this worker */
-    uint16_t members;     /* places for them */
-    uint16_t workers_max; /* workers of the member that has most */
+    uint16_t members;     /* maximum number of members */
+    uint16_t workers_max; /* maximum number of workers of a member */
     uint32_t vnodes_max;  /* slots */
     uint32_t links_max;
     uint32_t credit;          /* of a link */
@@ -64,17 +64,17 @@ struct worker {
     struct shared_report *report;     /* [vnodes_max] */
     struct shared_transfer *transfer; /* [vnodes_max] */
     struct shared_lease lease;        /* as last read */
-    uint64_t lease_void;              /* serial of one that a clock which went back ended */
+    uint64_t lease_void;              /* serial of a lease that ended when the clock went back */
     uint64_t clock_ns;                /* the host's, as last read */
     struct chain_outlet outlet;
     struct monotonic clock;
     struct worker_timed timed;
     uint64_t loop_ns;  /* when the last loop began */
-    uint64_t renewing; /* the last request for snapshots (meeting.renew) that was begun */
+    uint64_t renewing; /* the last request for snapshots (shared.renew) that was begun */
     uint64_t next_scan_ns;
     struct worker_silence *silence; /* [links_max] */
     uint32_t *silent;               /* [members] being made for shared_worker.silent */
-    uint64_t silence_ns;            /* the next look */
+    uint64_t silence_ns;            /* when to check next */
     uint64_t silence_every_ns;
     /* Links of the chain that is being adopted: it does not name them yet. */
     uint32_t coming[WORKER_CHAIN_LINKS];
@@ -82,7 +82,7 @@ struct worker {
     struct wire_view view[TORC_RX_BURST];
 };
 
-/* A worker and all it owns, cut from the arena (NULL when that only counts). */
+/* Takes a worker and all that it owns from the arena. NULL when the arena only counts. */
 struct worker *worker_create(
     struct arena *arena, const struct node_config *config, struct shared *shared, uint16_t number);
 
@@ -102,13 +102,14 @@ void worker_step(struct worker *worker, struct torc_burst *burst);
 /* At the start. */
 void worker_adopt_begin(struct worker *worker);
 
-/* Control published another table. */
+/* Call it when control has published another ring. */
 void worker_adopt(struct worker *worker, const struct ring *ring);
 
-/* Chains for which there was no slot: is there one now? */
+/* Tries again to adopt the chains that found no slot. */
 void worker_adopt_again(struct worker *worker);
 
-/* The link to a peer's worker, begun if there is none; WORKER_NO_LINK: it is no member now. */
+/* Returns the link to a peer's worker, and begins it if necessary. WORKER_NO_LINK: there is no such
+ * peer, or no free link. */
 uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worker);
 
 /* transfers.c: now and then, and before a ring is adopted. */

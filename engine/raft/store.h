@@ -24,7 +24,7 @@
 
 #define RAFT_STORE_SEGMENT_BYTES 1048576u
 #define RAFT_STORE_SEGMENTS_MAX  4096u
-#define RAFT_STORE_RETRY_NS      100000000u /* between two looks whether there is space again */
+#define RAFT_STORE_RETRY_NS      100000000u /* between two attempts on a full disk */
 
 struct raft_store;
 
@@ -44,7 +44,7 @@ struct raft_store_report {
     uint64_t term;
     uint32_t vote;
     bool empty;       /* nothing was ever written, or all of it is gone */
-    bool torn;        /* the end was cut: what nobody was told of */
+    bool torn;        /* the unsynced end was cut off */
     uint64_t damaged; /* batches */
     struct recovery_fault fault;
 };
@@ -53,7 +53,7 @@ struct raft_store_report {
  * Reads the stream into a raft that was just created. `scratch` holds a snapshot meanwhile. From
  * then on the store writes behind what is there. Returns 0 or, with raft_store_report saying where:
  *   -TORC_ECONFIG  a segment is another cluster's, node's, disk's, stream's or version's
- *   -TORC_EIO      damage: not all that this member promised is known any more, so it must not vote
+ *   -TORC_EIO      damage: this member may have lost votes or entries, so it must not vote
  *   -TORC_EINVAL   a record that this code did not write
  *   -TORC_ENOMEM   scratch or the raft is too small, or there are over RAFT_STORE_SEGMENTS_MAX
  * segments
@@ -74,14 +74,15 @@ const struct raft_store_report *raft_store_report(const struct raft_store *store
 void raft_store_persist(
     struct raft_store *store, const struct raft *raft, const struct raft_persist *persist);
 
-/* A batch with term and vote alone is written next, in a new segment, which vouches for all before
- * it. */
+/*
+ * Writes a batch with only term and vote to a new segment. It shows that all before it is synced.
+ */
 void raft_store_confirm(struct raft_store *store);
 
 /*
- * After recovery: perhaps not all copies of the log have what was read last. The same is written,
- * and nothing removed, until then. Not proven: the member must not take part yet, since whoever
- * hears of something from it may count on it.
+ * Call it after recovery if a copy of the log may lack what was read last. It writes the same
+ * batch, and removes nothing until that is synced. The member must not take part before
+ * raft_store_proven, since other members rely on what it reports.
  */
 void raft_store_doubt(struct raft_store *store);
 bool raft_store_proven(const struct raft_store *store);
@@ -94,17 +95,17 @@ bool raft_store_complete(struct raft_store *store, const struct torc_disk_comple
 /* This token and all before it are durable; 0: none yet. */
 uint64_t raft_store_persisted(const struct raft_store *store);
 
-/* FINE, NO_SPACE (waits for space by itself) or DEAD (for good: the member falls silent). */
+/* FINE, NO_SPACE (waits for space by itself) or DEAD (for good: the member stops sending). */
 enum disk_writer_state raft_store_state(const struct raft_store *store);
 int raft_store_error(const struct raft_store *store); /* errno of the last failure */
 
-/* Looks for space again when it is time; returns when to call again, UINT64_MAX: no need. */
+/* Retries on a full disk when it is time. Returns when to call again; UINT64_MAX: no need. */
 uint64_t raft_store_tick(struct raft_store *store, uint64_t now_ns);
 
-/* Bytes that segments take on disk: what a snapshot would free is most of them. */
+/* Returns the bytes of all segments. A snapshot frees most of them. */
 uint64_t raft_store_bytes(const struct raft_store *store);
 
-/* What the writer below counted. */
+/* Returns the writer, for its counters. */
 const struct disk_writer *raft_store_writer(const struct raft_store *store);
 
 #endif

@@ -2,8 +2,8 @@
  *
  * The records of stream 0: what a Raft member keeps. docs/STORAGE.md, "Raft's log".
  *
- * A batch is all or nothing, and begins with a state: each alone says the newest term and vote, and
- * where to begin to read.
+ * A batch is atomic, and begins with a state. So each batch has the newest term and vote, and where
+ * recovery begins.
  */
 #ifndef RAFT_STORE_FORMAT_H
 #define RAFT_STORE_FORMAT_H
@@ -22,8 +22,8 @@ struct WIRE_PACKED raft_store_state {
     uint64_t term;
     uint32_t vote; /* member id; 0: none */
     uint32_t reserved;
-    uint64_t first; /* the oldest batch that is needed; 0: all are. Of older segments than its own
-                       any part may be gone */
+    /* The oldest batch that is needed; 0: all are. Segments before its own may be incomplete. */
+    uint64_t first;
 };
 static_assert(sizeof(struct raft_store_state) == 24, "state");
 

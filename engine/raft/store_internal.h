@@ -63,10 +63,10 @@ struct raft_store {
     /* segments, oldest first; the last one may be written to */
     struct store_segment *segment;
     uint32_t segments;
-    uint64_t first;        /* as the next batch says, */
-    uint64_t first_synced; /* and as the disk does */
-    uint64_t proven;       /* from this batch on what is synced is in every copy there is */
-    bool vouch;            /* a state is to be written, whoever asks for it */
+    uint64_t first;        /* raft_store_state.first of the next batch */
+    uint64_t first_synced; /* the same of the last synced batch */
+    uint64_t proven;       /* once this batch is synced, all copies of the log are equal */
+    bool vouch;            /* a batch with a state is due, even without a persist */
     struct store_truncate *truncate; /* [STORE_TRUNCATES_MAX] for recovery */
     struct raft_store_report report;
 };

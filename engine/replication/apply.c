@@ -70,7 +70,6 @@ __attribute__((noinline)) void vnode_apply_burst(struct vnode_set *set)
 
 /* ---- where they come from ---- */
 
-/* Up to where the log is of no use any more: what is committed is on every member. */
 uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode)
 {
     uint64_t committed = chain_releasable(&set->chains, vnode);
@@ -79,7 +78,7 @@ uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode)
     return committed;
 }
 
-/* The same, and more to do, where a joiner or a disk has to have it too. */
+/* Releases applied entries, and lets the joiner and the journal know of the commit index. */
 static void vnode_advanced(struct vnode_set *set, uint32_t vnode)
 {
     log_release(set->chains.log, vnode, vnode_releases(set, vnode));
@@ -115,7 +114,7 @@ __attribute__((noinline)) void vnode_apply_all(struct vnode_set *set)
             vnode_apply_committed(set, chain->vnode);
             continue;
         }
-        /* Nobody but the service needs these entries, so each leaves the log as it is taken. */
+        /* Only the service needs these entries, so each leaves the log as it is collected. */
         while (chain->applied < chain->committed) {
             chain->applied++;
             vnode_burst_add(set, chain, log_release_next(log, &chain->log));

@@ -13,7 +13,7 @@ _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
                    TORC_COMMAND_RESTORES == (int)WIRE_RESTORES,
     "services get them as they are on the wire");
 
-/* An expiry is part of the command, and may be the next that the vnode has to look at. */
+/* Completes the command of a request with flags, and notes when its key expires. */
 static void vnode_command_flags(struct vnode_set *set, uint32_t vnode,
     const struct wire_entry *entry, struct torc_command *command)
 {
@@ -68,7 +68,7 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
     session_applied(set->sessions, vnode, session, request, answer);
 }
 
-/* What the engine itself does with entries. */
+/* Applies an entry with one of the engine's own operations. */
 static __attribute__((noinline)) void vnode_apply_own(
     struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
@@ -80,7 +80,7 @@ static __attribute__((noinline)) void vnode_apply_own(
         session = wire_no_session(request->session.number);
         answer.status = session_open(set->sessions, vnode, session_epoch(entry),
             session_number(entry), session_opener(request), &session);
-        answer.version = request->argument; /* the nonce: by it the client knows the answer */
+        answer.version = request->argument; /* the nonce, by which the client knows the answer */
         break;
     case WIRE_OP_SESSION_CLOSE:
         session_close(set->sessions, vnode, &session);

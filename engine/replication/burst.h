@@ -13,8 +13,9 @@
 #define VNODE_BURST_ENTRIES TORC_AHEAD_MOST
 
 struct vnode_burst {
-    uint32_t chains;  /* whose logs may have more committed entries than were taken */
-    uint32_t entries; /* that are to be applied */
+    /* In `chain`: their logs may have committed entries that are not collected yet. */
+    uint32_t chains;
+    uint32_t entries; /* collected, and not applied yet */
     struct chain *chain[VNODE_BURST_CHAINS];
     /* of each entry */
     const struct wire_entry *entry[VNODE_BURST_ENTRIES];

@@ -40,7 +40,7 @@
 
 enum chain_direction { CHAIN_DOWN = 0, CHAIN_UP = 1 };
 
-/* What makes a chain take the longer way: bits of chain.special. */
+/* Why a chain leaves the common path: bits of chain.special. */
 enum chain_special {
     CHAIN_UNSYNCED = 1, /* the successor has not answered SYNC yet: no entries are sent to it */
     CHAIN_GATED = 2,    /* a promoted joiner before its predecessor's SYNC: no tail yet (rule 9) */
@@ -54,30 +54,28 @@ enum chain_special {
 /* Frames to be sent besides entries and usual commit indexes: bits of chain.due. */
 enum chain_due {
     CHAIN_DUE_SYNC = 1,      /* down */
-    CHAIN_DUE_ADVERTISE = 2, /* down, to a joiner: the commit number */
+    CHAIN_DUE_ADVERTISE = 2, /* down, to a joiner: the commit index */
     CHAIN_DUE_SYNCED = 1,    /* up */
 };
 
 /* Why a head takes no writes: bits of chain.refuses. */
 enum chain_refuses {
     CHAIN_REFUSES_TOO_FEW = 2,   /* the chain is shorter than min_members */
-    CHAIN_REFUSES_UNLEASED = 4,  /* it takes them under a lease only (on_loss: empty) */
-    CHAIN_REFUSES_DISK_FULL = 8, /* the disk of a member behind it is full: disk_full.c */
-    CHAIN_REFUSES_OUTSIDE = 16,  /* it is in the chain no more, and keeps what is on its disk */
-    CHAIN_REFUSES_NO_QUOTA = 32, /* its log does not say yet which quota holds: limits.c */
+    CHAIN_REFUSES_UNLEASED = 4,  /* it takes writes only under a lease (on_loss: empty) */
+    CHAIN_REFUSES_DISK_FULL = 8, /* the disk of a later member is full: disk_full.c */
+    CHAIN_REFUSES_OUTSIDE = 16,  /* it has left the chain, and keeps its data on disk */
+    CHAIN_REFUSES_NO_QUOTA = 32, /* its log has no LIMITS entry yet: limits.c */
 };
 
-/*
- * All that a put reads or writes of a vnode, in two cache lines: of thousands of vnodes, none is in
- * the cache. Always log.released <= applied <= committed <= log.last, but at a joiner.
- */
+/* All that a put reads or writes of a vnode, in two cache lines: of thousands of vnodes, none is in
+ * the cache. Always log.released <= applied <= committed <= log.last, except at a joiner. */
 struct chain {
     uint64_t epoch;           /* chain epoch */
     uint64_t committed;       /* commit index, as far as it is known here */
     uint64_t sent;            /* all up to it was sent to the successor at least once */
-    uint64_t last_epoch;      /* of the newest mark: that of the last entry */
+    uint64_t last_epoch;      /* epoch of the last entry */
     uint32_t link[2];         /* to the successor (CHAIN_DOWN), to the predecessor (CHAIN_UP) */
-    uint32_t pending_next[2]; /* next item in the link's list of those with something to send */
+    uint32_t pending_next[2]; /* next item in the link's list of pending vnodes */
     uint16_t class;
     uint16_t partition;
     uint16_t vnode;      /* its own index */
@@ -91,8 +89,8 @@ struct chain {
 
     struct log_index log;
     uint64_t applied; /* entries up to it were applied */
-    uint64_t time_ms; /* of the last of them */
-    uint64_t made_ms; /* head: of the newest entry in its log */
+    uint64_t time_ms; /* time of the last applied entry */
+    uint64_t made_ms; /* head: time of the newest entry in its log */
     uint64_t ahead;   /* the service knows an entry by its number plus this: restored.c */
     union {
         uint64_t unusual; /* 0 in the common case */
@@ -110,36 +108,35 @@ static_assert(PARK_NONE == 0, "in chain.unusual");
 /* What a vnode needs only when its chain changes, or something went wrong. */
 struct chain_cold {
     uint64_t begun; /* epoch at which the chain began empty */
-    uint64_t base;  /* what this member held at the change (rule 5) */
+    uint64_t base;  /* last entry that this member had at the change (rule 5) */
     struct epoch_history marks;
-    /* of a tail with a joiner; the joiner has `serial` and `agreed` too */
+    /* of a tail with a joiner; the joiner uses `serial` and `agreed`, too */
     uint64_t serial; /* of the agreement */
     uint64_t joined; /* the joiner has all up to it */
     bool agreed;     /* on the common prefix */
-    bool heard;      /* it acknowledged something since */
-    bool counted;    /* nothing is committed without it, until the end of the chain epoch */
+    bool heard;      /* the joiner has acknowledged something since then */
+    bool counted;    /* commits wait for the joiner, until the end of the chain epoch */
     bool reported;   /* as caught up */
-    uint8_t held;    /* enum transfer_why: why this side did not go on when it tried last */
+    uint8_t held;    /* enum transfer_why: what stopped this side at its last attempt */
     /* of a joiner */
-    bool whole;          /* its state is all up to a number: it acknowledges, and applies */
-    uint64_t advertised; /* the tail's commit number */
+    bool whole;          /* its state is complete, so it acknowledges and applies entries */
+    uint64_t advertised; /* the tail's commit index */
     /* where durability is disk: durable.c */
-    uint64_t written; /* entries up to it were given to the disk: the log keeps the rest */
-    uint64_t stored;  /* all up to it is on this member's disk; 0 until that is known */
-    uint64_t
-        upstream_durable; /* and on those of all before it, as its predecessor said in this epoch */
-    bool durable;         /* what is on this disk is whole: `stored` counts */
-    bool unwritten;       /* is in the set's list of those with entries for the disk */
-    bool stored_due;      /* is in its link's list of those with a word on that for the successor */
+    uint64_t written;          /* entries up to it are in the journal; the log keeps the rest */
+    uint64_t stored;           /* entries up to it are synced on this member; 0: not known yet */
+    uint64_t upstream_durable; /* the same for all earlier members, in this epoch */
+    bool durable;              /* this disk has a complete copy, so `stored` is valid */
+    bool unwritten;            /* listed in set.unwritten */
+    bool stored_due;           /* listed at its link: a STORED frame is due */
     uint32_t unwritten_next, stored_due_next;
     /* of all */
-    bool timed; /* is in the set's list of those that repeat SYNC */
+    bool timed; /* listed in set.timed */
     uint32_t timed_next;
     uint16_t fragments_sent; /* of entry sent + 1, when it is large */
-    bool stalled; /* is in the set's list of those whose next entry waits for log memory */
+    bool stalled;            /* listed in set.stalled: its next entry waits for log memory */
     uint32_t stalled_next;
-    uint64_t scan_awaited; /* the entry whose commit was awaited when chain_scan last looked, */
-    uint64_t scan_ns;      /* and since when it has been that one */
+    uint64_t scan_awaited; /* the entry whose commit was awaited at the last chain_scan */
+    uint64_t scan_ns;      /* since when it has been awaited */
 };
 
 /* All chains of a worker and what they share. */
@@ -155,15 +152,15 @@ struct chain_set {
     struct park park;
     struct assembly_pool fragments; /* large entries coming down the chain */
     struct counters *counters;
-    uint32_t created; /* whose head made the newest entry; CHAIN_NO_ITEM: none in this step */
+    uint32_t created; /* vnode that created the newest entry of this step, or CHAIN_NO_ITEM */
     uint64_t now_ns;  /* of this step */
-    struct torc_burst *burst; /* likewise; NULL: nothing is sent before the step's end */
+    struct torc_burst *burst; /* of this step; NULL: nothing is sent before the step's end */
     const struct chain_outlet *outlet;
-    bool lease;         /* is one in force in this step? */
+    bool lease;         /* a lease is in force in this step */
     uint32_t unwritten; /* first vnode with entries for the disk */
     uint32_t timed;     /* first vnode that repeats SYNC */
-    uint64_t timed_ns;  /* when; UINT64_MAX: there is none */
-    uint64_t sync_ns;   /* and how long after the last time */
+    uint64_t timed_ns;  /* when to repeat SYNC; UINT64_MAX: never */
+    uint64_t sync_ns;   /* pause between two repetitions */
 };
 
 static inline bool chain_is_head(const struct chain *chain)
@@ -191,7 +188,7 @@ static inline uint32_t chain_partition_word(const struct chain *chain)
     return wire_partition_word(&chain->class);
 }
 
-/* Cuts chains, `live` and the log from the arena. The arguments are those of log_create. */
+/* Takes chains and the log from the arena. The arguments are those of log_create. */
 void chain_set_create(struct chain_set *set, struct arena *arena, uint64_t log_bytes,
     uint32_t vnodes, uint32_t window);
 
@@ -206,7 +203,7 @@ struct chain_place {
     uint64_t begun;
     uint8_t position, length, joined; /* position == length: the joiner */
     bool leased;                      /* commits only under a lease */
-    bool disk;                        /* and only what is on all disks */
+    bool disk;                        /* commits only what all members have synced */
     uint32_t link[2];
 };
 
@@ -254,15 +251,13 @@ uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode);
 
 /* ---- join_log.c: at a tail with a joiner ---- */
 
-/* The two agreed: the joiner has, or gets by a snapshot, all up to `number`, which is in
- * [released, last] of the log. */
+/* Notes the agreement: the joiner has all entries up to `number`, or gets them by a snapshot.
+ * `number` is in [released, last] of the log. */
 void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number);
 /* Voids the agreement with a joiner that fell behind. Not allowed once commits wait for it. */
 void chain_join_cancel(struct chain_set *set, uint32_t vnode);
-/*
- * True, once in each chain epoch, if the joiner has caught up and may be promoted (rule 8). Once it
- * is near, commits begin to wait for it.
- */
+/* True, once in each chain epoch, if the joiner has caught up and may be promoted (rule 8). Commits
+ * begin to wait for the joiner when it lacks only a few entries. */
 bool chain_join_caught_up(struct chain_set *set, uint32_t vnode);
 
 /* ---- join_log.c: at the joiner ---- */
@@ -301,7 +296,7 @@ enum chain_result chain_forward(
     struct chain_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry);
 enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, uint32_t from,
     const struct wire_forward_fragment *fragment);
-/* A COMMITTED speaks of several vnodes: one call for each. */
+/* A COMMITTED frame has the commit indexes of several vnodes: call this for each. */
 void chain_committed(struct chain_set *set, struct chain *chain, uint32_t from, uint64_t sequence);
 enum chain_result chain_sync(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_sync *sync);
@@ -340,7 +335,7 @@ void chain_scan_fragments(struct chain_set *set);
 /* Notes that the chain has something to send in this direction at the end of the loop. */
 void chain_pend(struct chain_set *set, uint32_t vnode, enum chain_direction direction);
 
-/* The chain has nothing to send any more. */
+/* Takes the chain off the lists of pending vnodes. */
 void chain_unpend(struct chain_set *set, uint32_t vnode);
 /* The same for all chains that use this link, which is about to begin again. */
 void chain_unpend_link(struct chain_set *set, uint32_t link);

@@ -9,13 +9,13 @@
 #include "engine/replication/chain.h"
 #include "engine/replication/packet.h"
 
-/* An entry was appended, where chain.special says that it is not so simple. */
+/* The rest of chain_appended, for a chain with any bit in chain.special. */
 void chain_appended_special(struct chain_set *set, uint32_t vnode);
 
-/* Notes the first entry of another epoch than those before. */
+/* Notes that the last entry begins a new epoch. */
 void chain_note_epoch(struct chain_set *set, uint32_t vnode, uint64_t epoch);
 
-/* True if the log has memory, and the vnode's window a place, for an entry of so many bytes. */
+/* True if an entry of so many bytes fits the log's memory and the vnode's window. */
 static inline __attribute__((always_inline)) bool chain_has_room(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
@@ -55,8 +55,7 @@ static inline __attribute__((always_inline)) void chain_append(
                 MUTANT(duplicate_appended));
     wire_copy(log_append(set->log, &chain->log, chain->vnode, bytes), entry, bytes);
     COUNT(set->counters->entries_received);
-    chain_appended(
-        set, chain, entry, bytes); /* as it came: what was just written is slow to read */
+    chain_appended(set, chain, entry, bytes); /* from the packet: the new copy is slow to read */
 }
 
 /* True if the entry is of the chain's partition. */
@@ -82,17 +81,17 @@ static inline bool chain_takes(const struct chain_set *set, const struct chain *
     return TORC_LIKELY((chain->special & CHAIN_JOINER) == 0) || set->cold[chain->vnode].agreed;
 }
 
-/* Something is due in that direction. */
+/* Schedules a frame in that direction. */
 void chain_say(
     struct chain_set *set, uint32_t vnode, enum chain_direction direction, enum chain_due due);
 
-/* A joiner: what it was told is committed, as far as it has it. */
+/* At a joiner: commits the entries that it has, up to the tail's commit index. */
 void chain_join_commit(struct chain_set *set, uint32_t vnode);
 
-/* Is an entry still to be sent to the member behind this one? Those up to here are not. */
+/* Returns the number up to which the successor is known to have all entries. */
 uint64_t chain_passed(const struct chain_set *set, uint32_t vnode);
 
-/* May entries be sent down? */
+/* True if entries may be sent to the successor. */
 static inline bool chain_sends(const struct chain_set *set, uint32_t vnode)
 {
     uint8_t special = set->chain[vnode].special;
@@ -101,7 +100,7 @@ static inline bool chain_sends(const struct chain_set *set, uint32_t vnode)
     return (special & CHAIN_UNSYNCED) == 0 && set->cold[vnode].agreed;
 }
 
-/* Did the frame come from the neighbour in that direction? Counts it if not. */
+/* True if the frame came from the neighbour in that direction. Else counts a drop. */
 static inline bool chain_from(const struct chain_set *set, const struct chain *chain, uint32_t from,
     enum chain_direction direction)
 {
@@ -111,14 +110,14 @@ static inline bool chain_from(const struct chain_set *set, const struct chain *c
     return false;
 }
 
-/* Up to where all is on the disks of this member and of all before it. */
+/* Returns the number up to which this member and all before it have synced. */
 uint64_t chain_stored_here(const struct chain_set *set, uint32_t vnode);
 
-/* Of entries up to `number`, which the chain needs no more: those that the disk, or who restarts
- * and comes back soon, needs no more either. */
+/* Returns how many of the entries up to `number` may be released. The others are not in the journal
+ * yet, or are kept for a member that restarts. */
 uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t number);
 
-/* The vnode has a word on that for its successor; not any more; nobody of that link has. */
+/* Schedules a STORED frame for the successor; cancels it; cancels all of a link. */
 void chain_stored_due(struct chain_set *set, uint32_t vnode);
 void chain_stored_cancel(struct chain_set *set, uint32_t vnode);
 void chain_stored_cancel_link(struct chain_set *set, uint32_t link);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * What a tail may commit while it has to wait for something (rules 4 and 8): for disks, for a
- * joiner that may be promoted, for a lease, or for word that those before it have the same chain.
- * chain_appended has the usual commit.
+ * joiner that may be promoted, for a lease, or for its predecessor's SYNC (rule 9). chain_appended
+ * has the usual commit.
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/chain.h"

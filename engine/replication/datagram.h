@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Letters: frames to peers that are asked for again if they do not arrive, so no link keeps them.
- * Each goes at once, in a packet of its own.
+ * Datagrams: frames to peers that no link repeats, since the protocol asks again after a loss. Each
+ * is sent at once, in a packet of its own.
  *
- * Internal to engine/vnode and engine/node. The worker's thread.
+ * Context: the worker.
  */
 #ifndef REPLICATION_DATAGRAM_H
 #define REPLICATION_DATAGRAM_H
@@ -16,11 +16,10 @@ struct vnode_datagram {
     struct link *link;
 };
 
-/* An empty packet to the peer of a link; frames are the caller's. False, counted: no send buffer.
- */
+/* Begins an empty packet to the link's peer. False, counted: there is no send buffer. */
 bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram);
 
-/* One with a frame of the vnode, its head filled in. NULL: no link, or as above. */
+/* Begins a packet with one frame of the vnode, and returns it. NULL: no link, or no buffer. */
 void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
     enum wire_frame_type type, uint32_t bytes, struct vnode_datagram *datagram);
 

@@ -77,7 +77,7 @@ static void digest_add(struct vnode_set *set)
     digest->step_ns = set->chains.now_ns + DIGEST_PAUSE_NS;
 }
 
-/* Freezes the vnode at that entry, in the place that scans use. NULL: it is taken, or the vnode is
+/* Freezes the vnode at that entry, in the slot that scans use. NULL: it is taken, or the vnode is
  * frozen already. */
 static struct vnode_frozen *digest_freeze(struct vnode_set *set, uint32_t vnode, uint64_t number)
 {
@@ -193,7 +193,7 @@ void vnode_digest_change(struct vnode_set *set, uint32_t vnode, const struct cha
     if (set->digest.vnode == vnode) {
         digest_end(set, WIRE_DIGEST_GAVE_WAY);
         if (!is_full)
-            set->digest.vnode = VNODE_NONE; /* a verdict that comes late is not about the next */
+            set->digest.vnode = VNODE_NONE; /* a late verdict is not about the next replica */
     }
     if (!state->differs)
         return;

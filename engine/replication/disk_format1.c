@@ -10,7 +10,7 @@
 #define FORMER_CRC_BYTES                                                                           \
     (sizeof(struct journal_former) - sizeof(struct wire_request) + 8u - WIRE_ENTRY_CRC_START)
 
-/* What the former release ignored in a request, and today's would carry out or refuse, goes. */
+/* Clears fields that the former release ignored, and that this one would execute or refuse. */
 static void former_request_mend(struct wire_request *request)
 {
     switch (request->operation) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What is on disk of disk format 1, made into what the engine knows today. Such directories open
- * for ever; nothing of it is written any more, and nothing of it travels.
+ * Converts data of disk format 1 while it is read. Such directories stay readable for ever, but
+ * this format is neither written nor sent any more.
  *
  *   entries    had a header of 32 bytes: without hash, time and position
  *   snapshots  had three parts, of which the second and third have other records today
@@ -12,11 +12,8 @@
 
 #include "engine/replication/vnode_journal.h"
 
-/*
- * Today's entry out of `bytes` of a former one, signed; *bytes is its length. In memory that a
- * client's large request takes once the worker runs: valid until the next call. NULL: it is
- * damaged.
- */
+/* Converts and signs an entry of *bytes, and sets *bytes to its new length. The result lies in a
+ * buffer for large requests, and is valid until the next call. NULL: the entry is damaged. */
 const struct wire_entry *former_entry_read(
     struct vnode_set *set, const struct journal_former *former, uint32_t *bytes);
 

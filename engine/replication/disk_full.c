@@ -6,7 +6,7 @@
  * FULL_FORGET_NS.
  *
  * A member learns of its own full disk in worker_write (node/worker.c), which sets `no_space`. A
- * head refuses writes for that in vnode_create.
+ * head refuses writes for that in head_append.
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/chain_internal.h"

@@ -21,7 +21,7 @@ void history_cut(struct epoch_history *marks, uint64_t last)
         marks->count--;
 }
 
-/* The mark that speaks of a number; count: none does. */
+/* Returns the index of the epoch that has the number; `count`: none has. */
 static uint32_t history_find(const struct epoch_history *marks, uint64_t number)
 {
     for (uint32_t i = marks->count; i-- > 0;)
@@ -36,7 +36,7 @@ uint64_t history_epoch(const struct epoch_history *marks, uint64_t number)
     return at < marks->count ? marks->mark[at].epoch : 0;
 }
 
-/* The last number that the mark of `number` speaks of. */
+/* Returns the last number of the epoch that has `number`. */
 static uint64_t history_end(const struct epoch_history *marks, uint64_t number)
 {
     uint32_t at = history_find(marks, number);

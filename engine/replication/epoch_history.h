@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Marks: the history of a vnode's entries as a few (chain epoch, first number): entries from
- * `first` on, up to the next mark's, were created in `epoch`. Kept also of entries that the log
- * does not hold any more, since (epoch, number) names an entry for ever: two members have the same
- * entry under a number if both know its epoch and it is the same (rules 1 and 7). Bounded: of the
- * oldest entries nothing is known.
+ * The epoch history of a vnode's log: for each chain epoch, its first entry number. It also covers
+ * entries that the log has released. (epoch, number) names an entry for ever, so two members have
+ * the same entry if both know the same epoch for its number (rules 1 and 7). The history is
+ * bounded: it forgets the oldest epochs.
  */
 #ifndef REPLICATION_EPOCH_HISTORY_H
 #define REPLICATION_EPOCH_HISTORY_H
@@ -22,26 +21,24 @@ struct epoch_history {
 /* Entries from `first` on are of `epoch`, which is newer than all before. */
 void history_note(struct epoch_history *marks, uint64_t epoch, uint64_t first);
 
-/* Forgets what is said of entries after `last`. */
+/* Forgets the epochs that begin after `last`. */
 void history_cut(struct epoch_history *marks, uint64_t last);
 
-/* The epoch of the entry of that number, if there is one; 0: not known. */
+/* Returns the epoch of the entry with that number; 0: not known. */
 uint64_t history_epoch(const struct epoch_history *marks, uint64_t number);
 
-/* Of the newest mark; 0: there is none. */
+/* Returns the newest epoch; 0: there is none. */
 static inline uint64_t history_newest(const struct epoch_history *marks)
 {
     return marks->count > 0 ? marks->mark[marks->count - 1].epoch : 0;
 }
 
-/*
- * The longest common prefix of two logs: `from` is a number up to which they are known to be the
- * same, `to` the end of the shorter one.
- */
+/* Returns the end of the longest common prefix of two logs. They are known to be equal up to
+ * `from`, and the shorter one ends at `to`. */
 uint64_t history_common(
     const struct epoch_history *one, const struct epoch_history *other, uint64_t from, uint64_t to);
 
-/* Marks as they come from another node, checked: both numbers grow, none is 0 or beyond `last`. */
+/* Takes a history from a packet or a disk. False unless wire_history_is_sound. */
 bool history_take(struct epoch_history *marks, const struct wire_epoch_start *mark, uint32_t count,
     uint64_t last);
 

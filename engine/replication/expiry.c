@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Keys that end although nobody writes. A key is gone once the log has reached its expiry: every
- * entry says what time it is. Where none comes in time the head appends one that says nothing else,
- * at most every VNODE_TIME_MS.
+ * Expires keys although no client writes. Every entry has a time, and a key is gone once the log
+ * has reached its expiry. If no entry comes by then, the head appends a TIME entry, at most every
+ * VNODE_TIME_MS.
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"

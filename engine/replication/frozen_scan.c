@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Frozen scans: a client reads a vnode as it was at one moment, a piece at a time. The tail freezes
- * the vnode as for a joiner, and every question names the snapshot that it is for. So the answers
- * of two moments are never mixed: if the snapshot is gone, the client is told, and begins again.
+ * the vnode as for a joiner, and every request names its snapshot. So answers of two moments are
+ * never mixed: if the snapshot is gone, the client gets MISMATCH, and begins again.
  *
  *   client                          tail
  *     | snapshot 0, from the start --> |  freezes the vnode
  *     | <-- snapshot 7, keys, next --- |
- *     | snapshot 7, from next -------> |  gives back what it kept of the past before `next`
+ *     | snapshot 7, from next -------> |  frees the old values before `next`
  *     | <-- snapshot 7, keys, end ---- |  thaws soon
  *
  * A worker has one such snapshot at a time. It ends if its client stops asking, if the chain
@@ -18,12 +18,12 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
 
-#define SCAN_ENDED_NS UINT64_C(50000000)  /* in which the last answer may be asked for again */
-#define SCAN_SLOW_NS  UINT64_C(500000000) /* in which a client asks on, or makes way for others */
-#define SCAN_ID_BITS  24u                 /* of a snapshot's name; the rest is the chain epoch */
+#define SCAN_ENDED_NS UINT64_C(50000000)  /* to repeat the request for the last piece */
+#define SCAN_SLOW_NS  UINT64_C(500000000) /* without a request, until others get the slot */
+#define SCAN_ID_BITS  24u                 /* of a snapshot's id; the rest is the chain epoch */
 
-/* The snapshot that the client's first question begins, or began if it is asked again. NULL: the
- * worker has no place for one now. */
+/* Returns the snapshot for a scan's first request, also if this is a repetition. NULL: the worker
+ * has no free slot now. */
 static struct vnode_frozen *scan_begin(
     struct vnode_set *set, uint32_t vnode, uint64_t life, const struct wire_request *request)
 {
@@ -45,7 +45,7 @@ static struct vnode_frozen *scan_begin(
     frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_SCAN);
     if (frozen == NULL)
         return NULL;
-    /* An epoch has one tail: so no other member ever gives this name. */
+    /* An epoch has one tail, so no other member ever uses this id. */
     frozen->id = set->chains.chain[vnode].epoch << SCAN_ID_BITS |
                  (frozen->id & ((UINT64_C(1) << SCAN_ID_BITS) - 1));
     if (set->service->ops->frozen_yields != NULL)
@@ -81,7 +81,7 @@ static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     struct wire_builder *builder = outbox_open(
         &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + room));
     if (builder == NULL)
-        return false; /* it asks again */
+        return false; /* the client repeats its request */
     struct wire_reply *reply =
         vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, room);
     set->service->ops->read(
@@ -96,7 +96,7 @@ static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     COUNT(set->counters->client_replies);
     if (answer.status == TORC_STATUS_OK)
         frozen->ended |= head.ended != 0;
-    else if (answer.status != TORC_STATUS_INVALID) /* that may be a question that comes late */
+    else if (answer.status != TORC_STATUS_INVALID) /* INVALID may be for a late request */
         vnode_frozen_give(set, frozen);
     return answer.status == TORC_STATUS_OK;
 }
@@ -119,7 +119,7 @@ void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_
             waits ? 5 * VNODE_BUSY_DELAY_US : 0);
         return;
     }
-    /* An account's scan must move on, or it would keep others out by repeating one question. */
+    /* An account's scan must move on, or it would keep others out by repeating one request. */
     const bool moves_on = memcmp(&asked.from, &frozen->scan_from, sizeof asked.from) != 0;
     if (frozen->scan_account == 0 || MUTANT(account_holds_frozen_scan))
         frozen->touched_ns = set->chains.now_ns;

@@ -25,12 +25,8 @@ static void vnode_ack_fragments(struct vnode_set *set, const struct vnode_caller
     ack->bitmap = bitmap;
 }
 
-/*
- * Should a fragment of this request be taken at all? Asks the session, by the little that a
- * fragment says of its request: with awaited_behind 0 it claims nothing about others, but that
- * could make the session forget answers that are still awaited, so it is asked with the widest
- * claim there is.
- */
+/* Returns the session's verdict on a fragment's request. A fragment does not say which numbers its
+ * client still awaits. So the probe claims the whole window, and the session forgets no answer. */
 static enum session_verdict vnode_fragment_verdict(struct vnode_set *set, uint32_t vnode,
     const struct wire_write_fragment *fragment, uint64_t life, struct torc_answer *answer)
 {

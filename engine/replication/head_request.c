@@ -95,10 +95,8 @@ void vnode_append_own(struct vnode_set *set, uint32_t vnode, struct wire_request
     head_create_rare(set, vnode, request, (struct torc_addr){0}, 0, 0);
 }
 
-/*
- * Is the session's own entry in the log, not yet known here as committed? The client heard of it
- * from the tail, before this member did.
- */
+/* True if the entry that opens the session is in the log, and is not applied here yet. The client
+ * gets the tail's answer before the head learns of the commit. */
 static bool vnode_session_to_come(
     const struct vnode_set *set, uint32_t vnode, const struct wire_session *session)
 {
@@ -115,7 +113,7 @@ void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdi
     const struct vnode_caller *caller, const struct torc_answer *answer)
 {
     switch (verdict) {
-    case SESSION_IN_FLIGHT: /* the tail will answer, or, once it is applied here, this member */
+    case SESSION_IN_FLIGHT: /* the tail will answer; a later retry is answered here */
         COUNT(set->counters->retry_in_flight);
         break;
     case SESSION_ANSWERED:
@@ -136,7 +134,7 @@ void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdi
     }
 }
 
-/* Does the head take no new writes now? Then it says why. */
+/* True if the chain takes no new writes now. Then the client has got the reason. */
 static bool vnode_refused(
     struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller, uint64_t nonce)
 {
@@ -160,10 +158,8 @@ static bool vnode_refused(
     return true;
 }
 
-/*
- * What this release cannot carry out is refused before it is in a log: a later release would carry
- * it out when it reads that log, and so have another state than the others. Returns OK if it can.
- */
+/* Returns OK if this release can execute the request, else the status that refuses it. It must not
+ * reach a log: a later release would execute it there, and so differ from the other replicas. */
 static uint16_t vnode_unknown(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
@@ -174,7 +170,7 @@ static uint16_t vnode_unknown(
         return TORC_STATUS_INVALID;
     if (request->operation == WIRE_OP_NOOP || request->operation == WIRE_OP_TIME ||
         request->operation == WIRE_OP_LIMITS || request->operation == WIRE_OP_CLEAR)
-        return TORC_STATUS_INVALID; /* those are for heads alone */
+        return TORC_STATUS_INVALID; /* only heads create these */
     if ((request->flags & WIRE_RESTORES) != 0)
         return vnode_restores_refusal(set, request);
     if (request->flags != 0) {
@@ -182,7 +178,7 @@ static uint16_t vnode_unknown(
             request->operation < WIRE_OP_PUT || service->ops->due == NULL)
             return TORC_STATUS_INVALID;
         if (set->time_ms == 0)
-            return TORC_STATUS_NOT_READY; /* nobody could say when the key ends */
+            return TORC_STATUS_NOT_READY; /* without a clock, there is no expiry */
     }
     if (request->operation < WIRE_OP_PUT)
         return request->operation <= WIRE_OP_SESSION_CLOSE ? TORC_STATUS_OK

@@ -7,7 +7,7 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/head.h"
 
-/* Is an entry that opens the same session under way? Openings are rare, and so is this walk. */
+/* True if the log has an unapplied entry that opens the same session. Openings are rare. */
 static bool vnode_open_in_flight(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *open)
 {
@@ -21,7 +21,7 @@ static bool vnode_open_in_flight(
     return false;
 }
 
-/* How many sessions there are once all that is in the log is applied. */
+/* Returns the number of sessions after all entries of the log are applied. */
 static uint32_t vnode_sessions_to_come(const struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;
@@ -40,7 +40,7 @@ bool vnode_close_idle(struct vnode_set *set, uint32_t vnode, uint64_t idle_ns)
 {
     struct wire_request request = {.length = sizeof request, .operation = WIRE_OP_SESSION_CLOSE};
     uint64_t now_ns = set->chains.now_ns;
-    /* room first: a session that is found is marked, and not found again */
+    /* Check the log first, since a session that is found is not found again. */
     if (now_ns <= idle_ns || !vnode_may_append(set, vnode) ||
         !session_idle(set->sessions, vnode, now_ns - idle_ns, &request.session))
         return false;

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What need not be done at once: a worker looks at a few vnodes every now and then.
+ * Work that is not urgent: a worker checks a few vnodes every now and then.
  */
 #include "engine/replication/vnode_internal.h"
 #include "engine/replication/vnode_journal.h"
 
-/*
- * Quotas and removed buckets: looks at a vnode, unless all were looked at since the ring or a quota
- * changed, and nothing was due.
- */
+/* Checks a vnode's quota and removed buckets. These checks stop after a whole round in which
+ * nothing was due, until the ring changes. */
 static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
 {
     const uint32_t class = set->chains.chain[vnode].class;

@@ -16,8 +16,8 @@
 #define PACE_BUSY_NS     10000000u /* clients count as active for so long after a request */
 #define PACE_LONG_BYTES  131072u   /* a shorter snapshot is over before it matters */
 
-/* The most workers that a node of the chain's last two places has. A vnode that the ring has
- * dropped may still be fetching, so its own position says nothing of this ring. */
+/* Returns the maximum number of workers of the chain's last two members. It reads the ring, since a
+ * vnode that the ring has dropped may still be fetching. */
 static uint16_t workers_of(const struct ring *ring, uint32_t place)
 {
     const uint8_t places = ring_chain_places(ring, place);

@@ -47,9 +47,9 @@ void vnode_frozen_end(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_f
 }
 
 /*
- * Returns a free place for such a snapshot. NULL: there is none, or the vnode is frozen. One place
- * is for scans, the others for joiners and the disk. A scan's snapshot makes way, since its client
- * can begin again.
+ * Returns a free slot for such a snapshot. NULL: there is none, or the vnode is frozen. One slot is
+ * for scans, the others for joiners and the disk. A scan's snapshot makes way, since its client can
+ * begin again.
  */
 static struct vnode_frozen *frozen_place(
     struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
@@ -69,7 +69,7 @@ static struct vnode_frozen *frozen_place(
             return NULL; /* it can be frozen again once it has thawed */
         }
         of_scan = other->for_whom == VNODE_FOR_SCAN ? other : of_scan;
-        /* Slow transfers take one place only: the disk needs the other. */
+        /* Slow transfers take one slot only: the disk needs the other. */
         if (join_is_limited(set) && for_whom == VNODE_FOR_JOINER && other->for_whom == for_whom)
             return NULL;
         used += vnode_frozen_yields(other->for_whom) == scans;
@@ -118,7 +118,7 @@ struct vnode_frozen *vnode_frozen_begin(
     return frozen;
 }
 
-/* ---- what the two have in common ---- */
+/* ---- the common prefix ---- */
 
 static void join_say(struct vnode_set *set, uint32_t vnode, enum wire_join_verdict verdict,
     uint64_t number, uint64_t snapshot)
@@ -230,7 +230,7 @@ static bool join_builds_on(
     if ((epoch == 0 || epoch != history_epoch(&frozen->marks, ask->applied)) &&
         !MUTANT(delta_base_unchecked))
         return false;
-    /* Behind its state versions were raised: its service counts otherwise. */
+    /* Versions were raised after the joiner's state, so its service has other numbers. */
     if (ask->applied < frozen->raised && !MUTANT(delta_over_raise))
         return false;
     const uint64_t since = vnode_service_number(set, frozen->vnode, ask->applied);
@@ -290,7 +290,7 @@ enum chain_result vnode_join_ask(
     }
     cold->held = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->held != TRANSFER_MOVES)
-        return CHAIN_TAKEN; /* it asks again */
+        return CHAIN_TAKEN; /* the joiner asks again */
     vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     if (cold->agreed)
         chain_join_cancel(&set->chains, vnode);
@@ -411,8 +411,8 @@ void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_cold *cold = &set->chains.cold[vnode];
     const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
-    /* With `disk`, a joiner acknowledges only when it has written the snapshot: too late to wait
-     * for. */
+    /* With `disk`, a joiner acknowledges only after it has written the snapshot. Do not wait for
+     * that. */
     const bool is_read = frozen != NULL && frozen->ended &&
                          set->chains.now_ns - frozen->touched_ns > SNAPSHOT_LAST_NS;
     if (is_read && !cold->agreed && !MUTANT(snapshot_awaits_disk))

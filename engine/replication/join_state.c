@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * How far a join has got, and what it waits for, as its tail or its joiner sees it. Only for what
- * operators are told: nothing here changes a vnode.
+ * How far a join has got, and what it waits for, as its tail or its joiner sees it. This is only
+ * for operators, and changes no vnode.
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"

@@ -411,7 +411,7 @@ enum chain_result vnode_snapshot_piece(
     return CHAIN_TAKEN;
 }
 
-/* ---- in time ---- */
+/* ---- timers ---- */
 
 static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Snapshots into the worker's stream. A vnode needs one before anything of it counts there: when it
- * is new, came as a joiner by a snapshot, or was restored out of another stream. And the one whose
- * newest snapshot lies in the oldest segment gets another, so that the segment can go.
+ * Writes snapshots to the worker's stream. A vnode's records count only after a snapshot. So it
+ * needs one when it is new, has joined by a snapshot, or was recovered from another stream. The
+ * vnode that needs the oldest segment gets another snapshot, so that this segment can be removed.
  *
  *   BEGIN | entries that are not committed, again | PIECE, entries, PIECE, ... | WHOLE
  *
- * Nobody waits for it: it is read out of a frozen vnode, a bounded piece in each loop.
+ * Writes do not wait for a snapshot: it is read from a frozen vnode, a bounded amount in each loop.
  */
 #include <string.h>
 
@@ -18,13 +18,14 @@
 
 #define SAVE_PIECE_BYTES 16384u
 #define SAVE_STEP_BYTES  65536u /* in one loop */
-#define SAVE_BEGIN_BYTES 8192u  /* what it costs to find the next vnode: all are looked at */
+#define SAVE_BEGIN_BYTES 8192u  /* charged for the search for the next vnode */
 #define SAVE_LOOKS       256u   /* vnodes looked at in one loop */
 #define SAVE_OLDEST_NS   10000000u
 
-/* ---- which one ---- */
+/* ---- which vnode ---- */
 
-/* Has it all, but no snapshot in this stream? One in doubt gets none before its chain has it. */
+/* True if the vnode is complete, and has no snapshot in this stream. A vnode with a suspect log
+ * gets none before it is in a chain. */
 static bool save_lacks(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
@@ -40,7 +41,7 @@ static uint32_t save_next(struct vnode_set *set)
     for (uint32_t i = 0; i < SAVE_LOOKS && disk->unbased > 0; i++) {
         if (disk->look == vnodes) {
             disk->look = 0;
-            disk->unbased--; /* those that came meanwhile set it anew */
+            disk->unbased--; /* vnode_disk_wants sets it again */
         }
         if (save_lacks(set, disk->look))
             return disk->look;
@@ -59,9 +60,9 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode)
     if (!set->vnode[vnode].durable)
         return;
     if (set->vnode[vnode].use == VNODE_IN_CHAIN && !set->vnode[vnode].differs)
-        set->disk->vnode[vnode].doubt = 0; /* its chain has what it may have lacked */
+        set->disk->vnode[vnode].doubt = 0; /* its chain has replaced what it may have lacked */
     if (!set->disk->vnode[vnode].vouches)
-        set->disk->unbased = 2; /* turns: the one under way may have passed it */
+        set->disk->unbased = 2; /* the current round may have passed the vnode */
     else
         chain_unwritten(&set->chains, vnode);
 }
@@ -71,7 +72,7 @@ bool vnode_disk_renewed(const struct vnode_set *set)
     return set->disk->unbased == 0 && journal_renewed(set->disk->journal);
 }
 
-/* ---- its parts ---- */
+/* ---- its records ---- */
 
 static bool save_begin(struct vnode_set *set, uint32_t vnode)
 {
@@ -112,7 +113,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     return true;
 }
 
-/* One piece. Returns its bytes; 0: no room now, or the snapshot broke. */
+/* Writes one piece, and returns its bytes. 0: there is no buffer now, or the snapshot failed. */
 static uint32_t save_piece(struct vnode_set *set)
 {
     struct vnode_save *save = &set->disk->save;
@@ -123,7 +124,7 @@ static uint32_t save_piece(struct vnode_set *set)
     if (journal_room(set->disk->journal) < sizeof(struct journal_piece) + SAVE_PIECE_BYTES)
         return 0;
     if (vnode_piece_read(set, save->frozen, &piece) != 0) {
-        vnode_save_end(set, vnode); /* too much changed meanwhile: begun anew */
+        vnode_save_end(set, vnode); /* too much has changed meanwhile: begin again */
         vnode_disk_wants(set, vnode);
         return 0;
     }
@@ -147,7 +148,7 @@ static bool save_whole(struct vnode_set *set)
     const uint32_t vnode = disk->save.frozen->vnode;
     struct chain_cold *cold = &set->chains.cold[vnode];
     if (!vnode_disk_entries(set, vnode))
-        return false; /* what is not committed, and any doubt, must stand behind its beginning */
+        return false; /* uncommitted entries and a DOUBT must come before WHOLE */
     if (!vnode_disk_note(set, vnode, JOURNAL_WHOLE, disk->save.frozen->number))
         return false;
     disk->vnode[vnode].whole = disk_writer_batch(disk->journal->writer);

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a worker's journal gets of its vnodes, and what it says back. Entries wait in the log's
- * memory until the disk takes them, so a slow disk fills the log, and heads say BUSY.
+ * Writes the records of vnodes to the worker's journal, and acts on what it has synced. Entries
+ * wait in the log's memory until the journal takes them. So a slow disk fills the log, and heads
+ * answer BUSY.
  *
- * Before entries are written, the newest commit numbers are, of all vnodes: so whoever replays the
- * stream never holds more entries that are not committed than this worker held in memory.
+ * The newest commit indexes of all vnodes are written before any entry. So recovery never holds
+ * more uncommitted entries than this worker held in memory.
  */
 #include <string.h>
 
@@ -16,7 +17,7 @@
 #define WRITTEN_SAVE_NS   20000u /* between two loops while a snapshot is to be written */
 #define WRITTEN_TIDY_NS   10000000u
 #define WRITTEN_PLACES_NS 1000000000u
-#define WRITTEN_RETRY_NS  100000000u /* between two looks whether there is space again */
+#define WRITTEN_RETRY_NS  100000000u /* between two attempts on a full disk */
 
 struct vnode_disk *vnode_disk_create(
     struct arena *arena, const struct journal_config *config, uint32_t partitions)
@@ -188,10 +189,8 @@ static bool written_counts(const struct vnode_set *set, uint32_t vnode)
     return set->disk->vnode[vnode].vouches && state->base[0] != JOURNAL_NOTHING && !state->held;
 }
 
-/*
- * Now and then, if anything was written since. A vnode of which nothing is written for long cannot
- * show otherwise that a batch which is lost later had nothing of it.
- */
+/* Writes PLACES now and then, if anything was written since. If a batch is lost later, this record
+ * shows that an idle vnode had nothing in it. */
 static void written_places(struct vnode_set *set)
 {
     struct vnode_disk *disk = set->disk;
@@ -254,7 +253,7 @@ void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
     if (set->disk == NULL || !set->disk->vnode[vnode].based)
-        return; /* what is on disk of it is not gone on with */
+        return; /* its records on disk are not continued */
     if (!MUTANT(journal_void_ignored))
         journal_void(set->disk->journal, vnode);
     chain_is_not_stored(&set->chains, vnode);

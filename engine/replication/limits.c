@@ -232,9 +232,9 @@ bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
 }
 
 /*
- * As the next LIMITS entry says them. A vnode that evicts gets less than it holds in steps, since
- * each entry removes what is too much. If it is to evict no more, it first does so down to the new
- * quota: others may get the memory.
+ * Returns the argument of the next LIMITS entry. A vnode that evicts gets a lower quota in steps,
+ * since each entry evicts all that is too much. If eviction is turned off, the vnode first evicts
+ * down to the new quota, since other vnodes may get the memory.
  */
 static uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
 {

@@ -15,10 +15,10 @@
 #define LOG_BYTES_MAX    (((uint64_t)UINT32_MAX + 1) * WIRE_ALIGN) /* what a handle can name */
 
 /*
- * What may be live in n segments. One is being filled and one kept free to move entries into. If
- * the others together hold no more than three quarters of their bytes, then one of them holds no
- * more than that; its live entries, moved into the free one, leave room there for one more small
- * entry, and it becomes the free one.
+ * Returns how many bytes may be live in so many segments. One is being filled, and one stays free
+ * for moving entries. If the others are at most three quarters full on average, then one of them
+ * is. Its entries, moved into the free segment, leave space for one more small entry, and it
+ * becomes the free segment.
  */
 static uint64_t log_segments_capacity(uint32_t segments)
 {
@@ -158,7 +158,7 @@ void log_begin(struct log_stream *log, uint32_t vnode, uint64_t sequence)
     index->last = index->released = sequence;
 }
 
-/* ---- stragglers ---- */
+/* ---- old entries that keep a segment in use ---- */
 
 /* The sealed segment with the fewest live bytes. */
 static uint32_t log_segment_sparsest(const struct log_stream *log)
@@ -175,8 +175,8 @@ static uint32_t log_segment_sparsest(const struct log_stream *log)
     return found;
 }
 
-/* Does the vnode's index still point at this record? The number that has its slot now, if any, may
- * be a later one, elsewhere; and if none has it, what the slot says is of the past. */
+/* True if the vnode's index still points at this record. A later number may have its slot by now,
+ * and the slot of a released number keeps its old handle. */
 static bool log_record_live(const struct log_stream *log, const struct log_record *record)
 {
     const struct log_index *index = log_index(log, record->vnode);
@@ -222,7 +222,7 @@ __attribute__((noinline)) void log_room_make(struct log_stream *log, uint32_t by
     TORC_ASSERT(log->free_count != 0);
 }
 
-/* ---- what others may know ---- */
+/* ---- statistics ---- */
 
 uint64_t log_used_bytes(const struct log_stream *log)
 {

@@ -3,10 +3,10 @@
  * A log stream in memory: the entries of all vnodes of one worker, with an index per vnode. It is
  * the retransmission buffer: an entry stays until it is released.
  *
- * Memory is segments of LOG_SEGMENT_BYTES, each with a count of live bytes; a segment whose
- * entries are all released is free again, last freed first used, so that a busy stream stays in
- * the cache. Entries longer than a quarter segment take a large slot of their own. Where a few
- * stragglers hold segments, their entries are moved on: a straggling vnode never blocks its stream.
+ * Memory is segments of LOG_SEGMENT_BYTES, each with a count of live bytes; a segment whose entries
+ * are all released is free again, last freed first used, so that a busy stream stays in the cache.
+ * Entries longer than a quarter segment take a large slot of their own. If a few old entries keep
+ * segments in use, they are moved. So a slow vnode never blocks its stream.
  *
  *   segment   | record | record | record | ... | unused: less than the next record wanted |
  *   record    prefix: bytes, vnode, slot | entry, padded to 8 with zeros
@@ -35,7 +35,7 @@ static_assert(LOG_SEGMENT_BYTES == 1u << LOG_SEGMENT_SHIFT, "shift");
 
 struct log_stream;
 
-/* Where the entries of one vnode lie. Its owner keeps it beside what else a write needs. */
+/* Where the entries of one vnode lie. It is part of struct chain, for the cache's sake. */
 struct log_index {
     uint64_t last;     /* highest number appended */
     uint64_t released; /* last - released is at most the window */
@@ -43,12 +43,12 @@ struct log_index {
 };
 
 /*
- * A stream of about `bytes` of memory (log_bytes_min at least) for `vnodes` vnodes with at most
- * `window` (a power of 2, to LOG_WINDOW_MAX) unreleased entries each. Half of the bytes is for
- * large entries. Beside them a vnode's handles take 4 * window bytes and a cache line, and each
- * segment and slot 8 or 4. Sets up the vnodes' indexes, which lie `stride` bytes apart from `first`
- * on. NULL when the arena only counts. log_bytes_min is
- * the least that holds one of the largest entries for each place in the longest chain.
+ * Creates a stream of about `bytes` for `vnodes` vnodes, each with at most `window` unreleased
+ * entries (a power of 2, up to LOG_WINDOW_MAX). Half of the bytes are for large entries. In
+ * addition, a vnode's handles take 4 * window bytes and a cache line, a segment 8 bytes and a slot
+ * 4. The vnodes' indexes lie `stride` bytes apart from `first` on. NULL when the arena only counts.
+ * `bytes` is raised to log_bytes_min, which fits one largest entry for each position in the longest
+ * chain.
  */
 uint64_t log_bytes_min(void);
 struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window,
@@ -57,26 +57,22 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
 static inline struct log_index *log_index(const struct log_stream *log, uint32_t vnode);
 
 /*
- * Is there room for an entry of `bytes` from a member that has `steps` members behind it, a joiner
- * counted? Who is nearer the tail may use more: each step away from it a
- * sixteenth less, but always at least one largest entry less. So streams that wait for each other
- * never all stand still (the structured buffer pool of Merlin and Schweitzer, 1980): a member that
- * is refused room holds an entry of a member's at least as near its tail, which waits, if it does,
- * for one that is nearer still; and a tail waits for nobody. Separate accounts for small and large
- * entries. Moves entries where that makes room: those of one segment at most in a call.
+ * True if an entry of `bytes` fits, at a member with `steps` members behind it, a joiner included.
+ * Each step away from the tail lowers the limit by a sixteenth, and at least by one largest entry.
+ * This prevents deadlock (the structured buffer pool of Merlin and Schweitzer, 1980): an entry
+ * waits only for memory of entries that are at least as near their tails, and a tail waits for
+ * nothing. Small and large entries have separate limits. May move the entries of one segment.
  */
 static inline bool log_room(struct log_stream *log, uint32_t bytes, uint32_t steps);
 
-/*
- * Counts the next entry of a vnode as appended and released at once, without a place for it. False,
- * and nothing changed: `sequence` is not the next, or there are entries that are not released.
- */
+/* Counts the next entry of a vnode as appended and released, without storing it. False, and nothing
+ * changed: `sequence` is not the next, or some entries are not released. */
 static inline bool log_pass(struct log_index *index, uint64_t sequence);
 
 /*
- * Room for the next entry (number log_last + 1) of a vnode: `bytes` unpadded, 8-aligned, padding
- * zeroed. Requires log_room(..) just before and a window that is not full. The entry counts as
- * appended at once; the caller fills it in before it calls anything else of the log.
+ * Returns memory for the next entry (number log_last + 1) of a vnode: `bytes` unpadded, 8-aligned,
+ * padding zeroed. Requires log_room(..) just before and a window that is not full. The entry counts
+ * as appended at once; the caller fills it in before it calls anything else of the log.
  */
 static inline struct wire_entry *log_append(
     struct log_stream *log, struct log_index *index, uint16_t vnode, uint32_t bytes);
@@ -99,24 +95,24 @@ void log_release(struct log_stream *log, uint32_t vnode, uint64_t sequence);
 static inline const struct wire_entry *log_release_next(
     struct log_stream *log, struct log_index *index);
 
-/* Is so little of the stream in use that entries which nobody needs may stay for a while? */
+/* True if so little memory is in use that committed entries may stay for a while. */
 static inline bool log_roomy(const struct log_stream *log);
 
 /* Forgets all entries above `sequence`, which is in [released, last]. */
 void log_cut(struct log_stream *log, uint32_t vnode, uint64_t sequence);
 
-/* Of an empty log: its next entry will be `sequence` + 1. */
+/* Lets an empty log continue with `sequence` + 1. */
 void log_begin(struct log_stream *log, uint32_t vnode, uint64_t sequence);
 
-/* Live bytes now, and the stream's capacity, both accounts. A large entry counts as its slot. */
+/* Bytes in use, and the capacity, of small and large entries. A large one counts as its slot. */
 uint64_t log_used_bytes(const struct log_stream *log);
 uint64_t log_capacity_bytes(const struct log_stream *log);
-/* Bytes of entries that were moved because stragglers held segments, since the start. */
+/* Bytes of old entries that were moved to free segments, since the start. */
 uint64_t log_moved_bytes(const struct log_stream *log);
 
-/* ---- below: what the inline functions need. Nobody else looks inside. ---- */
+/* ---- private: what the inline functions need ---- */
 
-/* Before each entry. Says whose it is, which the entry, being the same everywhere, cannot. */
+/* Precedes each entry, and names its vnode on this worker. */
 struct log_record {
     uint32_t bytes; /* of the record: this prefix and the padded entry */
     uint16_t vnode;
@@ -149,7 +145,7 @@ struct log_stream {
 
 bool log_room_large(const struct log_stream *log, uint32_t bytes, uint32_t steps);
 uint64_t log_take_large(struct log_stream *log);
-/* Makes the current segment have `bytes` left. There is room by account. */
+/* Makes sure that the current segment has `bytes` left. The limit allows them. */
 void log_room_make(struct log_stream *log, uint32_t bytes);
 
 static inline struct log_index *log_index(const struct log_stream *log, uint32_t vnode)
@@ -200,7 +196,7 @@ static inline const struct wire_entry *log_entry(
 }
 
 void log_give_large(struct log_stream *log, uint32_t handle);
-/* A segment without live bytes is free, or, being filled, empty again. */
+/* Frees a segment without live bytes. The current segment begins again instead. */
 void log_segment_free(struct log_stream *log, uint32_t segment);
 
 static inline void log_segment_give(struct log_stream *log, uint32_t segment, uint32_t bytes)

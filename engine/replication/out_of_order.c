@@ -17,8 +17,7 @@ static void chain_stall(struct chain_set *set, uint32_t vnode)
     set->stalled = vnode;
 }
 
-/* Appends the next entry from its assembly, if it is whole. False if there is none such or no room.
- */
+/* Appends the next entry from its assembly. False: it is incomplete, or the log is full. */
 static bool chain_append_assembled(struct chain_set *set, uint32_t vnode)
 {
     uint64_t next = log_last(set->log, vnode) + 1;
@@ -36,7 +35,7 @@ static bool chain_append_assembled(struct chain_set *set, uint32_t vnode)
     return true;
 }
 
-/* Appends the next entry from the parked ones. False if it is not there or there is no room. */
+/* Appends the next entry if it is parked. False: it is not, or the log is full. */
 static bool chain_append_parked(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
@@ -77,7 +76,7 @@ __attribute__((noinline)) enum chain_result chain_park(
     }
 }
 
-/* A whole entry out of fragments: is it what its frame and its signatures say? */
+/* True if a reassembled entry has the right CRCs, and is the one that its fragments named. */
 static bool chain_assembled_right(
     struct chain_set *set, uint32_t vnode, const struct assembly *assembly)
 {

@@ -20,7 +20,7 @@ static void outbox_close(struct outbox *outbox, uint32_t number)
     packet->to = (struct torc_addr){0};
 }
 
-/* The length of a packet that is still empty: what every path takes, or what `room` needs. */
+/* Limits an empty packet to what every path carries, or to what `room` needs. */
 static struct wire_builder *outbox_limit(
     const struct outbox *outbox, struct wire_builder *builder, uint32_t room)
 {
@@ -34,7 +34,7 @@ static struct wire_builder *outbox_limit(
     return builder;
 }
 
-/* Begins a packet in that place. */
+/* Begins a packet in that slot. */
 static struct wire_builder *outbox_start(
     struct outbox *outbox, uint32_t number, struct torc_addr to, uint32_t room)
 {
@@ -53,7 +53,7 @@ static struct wire_builder *outbox_start(
     return outbox_limit(outbox, &packet->builder, room);
 }
 
-/* The place of that client's packet, or where one can begin. */
+/* Returns the slot of the client's packet, or a free one. */
 static uint32_t outbox_place(struct outbox *outbox, struct torc_addr to, bool *found)
 {
     *found = true;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The outbox: answers to clients, gathered by client address during one step and sealed at its end.
- * Room for OUTBOX_OPEN clients at once; beyond, the oldest packet is closed early.
+ * The outbox: answers to clients, collected by client address during one step and sealed at its
+ * end. If more than OUTBOX_OPEN clients get answers, the oldest packet is sealed early.
  *
  * Context: the worker.
  */
@@ -19,7 +19,7 @@
 struct outbox_packet {
     struct wire_builder builder;
     struct torc_tx *tx;
-    struct torc_addr to; /* port 0: the place is free */
+    struct torc_addr to; /* port 0: the slot is free */
 };
 
 struct outbox {
@@ -37,15 +37,15 @@ struct outbox {
 void outbox_begin(struct outbox *outbox, struct torc_burst *burst);
 
 /*
- * The packet to that client (whose port is not 0), with room for at least `room` bytes of frames.
- * NULL, counted, if there is no send buffer left: the client asks again. A packet is no longer than
- * an MTU of WIRE_MTU_MIN lets it be, or than one frame of `room` bytes needs: nobody knows here
- * what the client's path takes, but who asks for more room does.
+ * Returns the packet to a client (whose port is not 0), with at least `room` free bytes. NULL,
+ * counted: there is no send buffer, so the client will repeat its request. The client's MTU is not
+ * known here. So a packet fits WIRE_MTU_MIN, unless one frame of `room` bytes needs more: its
+ * client has asked for that much.
  */
 static inline struct wire_builder *outbox_open(
     struct outbox *outbox, struct torc_addr to, uint32_t room);
 
-/* The same, wherever the last answer went. */
+/* The slow path of outbox_open. */
 struct wire_builder *outbox_open_other(
     struct outbox *outbox, uint32_t ip, uint16_t port, uint32_t room);
 

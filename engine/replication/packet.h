@@ -2,7 +2,7 @@
  *
  * Packets to peers, as the files that fill them share them. An entry goes into the packet to the
  * successor as soon as it is appended (chain_send_now). All else goes at the end of the loop, and
- * so does an entry for which there was no place: pending.c, send.c, send_rare.c.
+ * so does an entry that did not fit: pending.c, send.c, send_rare.c.
  */
 #ifndef REPLICATION_PACKET_H
 #define REPLICATION_PACKET_H
@@ -16,7 +16,7 @@ struct chain_packet {
     struct chain_set *set;
     struct link *link;
     uint32_t class;                   /* what is put into it now */
-    struct wire_committed *committed; /* the last frame with commit numbers; NULL: none yet */
+    struct wire_committed *committed; /* the last COMMITTED frame; NULL: none yet */
 };
 
 enum chain_fill { CHAIN_DONE, CHAIN_PACKET_FULL };
@@ -70,10 +70,8 @@ static inline __attribute__((always_inline)) enum chain_fill chain_add_entry(str
 
 /* ---- entries that are sent as they are appended ---- */
 
-/*
- * Begins another packet to the link's peer, for an entry that found no place in the last. False: it
- * must wait, since the entry fits none, or the link takes no packet now, or others wait for it.
- */
+/* Begins another packet to the link's peer, for an entry that did not fit the last one. False: the
+ * entry must wait, since it fits no packet, or the link has no credit, or other frames wait. */
 bool chain_next_packet(struct chain_set *set, struct link *link, const struct wire_entry *entry);
 
 /* Sends the entry that was just appended. False: others are before it, so call chain_pend. */
@@ -93,7 +91,7 @@ static inline __attribute__((always_inline)) bool chain_send_now(
 
 /* ---- pending.c ---- */
 
-/* An item is a vnode and a direction: its place in the list of one link. */
+/* An item is a vnode and a direction, as an element of a link's list. */
 static inline uint32_t chain_item(uint32_t vnode, enum chain_direction direction)
 {
     return vnode * 2 + (uint32_t)direction;
@@ -117,7 +115,7 @@ static inline void chain_list(
         chain_activate(set, number);
 }
 
-/* The vnode has nothing to say in that direction any more. Returns the next item of its list. */
+/* Marks the item as no longer pending. Returns the next item of its list. */
 static inline uint32_t chain_item_done(struct chain *chain, enum chain_direction direction)
 {
     chain->pending[direction] = false;
@@ -136,20 +134,20 @@ static inline void chain_list_from(struct link *link, uint32_t class, uint32_t i
 
 /* ---- send.c and send_rare.c ---- */
 
-/* The vnode's commit number, as a frame of that kind. */
+/* Adds the vnode's commit index, as a frame of that kind. */
 enum chain_fill chain_put_number(
     struct chain_packet *packet, uint32_t vnode, enum link_frame_kind kind);
 
-/* What goes up if it is more than a commit number: SYNCED, and a joiner's acknowledgement. */
+/* Adds all that is due upstream: SYNCED, and the commit index or a joiner's acknowledgement. */
 enum chain_fill chain_put_up(struct chain_packet *packet, uint32_t vnode);
-/* What goes down beside entries. */
+/* Adds what is due downstream beside entries: SYNC, or the commit index for a joiner. */
 enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode);
-/* What vnodes say of their disks: first of all, since it may be what makes room at the peer. */
+/* Adds the STORED frames that are due. They go first, since they may free the peer's memory. */
 enum chain_fill chain_put_stored_due(struct chain_packet *packet);
-/* What is left of an entry that fits no packet, fragment by fragment. */
+/* Adds the remaining fragments of an entry that fits no packet. */
 enum chain_fill chain_put_fragments(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry);
-/* A lost frame: built again from the log as it is now, or forgotten if it is out of date. */
+/* Builds a lost frame again from the log, unless it is out of date. */
 enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_frame *frame);
 
 static inline bool chain_entry_fits(const struct wire_entry *entry)

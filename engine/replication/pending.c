@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Who has something to say to whom: each link has a list, for each class of frames, of vnodes that
- * wait until it fills packets (send.c).
+ * Which vnodes have something to send: each link has a list for each class of frames. The vnodes
+ * wait there until the link fills packets (send.c).
  */
 #include "engine/replication/chain_internal.h"
 #include "engine/replication/packet.h"
@@ -22,7 +22,7 @@ __attribute__((noinline)) void chain_pend(
     chain_list(set, &set->chain[vnode], direction);
 }
 
-/* Takes one item out of its link's list. Before the vnode's place in its chain changes. */
+/* Takes one item out of its link's list. Call it before the vnode's position changes. */
 static void chain_unpend_item(struct chain_set *set, uint32_t vnode, enum chain_direction direction)
 {
     struct chain *chain = &set->chain[vnode];

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Asks for the memory that a burst of packets will touch, before any of its frames is handled. So
+ * Prefetches the memory that a burst of packets will touch, before any of its frames is handled. So
  * the processor waits once for many cache lines, and not once for each.
  */
 #include "engine/replication/session_table.h"
 #include "engine/replication/vnode_internal.h"
 
-/* The state of fewer vnodes stays in the second-level cache: asking for it would only cost time. */
+/* The state of fewer vnodes stays in the second-level cache: a prefetch would only cost time. */
 #define PREFETCH_VNODES_MIN 512u
-#define PREFETCH_FRAMES     128u /* that are asked for together */
+#define PREFETCH_FRAMES     128u /* that are prefetched together */
 
 struct prefetch_frames {
     uint32_t count;
@@ -18,7 +18,7 @@ struct prefetch_frames {
     } frame[PREFETCH_FRAMES];
 };
 
-/* Each loop needs what the loop before it has asked for. */
+/* Each loop needs what the loop before it has prefetched. */
 static void prefetch_chains(const struct vnode_set *set, struct prefetch_frames *frames)
 {
     const struct chain *chains = set->chains.chain;
@@ -89,7 +89,8 @@ static __attribute__((noinline)) void prefetch_reads(
         const uint8_t *cursor = view->frames;
         for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
             const struct wire_request *request = (const struct wire_request *)(frame + 1);
-            const uint32_t vnode = frame->type == WIRE_FRAME_READ ? vnode_of_frame(set, frame) : VNODE_NONE;
+            const uint32_t vnode =
+                frame->type == WIRE_FRAME_READ ? vnode_of_frame(set, frame) : VNODE_NONE;
             if (vnode == VNODE_NONE)
                 continue;
             key[keys++] = (struct torc_ahead){.hash = vnode_usual_hash(request), .vnode = vnode};
@@ -102,7 +103,8 @@ static __attribute__((noinline)) void prefetch_reads(
     prefetch_keys(set, key, keys);
 }
 
-__attribute__((noinline)) void vnode_prefetch(const struct vnode_set *set, const struct wire_view *view, uint32_t count)
+__attribute__((noinline)) void vnode_prefetch(
+    const struct vnode_set *set, const struct wire_view *view, uint32_t count)
 {
     const struct session_places places = session_places_of(set->sessions);
     const struct wire_view *first_read = NULL, *const end = view + count;

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Reads (rules 5 and 6): answered from what is applied; they make no entry. Any full member answers
- * under its lease: a key that nothing uncommitted touches at once, another once it knows what the
- * tail has committed (read_index.c). Without a lease a read goes from the head through every
- * member, each in the same chain epoch: whatever ring is newer, one of them would have to be in it.
+ * Reads (rules 5 and 6) are answered from the applied state, and make no entry. Any full member
+ * answers under its lease: at once if no uncommitted entry touches the key, else after it has the
+ * tail's commit index (read_index.c). Without a lease, a read passes every member from the head on,
+ * all in the same chain epoch. That shows the chain to be current, since any newer chain would
+ * contain one of them.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
 
-/* Why a member does not answer a read that is not local; OK if it does. */
+/* Returns the status that refuses a linearizable read, or OK. */
 static uint16_t read_refusal_strict(
     const struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame)
 {
@@ -24,7 +25,7 @@ static uint16_t read_refusal_strict(
     return chain_is_ready(&set->chains, vnode) ? TORC_STATUS_OK : TORC_STATUS_SETTLING;
 }
 
-/* Is the request for the vnode's partition? A scan names it by its frame alone. */
+/* True if the key is in the vnode's partition. A scan has no key. */
 static bool read_belongs(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
@@ -63,10 +64,7 @@ static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
 
 /* ---- answering ---- */
 
-/*
- * One try to answer in the packet, with at most `most` bytes of value. False: the packet has no
- * room for as many as there are.
- */
+/* Tries to answer in this packet, with at most `most` bytes of value. False: they do not fit. */
 static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder *builder,
     const struct vnode_caller *caller, const struct torc_command *command, uint8_t flags,
     uint32_t most)
@@ -102,7 +100,8 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
     const uint64_t time_ms = MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms;
     struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0, time_ms);
     const uint32_t most = wire_read_value_max(request);
-    const bool fills = request->operation == WIRE_OP_SCAN; /* whatever room it gets */
+    /* A scan fills all the space that it gets. */
+    const bool fills = request->operation == WIRE_OP_SCAN;
     struct wire_builder *builder =
         outbox_open(&set->outbox, client, wire_pad(sizeof(struct wire_reply) + (fills ? most : 0)));
     if (builder == NULL || read_into(set, vnode, builder, &caller, &command, flags, most))
@@ -115,14 +114,14 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
 
 /* ---- clean and dirty ---- */
 
-/* Does an entry that is not known to be committed touch the key, end it, or perhaps evict it? */
+/* True if an entry that is not applied yet may write, expire or evict the key. */
 static bool read_is_dirty(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
     const struct log_stream *log = set->chains.log;
     uint64_t last = log_last(log, vnode);
     uint64_t applied = set->chains.chain[vnode].applied;
-    if (request->operation == WIRE_OP_SCAN) /* any entry may have a key of its */
+    if (request->operation == WIRE_OP_SCAN) /* any entry may touch one of its keys */
         return last > applied;
     if (last - applied > VNODE_READ_SUFFIX)
         return true;
@@ -143,7 +142,7 @@ static bool read_is_dirty(
 
 /* ---- without a lease ---- */
 
-/* To the successor, in the same chain epoch; it need not arrive. */
+/* Passes the read to the successor. If it is lost, the client repeats it. */
 static void read_pass_down(struct vnode_set *set, uint32_t vnode,
     const struct wire_request *request, struct vnode_client client)
 {
@@ -163,7 +162,7 @@ static void read_pass_down(struct vnode_set *set, uint32_t vnode,
     vnode_datagram_send(set, &datagram);
 }
 
-/* One more member that the read went through; the last one answers. */
+/* Passes a read without a lease on. The tail answers it. */
 static void read_on_its_way(struct vnode_set *set, uint32_t vnode,
     const struct wire_request *request, struct vnode_client client)
 {
@@ -202,7 +201,7 @@ enum chain_result vnode_read_down(
     return CHAIN_TAKEN;
 }
 
-/* Where there is no lease: from the head on down; elsewhere it is refused. */
+/* Without a lease, the head sends the read down the chain, and other members refuse it. */
 static void read_without_lease(struct vnode_set *set, uint32_t vnode,
     const struct wire_frame *frame, struct vnode_client client)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Reads that wait (rule 5): a key that something uncommitted touches is answered once this member
- * applied all that the tail, asked after the read came, says is committed. One question of a vnode
- * is under way at a time, and serves all reads that came before it.
+ * Reads of keys with uncommitted writes (rule 5). After the read came, the member asks the tail for
+ * its commit index. It answers when it has applied all entries up to there. A vnode has one such
+ * request in flight at a time, which serves all earlier reads.
  */
 #include <string.h>
 
@@ -16,7 +16,7 @@ static void wait_free(struct vnode_set *set, uint16_t number)
     set->wait_free = number;
 }
 
-/* Takes all of a vnode's out; the first of their list. */
+/* Empties the vnode's list of reads, and returns the first one. */
 static uint16_t waits_take(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
@@ -52,7 +52,7 @@ void vnode_waits_refuse(struct vnode_set *set, uint32_t vnode, uint16_t status)
     }
 }
 
-/* Asks the tail for all that wait and were not asked for. */
+/* Sends the newest read index request. */
 static void waits_send(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
@@ -70,7 +70,7 @@ static void waits_ask_next(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
-    if (state->read_asked != state->read_answered) { /* one is under way, or lost */
+    if (state->read_asked != state->read_answered) { /* a request is in flight, or lost */
         if (set->chains.now_ns >= state->read_ns)
             waits_send(set, vnode);
         return;
@@ -94,7 +94,7 @@ bool vnode_wait(
     struct vnode_wait *wait = &set->wait[number];
     set->wait_free = wait->next;
     wait->client = client;
-    wait->asked = state->read_asked + 1; /* what is under way was asked before it came */
+    wait->asked = state->read_asked + 1; /* a request in flight is older than this read */
     wait->needs = UINT64_MAX;
     wait->came_ns = set->chains.now_ns;
     wait->frame = *frame;
@@ -123,7 +123,7 @@ void vnode_waits_answer(struct vnode_set *set, uint32_t vnode)
     waits_ask_next(set, vnode);
 }
 
-/* Drops those whose client has long given up; asks again for the others. */
+/* Refuses the reads if the oldest has waited too long. Otherwise repeats a lost request. */
 void vnode_waits_ask(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
@@ -177,7 +177,7 @@ enum chain_result vnode_read_index_reply(
         return CHAIN_TAKEN;
     }
     if (word->number != state->read_asked || state->read_asked == state->read_answered)
-        return CHAIN_TAKEN; /* said again */
+        return CHAIN_TAKEN; /* a repetition */
     state->read_answered = word->number;
     if (word->status != TORC_STATUS_OK) {
         vnode_waits_refuse(set, vnode,

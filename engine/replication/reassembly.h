@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Assemblies: entries and requests that are too long for a packet, put together again from their
- * fragments. Bounded in number; each is of the largest size. Named by (vnode, two numbers): an
- * entry by its epoch and sequence, a client's request by its session and number.
+ * Reassembles entries (FORWARD_FRAGMENT) and requests (WRITE_FRAGMENT) that fit no packet. A pool
+ * has a fixed number of buffers of the largest size. An entry is named by its vnode and number, a
+ * request by its vnode, session and number.
  *
  * Context: the worker that owns them.
  */
@@ -21,7 +21,7 @@
 
 struct assembly_name {
     uint32_t vnode;
-    uint64_t major[2]; /* entry: its epoch, 0; request: its session */
+    uint64_t major[2]; /* request: its session; entry: 0 */
     uint64_t minor;    /* number */
 };
 
@@ -49,21 +49,18 @@ void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_
 
 struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly_name *name);
 
-/* Of a pool of requests: false if the account has half of it. True for account 0. */
+/* For a pool of requests: false if the account uses half of it. True for account 0. */
 bool assembly_may_start(const struct assembly_pool *pool, uint16_t account);
 
-/* A new one for `total` bytes; NULL if none of them is free. */
+/* Begins an assembly of `total` bytes. NULL: none is free. */
 struct assembly *assembly_start(
     struct assembly_pool *pool, const struct assembly_name *name, uint32_t total, uint64_t now_ns);
 
-/* Its fragments are of another length than WIRE_FRAGMENT_BYTES from now on. Forgets those that
- * came. */
+/* Sets another length of fragments, and forgets those that have arrived. */
 void assembly_cut(struct assembly *assembly, uint32_t fragment_bytes);
 
-/*
- * Takes a fragment of the assembly's fragment_bytes: its bytes, as many as wire_open checked for
- * (total, offset). False if total is not the assembly's.
- */
+/* Copies a fragment, whose length wire_open has checked. False if `total` or `offset` does not fit
+ * the assembly. */
 bool assembly_add(struct assembly *assembly, uint32_t total, uint32_t offset, const uint8_t *bytes,
     uint64_t now_ns);
 
@@ -72,14 +69,13 @@ static inline bool assembly_whole(const struct assembly *assembly)
     return assembly->missing == 0;
 }
 
-/* Which of the 64 fragments after the first missing one came: bit i for fragment gapless + 1 + i.
- */
+/* Returns which later fragments have arrived: bit i for fragment gapless + 1 + i. */
 uint64_t assembly_bitmap(const struct assembly *assembly);
 
 void assembly_end(struct assembly_pool *pool, struct assembly *assembly);
 void assembly_end_all(struct assembly_pool *pool, uint32_t vnode);
 
-/* The one that was not touched for the longest, if that is since before `before_ns`; else NULL. */
+/* Returns the assembly that has been idle longest, if since before `before_ns`; else NULL. */
 struct assembly *assembly_oldest(struct assembly_pool *pool, uint64_t before_ns);
 
 #endif

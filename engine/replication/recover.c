@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A vnode out of its records on disk: a snapshot, then what was written behind it, in order. It
- * ends with the state, log and commit number that the vnode had, or, where something is missing,
- * with what stands before that; and then it says so.
+ * Recovers a vnode from its records on disk: a snapshot, then the later records in order. The vnode
+ * ends with the state, log and commit index that it had. If a record is missing, it ends with what
+ * came before, and its log is suspect.
  *
- * The records are this worker's own, but a disk may have changed them: nothing they say trips an
- * assertion.
+ * A disk may have changed the records, so nothing in them may trip an assertion.
  */
 #include <string.h>
 
@@ -41,7 +40,7 @@ uint32_t vnode_restore_begin(
     set->disk->journal->vnode[vnode].place = base->place;
     if (base->class == 0) {
         set->disk->kept[partition] = vnode;
-        set->by_place[partition] = VNODE_NONE; /* nobody may speak to it */
+        set->by_place[partition] = VNODE_NONE; /* no frame may reach it yet */
     } else {
         set->disk->homeless++;
     }
@@ -88,7 +87,7 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
     return result;
 }
 
-/* All up to `number` is committed, as far as it is here. */
+/* Commits the entries up to `number`, as far as the log has them. */
 static void restore_committed(struct vnode_set *set, uint32_t vnode, uint64_t number)
 {
     struct chain *chain = &set->chains.chain[vnode];
@@ -101,7 +100,7 @@ static void restore_committed(struct vnode_set *set, uint32_t vnode, uint64_t nu
     vnode_advance(set, vnode);
 }
 
-/* Something is missing: the log ends here. */
+/* Notes that a record is missing: the log ends here. */
 static void restore_damaged(struct vnode_set *set, uint32_t vnode)
 {
     set->disk->vnode[vnode].gap = !MUTANT(gap_unseen);
@@ -159,7 +158,7 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
         stored->doubt = stored->doubt_written =
             (uint8_t)(head->number & (JOURNAL_TORN | JOURNAL_DAMAGED | JOURNAL_DIFFERS));
         return 0;
-    case JOURNAL_ANEW: /* the snapshot that was begun then never became whole */
+    case JOURNAL_ANEW: /* the snapshot that began here is incomplete */
         stored->ended = !MUTANT(anew_goes_on);
         return 0;
     default:
@@ -175,7 +174,7 @@ void vnode_restore_place(struct vnode_set *set, uint32_t vnode, uint32_t place, 
     if (place != journal->place && !MUTANT(places_unread))
         restore_damaged(set, vnode);
     if (!set->disk->vnode[vnode].gap)
-        journal->batch = batch; /* nothing that was lost before was its own */
+        journal->batch = batch; /* no earlier lost batch had its records */
 }
 
 void vnode_restore_end(
@@ -212,5 +211,5 @@ void vnode_restore_end(
     set->chains.cold[vnode].written = last;
     chain_is_stored(&set->chains, vnode, last);
     if (stored->doubt != stored->doubt_written)
-        chain_unwritten(&set->chains, vnode); /* what comes next hides the reason */
+        chain_unwritten(&set->chains, vnode); /* later batches would hide the reason */
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Buckets that were removed: heads clear their keys by CLEAR entries, each for a share of all
- * hashes, so that no entry takes long. Whoever becomes head begins anew, since another head, whose
- * ring was older, may have taken writes meanwhile.
+ * Clears the keys of removed buckets. The head appends CLEAR entries, each for a share of all
+ * hashes, so that no entry takes long. A new head begins again, since an earlier head with an older
+ * ring may have taken writes meanwhile.
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
 
-#define CLEAR_BLOCKS 4096u /* of the vnode's memory, that one entry looks through, at most */
+#define CLEAR_BLOCKS 4096u /* of the vnode's memory that one entry searches, at most */
 #define CLEAR_SHARES 20u   /* log2 of the maximum number of shares */
 
 /* The argument of CLEAR has the share's number, and above 32 bits log2 of the number of shares. */
@@ -28,11 +28,8 @@ void vnode_clear_apply(struct vnode_set *set, uint32_t vnode, const struct wire_
             .sequence = vnode_service_number(set, vnode, entry->sequence)});
 }
 
-/*
- * The removed bucket of the vnode's class that is to be cleared; NULL: there is none, or it waits
- * until the cluster has forgotten the first one. Buckets go in the order of their ids, not in that
- * in which they were removed.
- */
+/* Returns the removed bucket of the vnode's class with the lowest id. NULL: there is none, or it is
+ * cleared already, and the cluster has not forgotten it yet. */
 static const struct ring_bucket *next_gone(const struct vnode_set *set, uint32_t vnode)
 {
     const struct ring *ring = set->ring;

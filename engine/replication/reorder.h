@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Parking: entries that came before one they follow. They wait beside the log, in order, until the
- * gap is filled (rule 2: a member appends only the next entry). Bounded in number; without room
- * the packet is not acknowledged and comes again.
+ * Parks entries that arrive early. They wait beside the log, in order, until the gap is filled
+ * (rule 2). If no slot is free, the packet is not acknowledged, and its sender repeats it.
  *
  * Context: the worker that owns it.
  */

@@ -2,14 +2,13 @@
  *
  * Records that are restored from a backup. A program may still know a key's version from the time
  * of the backup, or a later one of a cluster that is lost. If that version came again, its
- * compare-and-set would hit a value that it never saw. So a restored record says which versions are
- * used up, and all that the vnode gives from then on are higher:
+ * compare-and-set would hit a value that it never saw. So a restored record names the highest used
+ * version, and all later versions of the vnode are higher:
  *
  *   entries    1   2   3   4: restores, above 900   5     6
  *   versions   1   2   3   901                      902   903       ahead = 897, raised = 4
  *
- * All that the service is told of entries is shifted alike. So to the service the numbers of
- * entries have a gap, and nothing else is different.
+ * The service gets all entry numbers with the same offset. So it only sees a gap in these numbers.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"

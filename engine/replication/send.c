@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Sending: at the end of its loop a worker fills packets, peer by peer: with the acknowledgement
- * that rides along (or, when it is due, goes alone), and then class by class with what was lost and
- * what is new. A packet holds frames of many vnodes; it is filled to the MTU or until nothing is
- * left, never held back.
+ * At the end of its loop, a worker fills packets peer by peer: first the acknowledgement, then
+ * class by class the lost frames and the new ones. A packet has frames of many vnodes. It is filled
+ * to the MTU or until nothing is left, and is never held back.
  *
- * The classes: commit numbers, then entries by their steps to the tail. For where the peer
- * withholds entries, commit numbers make room, and so do entries that are nearer their tail, for
- * which it has kept memory (log_room).
+ * Class 0 has commit indexes, and the others have entries by their steps to the tail. If the peer
+ * lacks memory, commit indexes free some, and it has reserved some for entries that are nearer
+ * their tail (log_room).
  */
 #include <string.h>
 
@@ -54,7 +53,7 @@ enum chain_fill chain_put_number(
     return chain_put_commit(packet, &packet->set->chain[vnode], kind);
 }
 
-/* The entries that the successor was never sent. */
+/* Adds the entries that were not sent to the successor yet. */
 static enum chain_fill chain_put_new(
     struct chain_packet *packet, uint32_t vnode, struct chain *chain)
 {
@@ -96,7 +95,7 @@ static __attribute__((noinline)) enum chain_fill chain_put_item(
                                                         : CHAIN_DONE;
 }
 
-/* What was lost of the class. */
+/* Adds the lost frames of the packet's class. */
 static __attribute__((noinline)) enum chain_fill chain_put_lost(struct chain_packet *packet)
 {
     struct link_frame frame;
@@ -110,7 +109,7 @@ static __attribute__((noinline)) enum chain_fill chain_put_lost(struct chain_pac
     return CHAIN_DONE;
 }
 
-/* What is new of the class, vnode by vnode in the order they came. */
+/* Adds the new frames of the packet's class, vnode by vnode in the order of their list. */
 static __attribute__((noinline)) enum chain_fill chain_put_pending(
     struct chain_packet *restrict packet)
 {
@@ -154,7 +153,7 @@ static void chain_fill_packet(struct chain_packet *packet)
             return;
         if (link_may_note(link, packet->class) && chain_put_pending(packet) == CHAIN_PACKET_FULL)
             return;
-        /* while the peer may be withholding, it shall not withhold a class because of another */
+        /* After a timeout, send one class a packet: the peer refuses a packet as a whole. */
         if (link->backoff > 0 && link->building > 0)
             return;
         packet->class = chain_next_class(link, packet->class + 1);
@@ -166,7 +165,7 @@ static bool chain_link_wants(const struct link *link)
     return link->pending_classes != 0 || link_resend_any(link);
 }
 
-/* Of what is pending; what is said of disks counts as the first. */
+/* Returns the lowest pending class. STORED frames count as class 0. */
 static uint32_t chain_first_class(const struct link *link)
 {
     return link->pending_classes == LINK_STORED_DUE
@@ -174,7 +173,7 @@ static uint32_t chain_first_class(const struct link *link)
                : (uint32_t)__builtin_ctz(link->pending_classes);
 }
 
-/* Would chain_fill_packet find anything to put? */
+/* True if chain_fill_packet would add anything. */
 static bool chain_link_ready(const struct link *link)
 {
     return link_resend_any(link) ||
@@ -192,7 +191,7 @@ static void chain_begin_packet(struct chain_set *set, struct link *link)
         link, &link->packet, link->tx->data, outlet->packet_bytes, &header, set->now_ns);
 }
 
-/* The link has no packet that takes frames any more. */
+/* Leaves the link without an open packet. */
 static void chain_close_packet(struct link *link)
 {
     link->tx = NULL;
@@ -226,7 +225,7 @@ __attribute__((noinline)) bool chain_next_packet(
     return true;
 }
 
-/* Another packet with what waits for the link. */
+/* Sends a packet with the frames that wait for the link. */
 static void chain_send_packet(struct chain_set *set, struct link *link)
 {
     if (link->tx == NULL)
@@ -237,7 +236,8 @@ static void chain_send_packet(struct chain_set *set, struct link *link)
         chain_end_packet(set, link);
         return;
     }
-    /* All that was lost is out of date. So the packet is empty, and its buffer the last one taken.
+    /*
+     * All lost frames were out of date. The packet is empty, and its buffer is the last one taken.
      */
     chain_close_packet(link);
     set->burst->tx_used--;

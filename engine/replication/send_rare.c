@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Frames that few packets have: fragments of large entries, what chains say while they change,
- * words on disks, and whatever was lost.
+ * Frames that few packets have: fragments of large entries, SYNC and SYNCED, JOINED, STORED, and
+ * frames that were lost.
  */
 #include <string.h>
 
@@ -124,10 +124,8 @@ enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode)
     return CHAIN_DONE;
 }
 
-/*
- * Will it be sent as news? chain_scan took back that it was ever sent. Such frames must not stand
- * before what is sent anew: the successor may withhold them until it has just that.
- */
+/* True if the frame will be sent as a new one anyway, since chain_scan has set `sent` back. It must
+ * not be repeated before that: the successor may refuse it until it has the earlier ones. */
 static bool chain_sends_anew(const struct chain_set *set, const struct link_frame *frame)
 {
     const struct chain *chain = &set->chain[frame->vnode];
@@ -142,7 +140,7 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
     struct chain_set *set = packet->set;
     const struct chain *chain = &set->chain[frame->vnode];
     if (frame->generation != chain->generation)
-        return CHAIN_DONE; /* the chain changed: all that is of use is said in the new epoch */
+        return CHAIN_DONE; /* the new chain epoch sends again what is needed */
     if (frame->kind == LINK_FRAME_COMMITTED)
         return chain_put_up(packet, frame->vnode);
     if (frame->kind == LINK_FRAME_ADVERTISED)

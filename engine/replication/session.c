@@ -112,7 +112,7 @@ struct session *session_make(struct session_table *table, uint32_t vnode,
     struct session made = {.epoch = id->epoch,
         .number = id->number,
         .life = opener.life,
-        .used_ns = opener.life == 0 ? 0 : table->now_ns, /* nobody's: it ends first */
+        .used_ns = opener.life == 0 ? 0 : table->now_ns, /* unusable, so it ends first */
         .index = unused[table->sessions - 1 - owner->count],
         .generation = table->generation[vnode]};
     if (TORC_UNLIKELY(table->frozen_now != 0))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Sessions of the vnodes of one worker: who has been answered what (design rule 11). Committed
- * state, changed by entries only, alike on every member; plus what only a head keeps beside it:
- * which requests are in flight, and when a session was last used.
+ * The sessions of one worker's vnodes: which requests were answered, and how (rule 11). This state
+ * changes only by committed entries, and is equal on every member. In addition, a head keeps which
+ * requests are in flight, and when a session was last used.
  *
  * Context: the worker that owns the vnodes.
  */
@@ -21,20 +21,20 @@ struct session;       /* one of them */
 struct session_slot;  /* for the answer to a request */
 
 /*
- * A request says which is the lowest number its client still awaits: number - awaited_behind. The
- * lowest of a session is the highest that any of its requests said. A number below it is STALE, a
- * number `window` or more above it is AHEAD, so that each number in between has a slot of its own.
- * The slot says whose it is: window numbers later it has another owner.
+ * A request names the lowest number that its client still awaits: number - awaited_behind. The
+ * lowest number of a session is the maximum of these. A number below it is STALE, and a number
+ * `window` or more above it is AHEAD. So each number in between has a slot of its own.
  *
- * Malformed, and the same everywhere: a number of 0, or a lowest below 1, is STALE; a lowest
- * that is `window` or more behind, and a number above SESSION_NUMBER_MAX, is AHEAD.
+ * Malformed requests get the same verdict on every member. A number of 0, or a lowest number below
+ * 1, is STALE. A lowest number `window` or more behind, or a number above SESSION_NUMBER_MAX, is
+ * AHEAD.
  */
 #define SESSION_NUMBER_MAX ((UINT64_C(1) << 48) - 1)
 
 /*
- * What a session's id has beside the epoch of the entry that opened it: the entry's number, and the
- * partition's above its 48 bits. So the ids of two vnodes never meet, should one inherit the
- * other's sessions. One without a life is of disk format 1, whose ids had the number alone.
+ * Returns the second half of a session's id: the number of the entry that opened it, and above 48
+ * bits the partition. So two vnodes never have the same id, even if one inherits the other's
+ * sessions. An entry without a life is of disk format 1, whose ids had only the number.
  */
 static inline uint64_t session_number(const struct wire_entry *open)
 {
@@ -42,11 +42,10 @@ static inline uint64_t session_number(const struct wire_entry *open)
     return open->sequence | partition << 48;
 }
 
-/* Who opened a session. Only packets of that life write in it: its id travels in the clear, and can
- * be guessed. */
+/* The client that opened a session. Only its packets may use it, since the id can be guessed. */
 struct session_opener {
-    uint64_t life;    /* of the client; 0: of one that spoke version 1, and so nobody's any more */
-    uint64_t nonce;   /* tells its openings apart */
+    uint64_t life;    /* of the client; 0: of protocol version 1, so no client can use it */
+    uint64_t nonce;   /* tells the client's SESSION_OPENs apart */
     uint16_t account; /* of the client; 0: none. The session's id has it, too */
 };
 static inline struct session_opener session_opener(const struct wire_request *open)
@@ -66,7 +65,7 @@ enum session_verdict {
     SESSION_NEW,       /* never seen: append it */
     SESSION_IN_FLIGHT, /* an entry of it is in the log, not committed as far as is known here */
     SESSION_ANSWERED,  /* applied: here is the first answer */
-    SESSION_STALE,     /* the client said that it does not await this number any more */
+    SESSION_STALE,     /* the client no longer awaits this number */
     SESSION_AHEAD,     /* outside the window: the client must wait for answers first */
     SESSION_UNKNOWN,   /* no such session: never opened here, ended, or another client's */
 };
@@ -74,39 +73,33 @@ enum session_verdict {
 #define SESSION_FROZEN_MAX TORC_FROZEN_MOST
 
 /*
- * `sessions` a vnode, `window` (power of 2) answers kept for each. NULL when the arena only counts.
- * A vnode takes, for each of its sessions, (16 + 4) * window bytes of answers and of skipped
- * numbers, 16 of lists, and 64 for each place in a table of which at most two thirds are filled.
- * Each of SESSION_FROZEN_MAX snapshots takes 16 * window + 57 for each session of one vnode.
+ * Creates `sessions` for each vnode, each with `window` (a power of 2) answers. NULL when the arena
+ * only counts. A session takes (16 + 4) * window bytes for answers and skipped numbers, 16 for
+ * lists, and 64 for each slot of a table that is at most two thirds full. Each of
+ * SESSION_FROZEN_MAX snapshots takes 16 * window + 57 bytes for each session of one vnode.
  */
 struct session_table *session_create(
     struct arena *arena, uint32_t vnodes, uint32_t sessions, uint32_t window);
 
-/*
- * The time by which sessions that are opened from now on, or whose use this member has not seen
- * because it was not the head, count as last used. Once a loop will do. Never goes back.
- */
+/* Sets the time of last use for new sessions, and for those that a new head has not seen in use.
+ * Call it once a loop. The time never goes back. */
 void session_clock(struct session_table *table, uint64_t now_ns);
 
 /* ---- committed state: on every member, in log order ---- */
 
-/*
- * Opens the session (epoch, number), which its entry names, remembering who opened it. OK, or
- * SESSIONS_FULL (alike on every member). The same opener as of an open session of this vnode:
- * answers that session in *id instead of opening another.
- */
+/* Opens the session (epoch, number), and sets *id. Returns OK, or SESSIONS_FULL on every member
+ * alike. If the same opener has a session of this vnode already, *id is that one. */
 uint16_t session_open(struct session_table *table, uint32_t vnode, uint64_t epoch, uint64_t number,
     struct session_opener opener, struct wire_session *id);
 
-/* Ends a session. Nothing if there is none such. */
+/* Ends a session, if it exists. */
 void session_close(struct session_table *table, uint32_t vnode, const struct wire_session *id);
 
 /*
- * Before an entry's operation is applied: NEW: apply it and call session_applied, with the *session
- * that this call found; ANSWERED: it was applied before (a second entry of one request): status and
- * version of *answer are those of the first answer; else as named. Never looks at what is in
- * flight. session_applied remembers the answer, and the lowest number that the client awaits; it
- * cuts a version or status that is too long to be remembered.
+ * Call it before an entry's operation is applied. NEW: apply it, and call session_applied with
+ * *session. ANSWERED: an earlier entry had the same request, and *answer is its answer. Requests in
+ * flight do not matter here. session_applied keeps the answer, and the lowest number that the
+ * client awaits. It cuts a version or status that is too long to keep.
  */
 enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
     const struct wire_request *request, struct session **session, struct torc_answer *answer);
@@ -115,40 +108,37 @@ void session_applied(struct session_table *table, uint32_t vnode, struct session
 
 /* ---- what a head keeps beside it ---- */
 
-/* A request from a client of that life, or a retry of one. now_ns marks the session as used. Of
- * another's session nothing is told or changed: UNKNOWN. */
+/* Judges a request of the client with that life, and marks the session as used. For a session of
+ * another client it changes nothing, and returns UNKNOWN. */
 enum session_verdict session_request(struct session_table *table, uint32_t vnode,
     const struct wire_request *request, uint64_t life, uint64_t now_ns, struct torc_answer *answer);
-/* The head appended it. */
+/* Notes that the head has appended the request. */
 void session_in_flight(
     struct session_table *table, uint32_t vnode, const struct wire_request *request);
-/* Both in one, for a head that appends the request if it is NEW: true. */
+/* Does both. True: the request is NEW, and the head must append it. */
 bool session_take(struct session_table *table, uint32_t vnode, const struct wire_request *request,
     uint64_t life, uint64_t now_ns);
-/* The open session of this vnode that was opened so: fills in *id. */
+/* True if this opener has a session of the vnode. Then sets *id. */
 bool session_by_opener(const struct session_table *table, uint32_t vnode,
     struct session_opener opener, struct wire_session *id);
 /*
- * Looks at the next SESSION_IDLE_LOOKS places of the vnode's table and chooses the session that was
- * unused for longest, if it was last used before `before_ns` and is not being closed yet. Fills in
- * *id and marks the session as being closed, until it is used again or session_forget_in_flight (a
- * lost mark only means that it is found again). False if there is none: each call goes on where the
- * one before ended, so call it again later.
+ * Searches the next SESSION_IDLE_LOOKS slots for the session that was unused longest. If that was
+ * before `before_ns`, sets *id and returns true. The session then counts as being closed, and is
+ * not found again until it is used or until session_forget_in_flight. Each call continues where the
+ * last one ended.
  */
 #define SESSION_IDLE_LOOKS 128u
 bool session_idle(
     struct session_table *table, uint32_t vnode, uint64_t before_ns, struct wire_session *id);
-/* The same among the sessions of one account, all of which it looks at. */
+/* The same among all sessions of one account. */
 bool session_idle_of(struct session_table *table, uint32_t vnode, uint16_t account,
     uint64_t before_ns, struct wire_session *id);
 uint32_t session_count_of(const struct session_table *table, uint32_t vnode, uint16_t account);
-/*
- * The client of that life gives its session up. True if it has such a session, not yet being
- * closed: it is marked as being closed, like those that session_idle found.
- */
+/* True if the client with that life has this session, and it is not being closed yet. Then it
+ * counts as being closed, as after session_idle. */
 bool session_leave(
     struct session_table *table, uint32_t vnode, const struct wire_session *id, uint64_t life);
-/* Forgets everything in flight on the vnode: another epoch, another suffix. */
+/* Forgets the vnode's requests in flight. Call it when its chain changes. */
 void session_forget_in_flight(struct session_table *table, uint32_t vnode);
 
 uint32_t session_count(const struct session_table *table, uint32_t vnode);
@@ -156,11 +146,10 @@ uint32_t session_count(const struct session_table *table, uint32_t vnode);
 /* ---- snapshots of the committed part: session_snapshot.c ---- */
 
 /*
- * The same calls with the same promises as those of a service (include/torc/service.h says them),
- * but that a snapshot of sessions never breaks, since there is room for all that may change, and
- * that thaw is done at once. Restored sessions count as used now (session_clock). session_restore
- * refuses as -TORC_EINVAL also sessions that no table would have: two of one id or one opener,
- * answers outside the window; and as -TORC_ENOMEM more sessions than a vnode has room for.
+ * These calls have the contracts of a service's (include/torc/service.h), except that a snapshot of
+ * sessions never runs out of memory, and thaws at once. Restored sessions count as used now
+ * (session_clock). session_restore returns -TORC_EINVAL also for two sessions with one id or
+ * opener, and for answers outside the window; -TORC_ENOMEM for more sessions than a vnode may have.
  */
 int session_freeze(struct session_table *table, uint32_t vnode);
 int session_frozen_read(struct session_table *table, uint32_t vnode, const struct torc_cursor *from,
@@ -170,7 +159,7 @@ int session_frozen_done(
 void session_thaw(struct session_table *table, uint32_t vnode);
 int session_restore(
     struct session_table *table, uint32_t vnode, const uint8_t *records, uint32_t bytes);
-/* The same for records of disk format 1, whose sessions are nobody's any more. */
+/* The same for records of disk format 1, whose sessions no client can use. */
 int session_restore_former(
     struct session_table *table, uint32_t vnode, const uint8_t *records, uint32_t bytes);
 int session_restore_end(struct session_table *table, uint32_t vnode);

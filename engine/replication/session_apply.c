@@ -38,7 +38,7 @@ enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
                                                                       : SESSION_NEW;
 }
 
-/* Cuts what does not fit into a slot before anybody hears it, so that a retry is told the same. */
+/* Cuts what does not fit a slot before the first answer is sent, so that a retry gets the same. */
 __attribute__((noinline)) uint64_t session_answer_any(const struct session_table *table,
     const struct session *session, uint64_t number, struct torc_answer *answer)
 {

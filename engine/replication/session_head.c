@@ -88,7 +88,7 @@ static inline void session_appended(
         session_appended_elsewhere(table, session, request);
 }
 
-/* The session of a client's request, which marks it as used; NULL: it has none such. */
+/* Returns the session of a request, and marks it as used. NULL: this client has no such session. */
 static inline struct session *session_used(struct session_table *table, uint32_t vnode,
     const struct wire_request *request, uint64_t life, uint64_t now_ns)
 {

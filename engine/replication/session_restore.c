@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A vnode's sessions out of the records of a snapshot, which are another node's bytes, or a disk's;
- * and their end.
+ * Restores a vnode's sessions from the records of a snapshot, and clears them. The records come
+ * from another node or a disk, so each field is checked.
  */
 #include <string.h>
 
@@ -122,7 +122,7 @@ int session_restore(
 
 /* ---- records of disk format 1 ---- */
 
-/* What a former record says of its session, as today's do; false: it says nothing sensible. */
+/* Converts a record of disk format 1. False: its fields contradict each other. */
 static bool session_former_read(const struct session_table *table,
     const struct session_former *former, struct session_record *record)
 {

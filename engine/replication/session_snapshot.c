@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Frozen snapshots of a vnode's sessions. A session is copied before its first change after the
- * freeze; sessions are read in the order of their indices, which they keep while they are open.
- * What only a head keeps is not in it, and of the answers those that a client may still await.
+ * freeze; sessions are read in the order of their indices, which they keep while they are open. A
+ * snapshot has the answers that clients may still await, and nothing of what only a head keeps.
  */
 #include <string.h>
 
@@ -11,7 +11,7 @@
 
 #define SESSION_READ_LOOKS 4096u /* sessions and numbers after which a read ends */
 
-/* A place in a snapshot, as a struct torc_cursor has it. */
+/* A position in a snapshot: the content of a struct torc_cursor. */
 struct session_mark {
     uint64_t number; /* the answer to it comes next; 0: the session itself */
     uint32_t index;
@@ -126,7 +126,7 @@ struct session_reader {
     uint32_t looks;
 };
 
-/* An answer as it travels; 0: there is none. */
+/* Returns an answer as a record has it; 0: there is none. */
 static uint64_t session_answer_travelling(const struct session_slot *slot)
 {
     if (slot->answer == 0)
@@ -158,7 +158,7 @@ static void session_count_answers(struct session_reader *reader, uint64_t from,
     }
 }
 
-/* Puts them there: the answers, then the results. */
+/* Writes these answers, then their results. */
 static void session_read_answers(struct session_reader *reader, uint64_t from,
     const struct session_kept *session, const struct session_slot *answer,
     const struct session_record *record)
@@ -202,7 +202,7 @@ static int session_read_record(struct session_reader *reader, uint64_t from,
     return record.more == 0;
 }
 
-/* Goes on with the session that the mark names. As above; -TORC_EINVAL: there is no such place. */
+/* Continues with the session at the mark. Returns as above, or -TORC_EINVAL for a wrong mark. */
 static int session_read_one(struct session_reader *reader)
 {
     const struct session_table *table = reader->table;

@@ -16,8 +16,8 @@ struct session {
     uint64_t life;
     /* committed: changed by entries only */
     uint64_t applied; /* session_span of the requests that were applied */
-    uint64_t answer;  /* to the highest of them, as in a slot; its result is in its slot */
-    /* the head's own; means nothing unless `generation` is the vnode's */
+    uint64_t answer;  /* to the highest number, as in a slot; its result is in its slot */
+    /* only at the head; valid if `generation` is the vnode's */
     uint64_t appended; /* session_span of requests appended */
     uint64_t used_ns;  /* last request; UINT64_MAX: being closed */
     uint32_t index;    /* among those of all vnodes: of its answers, and in lists */
@@ -25,10 +25,8 @@ struct session {
 };
 static_assert(sizeof(struct session) == 64, "one cache line");
 
-/*
- * The numbers of a session's requests in one word: the highest in its lower 48 bits, and in the
- * others how much lower the lowest is that its client still awaits. 0: there was none yet.
- */
+/* A span is a range of request numbers in one word. The lower 48 bits have the highest number, the
+ * others its distance from the lowest number that the client awaits. 0: no request yet. */
 static inline uint64_t session_span_highest(uint64_t span)
 {
     return span & SESSION_NUMBER_MAX;
@@ -45,9 +43,9 @@ static inline uint64_t session_span(uint64_t lowest, uint64_t highest)
 }
 
 /*
- * The answer to a number: version in the lower 48 bits, SESSION_HAS_RESULT, and above it the status
- * and one more; 0: none. The slot of a number is that of no other between the lowest that is still
- * awaited and the highest that was applied. The answer to the highest is in the session itself.
+ * The answer to a number: the version in the lower 48 bits, SESSION_HAS_RESULT, and above it the
+ * status plus 1; 0: none. Each number within a session's span has a slot of its own. The answer to
+ * the highest number is in the session itself.
  */
 struct session_slot {
     uint64_t answer;
@@ -63,7 +61,7 @@ struct session_vnode {
     uint64_t idle_from_ns; /* no session was last used before that; 0: not known */
 };
 
-/* Of a vnode that comes or goes. */
+/* Progress of restoring or clearing a vnode's sessions. */
 struct session_moving {
     uint64_t filled;  /* the last number whose answer was restored */
     uint32_t filling; /* 1 + index of the session whose next record is to come; 0: none */
@@ -79,14 +77,13 @@ struct session_kept {
     struct session_opener opener;
 };
 
-/* A snapshot. Arrays are by index within the vnode; what has changed since the freeze is in them.
- */
+/* A snapshot: copies of the sessions that changed since the freeze, by index within the vnode. */
 struct session_frozen {
     uint8_t *is_kept;
     struct session_kept *kept;
-    struct session_slot *answer; /* window of each; as far as `kept` says that there are any */
+    struct session_slot *answer; /* `window` for each session; valid within the span of `kept` */
     uint32_t vnode;
-    uint32_t done; /* those before it are not asked for any more */
+    uint32_t done; /* sessions before it are not read any more */
     bool used;
 };
 
@@ -95,11 +92,12 @@ struct session_table {
     struct session_slot *answer; /* per vnode and index: window */
     uint32_t *skipped;           /* per vnode and index: window marks (session_head.c) */
     uint64_t *nonce;             /* per vnode and index */
-    uint32_t *where;             /* per vnode and index: its place; of one that is not open: none */
+    uint32_t *where;             /* per vnode and index: its place, or SESSION_NOWHERE */
     uint32_t *unused;            /* per vnode: a stack of the indices that are not open */
     struct session_vnode *vnodes;
-    uint32_t *generation; /* per vnode: of what the head keeps; the next one begins with nothing in
-                             flight. Apart, for each write asks for it: many in a cache line */
+    /* Per vnode; a new one forgets all requests in flight. A dense array, since each write reads
+     * it. */
+    uint32_t *generation;
     uint64_t now_ns;
     uint32_t sessions;
     uint32_t places_mask;
@@ -137,10 +135,8 @@ static inline struct wire_session session_id(const struct session *session)
     return (struct wire_session){.epoch = session->epoch, .number = session->number};
 }
 
-/*
- * What it takes to find a session's first place. As a copy, where many are looked for: the compiler
- * must else assume that each write to memory may have changed the table.
- */
+/* What it takes to find a session's first place. Loops use this copy, since the compiler would
+ * otherwise read the table again after each write to memory. */
 struct session_places {
     struct session *place;
     uint32_t log2;
@@ -162,7 +158,7 @@ static inline struct session *session_at_home(
     return &places.place[((size_t)vnode << places.log2) + session_home(places.log2, id)];
 }
 
-/* The session of this id, which should be in that first place; or NULL. */
+/* Returns the session with this id, or NULL. The search begins at its first place. */
 struct session *session_look_further(
     const struct session_table *table, uint32_t vnode, const struct wire_session *id);
 static inline struct session *session_find_from(const struct session_table *table, uint32_t vnode,
@@ -184,7 +180,7 @@ static inline uint64_t session_lowest(const struct wire_request *request)
     return request->number - request->awaited_behind;
 }
 
-/* What a request's numbers say by themselves: NEW, STALE or AHEAD. */
+/* Judges a request by its numbers alone: NEW, STALE or AHEAD. */
 static inline enum session_verdict session_numbers(
     const struct session_table *table, const struct wire_request *request)
 {
@@ -242,14 +238,16 @@ static inline struct session *session_of_request(
     return session_find(table, vnode, id);
 }
 
-/* session_find for whoever asks seldom. */
+/* session_find, not inline. */
 struct session *session_look_up(
     const struct session_table *table, uint32_t vnode, const struct wire_session *id);
-/* A new session of an id that no other has; there is room. */
+/* Adds a session with a new id. The vnode must have fewer than the maximum. */
 struct session *session_make(struct session_table *table, uint32_t vnode,
     const struct wire_session *id, struct session_opener opener);
 
-/* A frozen vnode's session (by its index, open or not) is about to change. */
+/*
+ * Call it before a session changes while a snapshot exists. Keeps a copy if the snapshot needs it.
+ */
 void session_keep(struct session_table *table, uint32_t vnode, uint32_t index);
 
 /* Returns any answer as a slot has it, and writes its result to the slot of `number`. */
@@ -286,7 +284,7 @@ static inline __attribute__((always_inline)) void session_applied_next(struct se
     if (TORC_UNLIKELY(table->frozen_now != 0))
         session_keep(table, vnode, session->index);
     session->applied = session_span_next(session->applied, request);
-    if (request->awaited_behind != 0) /* else nobody asks for the earlier answer any more */
+    if (request->awaited_behind != 0) /* else the client no longer awaits the earlier answer */
         session_answer_slot(table, session, request->number - 1)->answer = session->answer;
     session->answer = session_answer_word(table, session, request->number, answer);
 }

@@ -30,48 +30,48 @@
 enum vnode_use {
     VNODE_FREE = 0,
     VNODE_IN_CHAIN = 1,
-    VNODE_CLEARING = 2, /* left its chain; its state goes, a piece a loop */
-    VNODE_KEPT = 3,     /* came back from the disk, and is in no chain yet */
+    VNODE_CLEARING = 2, /* left its chain; its state is cleared step by step */
+    VNODE_KEPT = 3,     /* recovered from disk, and in no chain yet */
 };
 
-/* Where a joiner stands; 0 once its state is whole, and of all who are none. */
+/* The phase of a joiner. NONE: its state is complete, or the vnode is no joiner. */
 enum vnode_join {
     VNODE_JOIN_NONE = 0,
-    VNODE_JOIN_CLEAR, /* what it had is of no use: it goes, a piece a loop; then ask */
-    VNODE_JOIN_ASK,   /* the tail is asked what they have in common */
-    VNODE_JOIN_EMPTY, /* a snapshot is to come; what it does not build on goes first */
-    VNODE_JOIN_FETCH, /* pieces of the snapshot come */
-    VNODE_JOIN_MEND,  /* a delta broke off: the tail is asked for another */
+    VNODE_JOIN_CLEAR, /* clears its old state step by step; then ASK */
+    VNODE_JOIN_ASK,   /* asks the tail for the common prefix of their logs */
+    VNODE_JOIN_EMPTY, /* clears what the agreed snapshot replaces; then FETCH */
+    VNODE_JOIN_FETCH, /* fetches the snapshot */
+    VNODE_JOIN_MEND,  /* a delta broke off: asks the tail for another one */
 };
 
 /* What a vnode has beside its chain. A put touches nothing of it. */
 struct vnode {
     uint8_t use;            /* enum vnode_use */
     uint8_t join;           /* enum vnode_join */
-    uint8_t join_tries;     /* that ended because it fell behind */
+    uint8_t join_tries;     /* attempts that ended because the joiner fell behind */
     bool rests;             /* its quota is not in force: limits.c */
     bool empty;             /* nothing was ever applied or restored since it was cleared */
-    bool durable;           /* its class is on disk: the journal has what it has */
-    bool differs;           /* its state, from that of the other replicas: digest.c */
+    bool durable;           /* its class has durability disk */
+    bool differs;           /* its state differs from that of the other replicas: digest.c */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
     uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
-    uint64_t read_asked;    /* number of the newest question to the tail */
-    uint64_t read_answered; /* and of the newest that was answered */
+    uint64_t read_asked;    /* number of the newest read index request */
+    uint64_t read_answered; /* number of the newest one that was answered */
     uint64_t read_ns;       /* when to ask again */
     uint64_t join_ns;       /* when the joiner does something next */
-    uint32_t tail_link;     /* to the tail of the chain; CHAIN_NO_LINK: it is this one */
-    uint32_t join_next;     /* the list of joiners; of free slots; of those that clear */
+    uint32_t tail_link;     /* to the chain's tail; CHAIN_NO_LINK: this is the tail */
+    uint32_t join_next;     /* next in the list of joiners, of free slots, or of clearing vnodes */
     uint32_t place;         /* of its partition in the ring */
-    /* removed_buckets.c: what this head, in this epoch, clears of a removed bucket */
+    /* removed_buckets.c: this head's progress in chain epoch `clears_epoch` */
     uint64_t clears_epoch;
-    uint32_t clear_share : 24; /* that is to go next, */
-    uint32_t clear_bits : 8;   /* of so many, as a power of 2 */
+    uint32_t clear_share : 24; /* next share to clear */
+    uint32_t clear_bits : 8;   /* log2 of the number of shares */
     uint16_t cleared;          /* bucket that was cleared last; 0: none */
-    uint16_t clearing;         /* that is being cleared */
-    uint64_t cleared_at;       /* number of the last entry that did so */
+    uint16_t clearing;         /* bucket that is being cleared */
+    uint64_t cleared_at;       /* number of the last CLEAR entry for `cleared` */
 };
 
-/* Whom a snapshot is for. */
+/* What a snapshot is for. */
 enum vnode_frozen_for { VNODE_FOR_JOINER, VNODE_FOR_DISK, VNODE_FOR_SCAN, VNODE_FOR_DIGEST };
 
 /* True if such a snapshot makes way for others. It has the service's state, but no sessions. */
@@ -80,8 +80,7 @@ static inline bool vnode_frozen_yields(uint8_t for_whom)
     return for_whom >= VNODE_FOR_SCAN;
 }
 
-/* A snapshot that a tail gives out. One of a worker's is for scans and digests, so that no joiner
- * waits for them. */
+/* A frozen vnode. A worker has one slot for scans and digests, so that no joiner waits for them. */
 #define VNODE_FROZEN TORC_FROZEN_MOST
 struct vnode_frozen {
     uint64_t id; /* 0: none */
@@ -90,20 +89,20 @@ struct vnode_frozen {
     struct epoch_history marks;
     uint64_t limits;  /* of the vnode, as of `number` */
     uint64_t time_ms; /* likewise */
-    uint64_t ahead;   /* likewise, */
-    uint64_t raised;  /* and this */
+    uint64_t ahead;   /* likewise */
+    uint64_t raised;  /* likewise */
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;
-    bool delta;      /* only what changed since the joiner's state is read of the service's */
-    bool ended;      /* a scan, or a joiner, was given all of it */
+    bool delta;      /* of the service's state, only changes since the joiner's state are read */
+    bool ended;      /* its last piece was sent */
     uint32_t pieces; /* sent to a joiner */
-    /* The question with which a scan began it. */
+    /* The request with which a scan began it. */
     uint64_t scan_life, scan_number;
     uint16_t scan_account;
     struct torc_cursor scan_from; /* of the last piece that was answered */
 };
-#define VNODE_FROZEN_IDLE_NS 2000000000u /* of a joiner, or a scan, that asks no more */
+#define VNODE_FROZEN_IDLE_NS 2000000000u /* until a snapshot that is not read ends */
 
 /* A snapshot that a joiner fetches. */
 #define VNODE_FETCHES       4u /* of a worker at once */
@@ -111,28 +110,27 @@ struct vnode_frozen {
 #define VNODE_FETCH_WAIT_NS 5000000u
 struct vnode_fetch {
     uint32_t vnode;    /* VNODE_NONE: free */
-    uint32_t expected; /* pieces of the last question that did not come yet */
+    uint32_t expected; /* pieces of the last request that have not arrived */
     uint64_t snapshot;
     uint64_t number;
     /* A delta: what changed since the state after this entry. 0: a whole state. */
     uint64_t since;
-    struct epoch_history since_history; /* whence the entries of that state are */
-    struct wire_epoch_start
-        mixed; /* an earlier delta broke off, which led to this entry; first 0: none */
+    struct epoch_history since_history; /* epoch history of that state */
+    struct wire_epoch_start mixed; /* target of an earlier delta that broke off; first 0: none */
     uint64_t asked_ns;
-    uint64_t wait_ns; /* for an answer, before it is asked again */
+    uint64_t wait_ns; /* timeout of the request */
     struct epoch_history marks;
     uint64_t bytes, begun_ns; /* received of this snapshot, and since when */
-    uint16_t part;            /* where it goes on */
+    uint16_t part;            /* of the next piece, as is the cursor */
     uint8_t cursor[16];
 };
 
-/* A piece that came before its turn; [VNODE_FETCH_PIECES] for each fetch. */
+/* A piece that arrived early; [VNODE_FETCH_PIECES] for each fetch. */
 struct vnode_early {
-    uint64_t used; /* as long as what keeps the frame aligned */
+    uint64_t used; /* 64 bits, so that the frame is aligned */
     uint8_t frame[sizeof(struct wire_snapshot_piece) + WIRE_SNAPSHOT_BYTES_MAX];
 };
-#define VNODE_FETCH_GAP_NS 500000u /* for a piece that others overtook, before it is asked for */
+#define VNODE_FETCH_GAP_NS 500000u /* until a piece that others overtook is requested again */
 
 /* The newest digest of a replica, for a comparison (digest.c). A worker has one at a time. */
 struct vnode_digest {
@@ -149,21 +147,20 @@ struct vnode_digest {
 };
 
 /* A read that waits. */
-#define VNODE_READ_WAIT_NS 2000000u /* for the tail's word, before it is asked again */
+#define VNODE_READ_WAIT_NS 2000000u /* until a read index request is repeated */
 #define VNODE_READ_IDLE_NS 500000000u
 #define VNODE_READ_SUFFIX  64u /* more uncommitted entries than these are not searched for a key */
 #define VNODE_WAIT_BYTES   (sizeof(struct wire_request) + TORC_KEY_BYTES_MAX)
 struct vnode_wait {
     struct torc_addr client;
     uint16_t next;
-    uint64_t asked; /* number of the question that it waits for */
-    uint64_t needs; /* up to where must be applied; UINT64_MAX: the tail has not said it */
+    uint64_t asked; /* number of the read index request that it waits for */
+    uint64_t needs; /* its read index; UINT64_MAX: not known yet */
     uint64_t came_ns;
     struct wire_frame frame;
     uint8_t request[VNODE_WAIT_BYTES];
 };
 
-/* What becomes of a worker's vnodes is told to control here. */
 struct shared_worker;
 
 struct vnode_disk;
@@ -174,12 +171,12 @@ struct vnode_set {
     struct vnode *vnode;     /* [vnodes] */
     struct vnode_wait *wait; /* [1 + waits] */
     uint16_t waits, wait_free;
-    uint32_t join_first;  /* joiners that are not whole */
+    uint32_t join_first;  /* list of joiners whose state is incomplete */
     uint32_t free_first;  /* free slots */
-    uint32_t clear_first; /* slots that clear */
+    uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
-    uint64_t unpromised;  /* blocks that are no vnode's: vnode_limits_admit_new */
+    uint64_t unpromised;  /* blocks beyond all quotas: vnode_limits_admit_new */
     uint64_t join_ns;     /* when the next joiner, or the digest, does something */
     uint64_t join_serial, snapshot_id;
     struct vnode_frozen frozen[VNODE_FROZEN];
@@ -190,7 +187,7 @@ struct vnode_set {
     uint64_t join_served, join_served_ns; /* requests and entries so far, and when that grew */
     uint64_t join_paid_ns; /* what was fetched has used up the bandwidth until then */
     void (*report)(
-        void *context, uint32_t vnode); /* a vnode's report changed; NULL: nobody hears */
+        void *context, uint32_t vnode); /* call it if a report may have changed; may be NULL */
     void *report_context;
     uint32_t *by_place;  /* [places] vnode, or VNODE_NONE */
     uint32_t places;     /* partitions of all classes that there is memory for */
@@ -204,9 +201,9 @@ struct vnode_set {
     uint64_t *raised; /* [vnodes] number of the entry that raised chain.ahead; 0: none did */
     uint64_t first_blocks[RING_CLASSES_MAX]; /* quota of a vnode of each class until then */
     uint8_t served_by[RING_CLASSES_MAX];     /* by class: service_number */
-    uint64_t former_blocks;        /* of class 0, where its log is of disk format 1; 0: no less */
-    uint64_t service_blocks;       /* that there are for all vnodes together */
-    uint64_t replay_room;          /* blocks for what is read from disk, as last counted */
+    uint64_t former_blocks;        /* quota of class 0 for logs of disk format 1; 0: not known */
+    uint64_t service_blocks;       /* memory for all vnodes together */
+    uint64_t replay_room;          /* free blocks during recovery, as last counted */
     struct vnode_disk *disk;       /* vnode_journal.h; NULL: no class is on disk */
     struct assembly_pool requests; /* large requests from clients */
     struct outbox outbox;
@@ -223,7 +220,7 @@ struct vnode_set {
     struct vnode_digest digest;
 };
 
-/* May this node answer linearizable reads now (rule 6)? worker_read_lease looks at the clock. */
+/* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */
 static inline bool vnode_lease_in_force(const struct vnode_set *set)
 {
     return (set->chains.lease || MUTANT(lease_ignored)) && set->ring != NULL;
@@ -232,8 +229,8 @@ static inline bool vnode_lease_in_force(const struct vnode_set *set)
 /* vnode_find of any class. */
 uint32_t vnode_find_any(const struct vnode_set *set, uint16_t class, uint16_t partition);
 
-/* The vnode of a partition here; VNODE_NONE: there is none. Partitions of class 0 have the first
- * places, so that no row of the ring is needed to find them. */
+/* Returns this worker's vnode of a partition, or VNODE_NONE. Partitions of class 0 have the first
+ * places, so they are found without the ring. */
 static inline uint32_t vnode_find(const struct vnode_set *set, uint16_t class, uint16_t partition)
 {
     if (TORC_UNLIKELY(class != 0) && !MUTANT(class_unread))
@@ -241,8 +238,8 @@ static inline uint32_t vnode_find(const struct vnode_set *set, uint16_t class, u
     return partition >= set->partitions ? VNODE_NONE : set->by_place[partition];
 }
 
-/* The same of a frame's partition. Class and partition lie in one word, turned so that one
- * comparison tells a partition of class 0. */
+/* The same for a frame. Class and partition are read as one word, and rotated so that one
+ * comparison recognizes a partition of class 0. */
 static inline uint32_t vnode_of_frame(const struct vnode_set *set, const struct wire_frame *frame)
 {
     uint32_t word;
@@ -276,7 +273,7 @@ void vnode_prefetch(const struct vnode_set *set, const struct wire_view *view, u
 
 /* ---- head.c, read.c ---- frames from clients; wire_open has passed them */
 
-/* Who sent a packet of requests. A session is of use only to the life that opened it. */
+/* The sender of a packet of requests. Only the life that opened a session may use it. */
 struct vnode_client {
     struct torc_addr address;
     uint64_t life;
@@ -299,26 +296,24 @@ enum chain_result vnode_read_down(
 
 /* ---- vnode_change.c ---- */
 
-/* All slots free; none waits for anything. Call once, before anything else. */
+/* Frees all slots. Call it once, before anything else. */
 void vnode_slots_init(struct vnode_set *set, uint32_t vnodes);
 
-/*
- * The quota that vnodes of a class have before their first LIMITS entry, as the ring says it: that
- * of this node's own configuration need not be that of the others. 0: the ring does not know.
- */
+/* Sets the quota that vnodes of a class have before their first LIMITS entry. It comes from the
+ * ring, since the configurations of nodes may differ. 0: the ring does not know it. */
 void vnode_limits_first(struct vnode_set *set, uint16_t class, uint64_t blocks);
 
 /*
- * The same of class 0 before a log is read from disk. A log of disk format 1 does not say with
- * which quota it was written: that of this node's configuration, or of the cluster's beginning. It
- * is replayed with the higher one, so that nothing is lost that was acknowledged.
+ * The same for class 0, before recovery. A log of disk format 1 does not record its quota, which
+ * was that of this node's configuration or that of the cluster's beginning. It is replayed with the
+ * higher one, so that no acknowledged write is lost.
  */
 void vnode_limits_formed(struct vnode_set *set, uint64_t blocks);
 
 /*
- * Has the worker memory for one vnode more that is not of class 0, with that quota, beside what its
- * vnodes may hold? Then the next call counts it as one of them. Set `unpromised` to UNKNOWN
- * whenever others may have changed.
+ * True if the worker has memory for a new vnode of another class than 0 with that quota, beside the
+ * quotas of its other vnodes. Later calls count this one, too. Set `unpromised` to UNKNOWN whenever
+ * other quotas may have changed.
  */
 #define VNODE_UNPROMISED_UNKNOWN UINT64_MAX
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks);
@@ -329,28 +324,27 @@ bool vnode_limits_all_fit(const struct vnode_set *set);
 /* Puts the quota of a recovered vnode in force again, after vnode_limits_rest. */
 void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);
 
-/* Removed buckets up to this id have no keys in the vnode, says its head; 0: of none. */
+/* At a head: returns the removed bucket that has no keys in the vnode any more, or 0. */
 uint16_t vnode_cleared(const struct vnode_set *set, uint32_t vnode);
 
-/* A slot for a partition, at that place of the ring, that is to be in a chain here; VNODE_NONE:
- * there is none free now, or the service needs more calls of this to free the memory of the next
- * one. */
+/* Takes a slot for the partition at that place of the ring. VNODE_NONE: no slot is free, or the
+ * service needs more calls to free the memory of the next one. */
 uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, uint32_t place);
 
-/* Its chain is another one from now on; `tail_link` leads to its tail, if that is another. */
+/* Moves the vnode to a new chain epoch. `tail_link` leads to the tail, unless this is the tail. */
 void vnode_change(
     struct vnode_set *set, uint32_t vnode, const struct chain_place *place, uint32_t tail_link);
 
-/* It is in no chain any more: its state goes, its slot is free some loops later. */
+/* Takes the vnode out of its chain. Its state is cleared, and its slot is free some loops later. */
 void vnode_leave_chain(struct vnode_set *set, uint32_t vnode);
 
-/* Likewise, but it keeps its state and what is on disk of it, and sends clients to the others. */
+/* The vnode has left its chain, but keeps its state and its data on disk. It refuses clients. */
 void vnode_stay_outside(struct vnode_set *set, uint32_t vnode);
 
-/* The ring names it as the one that is to leave: it gives the chain up, in this chain epoch. */
+/* Gives the chain up for this chain epoch (rule 6). Call it if the ring names this leaver. */
 void vnode_give_up(struct vnode_set *set, uint32_t vnode);
 
-/* What is left to do in each loop: clear, thaw, join, ask again. Lowers *wake_ns. */
+/* Call it in each loop: clears, thaws, and runs timers. Lowers *wake_ns. */
 void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns);
 
 /* ---- joiner.c, join_source.c ---- frames between a tail and its joiner */
@@ -368,7 +362,7 @@ enum chain_result vnode_snapshot_piece(
 
 struct vnode_transfer {
     uint64_t mark;             /* changes with each progress */
-    enum transfer_why why;     /* what holds it back, however briefly */
+    enum transfer_why why;     /* what blocks it, however briefly */
     enum transfer_why awaits;  /* the reason if it makes no progress */
     uint32_t tries;            /* joiner: times that it began again */
     uint64_t copied, begun_ns; /* joiner: of the snapshot that it fetches; 0: none */
@@ -378,8 +372,7 @@ struct vnode_transfer vnode_transfer(const struct vnode_set *set, uint32_t vnode
 
 /* ---- apply.c ---- */
 
-/* Applies what the chain has committed since the last call; the tail replies. Releases it from the
- * log. */
+/* Applies the entries committed since the last call, and releases them. The tail replies. */
 void vnode_apply_committed(struct vnode_set *set, uint32_t vnode);
 
 /* True if the chain has committed entries that are not applied, or a joiner that may wait. */
@@ -431,10 +424,8 @@ static inline void vnode_burst_add(
 
 /* ---- expiry.c ---- */
 
-/*
- * In each loop. Where a key is due and nobody writes, the head appends a TIME entry; if some
- * will be, *wake_ns is lowered.
- */
+/* Call it in each loop. If a key expires and no write comes, the head appends a TIME entry. Lowers
+ * *wake_ns to the next expiry. */
 void vnode_time_look(struct vnode_set *set, uint64_t *wake_ns);
 static inline void vnode_time(struct vnode_set *set, uint64_t *wake_ns)
 {
@@ -455,8 +446,7 @@ bool vnode_asks_to_leave(const struct vnode_set *set, uint32_t vnode);
 
 /* ---- housekeeping.c ---- */
 
-/* Looks after a few vnodes: idle sessions, stuck chains, requests given up. Called about every
- * millisecond. */
+/* Checks `count` vnodes for idle sessions, stuck chains and the like. Call it now and then. */
 void vnode_scan(struct vnode_set *set, uint32_t count);
 
 /* ---- answers ---- */
@@ -468,7 +458,7 @@ struct vnode_caller {
     uint16_t partition;
     struct wire_session session;
     uint64_t number;
-    uint64_t life; /* of who writes; else 0 */
+    uint64_t life; /* of the client, in a write; else 0 */
 };
 
 /* Answers with a status, and a version or a delay where they mean something. */
@@ -478,8 +468,7 @@ void vnode_reply(struct vnode_set *set, const struct vnode_caller *caller, uint1
 /* Answers one frame of a client's packet. */
 void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
     struct torc_addr client, uint16_t status, uint32_t delay_us);
-/* Answers every request in a packet of a client with the same status: no ring, wrong incarnation.
- */
+/* Answers all requests of a packet with one status: no ring, or wrong incarnation. */
 void vnode_refuse_packet(struct vnode_set *set, const struct wire_view *view,
     struct torc_addr client, uint16_t status, uint32_t delay_us);
 

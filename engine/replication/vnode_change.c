@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Vnodes that come, change and go as rings do: slots, and what each change means to sessions, reads
- * and snapshots.
+ * How vnodes begin, change and end with the ring: their slots, and what a change means to sessions,
+ * reads and snapshots.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
@@ -53,16 +53,15 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
     service_serve(set->service, vnode, set->served_by[class]);
     if (!vnode_limits_set(set, vnode, 0))
         return VNODE_NONE;
+    /* Before there is a ring, vnodes come only from the journal. */
+    const bool is_on_disk =
+        set->ring == NULL || set->ring->class[class].durability == RING_DURABILITY_DISK;
     set->free_first = state->join_next;
-    /* Is a vnode of that class written to the journal? Before there is a ring, it is out of it. */
     *state = (struct vnode){.join_next = VNODE_NONE,
         .use = VNODE_IN_CHAIN,
         .tail_link = CHAIN_NO_LINK,
         .place = place,
-        .durable =
-            set->disk != NULL &&
-            (set->ring == NULL || set->ring->class[class].durability == RING_DURABILITY_DISK ||
-                MUTANT(memory_class_written)),
+        .durable = set->disk != NULL && (is_on_disk || MUTANT(memory_class_written)),
         .empty = true};
     chain_init(&set->chains, vnode, class, partition);
     vnode_disk_void(set, vnode);
@@ -85,8 +84,9 @@ static void vnode_end_epoch(struct vnode_set *set, uint32_t vnode, const struct 
 }
 
 /*
- * A head knows again what is in flight: the uncommitted end of its log. Of sessions that are not
- * open yet nothing is known: if their clients ask again, a second entry is made, and not applied.
+ * Tells a head's sessions which requests are in flight: the uncommitted end of its log. This misses
+ * sessions that are not open yet. A retry in one of them makes a second entry, which is not
+ * applied.
  */
 static void vnode_fill_in_flight(struct vnode_set *set, uint32_t vnode)
 {
@@ -109,7 +109,7 @@ static uint8_t vnode_refusals(
         refuses |= CHAIN_REFUSES_TOO_FEW;
     if (place->leased)
         refuses |= CHAIN_REFUSES_UNLEASED;
-    /* What is read again from disk must be under the quota that it was written under. */
+    /* Recovery must replay entries under the quota with which they were written. */
     if (set->vnode[vnode].durable && set->limits[vnode] == 0 &&
         set->chains.chain[vnode].class != 0 && set->service->ops->limit != NULL)
         refuses |= CHAIN_REFUSES_NO_QUOTA;
@@ -139,7 +139,7 @@ void vnode_change(
         vnode_disk_wants(set, vnode);
         vnode_advance(set, vnode);
     }
-    /* Time goes on from the newest entry, whoever created it. */
+    /* Time continues from the newest entry, whichever head created it. */
     const struct log_stream *log = set->chains.log;
     const uint64_t last = log_last(log, vnode);
     chain->made_ms =
@@ -159,10 +159,8 @@ void vnode_give_up(struct vnode_set *set, uint32_t vnode)
     vnode_report(set, vnode);
 }
 
-/*
- * Clients whose writes this head took, and which it does not see committed any more, ask the next
- * head at once, as the requests that they were, rather than after a timeout.
- */
+/* Answers WRONG_NODE to the uncommitted writes of a head that leaves. So their clients repeat them
+ * at the next head at once, and not after a timeout. */
 static void vnode_send_on(struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;

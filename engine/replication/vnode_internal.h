@@ -7,7 +7,7 @@
 
 #include "engine/replication/datagram.h"
 
-/* The epoch that an answer names: that of the caller's chain; of the ring, if it has none here. */
+/* Returns the epoch for an answer: that of the caller's chain or, without its vnode, the ring's. */
 uint64_t vnode_reply_epoch(const struct vnode_set *set, const struct vnode_caller *caller);
 
 /*
@@ -45,7 +45,9 @@ struct vnode_caller vnode_caller_of(
 /* Returns the client that awaits the answer to an entry. */
 struct vnode_caller vnode_caller_of_entry(const struct wire_entry *entry);
 
-/* The hash by which services know the request's key; and of a request that is usual. */
+/*
+ * Returns the hash by which services know the key. vnode_usual_hash: for a request without flags.
+ */
 static inline uint64_t vnode_hash(const struct wire_request *request)
 {
     if (TORC_LIKELY(request->bucket == 0))
@@ -68,12 +70,12 @@ static inline uint64_t vnode_service_number(
 {
     return sequence + set->chains.chain[vnode].ahead;
 }
-/* Raises it as an entry with WIRE_RESTORES says, and makes a plain command of that. */
+/* Raises that number as an entry with WIRE_RESTORES demands, and makes its command a plain one. */
 void vnode_restores(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry,
     struct torc_command *command);
-/* May a client's request with WIRE_RESTORES be in a log? Returns OK if it may. */
+/* Returns OK if a request with WIRE_RESTORES may be appended, else the status that refuses it. */
 uint16_t vnode_restores_refusal(const struct vnode_set *set, const struct wire_request *request);
-/* As a snapshot's record says; false: it cannot be. */
+/* Takes `ahead` and `raised` from a snapshot's record. False: they are impossible. */
 bool vnode_raise_taken(
     struct vnode_set *set, uint32_t vnode, uint64_t number, const struct wire_vnode_record *record);
 
@@ -104,9 +106,9 @@ void vnode_apply_alone(struct vnode_set *set, struct chain *chain, const struct 
 
 /* A joiner, in this chain epoch: it begins by asking the tail. */
 void vnode_join_begin(struct vnode_set *set, uint32_t vnode);
-/* It is none any more. */
+/* Call it when the vnode is no joiner any more. */
 void vnode_join_end(struct vnode_set *set, uint32_t vnode);
-/* What joiners have to do now. */
+/* Runs the timers of joiners. */
 void vnode_join_timers(struct vnode_set *set);
 
 /* Returns the joiner's fetch, or with VNODE_NONE a free one; NULL: there is none. */
@@ -143,7 +145,7 @@ static inline bool vnode_feeds(const struct vnode_set *set, uint32_t vnode)
 }
 /* Ends the vnode's snapshot of that kind, if it has one. */
 void vnode_frozen_end(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
-/* Freezes the vnode as it is. NULL: not now. */
+/* Freezes the vnode's present state. NULL: not possible now. */
 struct vnode_frozen *vnode_frozen_begin(
     struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen);
@@ -152,11 +154,11 @@ void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen);
 
 /* True if the entry is that of a comparison. */
 bool vnode_is_digest_mark(const struct wire_entry *entry);
-/* The entry of a comparison is applied: the sum of the vnode's state begins. */
+/* Call it when the entry of a comparison is applied: begins the digest of the vnode's state. */
 void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
-/* Goes on with the sum if it is time, and lowers set->join_ns to its next step. */
+/* Continues the digest if it is time, and lowers set->join_ns to its next step. */
 void vnode_digest_timer(struct vnode_set *set);
-/* Gives up the sum in progress, if it is in the way of such a snapshot of the vnode. */
+/* Gives up the digest in progress, if it is in the way of such a snapshot of the vnode. */
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 /*
  * For a tail whose log has all entries after `common`: true if its joiner gets a snapshot anyway.
@@ -170,7 +172,7 @@ void vnode_digest_change(struct vnode_set *set, uint32_t vnode, const struct cha
 
 /* frozen_scan.c */
 
-/* Is it a read of a snapshot that clients have? Only the tail answers it. */
+/* True for a scan of a snapshot. Only the tail answers it. */
 static inline bool vnode_is_frozen_scan(const struct wire_request *request)
 {
     return request->operation == WIRE_OP_SCAN &&
@@ -182,7 +184,7 @@ void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_
 /* Ends a scan's snapshot if its client no longer reads it. */
 void vnode_frozen_scan_tidy(struct vnode_set *set, struct vnode_frozen *frozen);
 
-/* A piece of a snapshot, read from `part` and `cursor` into `room` bytes at `out`. */
+/* snapshot.c: a piece of a snapshot, read from `part` and `cursor` into `room` bytes at `out`. */
 struct vnode_piece {
     uint16_t part, next_part; /* enum wire_snapshot_part */
     uint32_t room;
@@ -192,26 +194,26 @@ struct vnode_piece {
 };
 int vnode_piece_read(
     struct vnode_set *set, const struct vnode_frozen *frozen, struct vnode_piece *piece);
-/* What lies before that place is not needed any more. */
+/* Lets the snapshot free what lies before this part and cursor. */
 void vnode_piece_passed(struct vnode_set *set, const struct vnode_frozen *frozen, uint16_t part,
     const struct torc_cursor *cursor);
-/* Takes a piece, the next one, of a snapshot up to `number`; marks go to *marks. 0, or an error. */
+/* Restores the next piece of a snapshot at entry `number`. Returns 0 or an error. */
 int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, uint16_t part,
     bool ends, const void *records, uint32_t bytes, struct epoch_history *marks);
 
-/* Up to where the log is of no use any more. */
+/* Returns the number up to which the log may be released. */
 uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode);
 void vnode_frozen_tidy(struct vnode_set *set);
-/* The tail: its joiner is told to begin anew if it fell behind; it is reported if it caught up. */
+/* At the tail: makes a joiner that fell behind begin again; reports one that caught up. */
 void vnode_joiner_look(struct vnode_set *set, uint32_t vnode);
-/* The same now and then: what was said may have been lost. */
+/* The same, and repeats frames that may have been lost. Call it now and then. */
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode);
 
-/* Reads that wait: refuse all with a status; answer those that can be; ask again. */
+/* For reads that wait: refuses all; answers those that are ready; repeats the request. */
 void vnode_waits_refuse(struct vnode_set *set, uint32_t vnode, uint16_t status);
 void vnode_waits_answer(struct vnode_set *set, uint32_t vnode);
 void vnode_waits_ask(struct vnode_set *set, uint32_t vnode);
-/* A read that needs the tail's word. False: no room. */
+/* Keeps a read until its read index is applied. False: too many reads wait. */
 bool vnode_wait(
     struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame, struct torc_addr client);
 /* Answers a read from what is applied. */
@@ -220,36 +222,32 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
 
 void vnode_report(struct vnode_set *set, uint32_t vnode);
 
-/*
- * limits.c: the vnode's quota from now on, by the argument of its last LIMITS entry; 0: there was
- * none. False: of a free slot, whose memory others still use: call again.
- */
+/* limits.c: sets the vnode's quota by the argument of its last LIMITS entry, or 0 if there was
+ * none. False: the slot is free and others still use its memory, so call again. */
 bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits);
 /* A LIMITS entry is applied. */
 void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
-/* The argument that the last LIMITS entry of the class's vnodes is to have. */
+/* Returns the argument of LIMITS that the ring wants for vnodes of this class. */
 static inline uint64_t vnode_limits_wanted(
     const struct vnode_set *set, const struct ring_class *class)
 {
     const bool evicts = class->evicts && set->service->ops->evict != NULL;
     return class->kv_blocks | (evicts ? WIRE_LIMITS_EVICTS : 0);
 }
-/* Its log is of disk format 1: see vnode_limits_formed. */
+/* Sets the quota for a log of disk format 1: see vnode_limits_formed. */
 void vnode_limits_former(struct vnode_set *set, uint32_t vnode);
-/* The slot is free, and its state gone. */
+/* Call it when the slot is free and its state is cleared. */
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode);
-/* Came from disk, and is in no chain: it does not grow, so it keeps no more memory than it uses. */
+/* For a recovered vnode in no chain: it does not grow, so it keeps only the memory that it uses. */
 void vnode_limits_rest(struct vnode_set *set, uint32_t vnode);
-/*
- * Before an entry of so many bytes is read again from disk: is there memory for it? There may be
- * none if the node has less than when it wrote the entry.
- */
+/* True if there is memory to replay an entry of so many bytes. The node may have less memory than
+ * when it wrote the entry. */
 bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes);
-/* A joiner: has the worker memory for its quota, beside what other vnodes may use? */
+/* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
-/* Whom a joiner asks: does the vnode have the ring's quota, or less? A joiner gets the same. */
+/* For a tail: true if its quota is at most the ring's. Its joiner gets the same quota. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode);
-/* May an entry that is not applied yet evict a key, and be committed already? */
+/* True if an entry that is not applied yet may evict a key. */
 bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
 /* The head appends a LIMITS entry if its ring wants another quota. */
 void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
@@ -258,33 +256,29 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
 
 /* vnode_may_append, and the chain takes writes now. */
 bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode);
-/* A key of the vnode may end by then. */
+/* Notes that a key may expire at this time. */
 static inline void vnode_due_at(struct vnode_set *set, uint64_t expiry_ms)
 {
     if (expiry_ms < set->due_ms)
         set->due_ms = expiry_ms;
 }
-/*
- * Would a read, which the present state answers, be answered otherwise as soon as the entries that
- * are not applied yet are: because a key ends by the time that they have?
- */
+/* True if the key of a read expires by the time of the last entry that is not applied yet. */
 bool vnode_time_matters(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request);
 
-/* removed_buckets.c: the head clears keys of buckets that were removed; and an entry that does so.
- */
+/* removed_buckets.c: the head appends a CLEAR entry if one is due; every member applies it. */
 void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode);
 void vnode_clear_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 
-/* Drops a piece of the vnode's state; true: there is nothing left of it. */
+/* Clears a bounded part of the vnode's state. True: nothing is left. */
 bool vnode_clear(struct vnode_set *set, uint32_t vnode);
 /* The same of its sessions alone. */
 bool vnode_clear_sessions(struct vnode_set *set, uint32_t vnode);
 
-/* Does the chain that a client's frame is for wait for a log, or for the operator? */
+/* True if the frame's chain waits for a member's log, or for an operator. */
 bool vnode_waits(const struct vnode_set *set, const struct wire_frame *frame);
 
-/* Does the request's bucket serve in a class? Others than 0 are looked up. */
+/* True if the request's bucket exists in this class, and is not being removed. */
 bool vnode_has_bucket_any(
     const struct ring *ring, const struct ring_class *class, const struct wire_request *request);
 static inline bool vnode_has_bucket(
@@ -297,11 +291,8 @@ static inline bool vnode_has_bucket(
 bool vnode_places_key_any(const struct ring *ring, const struct ring_class *class,
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position);
 
-/*
- * Is the request's key in that partition, by the hash of the class? Its bucket serves there. `hash`
- * is vnode_hash of the request. If it is, *position says where in the partition the key lies, as
- * entries have it.
- */
+/* True if the request's key belongs to that partition of the class. Then sets *position, for the
+ * entry. `hash` is vnode_hash of the request, and vnode_has_bucket was true. */
 static inline bool vnode_places_key(const struct ring *ring, const struct ring_class *class,
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position)
 {
@@ -314,10 +305,8 @@ static inline bool vnode_places_key(const struct ring *ring, const struct ring_c
     return vnode_places_key_any(ring, class, request, hash, partition, position);
 }
 
-/*
- * The head creates an entry now: its time, and where its key lies. Time never goes back in a log,
- * whatever the clocks of its heads do.
- */
+/* Returns the wire_stamp of a new entry. Time never goes back in a log, whatever the clocks of its
+ * heads do. */
 static inline uint64_t vnode_stamp(
     const struct vnode_set *set, struct chain *chain, uint16_t position)
 {
@@ -326,9 +315,9 @@ static inline uint64_t vnode_stamp(
     return wire_stamp(chain->made_ms, position);
 }
 
-/* May the head append an entry of its own, which no client asked for? */
+/* True if the head may append an entry of its own, without a client's request. */
 bool vnode_may_append(struct vnode_set *set, uint32_t vnode);
-/* It does so, with a request that has no key; signs it. */
+/* Signs and appends such a request, which has no key. */
 void vnode_append_own(struct vnode_set *set, uint32_t vnode, struct wire_request *request);
 
 /*

@@ -81,7 +81,7 @@ const struct disk_record *disk_record_check(
 /* The seed of a batch's records. */
 uint32_t disk_record_seed(uint32_t seed, uint64_t number);
 
-/* Are these bytes all 0? */
+/* True if these bytes are all 0. */
 bool disk_zeros(const uint8_t *data, uint64_t bytes);
 
 #endif

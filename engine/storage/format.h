@@ -19,8 +19,8 @@
 #include "engine/wire/messages.h"
 
 #define DISK_VERSION       2u
-#define DISK_VERSION_MIN   1u   /* that is read: what differs lies in a stream's own records */
-#define DISK_SECTOR        512u /* a disk writes it whole or not at all */
+#define DISK_VERSION_MIN   1u                /* oldest readable; only the records' bodies differ */
+#define DISK_SECTOR        512u              /* a disk writes it whole or not at all */
 #define DISK_SEGMENT_MAGIC 0x47455354u       /* "TSEG" */
 #define DISK_BATCH_MAGIC   0x54414254u       /* "TBAT" */
 #define DISK_TRAILER_MAGIC 0x444e4554u       /* "TEND" */
@@ -31,7 +31,7 @@
  * places in every version. */
 struct WIRE_PACKED disk_segment {
     uint32_t magic;
-    uint32_t crc; /* over the rest of the block; not seeded, so that a stranger's can be named */
+    uint32_t crc; /* over the rest of the block; not seeded, so a foreign head is readable */
     uint16_t version;
     uint16_t flags; /* 0 */
     uint32_t node;
@@ -66,17 +66,17 @@ struct WIRE_PACKED disk_trailer {
     uint64_t offset; /* of the batch's head in the segment */
     uint32_t bytes;
     uint32_t records;
-    uint32_t body_crc;     /* over the batch up to this trailer, seeded */
-    uint32_t zero_sectors; /* sectors of the batch that hold nothing but 0: more of them, and some
-                              were never written */
-    uint64_t reserved;     /* 0 */
+    uint32_t body_crc; /* over the batch up to this trailer, seeded */
+    /* Sectors that are all 0; if recovery finds more, some were never written. */
+    uint32_t zero_sectors;
+    uint64_t reserved; /* 0 */
 };
 static_assert(sizeof(struct disk_trailer) == 48, "batch trailer");
 
 struct WIRE_PACKED disk_record {
     uint32_t crc;   /* seed, the batch's number, the rest of this head, the body */
     uint32_t bytes; /* of the body, unpadded */
-    uint16_t kind;  /* the stream's business */
+    uint16_t kind;  /* defined by the stream's owner */
     uint16_t flags; /* 0 */
     uint32_t place; /* in the batch, from 0 */
 };

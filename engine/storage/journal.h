@@ -38,7 +38,7 @@ enum journal_kind {
     JOURNAL_DOUBT = 8,
     JOURNAL_PLACES = 9,
     JOURNAL_ANEW = 10,
-    JOURNAL_HEIR = 11, /* kept, and refused: the vnode begins as a half of another */
+    JOURNAL_HEIR = 11, /* reserved, and refused: the vnode begins as a half of another */
 };
 
 /* Every record begins with it. */
@@ -61,7 +61,7 @@ struct WIRE_PACKED journal_begin {
 };
 static_assert(sizeof(struct journal_begin) == 40, "begin");
 
-/* The same of a vnode of another class than the first, whose service is not the key-value store. */
+/* The BEGIN of a vnode of another class than 0, whose service is not the key-value store. */
 struct WIRE_PACKED journal_begin_served {
     struct journal_begin begin;
     char service[32]; /* its name, with a terminating 0 */
@@ -110,10 +110,8 @@ enum journal_doubt {
     JOURNAL_DIFFERS = 8, /* with DAMAGED: the state differs from that of the other replicas */
 };
 
-/*
- * Is a record of a kind, a length and fields that this release knows? What is kept for later ones
- * means something in theirs. Whether there is such a partition is for others.
- */
+/* True if this release knows the record's kind, length and fields. Reserved values may have a
+ * meaning in later releases. The caller checks that the partition exists. */
 bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes);
 
 #define JOURNAL_SNAPSHOTS_MAX   8u
@@ -152,7 +150,7 @@ struct journal_vnode {
     uint64_t until;         /* while pinned: last batch that may contain a record */
     uint64_t touched;       /* batch whose list has this vnode at index `at` */
     uint32_t at;
-    bool held;       /* pinned, since its log is suspect: segments from base[0] to `until` stay */
+    bool held;       /* its log is suspect, so segments from base[0] to `until` stay */
     bool elsewhere;  /* its data is in the stream of a worker that no longer exists */
     uint32_t place;  /* of its newest record */
     uint32_t serial; /* reports of batches with an older serial are void */
@@ -253,7 +251,7 @@ void journal_snapshot_whole(struct journal *journal, uint32_t vnode);
  * until a snapshot of the vnode is complete here, or the vnode is forgotten. */
 void journal_from_elsewhere(struct journal *journal, uint32_t vnode);
 /* Pins the segments of a vnode with a suspect log, until it has a complete snapshot here or is let
- * go. Its base, and `until`, are set. */
+ * go. Set its `base` and `batch` first. */
 void journal_hold(struct journal *journal, uint32_t vnode);
 /* At start: notes a record of the vnode that counts. */
 void journal_restored(struct journal *journal, uint32_t vnode, const struct disk_scan_item *item);

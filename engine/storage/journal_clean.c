@@ -4,7 +4,7 @@
  * segment can be removed.
  *
  *   needed   from a vnode's latest snapshot on
- *   pinned   (`held`) by a vnode with a suspect log, from its snapshot to its last possible record
+ *   pinned   by a vnode with a suspect log, from its snapshot to its last possible record
  *
  * A vnode with a suspect log writes nothing while it waits for its chain. Segments after its pinned
  * ones can be removed before them, so a long wait does not fill the log.

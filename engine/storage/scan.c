@@ -198,7 +198,7 @@ static enum disk_scan_what scan_record(struct disk_scan *scan, struct disk_scan_
     return DISK_SCAN_RECORD;
 }
 
-/* Finds the batch after a damaged one, if its length is right. Else the rest is lost. */
+/* Finds the record after a damaged one, if its length is right. Else the rest is lost. */
 static void scan_skip(struct disk_scan *scan)
 {
     const struct disk_record *record = (const struct disk_record *)scan->at;

@@ -4,7 +4,7 @@
  * with all damage between them.
  *
  *   torn      the stream ends in batches that were never synced, as after a crash. They are cut
- *             off; nobody was told that they exist.
+ *             off; nothing in them was acknowledged.
  *   damaged   a batch was synced and is not whole. A later batch or segment shows this, or all of
  *             its sectors were written. It is never cut off: its number is reported as lost, and
  *             the scan continues after it.

@@ -42,7 +42,7 @@ enum disk_head {
 
 const char *disk_head_text(enum disk_head head);
 
-/* Is `block` (of `bytes`, less than a block if the file is that short) the head for `place`? */
+/* Checks that `block` is the head for `place`. `bytes` is less than a block if the file is. */
 enum disk_head disk_segment_check(
     const void *block, uint64_t bytes, const struct disk_place *place);
 

@@ -148,7 +148,7 @@ static inline uint64_t disk_writer_synced(const struct disk_writer *writer)
     return writer->synced;
 }
 
-/* FINE again only once something was written. */
+/* Returns the state, but after a full disk FINE only once something was written. */
 static inline enum disk_writer_state disk_writer_proven(const struct disk_writer *writer)
 {
     return writer->full && writer->state == DISK_WRITER_FINE ? DISK_WRITER_NO_SPACE : writer->state;

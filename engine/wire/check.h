@@ -34,10 +34,8 @@ static inline bool check_no_session(const struct wire_session *session)
     return (session->epoch | session->number) == 0;
 }
 
-/*
- * The engine's own operations: each has one shape. Those that are kept for later releases have no
- * key either; a vnode that gets one from a client answers that it does not know it.
- */
+/* Checks an operation of the engine, each of which has one shape. Reserved operations have no key
+ * either, and a vnode refuses them. */
 static inline bool check_engine_operation(const struct wire_request *request)
 {
     if (request->length != sizeof *request || request->key_bytes != 0)
@@ -66,10 +64,8 @@ static inline bool check_engine_operation(const struct wire_request *request)
     }
 }
 
-/*
- * A service's operation, of which only the frame is known here: key, value, session. Of a key
- * longer than the request the value's length wraps around, and is too large.
- */
+/* Checks key, value and session of a service's operation. If the key is longer than the request,
+ * value_bytes has wrapped around, and is too large. */
 static inline bool check_service_operation(const struct wire_request *request, uint32_t value_bytes)
 {
     if (request->key_bytes == 0 || request->key_bytes > TORC_KEY_BYTES_MAX ||
@@ -80,7 +76,7 @@ static inline bool check_service_operation(const struct wire_request *request, u
     return request->awaited_behind < request->number;
 }
 
-/* The engine's own, and those with an expiry. Flags that no release knows a vnode refuses. */
+/* Checks a request of the engine, or one with a bucket or flags. A vnode refuses unknown flags. */
 static inline bool check_unusual(const struct wire_request *request)
 {
     return request->operation < WIRE_OP_PUT
@@ -103,7 +99,7 @@ static inline __attribute__((always_inline)) enum wire_drop check_request(
                : WIRE_DROP_bad_request;
 }
 
-/* Are the flags of an entry's write some that this release knows? */
+/* True if this release knows the flags of an entry's write. */
 static inline bool check_write_flags(const struct wire_request *request)
 {
     if ((request->flags & WIRE_RESTORES) == 0)
@@ -111,8 +107,8 @@ static inline bool check_write_flags(const struct wire_request *request)
     return wire_restores_soundly(request);
 }
 
-/* The same of an entry: its request was checked. A member that took one with something that is kept
- * for a later release would ignore it. */
+/* Checks an unusual entry, whose request has passed. Drops reserved operations and flags, which a
+ * member of this release would ignore. */
 static inline enum wire_drop check_unusual_entry(const struct wire_entry *entry)
 {
     const struct wire_request *request = &entry->request;
@@ -150,8 +146,7 @@ static inline __attribute__((always_inline)) enum wire_drop check_entry(
 
 /* ---- frames ---- */
 
-/* `type` is the frame's own, or 0 if that does not exist. Where it is a constant, so is the rule.
- */
+/* `type` is the frame's, or 0 for an unknown one. If it is a constant, so is the rule. */
 static inline enum wire_drop check_rule(
     const struct wire_frame *frame, uint32_t type, uint8_t packet_type)
 {
@@ -167,10 +162,7 @@ static inline enum wire_drop check_rule(
     return WIRE_TAKEN;
 }
 
-/*
- * Is what pads a frame 0, whose last eight bytes begin with `used` % 8 bytes of use, or are all of
- * use?
- */
+/* Checks that the padding of a frame with `used` bytes is 0. */
 static inline enum wire_drop check_padding(const struct wire_frame *frame, uint32_t used)
 {
     if (used % WIRE_ALIGN == 0)
@@ -180,17 +172,15 @@ static inline enum wire_drop check_padding(const struct wire_frame *frame, uint3
     return last >> 8 * (used % WIRE_ALIGN) == 0 ? WIRE_TAKEN : WIRE_DROP_bad_padding;
 }
 
-/* Is the frame exactly `used` bytes and their padding long, and the padding 0? */
+/* Checks that the frame has exactly `used` bytes and their padding, and that this is 0. */
 static inline enum wire_drop check_end(const struct wire_frame *frame, uint32_t used)
 {
     return frame->length == wire_pad(used) ? check_padding(frame, used)
                                            : WIRE_DROP_bad_frame_length;
 }
 
-/*
- * Do the bytes of an answer lie within the whole they are of? An answer without bytes may echo
- * any offset that was asked for. 64 bits, since offset and total are anybody's.
- */
+/* True if an answer's bytes lie within the total. An answer without bytes may echo any offset. In
+ * 64 bits, since the fields may have any value. */
 static inline bool piece_fits(uint64_t offset, uint64_t bytes, uint64_t total)
 {
     return bytes == 0 || offset + bytes <= total;

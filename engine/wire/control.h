@@ -1,22 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What controls say to each other, and operators to them, where membership is live.
- * docs/PROTOCOL.md describes every field for people.
+ * Messages between the control threads of nodes, and from operators to them. docs/PROTOCOL.md
+ * describes every field.
  */
 #ifndef WIRE_CONTROL_H
 #define WIRE_CONTROL_H
 
 #include "engine/wire/messages.h"
 
-/*
- * Who I am. It asks for an answer, or is one: `echo` then is the nonce of the question, so that
- * only a process that lives now can have sent it.
- */
+/* PRESENT: a node's identity, as a request or an answer. An answer echoes the request's nonce, so
+ * only a running process can have sent it. */
 enum wire_present_flag {
     WIRE_PRESENT_ASKS = 1,      /* an answer is wanted */
-    WIRE_PRESENT_STATE = 2,     /* the sender's disk holds a part in a cluster */
-    WIRE_PRESENT_NO_MEMBER = 4, /* an answer: who asked is no member, since `epoch` */
-    /* An answer: who asked is refused, as the member with its id has another name, or address, */
+    WIRE_PRESENT_STATE = 2,     /* the sender's disk has the state of a cluster */
+    WIRE_PRESENT_NO_MEMBER = 4, /* in an answer: the requester is no member since `epoch` */
+    /* In an answer: the requester is refused, as the member with its id has another name or
+     * address, */
     WIRE_PRESENT_OTHER_NAME = 8,
     WIRE_PRESENT_OTHER_ADDRESS = 16,
     WIRE_PRESENT_SMALL_MTU = 32,   /* or as the MTU of its port is too small */
@@ -33,21 +32,21 @@ struct WIRE_PACKED wire_present {
     uint64_t cluster;
     uint64_t config_hash;
     uint64_t disk;
-    uint64_t nonce;  /* of a question; 0 in an answer */
-    uint64_t echo;   /* in an answer: the question's nonce; else 0 */
+    uint64_t nonce;  /* of a request; 0 in an answer */
+    uint64_t echo;   /* in an answer: the request's nonce; else 0 */
     uint64_t epoch;  /* of the cluster state, as far as it is known */
     uint32_t leader; /* node id; 0: not known */
     uint16_t flags;  /* enum wire_present_flag */
-    uint16_t lease;  /* ms, rounded up: the longest lease that the sender takes; 0: not said */
+    uint16_t lease;  /* ms, rounded up: the longest lease that the sender takes; 0: not given */
     uint16_t workers;
     uint16_t packet_bytes;
     uint16_t credits;
     uint16_t version_max;
     char name[32];       /* with a terminating 0 */
-    uint32_t slots;      /* of each worker, for vnodes; 0: not said */
+    uint32_t slots;      /* of each worker, for vnodes; 0: not given */
     uint32_t kv_blocks;  /* of each worker, for keys and values, in blocks of 128 bytes; likewise */
     uint32_t kv_fullest; /* blocks that the fullest of its vnodes holds */
-    uint16_t level;      /* 0; kept for the newest operations that the sender applies */
+    uint16_t level;      /* 0; reserved for the newest operations that the sender applies */
     uint16_t reserved;
     uint64_t kv_used; /* blocks that all its vnodes hold */
     /* The services that the sender has beside the key-value store: XXH3 of the name in the lower 48
@@ -61,39 +60,39 @@ static_assert(sizeof(((struct wire_present *)0)->service) == WIRE_SERVICES * siz
 
 struct WIRE_PACKED wire_heartbeat {
     struct wire_frame frame;
-    uint64_t serial;  /* of the lease that is asked for */
+    uint64_t serial;  /* of this lease request */
     uint64_t adopted; /* epoch of the ring that all its workers use */
-    uint32_t asked;   /* members that its workers ask for something on the data path */
-    uint32_t silent;  /* of these, who do not answer; the longest silent follow */
-    uint64_t clock;   /* of the member, in ms since 1970; 0: not said */
+    uint32_t asked;   /* members that its workers send to on the data path */
+    uint32_t silent;  /* of these, the silent ones; the longest silent follow */
+    uint64_t clock;   /* of the member, in ms since 1970; 0: not given */
 };
 static_assert(sizeof(struct wire_heartbeat) == 48, "beat");
 /* Behind a HEARTBEAT: a member that does not answer on the data path. */
 struct WIRE_PACKED wire_silent {
     uint32_t id;
-    uint32_t for_ms; /* so long */
+    uint32_t for_ms; /* how long it has been silent */
 };
 #define WIRE_SILENT_MAX 8u
 
 struct WIRE_PACKED wire_grant {
     struct wire_frame frame;
-    uint64_t serial; /* the ask's */
+    uint64_t serial; /* of the lease request */
     uint64_t epoch;  /* a worker whose ring is older does not hold the lease */
     uint64_t length_ns;
-    uint64_t clock; /* the median of all members' clocks; 0: not said */
+    uint64_t clock; /* the median of all members' clocks; 0: not given */
 };
 static_assert(sizeof(struct wire_grant) == 48, "grant");
 
 enum wire_fact_what {
-    WIRE_FACT_CAUGHT_UP = 1, /* the tail says: my joiner may be promoted */
-    WIRE_FACT_GAVE_UP = 2,   /* the leaver says: I serve this chain no more */
-    WIRE_FACT_KEPT = 3,      /* one who restarted says what its disk kept of the chain */
+    WIRE_FACT_CAUGHT_UP = 1, /* from the tail: its joiner may be promoted */
+    WIRE_FACT_GAVE_UP = 2,   /* from the leaver: it no longer serves the chain */
+    WIRE_FACT_KEPT = 3,      /* after a restart: what the sender's disk has of the chain */
     WIRE_FACT_STOPPING = 4,  /* the sender is about to stop: take it out of its chains */
-    WIRE_FACT_DIVIDED = 5,   /* kept, and refused: the sender divided the vnode */
-    WIRE_FACT_CLEARED = 6,   /* the head says: a removed bucket has no keys here any more */
-    WIRE_FACT_DIFFERS = 7,   /* a full member says: my replica differs, so take it out */
+    WIRE_FACT_DIVIDED = 5,   /* reserved, and refused: the sender divided the vnode */
+    WIRE_FACT_CLEARED = 6,   /* from the head: a removed bucket has no keys left */
+    WIRE_FACT_DIFFERS = 7,   /* from a full member: its replica differs, and is to leave */
 };
-/* Why what was kept may not be all that was acknowledged: bits of wire_fact.doubt. */
+/* Why a recovered log may lack acknowledged entries: bits of wire_fact.doubt. */
 enum wire_kept_doubt {
     WIRE_KEPT_TORN = 1,    /* the end of its log was cut */
     WIRE_KEPT_DAMAGED = 2, /* some of it could not be read */
@@ -104,7 +103,7 @@ struct WIRE_PACKED wire_fact {
     uint8_t what;         /* enum wire_fact_what */
     uint8_t doubt;        /* KEPT: enum wire_kept_doubt; else 0 */
     uint16_t worker;      /* KEPT: that has it; CLEARED: the bucket; else 0 */
-    uint64_t chain_epoch; /* in which it was said; KEPT: the last number of the log */
+    uint64_t chain_epoch; /* in which the fact holds; KEPT: the last number of the log */
 };
 /* REPORT: the frame's head, then facts. */
 struct WIRE_PACKED wire_report {
@@ -117,7 +116,7 @@ struct WIRE_PACKED wire_report {
 enum wire_digest_what {
     /* from the leader */
     WIRE_DIGEST_MARK = 1,    /* to the head: append the comparison's entry, once; else as ASK */
-    WIRE_DIGEST_ASK = 2,     /* how far is the sum? */
+    WIRE_DIGEST_ASK = 2,     /* requests the state of the digest */
     WIRE_DIGEST_DIFFERS = 3, /* the sum differs from that of the majority */
     /* answers; a member that has not applied the entry sends none */
     WIRE_DIGEST_WORKING = 4,
@@ -142,7 +141,7 @@ static_assert(sizeof(struct wire_digest) == 56, "digest");
 /* RAFT: this, then a message of engine/raft/message.h. */
 struct WIRE_PACKED wire_raft {
     struct wire_frame frame;
-    uint32_t from; /* by what Raft names the two */
+    uint32_t from; /* Raft's ids of sender and receiver */
     uint32_t to;
 };
 static_assert(sizeof(struct wire_raft) == 24, "raft");
@@ -152,7 +151,7 @@ enum wire_verb {
     WIRE_VERB_REMOVE = 2,
     WIRE_VERB_DRAIN = 3,    /* `first` 1: on, 0: off */
     WIRE_VERB_RESET = 4,    /* accept the loss of what partitions first..last held */
-    WIRE_VERB_TRANSFER = 5, /* leadership, to `id`; 0: to whomever is best */
+    WIRE_VERB_TRANSFER = 5, /* leadership, to `id`; 0: to the best candidate */
     WIRE_VERB_BUCKET = 6,   /* `first`: enum wire_bucket_verb */
     /* Changes that take effect together, when the plan of them is committed: */
     WIRE_VERB_PLAN_ADD = 7, /* the fields of ADD */
@@ -202,7 +201,7 @@ static_assert(sizeof(struct wire_transfer_limits) == 32, "transfer limits");
 struct WIRE_PACKED wire_admin {
     struct wire_frame frame;
     uint64_t request; /* echoed */
-    uint64_t cluster; /* 0: whichever the node is of */
+    uint64_t cluster; /* 0: any cluster */
     uint32_t verb;    /* enum wire_verb */
     uint32_t id;      /* the member's */
     uint32_t first;
@@ -216,7 +215,7 @@ struct WIRE_PACKED wire_admin {
     char name[32];
     uint64_t epoch;     /* of the ring that the operator looked at */
     uint8_t bucket[64]; /* with WIRE_VERB_BUCKET: its struct ring_bucket; TRANSFER_LIMITS; else 0 */
-    uint8_t class[64];  /* 0; kept for the struct ring_image_class that it is to lie in */
+    uint8_t class[64];  /* 0; reserved for the struct ring_image_class that it is to lie in */
 };
 static_assert(sizeof(struct wire_admin) == 232, "admin");
 

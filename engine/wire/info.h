@@ -20,9 +20,9 @@ enum wire_info_kind {
 };
 
 /*
- * Asks for a piece of a text or table that control keeps. Padded by the sender, with zeros, to the
- * length of the answer it is ready to take: no answer is longer than its question. Sealed with
- * cluster 0 for the ring, since a client with only an address does not know the cluster yet.
+ * Requests a piece of a text or table from control. The sender pads it with zeros to the longest
+ * answer that it accepts, since no answer is longer than its request. For the ring it is sealed
+ * with cluster 0, since a new client does not know the cluster yet.
  */
 struct WIRE_PACKED wire_info {
     struct wire_frame frame;

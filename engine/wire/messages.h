@@ -8,12 +8,12 @@
  *   entry    entry header | request          one layout on the wire, in the log, on disk
  *   request  request header | key | value    made and signed by the client
  *
- * CRCs (CRC32C). The client signs its request, header and payload; nobody recomputes that on the
- * way. The head signs the entry header, which includes the client's CRC. The packet CRC, seeded
- * with the cluster's id, covers the packet header from `version` on; of FORWARD, WRITE and READ
- * the frame's head; every other frame whole. Parts of large values are thus covered by the packet
- * CRC, and again, once whole, by their own. The padding behind a request or an entry, which no
- * CRC covers, must be 0, as must all other padding, flags and reserved fields.
+ * CRCs (CRC32C). The client signs its request, header and payload; no node recomputes that CRC. The
+ * head signs the entry header, which includes the client's CRC. The packet CRC, seeded with the
+ * cluster's id, covers the packet header from `version` on; of FORWARD, WRITE and READ the frame's
+ * head; every other frame whole. Fragments of large values are thus covered by the packet CRC, and
+ * again, once whole, by their own. The padding behind a request or an entry, which no CRC covers,
+ * must be 0, as must all other padding, flags and reserved fields.
  */
 #ifndef WIRE_MESSAGES_H
 #define WIRE_MESSAGES_H
@@ -29,7 +29,7 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "formats are little-end
 
 #define WIRE_MAGIC        0x43524f54u /* "TORC" */
 #define WIRE_VERSION      2u
-#define WIRE_AUTH_BYTES   24u   /* counter and tag of a later step: never filled by frames */
+#define WIRE_AUTH_BYTES   24u   /* for counter and tag of a signature: never filled by frames */
 #define WIRE_PACKET_BYTES 1472u /* largest UDP payload at an MTU of 1500 */
 #define WIRE_PACKET_MIN   48u
 #define WIRE_FRAMES_BYTES (WIRE_PACKET_BYTES - WIRE_PACKET_MIN - WIRE_AUTH_BYTES) /* 1400 */
@@ -38,15 +38,15 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "formats are little-end
 #define WIRE_LENGTH_MAX   (WIRE_PACKET_BYTES - WIRE_AUTH_BYTES)
 
 /*
- * The way between a client and its nodes may take less than that between members: the path's MTU is
- * at least WIRE_MTU_MIN. No packet uses the bytes kept free for authentication yet, so a path
- * counts as if it took so much more.
+ * The path between a client and its nodes may have a smaller MTU than that between members, down to
+ * WIRE_MTU_MIN. An unsigned packet leaves WIRE_AUTH_BYTES unused, so its path counts as that much
+ * larger.
  */
 #define WIRE_IP_UDP_BYTES 28u
 #define WIRE_MTU_MIN      1280u
 #define WIRE_MTU_FULL     (WIRE_LENGTH_MAX + WIRE_IP_UDP_BYTES) /* 1476 takes every packet */
 
-/* The packet_bytes (wire_start) that a path of that MTU takes, so that frames fill it in eights. */
+/* Returns the packet_bytes (wire_start) for a path with that MTU, a multiple of 8. */
 static inline uint32_t wire_mtu_packet_bytes(uint32_t mtu)
 {
     const uint32_t bytes = (mtu - WIRE_IP_UDP_BYTES + WIRE_AUTH_BYTES) & ~(WIRE_ALIGN - 1);
@@ -56,18 +56,18 @@ static inline uint32_t wire_mtu_packet_bytes(uint32_t mtu)
 /* A HELLO, INFO, CHUNK or REFUSE carries exactly one frame, of its own name; the others one or
  * more. */
 enum wire_packet_type {
-    WIRE_HELLO = 1,   /* node to node, control: who I am */
+    WIRE_HELLO = 1,   /* retired: between nodes with static members */
     WIRE_DATA = 2,    /* worker to worker: link acks and frames of vnodes */
     WIRE_REQUEST = 3, /* client to worker */
     WIRE_REPLY = 4,   /* worker to client */
     WIRE_INFO = 5,    /* anyone to a node's control: ask for a piece of the ring, of counters */
-    WIRE_CHUNK = 6,   /* the answer: never longer than what asked */
+    WIRE_CHUNK = 6,   /* the answer: never longer than its request */
     WIRE_REFUSE = 7,  /* answer to a packet of another protocol version */
     WIRE_CONTROL = 8, /* between members' controls; this and all below: engine/wire/control.h */
-    WIRE_PRESENT = 9, /* control to control, where membership is live: who I am */
+    WIRE_PRESENT = 9, /* control to control: a node's identity */
     WIRE_ADMIN = 10,  /* anyone to a node's control: change something */
-    WIRE_ANSWER = 11, /* the answer: never longer than what asked */
-    /* Kept for packets that prove who sent them; refused until then. */
+    WIRE_ANSWER = 11, /* the answer: never longer than its request */
+    /* Reserved for packets that prove their sender; refused until then. */
     WIRE_KNOCK = 12,
     WIRE_WELCOME = 13,
     WIRE_WHO = 14,
@@ -85,7 +85,7 @@ struct WIRE_PACKED wire_packet {
     uint8_t type;    /* enum wire_packet_type */
     uint16_t length; /* bytes of the packet, this header and all frames */
     uint16_t frames; /* how many */
-    uint16_t flags;  /* 0; 1 (sealed) and 2 (encrypted) are kept */
+    uint16_t flags;  /* 0; 1 (sealed) and 2 (encrypted) are reserved */
     uint32_t sender; /* node id; of a client its account, or 0 */
     uint16_t sender_worker;
     uint16_t receiver_worker;
@@ -100,39 +100,38 @@ enum wire_frame_type {
     WIRE_FRAME_HELLO = 1,
     WIRE_FRAME_LINK_ACK = 2,
     WIRE_FRAME_FORWARD = 3,          /* one entry down the chain */
-    WIRE_FRAME_FORWARD_FRAGMENT = 4, /* a part of an entry that fits no packet */
-    WIRE_FRAME_COMMITTED = 5,        /* the tail's commit number up the chain, cumulative */
+    WIRE_FRAME_FORWARD_FRAGMENT = 4, /* a fragment of an entry that fits no packet */
+    WIRE_FRAME_COMMITTED = 5,        /* the commit index, up the chain */
     WIRE_FRAME_EPOCH = 6,            /* answer to a frame of an older chain epoch */
     WIRE_FRAME_WRITE = 7,            /* a client's request that makes an entry */
     WIRE_FRAME_WRITE_FRAGMENT = 8,
-    WIRE_FRAME_FRAGMENT_ACK = 9, /* which parts of a request arrived */
+    WIRE_FRAME_FRAGMENT_ACK = 9, /* which fragments of a request arrived */
     WIRE_FRAME_READ = 10,        /* a client's request that makes none */
     WIRE_FRAME_REPLY = 11,
     WIRE_FRAME_INFO = 12,
     WIRE_FRAME_CHUNK = 13,
     WIRE_FRAME_REFUSE = 14,
-    WIRE_FRAME_SYNC = 15,        /* to the successor, after a change: what have you? */
+    WIRE_FRAME_SYNC = 15,        /* to the successor, after a change: requests its last entry */
     WIRE_FRAME_SYNCED = 16,      /* the answer */
-    WIRE_FRAME_JOIN_ASK = 17,    /* joiner to tail: what have we in common? */
+    WIRE_FRAME_JOIN_ASK = 17,    /* joiner to tail: requests the common prefix */
     WIRE_FRAME_JOIN_AGREED = 18, /* the answer */
     WIRE_FRAME_SNAPSHOT_ASK = 19,
     WIRE_FRAME_SNAPSHOT_PIECE = 20,
-    WIRE_FRAME_JOINED = 21,             /* joiner to tail: all up to a number is here, cumulative */
-    WIRE_FRAME_READ_INDEX_REQUEST = 22, /* member to tail: up to where is committed? */
-    WIRE_FRAME_READ_INDEX_REPLY = 23,   /* the tail's word on it */
+    WIRE_FRAME_JOINED = 21,             /* joiner to tail: cumulative acknowledgement */
+    WIRE_FRAME_READ_INDEX_REQUEST = 22, /* member to tail: requests its commit index */
+    WIRE_FRAME_READ_INDEX_REPLY = 23,   /* the answer */
     WIRE_FRAME_READ_DOWN = 24,          /* a client's read on its way down the chain */
-    WIRE_FRAME_HEARTBEAT = 25,          /* member to leader: I live, and ask for a lease */
-    WIRE_FRAME_GRANT = 26,              /* the leader grants it */
+    WIRE_FRAME_HEARTBEAT = 25,          /* member to leader, with a lease request */
+    WIRE_FRAME_GRANT = 26,              /* leader to member: a lease */
     WIRE_FRAME_REPORT = 27, /* member to leader: joiners that caught up, chains given up */
     WIRE_FRAME_RAFT = 28,
     WIRE_FRAME_PRESENT = 29,
     WIRE_FRAME_ADMIN = 30,
     WIRE_FRAME_ANSWER = 31,
     WIRE_FRAME_STORED = 32,    /* down the chain: on disk up to a number, here and before */
-    WIRE_FRAME_DISK_FULL = 33, /* up the chain, to the head: nothing is committed until there is
-                                  space */
-    WIRE_FRAME_PROBE = 34,     /* wants nothing but that its packet is acknowledged; zeros */
-    /* Kept for packets that prove who sent them; refused until then. */
+    WIRE_FRAME_DISK_FULL = 33, /* up the chain: the sender's disk is full */
+    WIRE_FRAME_PROBE = 34,     /* zeros; only its acknowledgement matters */
+    /* Reserved for packets that prove their sender; refused until then. */
     WIRE_FRAME_KNOCK = 35,
     WIRE_FRAME_WELCOME = 36,
     WIRE_FRAME_COOKIE = 37,
@@ -143,9 +142,10 @@ enum wire_frame_type {
 /* Head of every frame. For LINK_ACK, HELLO, INFO, CHUNK, REFUSE class, partition and epoch are 0.
  */
 struct WIRE_PACKED wire_frame {
-    uint8_t type;  /* enum wire_frame_type */
-    uint8_t flags; /* READ: enum wire_read_level; REPLY: enum wire_reply_flag; of parts and their
-                      acknowledgements: how long they are (wire_fragment_bytes); else 0 */
+    uint8_t type; /* enum wire_frame_type */
+    /* READ: enum wire_read_level; REPLY: enum wire_reply_flag; of fragments and their
+     * acknowledgements: how long they are (wire_fragment_bytes); else 0. */
+    uint8_t flags;
     uint16_t
         length; /* bytes of the frame, this head included, padded to a multiple of 8 with zeros */
     uint16_t class;
@@ -157,9 +157,8 @@ static_assert(sizeof(struct wire_frame) == 16, "frame head");
 /*
  * The one list of operations. 1 to 15 are the engine's, of one shape each, without key or value; 16
  * to 127 a service's writes and 128 to 239 its reads, with a key of 1..TORC_KEY_BYTES_MAX bytes and
- * a value of up to TORC_VALUE_BYTES_MAX; from 240 on reads of the engine. Which of the service's
- * exist is its own business. Those that say "kept" have their number for a later release, and are
- * refused.
+ * a value of up to TORC_VALUE_BYTES_MAX; from 240 on reads of the engine. A service defines which
+ * of its numbers exist. Reserved operations are refused.
  */
 enum wire_operation {
     WIRE_OP_SESSION_OPEN = 1,  /* argument: a nonce of the client's; session: its life, and its
@@ -170,12 +169,12 @@ enum wire_operation {
                                   for the comparison that the argument names */
     WIRE_OP_TIME = 4,          /* written by the head: time passes although nobody writes. Session,
                                   number and argument 0 */
-    WIRE_OP_DIGEST = 5,        /* kept */
-    WIRE_OP_DIVIDE = 6,        /* kept: the last entry of a vnode that is divided */
+    WIRE_OP_DIGEST = 5,        /* reserved */
+    WIRE_OP_DIVIDE = 6,        /* reserved: the last entry of a vnode that is divided */
     WIRE_OP_LIMITS = 7,        /* written by the head: another quota of the vnode. Argument: blocks,
                                   not 0, and perhaps WIRE_LIMITS_EVICTS; the other upper bits
                                   are kept for a version of the service */
-    WIRE_OP_HOLD = 8,          /* kept, with 9 to 11: transactions */
+    WIRE_OP_HOLD = 8,          /* reserved, with 9 to 11: transactions */
     WIRE_OP_COMMIT = 9,
     WIRE_OP_VOID = 10,
     WIRE_OP_END = 11,
@@ -187,11 +186,11 @@ enum wire_operation {
     WIRE_OP_CAS = 18,    /* argument: expected version, 0: the key must not exist */
     WIRE_OP_ADD = 19,    /* argument: a signed number, which is added to that in the value */
     WIRE_OP_EXPIRE = 20, /* another expiry, or none. Argument: as of a DELETE */
-    WIRE_OP_GET = 128,   /* argument: offset in the low 32 bits; a part of a value */
+    WIRE_OP_GET = 128,   /* argument: offset in the low 32 bits; a range of a value */
     WIRE_OP_LOOK = 129,  /* expiry and length of a value: 8 bytes each. Argument 0 */
     /* the engine's reads */
     WIRE_OP_SCAN = 240,    /* keys of a bucket: struct torc_scan_head in torc/service.h */
-    WIRE_OP_VERDICT = 241, /* kept, with 242: how a transaction ended; which are in doubt */
+    WIRE_OP_VERDICT = 241, /* reserved, with 242: outcomes of transactions */
     WIRE_OP_DOUBTS = 242,
 };
 #define WIRE_LIMITS_BLOCKS   ((UINT64_C(1) << 48) - 1) /* of the argument of LIMITS */
@@ -249,7 +248,7 @@ struct WIRE_PACKED wire_request {
     uint16_t awaited_behind;     /* number - awaited_behind is the lowest number still awaited; less
                                     than number, 0 where that is 0; in reads the most bytes of value
                                     in one REPLY */
-    uint16_t bucket;             /* 0: the only one yet */
+    uint16_t bucket;             /* 0: the default bucket */
     uint8_t operation;           /* enum wire_operation */
     uint8_t flags;               /* enum wire_request_flag; reads: 0 */
     uint16_t key_bytes;
@@ -293,13 +292,13 @@ static_assert(sizeof(struct wire_entry) == 96, "entry header");
 
 struct WIRE_PACKED wire_hello {
     struct wire_frame frame;
-    uint64_t
-        cluster; /* id; HELLO packets are sealed with cluster 0, so that a stranger can be named */
+    uint64_t cluster;     /* id; sealed with cluster 0, so that any cluster can read it */
     uint64_t config_hash; /* of the static cluster configuration */
     uint16_t workers;
     uint16_t packet_bytes; /* largest UDP payload it takes */
     uint16_t
-        credits; /* packets that one worker of the receiver may have in flight to one of mine */
+        /* Packets that one worker of the receiver may have in flight to one of the sender's. */
+        credits;
     uint16_t version_max; /* highest protocol version spoken */
     char name[32];        /* with a terminating 0 */
 };
@@ -327,7 +326,7 @@ struct WIRE_PACKED wire_forward_fragment {
     uint64_t entry_epoch; /* creation epoch and number of the entry */
     uint64_t sequence;
     uint32_t total;  /* bytes of the whole entry, unpadded */
-    uint32_t offset; /* of this part; a multiple of wire_fragment_bytes */
+    uint32_t offset; /* of this fragment; a multiple of wire_fragment_bytes */
     /* min(wire_fragment_bytes, total - offset) bytes, padded */
 };
 static_assert(sizeof(struct wire_forward_fragment) == 40, "forward part");
@@ -354,7 +353,7 @@ static_assert(sizeof(struct wire_stored) == 24, "stored");
 enum wire_read_level {
     WIRE_READ_LINEARIZABLE = 0,
     WIRE_READ_TAIL = 1,  /* only the tail answers */
-    WIRE_READ_LOCAL = 2, /* whoever has state answers; may be stale */
+    WIRE_READ_LOCAL = 2, /* any replica with state answers; may be stale */
 };
 #define WIRE_READ_LEVELS 3u
 
@@ -376,7 +375,7 @@ struct WIRE_PACKED wire_synced {
 };
 static_assert(sizeof(struct wire_synced) == 24, "synced");
 
-/* Entries from `first` on, up to the next mark's, were created in `epoch`. */
+/* Entries from `first` on, up to the next epoch's first one, were created in `epoch`. */
 struct WIRE_PACKED wire_epoch_start {
     uint64_t epoch;
     uint64_t first;
@@ -386,7 +385,7 @@ struct WIRE_PACKED wire_epoch_start {
 /* True if epochs and numbers both grow, none is 0, and no number is beyond `last`. */
 bool wire_history_is_sound(const struct wire_epoch_start *mark, uint32_t count, uint64_t last);
 
-/* What a joiner has: entries to `last`, those to `applied` in its state, and whence they are. */
+/* What a joiner has: its log up to `last`, its state up to `applied`, and its epoch history. */
 struct WIRE_PACKED wire_join_ask {
     struct wire_frame frame;
     uint64_t serial; /* grows with each attempt; the answers name it */
@@ -399,10 +398,10 @@ struct WIRE_PACKED wire_join_ask {
 static_assert(sizeof(struct wire_join_ask) == 48, "join ask");
 
 enum wire_join_verdict {
-    WIRE_JOIN_LOG = 0,      /* keep the log up to `number`; what follows comes from mine */
+    WIRE_JOIN_LOG = 0,      /* keep the log up to `number`; the tail's log has the rest */
     WIRE_JOIN_SNAPSHOT = 1, /* keep nothing; a snapshot holds all up to `number` */
-    WIRE_JOIN_AGAIN = 2,    /* you fell behind: begin anew, with the next serial */
-    WIRE_JOIN_DELTA = 3, /* keep your state; a snapshot holds what changed since, up to `number` */
+    WIRE_JOIN_AGAIN = 2,    /* the joiner fell behind: begin again, with the next serial */
+    WIRE_JOIN_DELTA = 3,    /* keep the state; a snapshot has the changes up to `number` */
 };
 
 struct WIRE_PACKED wire_join_agreed {
@@ -417,12 +416,11 @@ static_assert(sizeof(struct wire_join_agreed) == 48, "join agreed");
 
 enum wire_snapshot_part {
     WIRE_SNAPSHOT_END = 0,
-    WIRE_SNAPSHOT_HISTORY =
-        1, /* struct wire_epoch_start, whence the entries up to the number are */
+    WIRE_SNAPSHOT_HISTORY = 1,  /* struct wire_epoch_start: the epoch history */
     WIRE_SNAPSHOT_SESSIONS = 2, /* engine/replication/session.h */
     WIRE_SNAPSHOT_FORMER = 3,   /* of disk format 1 only: the service's state */
     WIRE_SNAPSHOT_VNODE = 4,    /* struct wire_vnode_record */
-    WIRE_SNAPSHOT_HOLDS = 5,    /* kept: what transactions hold */
+    WIRE_SNAPSHOT_HOLDS = 5,    /* reserved: what transactions hold */
     /* From here on the service's state (include/torc/service.h), cell by cell. A vnode has one. */
     WIRE_SNAPSHOT_SERVICE = 256,
 };
@@ -442,7 +440,7 @@ static inline uint16_t wire_snapshot_next(uint16_t part)
     }
 }
 
-/* May this be the argument of LIMITS? */
+/* True if this may be the argument of LIMITS. */
 static inline bool wire_limits_are_sane(uint64_t limits)
 {
     return (limits & WIRE_LIMITS_BLOCKS) != 0 &&
@@ -451,7 +449,7 @@ static inline bool wire_limits_are_sane(uint64_t limits)
 
 /* Part VNODE: one of these. */
 struct WIRE_PACKED wire_vnode_record {
-    uint64_t time;   /* 0; kept for that of the last entry */
+    uint64_t time;   /* of the last applied entry, in ms since 1970 */
     uint64_t limits; /* argument of the last LIMITS entry; 0: there was none yet */
     uint64_t ahead;  /* versions are so much higher than the numbers of their entries, */
     uint64_t raised; /* since this entry, which had WIRE_RESTORES; 0, both: since none */
@@ -471,7 +469,7 @@ static_assert(sizeof(struct wire_snapshot_ask) == 48, "snapshot ask");
 struct WIRE_PACKED wire_snapshot_piece {
     struct wire_frame frame;
     uint64_t snapshot;
-    uint8_t cursor[16]; /* of the question, or `next` of the piece before */
+    uint8_t cursor[16]; /* of the request, or `next` of the piece before */
     uint8_t next[16];   /* where the next piece begins */
     uint16_t part;      /* of this piece */
     uint16_t next_part; /* of the next; WIRE_SNAPSHOT_END: this was the last */
@@ -495,15 +493,15 @@ static_assert(sizeof(struct wire_joined) == 32, "joined");
 
 struct WIRE_PACKED wire_read_index_request {
     struct wire_frame frame;
-    uint64_t number; /* of the question: the answer has it too */
+    uint64_t number; /* of the request; the answer echoes it */
 };
 static_assert(sizeof(struct wire_read_index_request) == 24, "read ask");
 
 struct WIRE_PACKED wire_read_index_reply {
     struct wire_frame frame;
     uint64_t number;
-    uint64_t committed; /* with OK: all up to it is committed, and was when the question came */
-    uint32_t status;    /* enum torc_status: OK, or why there is no word */
+    uint64_t committed; /* with OK: the commit index when the request came */
+    uint32_t status;    /* enum torc_status: OK, or why there is no read index */
     uint32_t reserved;
 };
 static_assert(sizeof(struct wire_read_index_reply) == 40, "read word");
@@ -528,19 +526,15 @@ struct WIRE_PACKED wire_write_fragment {
     struct wire_session session;
     uint64_t number;
     uint32_t total;  /* bytes of the whole request, unpadded */
-    uint32_t offset; /* of this part; a multiple of wire_fragment_bytes */
+    uint32_t offset; /* of this fragment; a multiple of wire_fragment_bytes */
     /* min(wire_fragment_bytes, total - offset) bytes, padded */
 };
 static_assert(sizeof(struct wire_write_fragment) == 48, "write part");
 
-#define WIRE_FRAGMENT_BYTES                                                                        \
-    1344u /* a part's payload; every part but the last has exactly this,                           \
-           */
-#define WIRE_FRAGMENT_BYTES_MIN 1088u /* or, from a client whose path takes less, at least this */
+#define WIRE_FRAGMENT_BYTES     1344u /* payload of each fragment but the last */
+#define WIRE_FRAGMENT_BYTES_MIN 1088u /* its minimum, from a client with a small MTU */
 
-/* How long the parts are that a WRITE_FRAGMENT or FRAGMENT_ACK speaks of: its flags, in units of 8
- * bytes.
- */
+/* Returns the fragment length that a frame's flags give, in units of 8 bytes. */
 static inline uint32_t wire_fragment_bytes(const struct wire_frame *frame)
 {
     return frame->flags == 0 ? WIRE_FRAGMENT_BYTES : frame->flags * WIRE_ALIGN;
@@ -558,7 +552,7 @@ struct WIRE_PACKED wire_fragment_ack {
     uint64_t number;
     uint32_t fragments; /* arrived without a gap, from the first */
     uint32_t delay_us;  /* not 0: no room for this request now, try again after so long */
-    uint64_t bitmap;    /* bit i: part parts + 1 + i arrived too */
+    uint64_t bitmap;    /* bit i: fragment `fragments` + 1 + i arrived, too */
 };
 static_assert(sizeof(struct wire_fragment_ack) == 56, "part ack");
 
@@ -582,7 +576,7 @@ struct WIRE_PACKED wire_reply {
 static_assert(sizeof(struct wire_reply) == 64, "reply");
 #define WIRE_REPLY_VALUE_MAX (WIRE_FRAMES_BYTES - sizeof(struct wire_reply)) /* 1336 */
 
-/* The most bytes of value that the client of a READ takes in one REPLY: its awaited_behind. */
+/* Returns the maximum bytes of value in one REPLY to a READ, which its awaited_behind gives. */
 static inline uint32_t wire_read_value_max(const struct wire_request *request)
 {
     const uint32_t wanted = request->awaited_behind;

@@ -41,7 +41,7 @@ static inline __attribute__((always_inline)) enum wire_drop open_meaning(
         return WIRE_DROP_bad_flags;
     const bool of_client = type == WIRE_REQUEST || type == WIRE_INFO || type == WIRE_ADMIN;
     if (of_client && header->sender_incarnation == 0)
-        return WIRE_DROP_bad_request; /* whose sessions would be anybody's */
+        return WIRE_DROP_bad_request; /* any client could use its sessions */
     if (carries_one_frame(type) && header->frames != 1)
         return WIRE_DROP_bad_frame_count;
     return WIRE_TAKEN;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The answer to another protocol version. It must not be a tool against third parties: never
- * longer than what asked, and only to what asks, or two nodes of different versions would refuse
- * each other for ever.
+ * The answer to another protocol version. It is never longer than its request, so it cannot amplify
+ * an attack. Only requests get it, or two nodes of different versions would refuse each other for
+ * ever.
  */
 #include "engine/base/mutant.h"
 #include "engine/wire/frames.h"

@@ -2,12 +2,11 @@
  *
  * Packets to checked views and back. Pure functions; any thread.
  *
- * A packet is decoded in two steps. wire_open checks the packet as a whole: lengths, magic,
- * version, type, flags, every frame's bounds and shape, and all CRCs (packet, requests, entries).
- * Nothing of a packet is looked at before it passed. wire_next then walks its frames without
- * checking again. What wire_open promises of each frame stands above the frame's struct in
- * messages.h and in docs/PROTOCOL.md; what needs state to judge (incarnations, epochs, sessions,
- * which operations a service knows) is for those who have the state.
+ * A packet is decoded in two steps. wire_open checks all of it: lengths, magic, version, type,
+ * flags, every frame's bounds and shape, and all CRCs (packet, requests, entries). wire_next then
+ * walks its frames without further checks. What wire_open guarantees for a frame stands above its
+ * struct in messages.h, and in docs/PROTOCOL.md. The receiver checks what depends on state:
+ * incarnations, epochs, sessions, and the operations of a service.
  *
  * Packets and frames may lie at any address: every struct is packed, nothing needs alignment.
  */
@@ -27,9 +26,8 @@
 /*
  * Why a packet is not taken. Each is a counter: drop_<name>. X(name, what a person reads)
  *
- * In the order in which they are looked for, so that each says one thing: whatever stands behind
- * bad_packet_crc was sealed like that by its sender; only bad_request can also be damage, where
- * a length that a request's or an entry's own CRC covers was hit.
+ * In the order of the checks. So the reasons after bad_packet_crc are faults of the sender. Only
+ * bad_request can also be damage, to a length that only a request's or entry's own CRC covers.
  */
 #define WIRE_DROPS(X)                                                                              \
     X(short_packet, "shorter than its header or than it says")                                     \
@@ -69,12 +67,10 @@ struct wire_view {
 #define WIRE_SIGNED (UINT32_C(1) << 31)
 
 /*
- * Checks a packet. `bytes` is what arrived: exactly what the header's `length` says. `cluster` is
- * the cluster's id, which seeds the CRC where wire_seed says so. `view` is filled in when the
- * answer is WIRE_TAKEN. A REFUSE is taken whatever its version is: it is laid out alike in all. On
- * bad_version, too, its header is filled in, so that wire_refuse can
- * answer; of that header only magic, version, type and number mean anything, and no CRC vouches for
- * them.
+ * Checks a packet. `bytes` is what arrived, and must equal the header's `length`. `cluster` seeds
+ * the CRC as wire_seed says. Fills in `view` if it returns WIRE_TAKEN. A REFUSE of any version is
+ * taken, since its layout never changes. With bad_version, the view's header is filled in for
+ * wire_refuse. Then only magic, version, type and number have a meaning, and no CRC was checked.
  */
 enum wire_drop wire_open(
     const void *packet, size_t bytes, uint64_t cluster, struct wire_view *view);
@@ -99,10 +95,8 @@ static inline const struct wire_frame *wire_next(
     return frame;
 }
 
-/*
- * The worker a packet is meant for, without any check but for length and magic; 0 if it says
- * nothing sensible. For drivers that steer packets to mailboxes.
- */
+/* Returns the worker that a packet is for, or 0. Checks only length and magic. For drivers that
+ * steer packets to mailboxes. */
 uint16_t wire_peek_worker(const void *packet, size_t bytes);
 
 /* ---- building ---- */
@@ -167,14 +161,13 @@ static inline struct wire_frame *wire_add(
     return wire_add_for(builder, type, bytes, 0, 0);
 }
 
-/* Is it the frame that was added last? */
+/* True for the frame that was added last. */
 static inline bool wire_is_last(const struct wire_builder *builder, const struct wire_frame *frame)
 {
     return (const uint8_t *)frame + frame->length == builder->packet + builder->used;
 }
 
-/* Makes the frame that was added last longer by `bytes`, a multiple of 8 that there is room for;
- * returns their place. */
+/* Extends the last frame by `bytes`, a multiple of 8 that fits the packet. Returns these bytes. */
 static inline uint8_t *wire_extend(
     struct wire_builder *builder, struct wire_frame *last, uint32_t bytes)
 {
@@ -209,25 +202,24 @@ static inline uint32_t wire_seal_in(
 }
 
 /*
- * The answer to a packet that wire_open called bad_version: a sealed REFUSE in `buffer` (at least
- * WIRE_REFUSE_BYTES), its number and its version those of the packet, so that the asker reads it;
- * `header` holds sender, worker and incarnation of the answerer. Returns its length; 0 where there
- * must be no answer: only HELLO, REQUEST and INFO have one, and only if they are at least as long
- * as the answer.
+ * Writes the REFUSE for a packet with bad_version to `buffer` (at least WIRE_REFUSE_BYTES). It has
+ * that packet's number and version, so that its sender can read it. `header` has this node's id,
+ * worker and incarnation. Returns the length, or 0 if there must be no answer: only HELLO, REQUEST,
+ * INFO and PRESENT get one, and only if they are at least as long.
  */
 #define WIRE_REFUSE_BYTES (WIRE_PACKET_MIN + sizeof(struct wire_refuse))
 uint32_t wire_refuse(void *buffer, const struct wire_packet *asked, size_t asked_bytes,
     const struct wire_packet *header);
 
-/* ---- commit numbers ---- */
+/* ---- commit indexes ---- */
 
-/* A vnode's commit number: of the class and chain epoch of the frame that it came in. */
+/* A vnode's commit index. Class and chain epoch are those of its frame. */
 struct wire_commit {
     uint16_t partition;
     uint64_t sequence;
 };
 
-/* How many a COMMITTED says, at least 1. */
+/* Returns the number of commit indexes in a COMMITTED, at least 1. */
 static inline uint32_t wire_commits(const struct wire_committed *frame)
 {
     return 1 + (frame->frame.length - (uint32_t)sizeof *frame) / (uint32_t)sizeof(uint64_t);
@@ -248,24 +240,19 @@ static inline struct wire_commit wire_commit(const struct wire_committed *frame,
 
 /* Signs a whole request in place (length and all fields set). */
 void wire_request_sign(struct wire_request *request);
-/*
- * Is the request, exactly `bytes` long (unpadded; a request put together from parts: its total),
- * whole, within the limits, its fields in agreement, and its CRC right? Answers WIRE_TAKEN,
- * bad_request or bad_request_crc. Reads only the `bytes` given.
- */
+/* Checks a request of exactly `bytes` (unpadded): its limits, fields and CRC. Returns WIRE_TAKEN,
+ * bad_request or bad_request_crc. Reads no more than `bytes`. */
 enum wire_drop wire_request_check(const struct wire_request *request, size_t bytes);
 
-/* What a head says of an entry with a client's request: the header but for its CRC. */
+/* The fields of an entry's header that the head sets, except its CRC. */
 struct wire_entry_head {
     struct torc_addr client;
     uint32_t partition; /* wire_partition_word */
     uint64_t epoch, sequence, hash, stamp;
 };
 
-/*
- * Writes and signs the header of an entry for this request, which is signed. In whole words:
- * what is read soon after it was written in smaller pieces makes the processor wait.
- */
+/* Writes and signs the header of an entry for a signed request. It writes whole words, since the
+ * processor stalls if it reads a word soon after writing it in smaller pieces. */
 void wire_entry_make(struct wire_entry *entry, const struct wire_entry_head *head,
     const struct wire_request *request);
 
@@ -291,11 +278,8 @@ static inline void wire_copy_64(uint8_t *to, const uint8_t *from)
     wire_copy_32(to + 32, from + 32);
 }
 
-/*
- * Copies an entry or a request, or any other 32 bytes and more, to where they do not overlap. For
- * what it knows to be short the compiler would else take the processor's own loop, which is slow to
- * start.
- */
+/* Copies 32 bytes or more, such as an entry or a request, without overlap. For short copies the
+ * compiler would use a string instruction, which is slow to start. */
 static inline void wire_copy(void *to, const void *from, uint32_t bytes)
 {
     uint8_t *const to_end = (uint8_t *)to + bytes;
@@ -335,7 +319,7 @@ static inline uint64_t wire_stamp(uint64_t time_ms, uint16_t position)
 #define WIRE_TIME_MAX ((UINT64_C(1) << 48) - 1)
 static inline uint64_t wire_entry_time(const struct wire_entry *entry)
 {
-    uint64_t word; /* that ends with it: a shift takes no constant */
+    uint64_t word; /* ends with the time, so a shift needs no mask */
     memcpy(&word, (const uint8_t *)entry + offsetof(struct wire_entry, time) - 2, sizeof word);
     return word >> 16;
 }
@@ -356,10 +340,8 @@ static inline uint32_t wire_entry_bytes(const struct wire_entry *entry)
     return (uint32_t)(sizeof *entry - sizeof entry->request) + entry->request.length;
 }
 
-/*
- * A service's operation in bucket 0 and without flags, as most are: its key follows the header. Of
- * the three fields in one word the operation is turned to the low end, so that one comparison does.
- */
+/* True for a service's operation in bucket 0 without flags, whose key follows the header. The three
+ * fields are read as one word, and rotated so that one comparison is enough. */
 static inline bool wire_request_is_usual(const struct wire_request *request)
 {
     uint32_t word;
@@ -380,7 +362,7 @@ static inline uint32_t wire_usual_value_bytes(const struct wire_request *request
     return request->length - (uint32_t)sizeof *request - request->key_bytes;
 }
 
-/* May a request have WIRE_RESTORES as this one does? */
+/* True if a request with WIRE_RESTORES has valid flags, operation and argument. */
 static inline bool wire_restores_soundly(const struct wire_request *request)
 {
     return request->flags <= (WIRE_EXPIRES | WIRE_RESTORES) &&
@@ -388,7 +370,7 @@ static inline bool wire_restores_soundly(const struct wire_request *request)
            request->argument <= WIRE_RESTORED_MAX;
 }
 
-/* The same for any request. */
+/* These four work for any request, also one with an expiry. */
 static inline uint32_t wire_expiry_bytes(const struct wire_request *request)
 {
     return (request->flags & WIRE_EXPIRES) != 0 ? WIRE_EXPIRY_BYTES : 0;
@@ -424,7 +406,7 @@ static inline uint64_t wire_request_expiry(const struct wire_request *request, u
 #define WIRE_CRC_START 0xffffffffu
 uint32_t wire_crc(uint32_t seed, const void *bytes, size_t count);
 
-/* What frames a FORWARD or WRITE of so many bytes needs: does it fit one packet of packet_bytes? */
+/* True if a FORWARD or WRITE with a body of so many bytes fits a packet of packet_bytes. */
 static inline bool wire_fits_one(uint32_t body_bytes, uint32_t packet_bytes)
 {
     return wire_pad((uint32_t)sizeof(struct wire_frame) + body_bytes) <=
