@@ -143,7 +143,7 @@ int host_storage_restore(void *context, struct raft *raft)
     }
     if (result > 0 && read.lacked > 0) {
         storage_begin_anew(storage);
-        raft_store_doubt(storage->store);
+        raft_store_suspect(storage->store);
     }
     host_stream_close(&read.merged);
     if (result < 0 && storage->why[0] == '\0')

@@ -28,11 +28,11 @@ static inline uint64_t monotonic_from(struct monotonic *monotonic, uint64_t give
 }
 
 /* Returns what the given clock will show at this monotonic time. */
-static inline uint64_t monotonic_to(const struct monotonic *monotonic, uint64_t steady_ns)
+static inline uint64_t monotonic_to(const struct monotonic *monotonic, uint64_t monotonic_ns)
 {
-    if (steady_ns == UINT64_MAX)
-        return steady_ns;
-    return steady_ns > monotonic->added_ns ? steady_ns - monotonic->added_ns : 0;
+    if (monotonic_ns == UINT64_MAX)
+        return monotonic_ns;
+    return monotonic_ns > monotonic->added_ns ? monotonic_ns - monotonic->added_ns : 0;
 }
 
 #endif

@@ -57,17 +57,17 @@ struct client_core {
     struct ring *ring; /* NULL: none yet; one of ring_memory */
     void *ring_memory[2];
     size_t ring_capacity;
-    uint32_t ring_used;           /* index of the one in use */
-    uint32_t ring_crc;            /* of the image in use */
-    uint32_t ring_image;          /* its bytes */
-    uint32_t ring_head_crc;       /* that the image names itself */
-    uint64_t ring_next_ns;        /* earliest time of the next fetch */
-    uint64_t ring_told_ns;        /* the same, if ring_teller has reported a newer ring */
-    struct torc_addr ring_teller; /* control of that node; port 0: none since the last fetch */
-    uint32_t ring_polls;          /* in a row that brought nothing new */
-    uint32_t ring_tellers;        /* such nodes asked since the last ring was adopted */
-    bool ring_wanted;             /* a newer ring is to be fetched when it is due */
-    bool ring_whole;              /* the image is complete and waits to be taken */
+    uint32_t ring_used;             /* index of the one in use */
+    uint32_t ring_crc;              /* of the image in use */
+    uint32_t ring_image;            /* its bytes */
+    uint32_t ring_head_crc;         /* that the image names itself */
+    uint64_t ring_next_ns;          /* earliest time of the next fetch */
+    uint64_t ring_reported_ns;      /* the same, if ring_reporter has reported a newer ring */
+    struct torc_addr ring_reporter; /* control of that node; port 0: none since the last fetch */
+    uint32_t ring_polls;            /* in a row that brought nothing new */
+    uint32_t ring_reporters;        /* such nodes asked since the last ring was adopted */
+    bool ring_wanted;               /* a newer ring is to be fetched when it is due */
+    bool ring_whole;                /* the image is complete and waits to be taken */
     uint32_t seed_next;
     uint32_t seeds_refused;   /* bitmap: seeds with another protocol version */
     bool version_refused;     /* all seeds have one */
@@ -335,7 +335,7 @@ void client_large_release(struct client_core *core, struct client_request *reque
 /* Makes all fragments wanted. After halt, none is wanted or in flight. */
 void client_large_begin(struct client_core *core, struct client_large *large);
 void client_large_halt(struct client_core *core, struct client_large *large);
-void client_large_fragment_here(
+void client_large_fragment_arrived(
     struct client_core *core, struct client_large *large, uint32_t fragment);
 void client_large_fragment_sent(
     struct client_core *core, struct client_large *large, uint32_t fragment);
@@ -375,7 +375,7 @@ static inline uint32_t client_value_max(uint32_t packet_bytes)
 /* Sets the length of all further packets, as wire_start counts it. */
 void client_packets_are(struct client_core *core, uint32_t packet_bytes);
 /* Long packets to or from that node seem to be lost: begins a search, unless one was recent. */
-void client_mtu_doubt(struct client_core *core, struct torc_addr node);
+void client_mtu_suspect(struct client_core *core, struct torc_addr node);
 /* The node answered after a long silence: begins a search at once. */
 void client_mtu_look(struct client_core *core, struct torc_addr node);
 /* Another seed is asked for the first ring: a search without an answer so far asks it, too. */
@@ -429,7 +429,7 @@ void client_ring_want(struct client_core *core);
  * late because earlier fetches brought nothing. */
 void client_ring_taken(struct client_core *core);
 /* Like client_ring_want, if the request's destination has reported a newer ring. */
-void client_ring_told(struct client_core *core, const struct client_request *request);
+void client_ring_reported(struct client_core *core, const struct client_request *request);
 /* The same, if an answer has a newer chain epoch. Calls of other chains may need that ring. */
 void client_ring_seen(struct client_core *core, uint64_t epoch);
 /* When the ring may be asked for next. */

@@ -13,17 +13,17 @@
 #include "engine/client/core.h"
 #include "engine/ring/image.h"
 
-#define DRAWS          8u
-#define SEED_DOUBLINGS 3u     /* 50 to 400 ms: some seeds are far away */
-#define POLL_DOUBLINGS 1u     /* 10, then 20 ms, plus jitter */
-#define DOUBTED        2u     /* timeouts in a row after which the MTU is searched */
-#define TOLD_PAUSE     50000u /* ns between fetches of a reported ring, per TOLD_PIECES */
-#define TOLD_PIECES    32u
-#define TOLD_DOUBLINGS 8u
-#define TRIES_MAX      4u          /* timeouts of a node that has sent the first piece */
-#define SILENT_SHARE   4u          /* a silent node gets this share of the usual timeout */
-#define STATS_RETRY    50000000u   /* ns */
-#define REFUSED_RETRY  1000000000u /* ns, if all seeds have another protocol version */
+#define DRAWS              8u
+#define SEED_DOUBLINGS     3u     /* 50 to 400 ms: some seeds are far away */
+#define POLL_DOUBLINGS     1u     /* 10, then 20 ms, plus jitter */
+#define MTU_TIMEOUTS       2u     /* timeouts in a row after which the MTU is searched */
+#define REPORTED_PAUSE     50000u /* ns between fetches of a reported ring, per REPORTED_PIECES */
+#define REPORTED_PIECES    32u
+#define REPORTED_DOUBLINGS 8u
+#define TRIES_MAX          4u          /* timeouts of a node that has sent the first piece */
+#define SILENT_SHARE       4u          /* a silent node gets this share of the usual timeout */
+#define STATS_RETRY        50000000u   /* ns */
+#define REFUSED_RETRY      1000000000u /* ns, if all seeds have another protocol version */
 
 /* ---- asking ---- */
 
@@ -79,11 +79,11 @@ static void ask(struct client_core *core, struct client_fetch *fetch, uint32_t c
  */
 static uint32_t question_bytes(const struct client_core *core)
 {
-    const uint32_t least = client_mtu_packet_bytes(core, WIRE_MTU_MIN);
+    const uint32_t min = client_mtu_packet_bytes(core, WIRE_MTU_MIN);
     const bool is_short = core->ring == NULL && core->mtu.vain > 1 &&
                           core->ring_unanswered / core->config.seeds % 2 != 0;
-    return is_short && least < core->packet_bytes && !MUTANT(ring_asked_at_length)
-               ? least
+    return is_short && min < core->packet_bytes && !MUTANT(ring_asked_at_length)
+               ? min
                : client_mtu_passes(core);
 }
 
@@ -199,9 +199,9 @@ void client_ring_want(struct client_core *core)
 }
 
 /* Minimum time in ns between two fetches of a newer ring that nodes reported. */
-static uint64_t told_pause(const struct client_core *core)
+static uint64_t reported_pause(const struct client_core *core)
 {
-    return (uint64_t)TOLD_PAUSE * (1 + core->ring_image / CLIENT_PIECE_MIN / TOLD_PIECES);
+    return (uint64_t)REPORTED_PAUSE * (1 + core->ring_image / CLIENT_PIECE_MIN / REPORTED_PIECES);
 }
 
 /*
@@ -209,32 +209,32 @@ static uint64_t told_pause(const struct client_core *core)
  * it at once, from the node that reported it. Each fetch in a row that brings nothing new doubles
  * the pause before the next one.
  */
-static void ring_told_asks(struct client_core *core, struct client_fetch *fetch)
+static void ask_reporter(struct client_core *core, struct client_fetch *fetch)
 {
-    if (core->now_ns >= core->ring_told_ns + core->config.ring_poll_ns)
-        core->ring_tellers = 0; /* earlier fetches were about another change */
+    if (core->now_ns >= core->ring_reported_ns + core->config.ring_poll_ns)
+        core->ring_reporters = 0; /* earlier fetches were about another change */
     const uint32_t doublings =
-        core->ring_tellers < TOLD_DOUBLINGS ? core->ring_tellers : TOLD_DOUBLINGS;
-    core->ring_told_ns = core->now_ns + (told_pause(core) << doublings);
-    core->ring_tellers++;
-    fetch->to = core->ring_teller;
-    core->ring_teller = (struct torc_addr){0};
+        core->ring_reporters < REPORTED_DOUBLINGS ? core->ring_reporters : REPORTED_DOUBLINGS;
+    core->ring_reported_ns = core->now_ns + (reported_pause(core) << doublings);
+    core->ring_reporters++;
+    fetch->to = core->ring_reporter;
+    core->ring_reporter = (struct torc_addr){0};
 }
 
-static void told_by(struct client_core *core, uint16_t member)
+static void reported_by(struct client_core *core, uint16_t member)
 {
     struct client_fetch *fetch = &core->ring_fetch;
     core->ring_wanted = true;
-    core->ring_teller = core->ring->member[member].address;
-    if (!fetch->active || !fetch->first || core->now_ns < core->ring_told_ns)
+    core->ring_reporter = core->ring->member[member].address;
+    if (!fetch->active || !fetch->first || core->now_ns < core->ring_reported_ns)
         return;
-    ring_told_asks(core, fetch); /* the node that was asked may be gone */
+    ask_reporter(core, fetch); /* the node that was asked may be gone */
     restart(core, fetch);
 }
 
-void client_ring_told(struct client_core *core, const struct client_request *request)
+void client_ring_reported(struct client_core *core, const struct client_request *request)
 {
-    told_by(core, core->destinations[request->destination].member);
+    reported_by(core, core->destinations[request->destination].member);
 }
 
 void client_ring_seen(struct client_core *core, uint64_t epoch)
@@ -242,22 +242,23 @@ void client_ring_seen(struct client_core *core, uint64_t epoch)
     const struct client_fetch *fetch = &core->ring_fetch;
     TORC_ASSERT(epoch > core->ring->epoch);
     /* A fetch in progress will bring that ring, or else the next answer reports it again. */
-    if (!fetch->active || (fetch->first && core->now_ns >= core->ring_told_ns))
-        told_by(core, core->answering);
+    if (!fetch->active || (fetch->first && core->now_ns >= core->ring_reported_ns))
+        reported_by(core, core->answering);
 }
 
 void client_ring_taken(struct client_core *core)
 {
-    core->ring_polls = core->ring_tellers = 0;
+    core->ring_polls = core->ring_reporters = 0;
     core->ring_next_ns = core->now_ns + core->config.ring_poll_ns;
     if (!MUTANT(ring_pause_kept))
-        core->ring_told_ns = core->now_ns + told_pause(core);
+        core->ring_reported_ns = core->now_ns + reported_pause(core);
 }
 
 uint64_t client_ring_due(const struct client_core *core)
 {
-    const bool told = core->ring_teller.port != 0 && core->ring_told_ns < core->ring_next_ns;
-    return told ? core->ring_told_ns : core->ring_next_ns;
+    const bool is_reported =
+        core->ring_reporter.port != 0 && core->ring_reported_ns < core->ring_next_ns;
+    return is_reported ? core->ring_reported_ns : core->ring_next_ns;
 }
 
 static void ring_start(struct client_core *core)
@@ -274,8 +275,8 @@ static void ring_start(struct client_core *core)
     fetch->incarnation = 0;
     if (core->seed_next >= candidates(core))
         core->seed_next = 0;
-    if (core->ring_teller.port != 0)
-        ring_told_asks(core, fetch);
+    if (core->ring_reporter.port != 0)
+        ask_reporter(core, fetch);
     else
         fetch->to =
             core->ring != NULL ? client_draw_member(core) : candidate(core, core->seed_next);
@@ -286,8 +287,8 @@ static void ring_overdue(struct client_core *core)
 {
     struct client_fetch *fetch = &core->ring_fetch;
     core->ring_unanswered += fetch->tries != 0;
-    if (core->ring_unanswered >= (core->ring == NULL ? 1 : DOUBTED))
-        client_mtu_doubt(core, fetch->to);
+    if (core->ring_unanswered >= (core->ring == NULL ? 1 : MTU_TIMEOUTS))
+        client_mtu_suspect(core, fetch->to);
     if (fetch->tries != 0 && (fetch->first || fetch->tries >= TRIES_MAX))
         next_candidate(core);
     fetch->tries++;
@@ -346,8 +347,8 @@ void client_fetch_step(struct client_core *core)
     }
     if (core->now_ns < fetch->due_ns)
         return;
-    if (fetch->tries++ >= DOUBTED)
-        client_mtu_doubt(core, fetch->to);
+    if (fetch->tries++ >= MTU_TIMEOUTS)
+        client_mtu_suspect(core, fetch->to);
     fetch->next = 0;
     fetch->due_ns = core->now_ns + STATS_RETRY;
     ask(core, fetch, CLIENT_FETCH_WINDOW);

@@ -70,7 +70,7 @@ static bool take(
     struct client_core *core, struct client_large *large, const struct wire_reply *reply)
 {
     const uint32_t fragment = reply->offset / large->fragment_bytes;
-    if (fragment >= large->fragments || large->state[fragment] == CLIENT_FRAGMENT_HERE ||
+    if (fragment >= large->fragments || large->state[fragment] == CLIENT_FRAGMENT_ARRIVED ||
         reply->offset != fragment * large->fragment_bytes + large->filled[fragment] ||
         reply->bytes == 0)
         return false;
@@ -80,7 +80,7 @@ static bool take(
     const uint32_t bytes = reply->bytes < wanted ? reply->bytes : wanted;
     memcpy(large->value + reply->offset, reply + 1, bytes);
     large->filled[fragment] = (uint16_t)(large->filled[fragment] + bytes);
-    client_large_fragment_here(core, large, fragment);
+    client_large_fragment_arrived(core, large, fragment);
     if (bytes < wanted) {
         large->state[fragment] = CLIENT_FRAGMENT_WANTED;
         large->base = fragment < large->base ? fragment : large->base;
@@ -91,9 +91,9 @@ static bool take(
 /* True if the answer is short only because longer ones were lost. */
 static bool is_short(const struct client_core *core, const struct wire_reply *reply)
 {
-    const uint32_t least = client_value_max(client_mtu_packet_bytes(core, WIRE_MTU_MIN));
-    return reply->bytes == least && reply->offset + reply->bytes < reply->total &&
-           client_value_max(core->packet_bytes) > least;
+    const uint32_t min = client_value_max(client_mtu_packet_bytes(core, WIRE_MTU_MIN));
+    return reply->bytes == min && reply->offset + reply->bytes < reply->total &&
+           client_value_max(core->packet_bytes) > min;
 }
 
 __attribute__((noinline)) void client_get_fragment(
@@ -121,7 +121,7 @@ __attribute__((noinline)) void client_get_fragment(
     }
     large->stale |= (reply->frame.flags & WIRE_REPLY_STALE) != 0;
     if (is_short(core, reply))
-        client_mtu_doubt(core, core->ring->member[core->answering].address);
+        client_mtu_suspect(core, core->ring->member[core->answering].address);
     if (!take(core, large, reply)) {
         core->counters.drop_unasked++;
         return;

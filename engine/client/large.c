@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * What puts and gets of values that fit no packet have in common: a slot, and fragments that are
- * wanted, in flight, or here, within a window.
+ * wanted, in flight, or arrived, within a window.
  *
  *   base                base + window           fragments
- *    |  here, in flight,  |  not yet              |
+ *    | arrived, in flight |  not yet              |
  */
 #include <string.h>
 
@@ -64,7 +64,7 @@ void client_large_begin(struct client_core *core, struct client_large *large)
     lands(core, large, large->in_flight);
     TORC_ASSERT(fragments > 0 && fragments <= CLIENT_FRAGMENTS_MAX);
     large->fragments = fragments;
-    large->base = large->here = 0;
+    large->base = large->arrived = 0;
     large->fewer = false;
     large->active = large->pump = true;
     memset(large->state, CLIENT_FRAGMENT_WANTED, fragments);
@@ -78,16 +78,16 @@ void client_large_halt(struct client_core *core, struct client_large *large)
     large->active = false;
 }
 
-void client_large_fragment_here(
+void client_large_fragment_arrived(
     struct client_core *core, struct client_large *large, uint32_t fragment)
 {
-    if (large->state[fragment] == CLIENT_FRAGMENT_HERE)
+    if (large->state[fragment] == CLIENT_FRAGMENT_ARRIVED)
         return;
     if (large->state[fragment] == CLIENT_FRAGMENT_IN_FLIGHT)
         lands(core, large, 1);
-    large->state[fragment] = CLIENT_FRAGMENT_HERE;
-    large->here++;
-    while (large->base < large->fragments && large->state[large->base] == CLIENT_FRAGMENT_HERE)
+    large->state[fragment] = CLIENT_FRAGMENT_ARRIVED;
+    large->arrived++;
+    while (large->base < large->fragments && large->state[large->base] == CLIENT_FRAGMENT_ARRIVED)
         large->base++;
     large->pump = true;
 }

@@ -70,8 +70,8 @@ void client_packets_are(struct client_core *core, uint32_t packet_bytes)
     client_fetch_again(core);
 }
 
-/* Reports an MTU that is too small. It is between `mtu` and `most`. */
-static void too_small(struct client_core *core, struct torc_addr to, uint32_t mtu, uint32_t most)
+/* Reports an MTU that is too small. It is between `mtu` and `max`. */
+static void too_small(struct client_core *core, struct torc_addr to, uint32_t mtu, uint32_t max)
 {
     struct text text;
     text_init(&text, core->mtu.text, sizeof core->mtu.text);
@@ -79,9 +79,9 @@ static void too_small(struct client_core *core, struct torc_addr to, uint32_t mt
     text_add_address(&text, to.ip, to.port);
     text_add(&text, " has an MTU of ");
     text_add_number(&text, mtu);
-    if (most != mtu) {
+    if (max != mtu) {
         text_add(&text, " to ");
-        text_add_number(&text, most);
+        text_add_number(&text, max);
     }
     text_add(&text, " bytes, and torc needs ");
     text_add_number(&text, WIRE_MTU_MIN);
@@ -116,7 +116,7 @@ static void search(struct client_core *core, struct torc_addr node)
     core->counters.mtu_searches++;
 }
 
-void client_mtu_doubt(struct client_core *core, struct torc_addr node)
+void client_mtu_suspect(struct client_core *core, struct torc_addr node)
 {
     if (!core->mtu.searching && core->now_ns >= core->mtu.next_ns && !MUTANT(mtu_unsearched))
         search(core, node);

@@ -159,21 +159,21 @@ void client_fragment_ack(
         return;
     }
     uint32_t highest = ack->fragments;
-    const uint32_t here = large->here;
+    const uint32_t arrived = large->arrived;
     for (uint32_t i = large->base; i < ack->fragments; i++)
-        client_large_fragment_here(core, large, i);
+        client_large_fragment_arrived(core, large, i);
     for (uint64_t bits = ack->bitmap; bits != 0; bits &= bits - 1) {
         const uint64_t fragment = (uint64_t)ack->fragments + 1 + (unsigned)__builtin_ctzll(bits);
         if (fragment >= large->fragments)
             break;
-        client_large_fragment_here(core, large, (uint32_t)fragment);
+        client_large_fragment_arrived(core, large, (uint32_t)fragment);
         highest = (uint32_t)fragment;
     }
     large->probing = false;
     large->pump = true;
     /* An acknowledgement of fewer fragments than before is late, or the head has dropped them. In
      * the second case no progress follows, and the timeout begins again with the first fragment. */
-    large->fewer = large->here == here && ack->fragments < large->base;
+    large->fewer = large->arrived == arrived && ack->fragments < large->base;
     if (!large->fewer)
         client_large_progress(core, large);
     if (highest > REORDERED)

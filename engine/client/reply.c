@@ -90,8 +90,9 @@ static void read_refused(
 static void value(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
-    const bool in_parts = request->large != CLIENT_NO_LARGE && core->large[request->large].active;
-    if (TORC_UNLIKELY(in_parts || reply->bytes != reply->total)) {
+    const bool in_fragments =
+        request->large != CLIENT_NO_LARGE && core->large[request->large].active;
+    if (TORC_UNLIKELY(in_fragments || reply->bytes != reply->total)) {
         client_get_fragment(core, request, reply);
         return;
     }
@@ -133,7 +134,7 @@ static void again(
     const bool elsewhere =
         reply->status == TORC_STATUS_WRONG_NODE || reply->status == TORC_STATUS_NO_LEASE;
     if (client_advice_on(reply->status) == CLIENT_TRY_RING)
-        client_ring_told(core, request);
+        client_ring_reported(core, request);
     if (elsewhere && client_is_read(request))
         read_refused(core, request, reply);
     else

@@ -23,7 +23,7 @@
 #define BACKOFF_MAX 16u
 #define RTO_LONG_NS 4000000u /* three such timeouts, each doubled, would delay a failover */
 
-#define TRIES_DOUBTED 2u /* tries after which long packets may be the cause: mtu.c */
+#define MTU_TRIES 2u /* tries after which long packets may be the cause: mtu.c */
 
 static struct client_path *path_of(struct client_core *core, const struct client_request *request)
 {
@@ -130,7 +130,7 @@ void client_answered(struct client_core *core, struct client_request *request)
 
 /* Returns the shortest delay in ns. It is very short if the node refused the request since it does
  * not have this client's ring yet. */
-static uint64_t least_delay(const struct client_core *core, const struct client_request *request)
+static uint64_t min_delay(const struct client_core *core, const struct client_request *request)
 {
     const uint64_t floor_ns = core->config.rto_min_ns / 2 + 1;
     const uint64_t soon_ns = (uint64_t)RING_SOON << (request->tries < 8 ? request->tries : 8);
@@ -143,7 +143,7 @@ void client_delay(struct client_core *core, struct client_request *request, uint
         client_packet_release(core, request);
     client_unlist(core, request);
     request->state = CLIENT_DELAYED;
-    const uint64_t min_ns = least_delay(core, request);
+    const uint64_t min_ns = min_delay(core, request);
     if (delay_ns < min_ns)
         delay_ns = min_ns;
     if (request->tries < UINT8_MAX)
@@ -171,8 +171,8 @@ static void timed_out(struct client_core *core, struct client_request *request)
     if (client_is_silent(destination))
         client_ring_want(core);
     back_off(core, request);
-    if (request->tries == TRIES_DOUBTED && core->sent_long)
-        client_mtu_doubt(core, core->ring->member[destination->member].address);
+    if (request->tries == MTU_TRIES && core->sent_long)
+        client_mtu_suspect(core, core->ring->member[destination->member].address);
     if (request->tries < UINT8_MAX)
         request->tries++;
     client_packet_release(core, request);
@@ -182,7 +182,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
 
 /* Returns the last status that a node sent for the call or, if the call waits for its session, for
  * the session; 0 if none. */
-static uint8_t last_word(const struct client_core *core, const struct client_request *request)
+static uint8_t last_status(const struct client_core *core, const struct client_request *request)
 {
     if (request->opening || request->state == CLIENT_SESSION)
         return core->sessions[request->partition].hint;
@@ -192,9 +192,9 @@ static uint8_t last_word(const struct client_core *core, const struct client_req
 static void over(struct client_core *core, struct client_request *request)
 {
     enum torc_status status = TORC_STATUS_TIMED_OUT;
-    const uint8_t word = last_word(core, request);
-    if (word != 0)
-        status = (enum torc_status)word;
+    const uint8_t last = last_status(core, request);
+    if (last != 0)
+        status = (enum torc_status)last;
     else if (core->ring == NULL && core->seed_status != 0)
         status = (enum torc_status)core->seed_status;
     client_end(core, request, 0, status);
@@ -230,8 +230,7 @@ static bool is_awaited(const struct client_core *core, const struct client_recen
            !client_timer_is_armed(&request->timer);
 }
 
-/* Removes answered requests from the queue of recent ones. Returns the oldest other one, or NULL.
- */
+/* Removes answered requests from the recent ones. Returns the oldest other one, or NULL. */
 static const struct client_recent *oldest(struct client_core *core)
 {
     const uint64_t end = core->recent_put;

@@ -35,8 +35,7 @@ static bool fits(const struct client_core *core, const struct ring *ring)
            destinations <= config->destinations_max;
 }
 
-/* Returns the ring that was fetched, in the memory that is not in use, or NULL if it is not usable.
- */
+/* Returns the fetched ring, in the memory that is not in use. NULL: it is not usable. */
 static struct ring *read_image(struct client_core *core)
 {
     const uint8_t *image = core->ring_fetch.buffer;

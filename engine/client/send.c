@@ -143,9 +143,9 @@ void client_wire_write(struct client_core *core, const struct client_request *re
  * long answers may not pass. */
 static uint32_t answer_bytes(const struct client_core *core, const struct client_request *request)
 {
-    const uint32_t most =
+    const uint32_t max =
         request->tries < 2 ? core->packet_bytes : client_mtu_packet_bytes(core, WIRE_MTU_MIN);
-    return most < WIRE_PACKET_BYTES ? client_value_max(most) : 0; /* 0: as many as fit */
+    return max < WIRE_PACKET_BYTES ? client_value_max(max) : 0; /* 0: as many as fit */
 }
 
 void client_wire_read(const struct client_core *core, const struct client_request *request,
@@ -169,15 +169,15 @@ static inline struct wire_request *add_frame(const struct client_core *core,
 }
 
 /* Adds a SESSION_OPEN or SESSION_CLOSE. False: the destination takes nothing now. */
-static __attribute__((noinline)) bool add_session_word(struct client_core *core,
-    struct client_destination *destination, uint32_t partition, const struct wire_request *word)
+static __attribute__((noinline)) bool add_session_request(struct client_core *core,
+    struct client_destination *destination, uint32_t partition, const struct wire_request *request)
 {
-    if (!make_room(core, destination, (uint32_t)sizeof *word))
+    if (!make_room(core, destination, (uint32_t)sizeof *request))
         return false;
-    struct wire_request *wire =
-        add_frame(core, &destination->builder, WIRE_FRAME_WRITE, partition, (uint32_t)sizeof *word);
-    *wire = *word;
-    wire->length = sizeof *word;
+    struct wire_request *wire = add_frame(
+        core, &destination->builder, WIRE_FRAME_WRITE, partition, (uint32_t)sizeof *request);
+    *wire = *request;
+    wire->length = sizeof *request;
     wire_request_sign(wire);
     return true;
 }
@@ -235,7 +235,7 @@ static bool add_opening(struct client_core *core, struct client_destination *des
         .argument = session->nonce};
     if (session->id.number != 0 && !client_send_close(core, request->partition))
         return false;
-    return add_session_word(core, destination, request->partition, &open);
+    return add_session_request(core, destination, request->partition, &open);
 }
 
 /* Notes that the request is in the destination's packet. */
@@ -277,7 +277,7 @@ bool client_send_close(struct client_core *core, uint32_t partition)
 {
     const struct client_session *session = &core->sessions[partition];
     const struct wire_request close = {.session = session->id, .operation = WIRE_OP_SESSION_CLOSE};
-    return add_session_word(core, &core->destinations[session->head], partition, &close);
+    return add_session_request(core, &core->destinations[session->head], partition, &close);
 }
 
 void client_send(struct client_core *core, struct client_request *request)

@@ -221,7 +221,7 @@ static void not_opened(
     if (carrier == NULL)
         return;
     if (advice == CLIENT_TRY_RING)
-        client_ring_told(core, carrier);
+        client_ring_reported(core, carrier);
     session->hint = (uint8_t)reply->status;
     client_delay(core, carrier, (uint64_t)reply->delay_us * 1000);
 }

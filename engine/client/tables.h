@@ -131,7 +131,7 @@ static_assert(
 enum client_fragment {
     CLIENT_FRAGMENT_WANTED = 0,
     CLIENT_FRAGMENT_IN_FLIGHT,
-    CLIENT_FRAGMENT_HERE
+    CLIENT_FRAGMENT_ARRIVED
 };
 
 /* A value under way in fragments: a put's, or a get's together with its buffer. */
@@ -140,8 +140,8 @@ struct client_large {
     uint32_t total;          /* bytes: of the put's request, of the get's value */
     uint32_t fragment_bytes; /* of each fragment but the last */
     uint32_t fragments;
-    uint32_t base;      /* all fragments before it are HERE */
-    uint32_t here;      /* fragments that are HERE */
+    uint32_t base;      /* all fragments before it have arrived */
+    uint32_t arrived;   /* fragments that have arrived */
     bool fewer;         /* put: the last FRAGMENT_ACK had fewer than `base` */
     uint32_t in_flight; /* fragments */
     bool pump;          /* there may be something to send */

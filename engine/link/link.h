@@ -96,8 +96,7 @@ struct link {
     uint64_t received_largest;   /* 0: none yet */
     uint64_t received_bitmap[2]; /* bit i: received_largest - 1 - i came */
     uint64_t largest_at_ns;
-    uint64_t
-        ack_since_ns; /* when the first unacknowledged packet came; 0: nothing to acknowledge */
+    uint64_t ack_since_ns; /* arrival of the first unacknowledged packet; 0: none */
     uint32_t ack_count;
     uint32_t credit; /* packets that the peer may have in flight to us */
 

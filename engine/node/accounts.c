@@ -18,13 +18,13 @@ static void count(
 /* Returns the request that a frame begins, or NULL if it is a later fragment of a write. */
 static const struct wire_request *request_of(const struct wire_frame *frame)
 {
-    const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
+    const struct wire_write_fragment *fragment = (const struct wire_write_fragment *)frame;
     static_assert(sizeof(struct wire_request) + WIRE_EXPIRY_BYTES + TORC_KEY_BYTES_MAX <=
                       WIRE_FRAGMENT_BYTES_MIN,
         "the first fragment has the whole key");
     if (frame->type != WIRE_FRAME_WRITE_FRAGMENT)
         return (const struct wire_request *)(frame + 1);
-    return part->offset == 0 ? (const struct wire_request *)(part + 1) : NULL;
+    return fragment->offset == 0 ? (const struct wire_request *)(fragment + 1) : NULL;
 }
 
 /* ---- sessions ---- */

@@ -129,14 +129,14 @@ uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worke
 /* Returns a packet number that is higher than all that this worker has sent. */
 static uint64_t numbers_used(const struct worker *worker)
 {
-    uint64_t most = 0;
+    uint64_t max = 0;
     for (size_t i = 0; i < (size_t)worker->members * worker->workers_max; i++)
-        most = worker->number_by_peer[i] > most ? worker->number_by_peer[i] : most;
+        max = worker->number_by_peer[i] > max ? worker->number_by_peer[i] : max;
     for (uint32_t i = 0; i < worker->vnodes.chains.links; i++) {
         const struct link *link = &worker->vnodes.chains.link[i];
-        most = link->next_number > most ? link->next_number : most;
+        max = link->next_number > max ? link->next_number : max;
     }
-    return most;
+    return max;
 }
 
 /* Begins the links to a member again, since it is another node or incarnation. Packet numbers
@@ -170,11 +170,11 @@ static void adopt_members(struct worker *worker, const struct ring *ring)
     }
     for (uint32_t i = 0; i < chains->links; i++) {
         struct link *link = &chains->link[i];
-        bool there = link->member < ring->members, dead = link->dead;
-        link->dead = !there || !ring_member_serves(ring->member[link->member].state);
+        bool is_member = link->member < ring->members, dead = link->dead;
+        link->dead = !is_member || !ring_member_serves(ring->member[link->member].state);
         if (dead && !link->dead)
             chain_activate(chains, i); /* its packets in flight have to time out now */
-        if (!there)
+        if (!is_member)
             continue;
         link->address = ring->member[link->member].address;
         link->address.port = (uint16_t)(link->address.port + link->peer_worker);
@@ -280,10 +280,10 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     uint8_t places = ring_chain_places(ring, place);
     uint8_t position =
         self == RING_NO_MEMBER ? places : worker_position(ring, place, self, worker->number);
-    bool here = position < places;
+    bool is_present = position < places;
     bool same = vnode != VNODE_NONE && set->chains.cold[vnode].begun == ring->chain_begun[place];
     worker->seen_epoch[place] = ring->chain_epoch[place];
-    if (vnode != VNODE_NONE && !here &&
+    if (vnode != VNODE_NONE && !is_present &&
         adopt_keeps(worker, ring, vnode, place, self, short_chains)) {
         /* The vnode keeps its data, but stops serving: the chain may have continued without it. */
         if (set->vnode[vnode].use == VNODE_IN_CHAIN)
@@ -297,11 +297,11 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
         __atomic_store_n(&worker->shared->kept[kept].here, 0, __ATOMIC_RELEASE);
         vnode_restore_adopt(set, vnode);
     }
-    if (vnode != VNODE_NONE && (!here || !same)) {
+    if (vnode != VNODE_NONE && (!is_present || !same)) {
         vnode_leave_chain(set, vnode);
         vnode = VNODE_NONE;
     }
-    if (!here)
+    if (!is_present)
         return;
     if (vnode == VNODE_NONE && set->lost_slots == 0) /* after one failure, others need not try */
         vnode = adopt_take(set, ring, place);
@@ -353,8 +353,8 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
                 ring->partitions <= worker->vnodes.places);
     worker->vnodes.lost_slots = 0;
     worker->vnodes.crowded = false;
-    worker->vnodes.unpromised = VNODE_UNPROMISED_UNKNOWN;
-    if (worker->vnodes.disk != NULL && worker->vnodes.disk->homeless > 0)
+    worker->vnodes.unreserved = VNODE_UNRESERVED_UNKNOWN;
+    if (worker->vnodes.disk != NULL && worker->vnodes.disk->unplaced > 0)
         vnode_restore_place_all(&worker->vnodes);
     for (uint32_t first = 0; first < ring->partitions; first += ADOPT_GLANCE) {
         const uint32_t left = ring->partitions - first;
@@ -436,18 +436,18 @@ static void adopt_report(void *context, uint32_t vnode)
         return;
     const struct chain *chain = &worker->vnodes.chains.chain[vnode];
     const struct vnode *state = &worker->vnodes.vnode[vnode];
-    bool here = state->use == VNODE_IN_CHAIN;
-    struct shared_report now = {.place = here ? state->place : SHARED_NO_PLACE,
-        .chain_epoch = here ? chain->epoch : 0,
+    bool is_present = state->use == VNODE_IN_CHAIN;
+    struct shared_report now = {.place = is_present ? state->place : SHARED_NO_PLACE,
+        .chain_epoch = is_present ? chain->epoch : 0,
         .caught_up = worker->vnodes.chains.cold[vnode].reported ? chain->epoch : 0,
         .gave_up = state->gave_up,
-        .cleared = here && state->cleared != 0 ? vnode_cleared(&worker->vnodes, vnode) : 0,
-        .differs = here && vnode_asks_to_leave(&worker->vnodes, vnode) ? chain->epoch : 0,
+        .cleared = is_present && state->cleared != 0 ? vnode_cleared(&worker->vnodes, vnode) : 0,
+        .differs = is_present && vnode_asks_to_leave(&worker->vnodes, vnode) ? chain->epoch : 0,
         .last = log_last(worker->vnodes.chains.log, vnode),
         .committed = chain->committed,
         .applied = chain->applied};
     const struct torc_usage usage =
-        here ? vnode_usage(&worker->vnodes, vnode) : (struct torc_usage){0};
+        is_present ? vnode_usage(&worker->vnodes, vnode) : (struct torc_usage){0};
     count_evicted(worker, vnode, usage.evicted);
     bool news = now.caught_up != report->caught_up || now.gave_up != report->gave_up ||
                 now.cleared != report->cleared || now.differs != report->differs ||

@@ -48,10 +48,10 @@ void node_config_defaults(struct node_config *config)
     if (config->present_interval_ns == 0)
         config->present_interval_ns = NODE_PRESENT_DEFAULT;
     /* Alike on every node, however many members its own configuration names. */
-    const uint16_t most =
+    const uint16_t max =
         config->ring.members > NODE_MEMBERS_DEFAULT ? TORC_NODES_MAX : NODE_MEMBERS_DEFAULT;
     if (config->members_max == 0)
-        config->members_max = most;
+        config->members_max = max;
     config->membership.members_max = config->members_max;
     membership_config_defaults(&config->membership);
 }

@@ -326,24 +326,25 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     }
     const struct restore_stream *stream = &restore->stream[vnode->stream];
     struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
-    const bool here = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
+    const bool same_stream = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
     struct journal_vnode *journal = &set->disk->journal->vnode[vnode->slot];
     /* A vnode whose last record is from the damaged batch may have had one more there. */
     const bool in_it = journal->batch == stream->damaged && !MUTANT(salvaged_proves);
     const bool behind = stream->damaged > 0 && (in_it || journal->batch < stream->damaged);
     /* the log of a worker that no longer exists may be older than what another stream lost */
-    const bool former = !here && !MUTANT(former_believed);
+    const bool former = !same_stream && !MUTANT(former_believed);
     const bool damaged = behind || (former && end_damaged(restore, vnode->stream));
-    const uint8_t doubt = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
+    const uint8_t suspect = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
     if (behind)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
-    vnode_restore_end(set, vnode->slot, &vnode->base, here, doubt);
+    vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect);
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .here = 1,
         .worker = vnode->worker,
-        .doubt = set->disk->vnode[vnode->slot].doubt & (JOURNAL_TORN | JOURNAL_DAMAGED)};
+        .doubt = set->disk->vnode[vnode->slot].suspect & (JOURNAL_TORN | JOURNAL_DAMAGED)};
     set->disk->vnode[vnode->slot].kept = kept;
-    restore->report.vnodes_damaged += (set->disk->vnode[vnode->slot].doubt & JOURNAL_DAMAGED) != 0;
+    restore->report.vnodes_damaged +=
+        (set->disk->vnode[vnode->slot].suspect & JOURNAL_DAMAGED) != 0;
 }
 
 /* Notes the segments of a worker that no longer exists, to remove them later. */

@@ -43,10 +43,10 @@ static uint32_t silence_look(struct worker *worker, uint32_t number)
     return SHARED_ANSWERS + (uint32_t)((silent_ns + 999999) / 1000000);
 }
 
-void worker_listen(struct worker *worker)
+void worker_check_silence(struct worker *worker)
 {
     const struct chain_set *chains = &worker->vnodes.chains;
-    uint32_t *told = worker->side->silent;
+    uint32_t *shared = worker->side->silent;
     if (worker->ring == NULL || chains->now_ns < worker->silence_ns)
         return;
     worker->silence_ns = chains->now_ns + worker->silence_every_ns;
@@ -60,5 +60,5 @@ void worker_listen(struct worker *worker)
             worker->silent[link->member] = silent;
     }
     for (uint16_t i = 0; i < worker->members; i++)
-        __atomic_store_n(&told[i], worker->silent[i], __ATOMIC_RELAXED);
+        __atomic_store_n(&shared[i], worker->silent[i], __ATOMIC_RELAXED);
 }

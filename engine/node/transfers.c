@@ -18,8 +18,8 @@ void worker_report_transfer(struct worker *worker, uint32_t vnode)
     const struct vnode_transfer now = vnode_transfer(set, vnode);
     const uint64_t now_ns = set->chains.now_ns, epoch = set->chains.chain[vnode].epoch;
     struct shared_transfer *report = &worker->transfer[vnode];
-    if (report->chain_epoch != epoch || report->mark != now.mark) {
-        report->mark = now.mark;
+    if (report->chain_epoch != epoch || report->mark != now.progress) {
+        report->mark = now.progress;
         report->moved_ns = now_ns;
     }
     const bool is_still = now_ns - report->moved_ns >= TRANSFER_STILL_NS;

@@ -292,7 +292,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker->next_scan_ns = now_ns + WORKER_SCAN_NS;
     worker_read_bandwidth(worker);
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
-    worker_listen(worker);
+    worker_check_silence(worker);
     worker_digests(worker);
     if (worker->vnodes.disk != NULL)
         worker_share_disk(worker);

@@ -121,7 +121,7 @@ void worker_report_transfer(struct worker *worker, uint32_t vnode);
 void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns);
 
 /* silence.c: now and then. */
-void worker_listen(struct worker *worker);
+void worker_check_silence(struct worker *worker);
 
 /* digests.c: now and then. */
 void worker_digests(struct worker *worker);

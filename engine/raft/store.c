@@ -10,8 +10,7 @@
 
 #define STORE_PIECE_MIN   4096u /* a batch with less space than this for a piece is closed */
 #define STORE_STATE_BYTES ((uint32_t)(sizeof(struct disk_record) + sizeof(struct raft_store_state)))
-/* Raft counts an entry's payload and a struct raft_entry. Here an entry takes up to 47 bytes more.
- */
+/* Raft counts an entry's payload and a struct raft_entry. Here it takes up to 47 bytes more. */
 static_assert(
     RAFT_PERSIST_BYTES_MAX / sizeof(struct raft_entry) * (sizeof(struct raft_store_entry) + 23) +
             RAFT_ENTRY_BYTES_MAX + 64 <=
@@ -233,10 +232,10 @@ static bool store_put(struct raft_store *store, struct store_job *job)
 void raft_store_confirm(struct raft_store *store)
 {
     disk_writer_turn(store->writer);
-    store->vouch = true;
+    store->confirm_due = true;
 }
 
-void raft_store_doubt(struct raft_store *store)
+void raft_store_suspect(struct raft_store *store)
 {
     store->proven = disk_writer_batch(store->writer);
     store->first_synced = 0;
@@ -255,8 +254,8 @@ uint32_t raft_store_requests(
     if (store->segments >= 2 && store->writer->remove == 0 &&
         store->segment[1].listed.first_batch <= store->first_synced)
         (void)disk_writer_remove(store->writer, store->segment[0].listed.segment);
-    if (store->vouch)
-        store->vouch = !store_open(store, 0);
+    if (store->confirm_due)
+        store->confirm_due = !store_open(store, 0);
     while (store->job_put < store->job_count && store_put(store, store_job(store, store->job_put)))
         store->job_put++;
     (void)disk_writer_close(store->writer);

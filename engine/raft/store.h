@@ -84,7 +84,7 @@ void raft_store_confirm(struct raft_store *store);
  * batch, and removes nothing until that is synced. The member must not take part before
  * raft_store_proven, since other members rely on what it reports.
  */
-void raft_store_doubt(struct raft_store *store);
+void raft_store_suspect(struct raft_store *store);
 bool raft_store_proven(const struct raft_store *store);
 
 /* As disk_writer_requests and disk_writer_complete. */

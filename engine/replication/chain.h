@@ -109,15 +109,15 @@ static_assert(PARK_NONE == 0, "in chain.unusual");
 struct chain_cold {
     uint64_t begun; /* epoch at which the chain began empty */
     uint64_t base;  /* last entry that this member had at the change (rule 5) */
-    struct epoch_history marks;
+    struct epoch_history history;
     /* of a tail with a joiner; the joiner uses `serial` and `agreed`, too */
-    uint64_t serial; /* of the agreement */
-    uint64_t joined; /* the joiner has all up to it */
-    bool agreed;     /* on the common prefix */
-    bool heard;      /* the joiner has acknowledged something since then */
-    bool counted;    /* commits wait for the joiner, until the end of the chain epoch */
-    bool reported;   /* as caught up */
-    uint8_t held;    /* enum transfer_why: what stopped this side at its last attempt */
+    uint64_t serial;    /* of the agreement */
+    uint64_t joined;    /* the joiner has all up to it */
+    bool agreed;        /* on the common prefix */
+    bool heard;         /* the joiner has acknowledged something since then */
+    bool counted;       /* commits wait for the joiner, until the end of the chain epoch */
+    bool reported;      /* as caught up */
+    uint8_t blocked_by; /* enum transfer_why: what stopped this side at its last attempt */
     /* of a joiner */
     bool whole;          /* its state is complete, so it acknowledges and applies entries */
     uint64_t advertised; /* the tail's commit index */

@@ -20,23 +20,23 @@ __attribute__((noinline)) void chain_note_epoch(
         return;
     }
     set->chain[vnode].last_epoch = epoch;
-    history_note(&set->cold[vnode].marks, epoch, log_last(set->log, vnode));
+    history_note(&set->cold[vnode].history, epoch, log_last(set->log, vnode));
 }
 
 void chain_set_history(struct chain_set *set, uint32_t vnode, const struct epoch_history *history)
 {
-    set->cold[vnode].marks = *history;
+    set->cold[vnode].history = *history;
     set->chain[vnode].last_epoch = history_newest(history);
 }
 
 void chain_cut(struct chain_set *set, uint32_t vnode, uint64_t number)
 {
     log_cut(set->log, vnode, number);
-    history_cut(&set->cold[vnode].marks, number);
-    set->chain[vnode].last_epoch = history_newest(&set->cold[vnode].marks);
+    history_cut(&set->cold[vnode].history, number);
+    set->chain[vnode].last_epoch = history_newest(&set->cold[vnode].history);
 }
 
-void chain_say(
+void chain_schedule(
     struct chain_set *set, uint32_t vnode, enum chain_direction direction, enum chain_due due)
 {
     set->chain[vnode].due[direction] |= (uint8_t)due;
@@ -84,7 +84,7 @@ void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t 
         .pending_next = {CHAIN_NO_ITEM, CHAIN_NO_ITEM},
         .log = chain->log};
     chain_set_position(chain, 0, 1, 1);
-    cold->marks.count = 0;
+    cold->history.count = 0;
     cold->fragments_sent = 0;
     cold->scan_awaited = CHAIN_NOTHING_AWAITED;
 }
@@ -112,7 +112,7 @@ static void chain_forget(struct chain_set *set, uint32_t vnode)
     chain->due[CHAIN_UP] = chain->due[CHAIN_DOWN] = 0;
     cold->serial = cold->joined = cold->advertised = cold->upstream_durable = 0;
     cold->agreed = cold->heard = cold->counted = cold->reported = cold->whole = false;
-    cold->held = 0;
+    cold->blocked_by = 0;
 }
 
 static uint8_t chain_special_of(const struct chain *chain, const struct chain_place *place)
@@ -146,7 +146,7 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     cold->begun = place->begun;
     cold->base = log_last(set->log, vnode);
     if ((chain->special & CHAIN_UNSYNCED) != 0) {
-        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
+        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
         if (!cold->timed) {
             cold->timed = true;
             cold->timed_next = set->timed;
@@ -184,7 +184,7 @@ void chain_timers(struct chain_set *set)
             cold->timed = false;
             continue;
         }
-        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
+        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
         set->timed_ns = set->now_ns + set->sync_ns;
         place = &cold->timed_next;
     }
@@ -203,11 +203,11 @@ enum chain_result chain_sync(
         return CHAIN_TAKEN;
     }
     chain->special &= (uint8_t)~CHAIN_GATED;
-    chain_say(set, vnode, CHAIN_UP, CHAIN_DUE_SYNCED);
+    chain_schedule(set, vnode, CHAIN_UP, CHAIN_DUE_SYNCED);
     if (sync->committed > chain->committed) {
         chain->committed = sync->committed;
         if ((chain->special & CHAIN_JOINED) != 0 && set->cold[vnode].agreed)
-            chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+            chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
     }
     chain_commit(set, vnode);
     return CHAIN_TAKEN;

@@ -82,7 +82,7 @@ static inline bool chain_takes(const struct chain_set *set, const struct chain *
 }
 
 /* Schedules a frame in that direction. */
-void chain_say(
+void chain_schedule(
     struct chain_set *set, uint32_t vnode, enum chain_direction direction, enum chain_due due);
 
 /* At a joiner: commits the entries that it has, up to the tail's commit index. */
@@ -111,7 +111,7 @@ static inline bool chain_from(const struct chain_set *set, const struct chain *c
 }
 
 /* Returns the number up to which this member and all before it have synced. */
-uint64_t chain_stored_here(const struct chain_set *set, uint32_t vnode);
+uint64_t chain_durable_index(const struct chain_set *set, uint32_t vnode);
 
 /* Returns how many of the entries up to `number` may be released. The others are not in the journal
  * yet, or are kept for a member that restarts. */

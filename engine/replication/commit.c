@@ -14,8 +14,8 @@ static uint64_t chain_may_commit(const struct chain_set *set, uint32_t vnode)
     const struct chain *chain = &set->chain[vnode];
     const struct chain_cold *cold = &set->cold[vnode];
     uint64_t last = log_last(set->log, vnode);
-    if ((chain->special & CHAIN_DISK) != 0 && chain_stored_here(set, vnode) < last)
-        last = chain_stored_here(set, vnode);
+    if ((chain->special & CHAIN_DISK) != 0 && chain_durable_index(set, vnode) < last)
+        last = chain_durable_index(set, vnode);
     if ((!chain_is_open(chain) && !MUTANT(gate_open)) ||
         ((chain->special & CHAIN_LEASED) != 0 && !set->lease))
         return chain->committed;
@@ -37,7 +37,7 @@ void chain_commit(struct chain_set *set, uint32_t vnode)
     if (!chain_is_head(chain))
         chain_pend(set, vnode, CHAIN_UP);
     if (set->cold[vnode].agreed && (chain->special & CHAIN_JOINED) != 0)
-        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
 }
 
 __attribute__((noinline)) void chain_appended_special(struct chain_set *set, uint32_t vnode)

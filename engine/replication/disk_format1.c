@@ -65,7 +65,7 @@ const struct wire_entry *former_entry_read(
 }
 
 int former_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number,
-    const struct journal_piece *piece, uint32_t bytes, struct epoch_history *marks)
+    const struct journal_piece *piece, uint32_t bytes, struct epoch_history *history)
 {
     const struct torc_service_ops *ops = set->service->ops;
     const void *records = piece + 1;
@@ -80,6 +80,6 @@ int former_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number,
         return result == 0 && piece->ends != 0 ? ops->restore_end(set->service, vnode) : result;
     default:
         return vnode_piece_restore(
-            set, vnode, number, piece->part, piece->ends != 0, records, bytes, marks);
+            set, vnode, number, piece->part, piece->ends != 0, records, bytes, history);
     }
 }

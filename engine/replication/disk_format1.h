@@ -19,6 +19,6 @@ const struct wire_entry *former_entry_read(
 
 /* vnode_piece_restore for a piece of a former snapshot. */
 int former_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number,
-    const struct journal_piece *piece, uint32_t bytes, struct epoch_history *marks);
+    const struct journal_piece *piece, uint32_t bytes, struct epoch_history *history);
 
 #endif

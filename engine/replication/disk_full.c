@@ -15,7 +15,7 @@
 
 #define FULL_FORGET_NS 500000000u /* several times the period of vnode_disk_full_scan */
 
-static void full_say(struct vnode_set *set, uint32_t vnode)
+static void full_send(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_datagram datagram;
     const uint32_t up = set->chains.chain[vnode].link[CHAIN_UP];
@@ -34,7 +34,7 @@ enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_
         ((chain->special & CHAIN_JOINED) != 0 && !set->chains.cold[vnode].counted))
         return CHAIN_TAKEN; /* no commit waits for that joiner yet */
     if (!chain_is_head(chain)) {
-        full_say(set, vnode);
+        full_send(set, vnode);
         return CHAIN_TAKEN;
     }
     set->chains.chain[vnode].refuses |= CHAIN_REFUSES_DISK_FULL;
@@ -46,7 +46,7 @@ void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chains.chain[vnode];
     if (set->no_space && !chain_is_head(chain))
-        full_say(set, vnode);
+        full_send(set, vnode);
     if ((chain->refuses & CHAIN_REFUSES_DISK_FULL) != 0 &&
         set->chains.now_ns - set->disk->vnode[vnode].full_ns >= FULL_FORGET_NS)
         chain->refuses &= (uint8_t)~CHAIN_REFUSES_DISK_FULL;

@@ -26,7 +26,7 @@ void chain_unwritten(struct chain_set *set, uint32_t vnode)
     set->unwritten = vnode;
 }
 
-uint64_t chain_stored_here(const struct chain_set *set, uint32_t vnode)
+uint64_t chain_durable_index(const struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
     const struct chain_cold *cold = &set->cold[vnode];
@@ -86,7 +86,7 @@ void chain_stored_cancel_link(struct chain_set *set, uint32_t number)
 }
 
 /* The number that this member and all before it have synced may have grown. */
-static void chain_stored_say(struct chain_set *set, uint32_t vnode)
+static void chain_durable_grew(struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
     const uint8_t silent = CHAIN_UNSYNCED | CHAIN_JOINED | CHAIN_JOINER | CHAIN_CLOSED;
@@ -109,7 +109,7 @@ void chain_is_stored(struct chain_set *set, uint32_t vnode, uint64_t number)
             chain_pend(set, vnode, CHAIN_UP);
         return;
     }
-    chain_stored_say(set, vnode);
+    chain_durable_grew(set, vnode);
 }
 
 void chain_is_not_stored(struct chain_set *set, uint32_t vnode)
@@ -128,7 +128,7 @@ enum chain_result chain_stored(
     if (stored->sequence <= cold->upstream_durable)
         return CHAIN_TAKEN; /* a repetition */
     cold->upstream_durable = stored->sequence;
-    chain_stored_say(set, vnode);
+    chain_durable_grew(set, vnode);
     return CHAIN_TAKEN;
 }
 

@@ -5,42 +5,43 @@
 
 #include "engine/base/assert.h"
 
-void history_note(struct epoch_history *marks, uint64_t epoch, uint64_t first)
+void history_note(struct epoch_history *history, uint64_t epoch, uint64_t first)
 {
-    TORC_ASSERT(epoch > history_newest(marks));
-    if (marks->count == WIRE_HISTORY_MAX) {
-        memmove(marks->mark, marks->mark + 1, sizeof *marks->mark * (WIRE_HISTORY_MAX - 1));
-        marks->count--;
+    TORC_ASSERT(epoch > history_newest(history));
+    if (history->count == WIRE_HISTORY_MAX) {
+        memmove(
+            history->start, history->start + 1, sizeof *history->start * (WIRE_HISTORY_MAX - 1));
+        history->count--;
     }
-    marks->mark[marks->count++] = (struct wire_epoch_start){.epoch = epoch, .first = first};
+    history->start[history->count++] = (struct wire_epoch_start){.epoch = epoch, .first = first};
 }
 
-void history_cut(struct epoch_history *marks, uint64_t last)
+void history_cut(struct epoch_history *history, uint64_t last)
 {
-    while (marks->count > 0 && marks->mark[marks->count - 1].first > last)
-        marks->count--;
+    while (history->count > 0 && history->start[history->count - 1].first > last)
+        history->count--;
 }
 
 /* Returns the index of the epoch that has the number; `count`: none has. */
-static uint32_t history_find(const struct epoch_history *marks, uint64_t number)
+static uint32_t history_find(const struct epoch_history *history, uint64_t number)
 {
-    for (uint32_t i = marks->count; i-- > 0;)
-        if (marks->mark[i].first <= number)
+    for (uint32_t i = history->count; i-- > 0;)
+        if (history->start[i].first <= number)
             return i;
-    return marks->count;
+    return history->count;
 }
 
-uint64_t history_epoch(const struct epoch_history *marks, uint64_t number)
+uint64_t history_epoch(const struct epoch_history *history, uint64_t number)
 {
-    uint32_t at = history_find(marks, number);
-    return at < marks->count ? marks->mark[at].epoch : 0;
+    uint32_t at = history_find(history, number);
+    return at < history->count ? history->start[at].epoch : 0;
 }
 
 /* Returns the last number of the epoch that has `number`. */
-static uint64_t history_end(const struct epoch_history *marks, uint64_t number)
+static uint64_t history_end(const struct epoch_history *history, uint64_t number)
 {
-    uint32_t at = history_find(marks, number);
-    return at + 1 < marks->count ? marks->mark[at + 1].first - 1 : UINT64_MAX;
+    uint32_t at = history_find(history, number);
+    return at + 1 < history->count ? history->start[at + 1].first - 1 : UINT64_MAX;
 }
 
 uint64_t history_common(
@@ -59,13 +60,13 @@ uint64_t history_common(
     return number;
 }
 
-bool history_take(
-    struct epoch_history *marks, const struct wire_epoch_start *mark, uint32_t count, uint64_t last)
+bool history_take(struct epoch_history *history, const struct wire_epoch_start *start,
+    uint32_t count, uint64_t last)
 {
-    if (count > WIRE_HISTORY_MAX || !wire_history_is_sound(mark, count, last))
+    if (count > WIRE_HISTORY_MAX || !wire_history_is_sound(start, count, last))
         return false;
-    memset(marks, 0, sizeof *marks);
-    marks->count = count;
-    memcpy(marks->mark, mark, sizeof *mark * count);
+    memset(history, 0, sizeof *history);
+    history->count = count;
+    memcpy(history->start, start, sizeof *start * count);
     return true;
 }

@@ -15,22 +15,22 @@
 struct epoch_history {
     uint32_t count;
     uint32_t reserved;
-    struct wire_epoch_start mark[WIRE_HISTORY_MAX];
+    struct wire_epoch_start start[WIRE_HISTORY_MAX];
 };
 
 /* Entries from `first` on are of `epoch`, which is newer than all before. */
-void history_note(struct epoch_history *marks, uint64_t epoch, uint64_t first);
+void history_note(struct epoch_history *history, uint64_t epoch, uint64_t first);
 
 /* Forgets the epochs that begin after `last`. */
-void history_cut(struct epoch_history *marks, uint64_t last);
+void history_cut(struct epoch_history *history, uint64_t last);
 
 /* Returns the epoch of the entry with that number; 0: not known. */
-uint64_t history_epoch(const struct epoch_history *marks, uint64_t number);
+uint64_t history_epoch(const struct epoch_history *history, uint64_t number);
 
 /* Returns the newest epoch; 0: there is none. */
-static inline uint64_t history_newest(const struct epoch_history *marks)
+static inline uint64_t history_newest(const struct epoch_history *history)
 {
-    return marks->count > 0 ? marks->mark[marks->count - 1].epoch : 0;
+    return history->count > 0 ? history->start[history->count - 1].epoch : 0;
 }
 
 /* Returns the end of the longest common prefix of two logs. They are known to be equal up to
@@ -39,7 +39,7 @@ uint64_t history_common(
     const struct epoch_history *one, const struct epoch_history *other, uint64_t from, uint64_t to);
 
 /* Takes a history from a packet or a disk. False unless wire_history_is_sound. */
-bool history_take(struct epoch_history *marks, const struct wire_epoch_start *mark, uint32_t count,
-    uint64_t last);
+bool history_take(struct epoch_history *history, const struct wire_epoch_start *start,
+    uint32_t count, uint64_t last);
 
 #endif

@@ -26,7 +26,7 @@ void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, ui
     cold->heard = false;
     chain->sent = number;
     cold->fragments_sent = 0;
-    chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+    chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
 }
 
 void chain_join_cancel(struct chain_set *set, uint32_t vnode)
@@ -60,7 +60,7 @@ enum chain_result chain_joined(
         cold->heard = true;
         chain->sent = joined->number;
         cold->fragments_sent = 0;
-        chain_say(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
     }
     if (chain->sent < cold->joined) {
         chain->sent = cold->joined;
@@ -131,13 +131,14 @@ void chain_join_drop(struct chain_set *set, uint32_t vnode, uint64_t serial, uin
 void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct epoch_history *before)
 {
     struct chain_cold *cold = &set->cold[vnode];
-    const struct epoch_history *since = &cold->marks; /* of entries that came during the transfer */
+    const struct epoch_history *since =
+        &cold->history; /* of entries that came during the transfer */
     struct epoch_history all = *before;
 
     TORC_ASSERT(cold->agreed && !cold->whole);
     for (uint32_t i = 0; i < since->count; i++)
-        if (since->mark[i].epoch > history_newest(&all))
-            history_note(&all, since->mark[i].epoch, since->mark[i].first);
+        if (since->start[i].epoch > history_newest(&all))
+            history_note(&all, since->start[i].epoch, since->start[i].first);
     chain_set_history(set, vnode, &all);
     cold->whole = true;
     chain_pend(set, vnode, CHAIN_UP);

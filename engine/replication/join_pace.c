@@ -21,12 +21,12 @@
 static uint16_t workers_of(const struct ring *ring, uint32_t place)
 {
     const uint8_t places = ring_chain_places(ring, place);
-    uint16_t most = 1;
+    uint16_t max = 1;
     for (uint8_t i = places > 2 ? places - 2 : 0; i < places; i++) {
         const uint16_t workers = ring->member[ring_chain(ring, place)[i].member].workers;
-        most = workers > most ? workers : most;
+        max = workers > max ? workers : max;
     }
-    return most;
+    return max;
 }
 
 /*

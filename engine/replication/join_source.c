@@ -79,7 +79,7 @@ static struct vnode_frozen *frozen_place(
      * that one, and its tail keeps a slot until then. Otherwise two workers that feed each other
      * would wait for each other.
      */
-    if (for_whom != VNODE_FOR_DISK || set->disk->vnode[vnode].vouches ||
+    if (for_whom != VNODE_FOR_DISK || set->disk->vnode[vnode].has_snapshot ||
         MUTANT(first_snapshot_waits_for_joins))
         return used < (scans ? 1 : VNODE_FROZEN - 1) ? place : NULL;
     if (place == NULL && of_scan != NULL)
@@ -107,12 +107,12 @@ struct vnode_frozen *vnode_frozen_begin(
         .for_whom = (uint8_t)for_whom,
         .number = number,
         .touched_ns = set->chains.now_ns,
-        .marks = set->chains.cold[vnode].marks,
+        .history = set->chains.cold[vnode].history,
         .limits = set->limits[vnode],
         .time_ms = set->chains.chain[vnode].time_ms,
         .ahead = set->chains.chain[vnode].ahead,
         .raised = set->raised[vnode]};
-    history_cut(&frozen->marks, number);
+    history_cut(&frozen->history, number);
     if (for_whom == VNODE_FOR_JOINER)
         COUNT(set->counters->snapshots_begun);
     return frozen;
@@ -120,7 +120,7 @@ struct vnode_frozen *vnode_frozen_begin(
 
 /* ---- the common prefix ---- */
 
-static void join_say(struct vnode_set *set, uint32_t vnode, enum wire_join_verdict verdict,
+static void join_send(struct vnode_set *set, uint32_t vnode, enum wire_join_verdict verdict,
     uint64_t number, uint64_t snapshot)
 {
     struct vnode_datagram datagram;
@@ -137,16 +137,16 @@ static void join_say(struct vnode_set *set, uint32_t vnode, enum wire_join_verdi
     vnode_datagram_send(set, &datagram);
 }
 
-static void join_say_snapshot(struct vnode_set *set, const struct vnode_frozen *frozen)
+static void join_send_snapshot(struct vnode_set *set, const struct vnode_frozen *frozen)
 {
-    join_say(set, frozen->vnode, frozen->delta ? WIRE_JOIN_DELTA : WIRE_JOIN_SNAPSHOT,
+    join_send(set, frozen->vnode, frozen->delta ? WIRE_JOIN_DELTA : WIRE_JOIN_SNAPSHOT,
         frozen->number, frozen->id);
 }
 
 /* Tells the joiner to begin again. Repeated until the joiner asks anew. */
 static void join_again(struct vnode_set *set, uint32_t vnode)
 {
-    join_say(set, vnode, WIRE_JOIN_AGAIN, 0, 0);
+    join_send(set, vnode, WIRE_JOIN_AGAIN, 0, 0);
 }
 
 /* Ends the agreement, and frees the log that was kept for the joiner. */
@@ -198,17 +198,18 @@ static bool join_common(
     struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask, uint64_t *common)
 {
     const struct chain_cold *cold = &set->chains.cold[vnode];
-    struct epoch_history marks;
+    struct epoch_history history;
     uint64_t last = log_last(set->chains.log, vnode);
     if (ask->applied > last ||
-        !history_take(&marks, (const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last))
+        !history_take(&history, (const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last))
         return false;
-    uint64_t theirs = history_epoch(&marks, ask->applied);
-    uint64_t ours = history_epoch(&cold->marks, ask->applied);
+    uint64_t theirs = history_epoch(&history, ask->applied);
+    uint64_t ours = history_epoch(&cold->history, ask->applied);
     if (ask->applied > 0 && theirs != 0 && ours != 0 && theirs != ours)
         return false;
     uint64_t end = ask->last < last ? ask->last : last;
-    *common = MUTANT(suffix_kept) ? end : history_common(&cold->marks, &marks, ask->applied, end);
+    *common =
+        MUTANT(suffix_kept) ? end : history_common(&cold->history, &history, ask->applied, end);
     return true;
 }
 
@@ -221,13 +222,13 @@ static bool join_builds_on(
     const struct vnode_set *set, const struct vnode_frozen *frozen, const struct wire_join_ask *ask)
 {
     const struct torc_service_ops *ops = set->service->ops;
-    const struct wire_epoch_start *mark = (const struct wire_epoch_start *)(ask + 1);
-    struct epoch_history marks;
+    const struct wire_epoch_start *start = (const struct wire_epoch_start *)(ask + 1);
+    struct epoch_history history;
     if (ops->frozen_since == NULL || ask->applied == 0 || ask->applied > frozen->number ||
-        !history_take(&marks, mark, ask->marks, ask->last))
+        !history_take(&history, start, ask->marks, ask->last))
         return false;
-    const uint64_t epoch = history_epoch(&marks, ask->applied);
-    if ((epoch == 0 || epoch != history_epoch(&frozen->marks, ask->applied)) &&
+    const uint64_t epoch = history_epoch(&history, ask->applied);
+    if ((epoch == 0 || epoch != history_epoch(&frozen->history, ask->applied)) &&
         !MUTANT(delta_base_unchecked))
         return false;
     /* Versions were raised after the joiner's state, so its service has other numbers. */
@@ -249,17 +250,17 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
         log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
         !vnode_digest_wants_snapshot(set, vnode, common)) {
         chain_join_agree(chains, vnode, ask->serial, common);
-        join_say(set, vnode, WIRE_JOIN_LOG, common, 0);
+        join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;
     }
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
     if (frozen == NULL) {
-        chains->cold[vnode].held = TRANSFER_SOURCE_BUSY;
+        chains->cold[vnode].blocked_by = TRANSFER_SOURCE_BUSY;
         return; /* other snapshots are being read: the joiner asks again */
     }
     frozen->delta = join_builds_on(set, frozen, ask);
     chain_join_agree(chains, vnode, ask->serial, frozen->number);
-    join_say_snapshot(set, frozen);
+    join_send_snapshot(set, frozen);
 }
 
 enum chain_result vnode_join_ask(
@@ -272,7 +273,7 @@ enum chain_result vnode_join_ask(
         return CHAIN_TAKEN;
     }
     if (set->vnode[vnode].differs && !MUTANT(differing_is_source)) {
-        cold->held = TRANSFER_DIFFERS;
+        cold->blocked_by = TRANSFER_DIFFERS;
         return CHAIN_TAKEN; /* the joiner asks the next tail, once this one has left */
     }
     if (ask->serial < cold->serial || (ask->serial > cold->serial && cold->counted))
@@ -283,13 +284,13 @@ enum chain_result vnode_join_ask(
         if (!cold->agreed)
             join_again(set, vnode);
         else if (frozen != NULL)
-            join_say_snapshot(set, frozen);
+            join_send_snapshot(set, frozen);
         else if (!cold->heard)
-            join_say(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
+            join_send(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
         return CHAIN_TAKEN;
     }
-    cold->held = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
-    if (cold->held != TRANSFER_MOVES)
+    cold->blocked_by = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
+    if (cold->blocked_by != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* the joiner asks again */
     vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     if (cold->agreed)

@@ -14,21 +14,21 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
     const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
-    struct vnode_transfer out = {.tries = state->join_tries, .mark = state->join};
+    struct vnode_transfer out = {.tries = state->join_tries, .progress = state->join};
     if (state->join_tries >= STATE_TRIES)
         out.why = TRANSFER_WRITES;
     if (state->join == VNODE_JOIN_NONE) { /* the joiner has the whole snapshot */
         const struct link *link = &set->chains.link[chain->link[CHAIN_UP]];
 
-        out.mark += chain->applied;
+        out.progress += chain->applied;
         if (state->durable && (!cold->durable || cold->stored < chain->log.last))
             out.awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
         else if (link->in_flight > 0 || link->backoff > 0)
             out.awaits = TRANSFER_NO_ANSWER;
     } else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY) {
         out.awaits = TRANSFER_CLEARING;
-    } else if (cold->held != TRANSFER_MOVES && !MUTANT(stall_unnamed)) {
-        out.why = cold->held;
+    } else if (cold->blocked_by != TRANSFER_MOVES && !MUTANT(stall_unnamed)) {
+        out.why = cold->blocked_by;
     } else if (state->join != VNODE_JOIN_FETCH || fetch->asked_ns != 0) {
         out.awaits = TRANSFER_NO_ANSWER;
     } else if (join_is_limited(set)) {
@@ -40,7 +40,7 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
     if (state->join == VNODE_JOIN_FETCH) {
         out.copied = fetch->bytes;
         out.begun_ns = fetch->begun_ns;
-        out.mark += fetch->bytes;
+        out.progress += fetch->bytes;
     }
     return out;
 }
@@ -50,12 +50,11 @@ static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t 
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
     const bool is_ready = chain_is_ready(&set->chains, vnode);
-    /* Entries that are not committed, or that follow the report, bring the join no nearer its end.
-     */
+    /* Entries that are uncommitted, or follow the report, are no progress of the join. */
     const uint64_t has = cold->joined < chain->committed ? cold->joined : chain->committed;
     struct vnode_transfer out = {
-        .mark = cold->reported ? UINT64_MAX : (is_ready ? has : 0) + cold->heard,
-        .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : cold->held};
+        .progress = cold->reported ? UINT64_MAX : (is_ready ? has : 0) + cold->heard,
+        .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : cold->blocked_by};
     if (cold->reported)
         out.awaits = TRANSFER_PROMOTION;
     else if (cold->agreed && cold->heard && !is_ready)

@@ -69,7 +69,7 @@ static bool join_mend(struct vnode_set *set, uint32_t vnode)
     struct wire_epoch_start mixed = fetch->mixed;
     if (fetch->part > WIRE_SNAPSHOT_HISTORY)
         mixed = (struct wire_epoch_start){
-            .epoch = history_epoch(&fetch->marks, fetch->number), .first = fetch->number};
+            .epoch = history_epoch(&fetch->history, fetch->number), .first = fetch->number};
     *fetch = (struct vnode_fetch){.vnode = vnode,
         .since = fetch->since,
         .since_history = fetch->since_history,
@@ -146,7 +146,7 @@ static void join_with_nothing(struct vnode_set *set, uint32_t vnode)
 static bool join_pauses(struct vnode_set *set, uint32_t vnode)
 {
     const bool pauses = join_is_paused(set);
-    set->chains.cold[vnode].held = pauses ? TRANSFER_PAUSED : TRANSFER_MOVES;
+    set->chains.cold[vnode].blocked_by = pauses ? TRANSFER_PAUSED : TRANSFER_MOVES;
     if (pauses)
         join_at(set, vnode, set->chains.now_ns + JOIN_PAUSE_NS);
     return pauses;
@@ -160,7 +160,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
         return;
     join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
     const bool has_memory = vnode_limits_admit(set, vnode);
-    cold->held = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
+    cold->blocked_by = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
     if (!has_memory && !MUTANT(fetch_held_for_memory))
         return; /* other vnodes have to give memory back first, which may need a fetch */
     if (vnode_fetch_of(set, vnode) == NULL) {
@@ -172,19 +172,19 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     }
     if (!has_memory)
         return;
-    cold->held = TRANSFER_MOVES;
-    uint32_t marks = cold->marks.count;
+    cold->blocked_by = TRANSFER_MOVES;
+    uint32_t epochs = cold->history.count;
     struct wire_join_ask *ask = vnode_datagram_start(set, vnode,
         set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_JOIN_ASK,
-        (uint32_t)(sizeof *ask + marks * sizeof(struct wire_epoch_start)), &datagram);
+        (uint32_t)(sizeof *ask + epochs * sizeof(struct wire_epoch_start)), &datagram);
     if (ask == NULL)
         return;
     ask->serial = cold->serial;
     ask->last = log_last(set->chains.log, vnode);
     ask->applied = set->chains.chain[vnode].applied;
-    ask->marks = marks;
+    ask->marks = epochs;
     ask->reserved = 0;
-    memcpy(ask + 1, cold->marks.mark, marks * sizeof(struct wire_epoch_start));
+    memcpy(ask + 1, cold->history.start, epochs * sizeof(struct wire_epoch_start));
     vnode_datagram_send(set, &datagram);
 }
 
@@ -219,7 +219,7 @@ static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_j
         .part = WIRE_SNAPSHOT_HISTORY};
     if (agreed->verdict == WIRE_JOIN_DELTA) {
         fetch->since = chain->applied;
-        fetch->since_history = set->chains.cold[vnode].marks;
+        fetch->since_history = set->chains.cold[vnode].history;
         history_cut(&fetch->since_history, fetch->since);
     }
     chain_join_drop(&set->chains, vnode, agreed->serial, agreed->number);
@@ -357,7 +357,7 @@ static bool fetch_mends(const struct vnode_fetch *fetch)
 {
     const struct wire_epoch_start *mixed = &fetch->mixed;
     return fetch->since == 0 || mixed->first == 0 || fetch->part != WIRE_SNAPSHOT_HISTORY ||
-           (mixed->epoch != 0 && history_epoch(&fetch->marks, mixed->first) == mixed->epoch) ||
+           (mixed->epoch != 0 && history_epoch(&fetch->history, mixed->first) == mixed->epoch) ||
            MUTANT(delta_mended_blindly);
 }
 
@@ -368,7 +368,7 @@ static bool fetch_take(
 {
     uint32_t vnode = fetch->vnode;
     if (vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
-            piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->marks) != 0) {
+            piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history) != 0) {
         COUNT(set->counters->drop_bad_snapshot);
         join_with_nothing(set, vnode);
         return false;
@@ -382,7 +382,7 @@ static bool fetch_take(
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
     join_at(set, vnode, set->chains.now_ns + VNODE_FETCH_WAIT_NS);
     if (fetch->part == WIRE_SNAPSHOT_END) {
-        chain_join_whole(&set->chains, vnode, &fetch->marks);
+        chain_join_whole(&set->chains, vnode, &fetch->history);
         COUNT(*(fetch->since != 0 ? &set->counters->joins_by_delta
                                   : &set->counters->joins_by_snapshot));
         join_whole(set, vnode);

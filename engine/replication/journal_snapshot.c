@@ -29,9 +29,10 @@
 static bool save_lacks(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
-    return state->durable && !set->disk->vnode[vnode].vouches && state->join == VNODE_JOIN_NONE &&
+    return state->durable && !set->disk->vnode[vnode].has_snapshot &&
+           state->join == VNODE_JOIN_NONE &&
            (state->use == VNODE_IN_CHAIN ||
-               (state->use == VNODE_KEPT && !set->disk->journal->vnode[vnode].held));
+               (state->use == VNODE_KEPT && !set->disk->journal->vnode[vnode].pinned));
 }
 
 static uint32_t save_next(struct vnode_set *set)
@@ -60,8 +61,8 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode)
     if (!set->vnode[vnode].durable)
         return;
     if (set->vnode[vnode].use == VNODE_IN_CHAIN && !set->vnode[vnode].differs)
-        set->disk->vnode[vnode].doubt = 0; /* its chain has replaced what it may have lacked */
-    if (!set->disk->vnode[vnode].vouches)
+        set->disk->vnode[vnode].suspect = 0; /* its chain has replaced what it may have lacked */
+    if (!set->disk->vnode[vnode].has_snapshot)
         set->disk->unbased = 2; /* the current round may have passed the vnode */
     else
         chain_unwritten(&set->chains, vnode);
@@ -84,7 +85,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_DISK);
     if (frozen == NULL)
         return false;
-    if (!stored->vouches) {
+    if (!stored->has_snapshot) {
         const bool is_added = vnode_disk_note(set, vnode, JOURNAL_ANEW, 0);
 
         TORC_ASSERT(is_added);
@@ -108,7 +109,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     cold->written = MUTANT(snapshot_without_suffix) ? cold->written : frozen->number;
     stored->committed = frozen->number;
     stored->based = true;
-    stored->doubt_written = 0;
+    stored->suspect_written = 0;
     chain_unwritten(&set->chains, vnode);
     return true;
 }
@@ -152,7 +153,7 @@ static bool save_whole(struct vnode_set *set)
     if (!vnode_disk_note(set, vnode, JOURNAL_WHOLE, disk->save.frozen->number))
         return false;
     disk->vnode[vnode].whole = disk_writer_batch(disk->journal->writer);
-    disk->vnode[vnode].vouches = true;
+    disk->vnode[vnode].has_snapshot = true;
     vnode_frozen_give(set, disk->save.frozen);
     disk->save.frozen = NULL;
     COUNT(set->counters->disk_snapshots);

@@ -96,7 +96,7 @@ static bool written_cut(struct vnode_set *set, uint32_t vnode)
     if (!vnode_disk_note(set, vnode, JOURNAL_CUT, stored->cut))
         return false;
     stored->cut = STORED_NO_CUT;
-    if (stored->vouches)
+    if (stored->has_snapshot)
         journal_touch(set->disk->journal, vnode, set->chains.cold[vnode].written);
     return true;
 }
@@ -123,15 +123,15 @@ static bool written_all_committed(struct vnode_set *set)
     return true;
 }
 
-static bool written_doubt(struct vnode_set *set, uint32_t vnode)
+static bool written_suspect(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_stored *stored = &set->disk->vnode[vnode];
-    if (TORC_LIKELY(stored->doubt == stored->doubt_written))
+    if (TORC_LIKELY(stored->suspect == stored->suspect_written))
         return true;
-    if (!vnode_disk_note(set, vnode, JOURNAL_DOUBT, stored->doubt))
+    if (!vnode_disk_note(set, vnode, JOURNAL_DOUBT, stored->suspect))
         return false;
-    stored->doubt_written = stored->doubt;
-    stored->doubted = disk_writer_batch(set->disk->journal->writer);
+    stored->suspect_written = stored->suspect;
+    stored->suspect_batch = disk_writer_batch(set->disk->journal->writer);
     return true;
 }
 
@@ -155,12 +155,12 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
     if (!stored->based)
         return true; /* its snapshot comes first */
     const uint32_t place = set->disk->journal->vnode[vnode].place;
-    bool room = written_doubt(set, vnode) && written_cut(set, vnode);
+    bool room = written_suspect(set, vnode) && written_cut(set, vnode);
     while (room && cold->written < log_last(log, vnode)) {
         room = written_entry(set, vnode, log_entry(log, vnode, cold->written + 1));
         cold->written += room;
     }
-    if (stored->vouches && set->disk->journal->vnode[vnode].place != place)
+    if (stored->has_snapshot && set->disk->journal->vnode[vnode].place != place)
         journal_touch(set->disk->journal, vnode, cold->written);
     if (set->vnode[vnode].use == VNODE_IN_CHAIN)
         log_release(log, vnode, vnode_releases(set, vnode));
@@ -186,7 +186,8 @@ static void written_entries(struct vnode_set *set)
 static bool written_counts(const struct vnode_set *set, uint32_t vnode)
 {
     const struct journal_vnode *state = &set->disk->journal->vnode[vnode];
-    return set->disk->vnode[vnode].vouches && state->base[0] != JOURNAL_NOTHING && !state->held;
+    return set->disk->vnode[vnode].has_snapshot && state->base[0] != JOURNAL_NOTHING &&
+           !state->pinned;
 }
 
 /* Writes PLACES now and then, if anything was written since. If a batch is lost later, this record
@@ -273,7 +274,7 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     journal_forget(disk->journal, vnode);
     disk->vnode[vnode].whole = 0;
     chain_is_not_stored(&set->chains, vnode);
-    disk->vnode[vnode].based = disk->vnode[vnode].vouches = false;
+    disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
     disk->vnode[vnode].cut = STORED_NO_CUT;
     set->chains.cold[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
 }
@@ -282,7 +283,7 @@ void vnode_disk_differs(struct vnode_set *set, uint32_t vnode)
 {
     if (!set->vnode[vnode].durable || MUTANT(differing_unwritten))
         return;
-    set->disk->vnode[vnode].doubt |= JOURNAL_DAMAGED | JOURNAL_DIFFERS;
+    set->disk->vnode[vnode].suspect |= JOURNAL_DAMAGED | JOURNAL_DIFFERS;
     chain_unwritten(&set->chains, vnode);
 }
 
@@ -291,8 +292,8 @@ bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode)
     if (!set->vnode[vnode].durable || MUTANT(differing_unwritten) || MUTANT(differing_unsynced))
         return true;
     const struct vnode_stored *stored = &set->disk->vnode[vnode];
-    return (stored->doubt_written & JOURNAL_DIFFERS) != 0 &&
-           stored->doubted <= disk_writer_synced(set->disk->journal->writer);
+    return (stored->suspect_written & JOURNAL_DIFFERS) != 0 &&
+           stored->suspect_batch <= disk_writer_synced(set->disk->journal->writer);
 }
 
 bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)

@@ -78,15 +78,15 @@ bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes)
 {
     const uint64_t blocks = bytes / ROOM_BLOCK_BYTES + 2;
     if (set->replay_room < blocks) {
-        uint64_t promised = 0, used = 0;
+        uint64_t reserved = 0, used = 0;
         for (uint32_t i = 0; i < set->chains.vnodes; i++) {
             if (set->vnode[i].use == VNODE_FREE)
                 continue;
-            promised += limits_blocks(set, i);
+            reserved += limits_blocks(set, i);
             used += limits_used(set, i);
         }
         set->replay_room = used < set->service_blocks ? set->service_blocks - used : 0;
-        if (promised <= set->service_blocks)
+        if (reserved <= set->service_blocks)
             set->replay_room += blocks; /* the service refuses as FULL what does not fit */
     }
     if (set->replay_room < blocks)
@@ -133,10 +133,10 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
     if (TORC_LIKELY((set->limits[vnode] & WIRE_LIMITS_EVICTS) == 0) || MUTANT(evicted_is_clean))
         return false;
     /* A service may make a long record of a short command. */
-    const uint64_t most = 2 * (uint64_t)(TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX);
+    const uint64_t max = 2 * (uint64_t)(TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX);
     const uint64_t entries = log_last(set->chains.log, vnode) - set->chains.chain[vnode].applied;
     const struct torc_usage usage = vnode_usage(set, vnode);
-    return usage.bytes + entries * most > usage.quota;
+    return usage.bytes + entries * max > usage.quota;
 }
 
 /* True if the log has a LIMITS entry that is not applied yet. */
@@ -163,7 +163,7 @@ static bool limits_may_change(const struct vnode_set *set, uint32_t vnode)
 
 /* Returns the blocks that a vnode may use: its own quota or the ring's, whichever is higher, since
  * a LIMITS entry may be on its way. */
-static uint64_t limits_promised(const struct vnode_set *set, uint32_t vnode)
+static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->vnode[vnode].rests)
         return limits_used(set, vnode);
@@ -179,7 +179,7 @@ static uint64_t limits_of_others(const struct vnode_set *set, uint32_t except)
     uint64_t sum = 0;
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
         if (i != except && set->vnode[i].use != VNODE_FREE)
-            sum += limits_promised(set, i);
+            sum += limits_reserved(set, i);
     return sum;
 }
 
@@ -207,7 +207,7 @@ bool vnode_limits_all_fit(const struct vnode_set *set)
     uint64_t sum = 0;
     for (uint32_t i = 0; i < set->chains.vnodes && set->service->ops->limit != NULL; i++)
         if (set->vnode[i].use != VNODE_FREE && set->vnode[i].use != VNODE_CLEARING)
-            sum += limits_promised(set, i);
+            sum += limits_reserved(set, i);
     return sum <= set->service_blocks;
 }
 
@@ -215,13 +215,13 @@ bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
 {
     if (set->service->ops->limit == NULL || MUTANT(class_begins_beyond_memory))
         return true;
-    if (set->unpromised == VNODE_UNPROMISED_UNKNOWN) {
-        const uint64_t promised = limits_of_others(set, VNODE_NONE);
-        set->unpromised = promised < set->service_blocks ? set->service_blocks - promised : 0;
+    if (set->unreserved == VNODE_UNRESERVED_UNKNOWN) {
+        const uint64_t reserved = limits_of_others(set, VNODE_NONE);
+        set->unreserved = reserved < set->service_blocks ? set->service_blocks - reserved : 0;
     }
-    if (set->unpromised < blocks)
+    if (set->unreserved < blocks)
         return false;
-    set->unpromised -= blocks;
+    set->unreserved -= blocks;
     return true;
 }
 
@@ -259,8 +259,8 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
     const bool is_alike =
         blocks == has && ((limits ^ set->limits[vnode]) & WIRE_LIMITS_EVICTS) == 0;
     /* A log on disk is read before there is a ring, so it must contain its quota. */
-    const bool is_said = set->limits[vnode] != 0 || !set->vnode[vnode].durable;
-    if (TORC_LIKELY(is_alike && is_said) || blocks == 0 || limits_in_flight(set, vnode) ||
+    const bool is_logged = set->limits[vnode] != 0 || !set->vnode[vnode].durable;
+    if (TORC_LIKELY(is_alike && is_logged) || blocks == 0 || limits_in_flight(set, vnode) ||
         (blocks > has && !limits_fit(set, vnode, blocks)) || !vnode_may_append(set, vnode))
         return;
     if (MUTANT(limit_at_once) || (MUTANT(evicts_at_once) && blocks == has)) {

@@ -64,19 +64,19 @@ static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
 
 /* ---- answering ---- */
 
-/* Tries to answer in this packet, with at most `most` bytes of value. False: they do not fit. */
+/* Tries to answer in this packet, with at most `max` bytes of value. False: they do not fit. */
 static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder *builder,
     const struct vnode_caller *caller, const struct torc_command *command, uint8_t flags,
-    uint32_t most)
+    uint32_t max)
 {
     const uint32_t left = wire_room(builder) - (uint32_t)sizeof(struct wire_reply);
-    const uint32_t room = left < most ? left : most;
+    const uint32_t room = left < max ? left : max;
     struct wire_reply *reply =
         vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, room);
     struct torc_answer answer = {0};
     set->service->ops->read(set->service, vnode, command, (uint8_t *)(reply + 1), room, &answer);
     uint32_t offset = (uint32_t)command->argument;
-    if (left < most && answer.total > offset && answer.bytes < answer.total - offset) {
+    if (left < max && answer.total > offset && answer.bytes < answer.total - offset) {
         outbox_take_back(builder, &reply->frame);
         return false;
     }
@@ -99,17 +99,17 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
     uint8_t flags = frame->flags == WIRE_READ_LOCAL ? WIRE_REPLY_STALE : 0;
     const uint64_t time_ms = MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms;
     struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0, time_ms);
-    const uint32_t most = wire_read_value_max(request);
+    const uint32_t max = wire_read_value_max(request);
     /* A scan fills all the space that it gets. */
     const bool fills = request->operation == WIRE_OP_SCAN;
     struct wire_builder *builder =
-        outbox_open(&set->outbox, client, wire_pad(sizeof(struct wire_reply) + (fills ? most : 0)));
-    if (builder == NULL || read_into(set, vnode, builder, &caller, &command, flags, most))
+        outbox_open(&set->outbox, client, wire_pad(sizeof(struct wire_reply) + (fills ? max : 0)));
+    if (builder == NULL || read_into(set, vnode, builder, &caller, &command, flags, max))
         return;
     builder =
-        outbox_open(&set->outbox, client, wire_pad((uint32_t)sizeof(struct wire_reply) + most));
+        outbox_open(&set->outbox, client, wire_pad((uint32_t)sizeof(struct wire_reply) + max));
     if (builder != NULL)
-        read_into(set, vnode, builder, &caller, &command, flags, most);
+        read_into(set, vnode, builder, &caller, &command, flags, max);
 }
 
 /* ---- clean and dirty ---- */

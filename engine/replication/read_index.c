@@ -148,27 +148,27 @@ enum chain_result vnode_read_index_request(
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
-    struct wire_read_index_reply *word = vnode_datagram_start(
-        set, vnode, from, WIRE_FRAME_READ_INDEX_REPLY, sizeof *word, &datagram);
-    if (word == NULL)
+    struct wire_read_index_reply *reply = vnode_datagram_start(
+        set, vnode, from, WIRE_FRAME_READ_INDEX_REPLY, sizeof *reply, &datagram);
+    if (reply == NULL)
         return CHAIN_TAKEN;
-    word->number = ask->number;
-    word->committed = chain->committed;
+    reply->number = ask->number;
+    reply->committed = chain->committed;
     if ((set->vnode[vnode].gave_up != 0 && !MUTANT(gave_up_reads)) ||
         (!vnode_lease_in_force(set) && !MUTANT(word_without_lease)))
-        word->status = TORC_STATUS_NO_LEASE;
+        reply->status = TORC_STATUS_NO_LEASE;
     else if (!chain_is_ready(&set->chains, vnode) && !MUTANT(word_unsettled))
-        word->status = TORC_STATUS_SETTLING;
+        reply->status = TORC_STATUS_SETTLING;
     else
-        word->status = TORC_STATUS_OK;
-    word->reserved = 0;
+        reply->status = TORC_STATUS_OK;
+    reply->reserved = 0;
     vnode_datagram_send(set, &datagram);
     COUNT(set->counters->read_words);
     return CHAIN_TAKEN;
 }
 
 enum chain_result vnode_read_index_reply(
-    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_reply *word)
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_reply *reply)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
@@ -176,17 +176,17 @@ enum chain_result vnode_read_index_reply(
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
-    if (word->number != state->read_asked || state->read_asked == state->read_answered)
+    if (reply->number != state->read_asked || state->read_asked == state->read_answered)
         return CHAIN_TAKEN; /* a repetition */
-    state->read_answered = word->number;
-    if (word->status != TORC_STATUS_OK) {
+    state->read_answered = reply->number;
+    if (reply->status != TORC_STATUS_OK) {
         vnode_waits_refuse(set, vnode,
-            word->status == TORC_STATUS_SETTLING ? TORC_STATUS_SETTLING : TORC_STATUS_NO_LEASE);
+            reply->status == TORC_STATUS_SETTLING ? TORC_STATUS_SETTLING : TORC_STATUS_NO_LEASE);
         return CHAIN_TAKEN;
     }
     for (uint16_t i = chain->read_first; i != VNODE_NO_WAIT; i = set->wait[i].next)
-        if (set->wait[i].asked <= word->number && set->wait[i].needs == UINT64_MAX)
-            set->wait[i].needs = word->committed;
+        if (set->wait[i].asked <= reply->number && set->wait[i].needs == UINT64_MAX)
+            set->wait[i].needs = reply->committed;
     vnode_waits_answer(set, vnode);
     return CHAIN_TAKEN;
 }

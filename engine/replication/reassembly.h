@@ -15,9 +15,9 @@
 #include "engine/wire/fragments.h"
 #include "engine/wire/messages.h"
 
-#define ASSEMBLY_PARTS_MAX                                                                         \
+#define ASSEMBLY_FRAGMENTS_MAX                                                                     \
     ((WIRE_ENTRY_BYTES_MAX + WIRE_FRAGMENT_BYTES_MIN - 1) / WIRE_FRAGMENT_BYTES_MIN)
-#define ASSEMBLY_WORDS ((ASSEMBLY_PARTS_MAX + 63) / 64)
+#define ASSEMBLY_WORDS ((ASSEMBLY_FRAGMENTS_MAX + 63) / 64)
 
 struct assembly_name {
     uint32_t vnode;

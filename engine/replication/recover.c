@@ -42,7 +42,7 @@ uint32_t vnode_restore_begin(
         set->disk->kept[partition] = vnode;
         set->by_place[partition] = VNODE_NONE; /* no frame may reach it yet */
     } else {
-        set->disk->homeless++;
+        set->disk->unplaced++;
     }
     vnode_limits_rest(set, vnode);
     return vnode;
@@ -50,7 +50,7 @@ uint32_t vnode_restore_begin(
 
 void vnode_restore_place_all(struct vnode_set *set)
 {
-    for (uint32_t i = 0; i < set->chains.vnodes && set->disk->homeless > 0; i++) {
+    for (uint32_t i = 0; i < set->chains.vnodes && set->disk->unplaced > 0; i++) {
         const struct chain *chain = &set->chains.chain[i];
         if (set->vnode[i].use != VNODE_KEPT || set->vnode[i].place != RING_NO_PLACE)
             continue;
@@ -59,7 +59,7 @@ void vnode_restore_place_all(struct vnode_set *set)
             continue; /* a later ring has its class */
         set->vnode[i].place = place;
         set->disk->kept[place] = i;
-        set->disk->homeless--;
+        set->disk->unplaced--;
     }
 }
 
@@ -76,14 +76,14 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
     const struct journal_head *head, uint32_t bytes)
 {
     const struct journal_piece *piece = (const struct journal_piece *)head;
-    struct epoch_history marks = set->chains.cold[vnode].marks;
+    struct epoch_history history = set->chains.cold[vnode].history;
     bytes -= (uint32_t)sizeof *piece;
     const int result = base->former
-                           ? former_piece_restore(set, vnode, base->number, piece, bytes, &marks)
+                           ? former_piece_restore(set, vnode, base->number, piece, bytes, &history)
                            : vnode_piece_restore(set, vnode, base->number, piece->part,
-                                 piece->ends != 0, piece + 1, bytes, &marks);
+                                 piece->ends != 0, piece + 1, bytes, &history);
     if (result == 0 && piece->part == WIRE_SNAPSHOT_HISTORY)
-        chain_set_history(&set->chains, vnode, &marks);
+        chain_set_history(&set->chains, vnode, &history);
     return result;
 }
 
@@ -155,7 +155,7 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
             chain_cut(&set->chains, vnode, head->number);
         return 0;
     case JOURNAL_DOUBT:
-        stored->doubt = stored->doubt_written =
+        stored->suspect = stored->suspect_written =
             (uint8_t)(head->number & (JOURNAL_TORN | JOURNAL_DAMAGED | JOURNAL_DIFFERS));
         return 0;
     case JOURNAL_ANEW: /* the snapshot that began here is incomplete */
@@ -177,22 +177,22 @@ void vnode_restore_place(struct vnode_set *set, uint32_t vnode, uint32_t place, 
         journal->batch = batch; /* no earlier lost batch had its records */
 }
 
-void vnode_restore_end(
-    struct vnode_set *set, uint32_t vnode, const struct vnode_base *base, bool here, uint8_t doubt)
+void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
+    bool same_stream, uint8_t suspect)
 {
     struct vnode_disk *disk = set->disk;
     struct vnode_stored *stored = &disk->vnode[vnode];
     const uint64_t last = log_last(set->chains.log, vnode);
     vnode_limits_rest(set, vnode);
-    stored->doubt |= (uint8_t)(doubt | (stored->gap ? JOURNAL_DAMAGED : 0));
-    const bool damaged = (stored->doubt & JOURNAL_DAMAGED) != 0;
-    const bool anew = !here || damaged || stored->ended;
-    set->vnode[vnode].differs = (stored->doubt & JOURNAL_DIFFERS) != 0;
+    stored->suspect |= (uint8_t)(suspect | (stored->gap ? JOURNAL_DAMAGED : 0));
+    const bool damaged = (stored->suspect & JOURNAL_DAMAGED) != 0;
+    const bool anew = !same_stream || damaged || stored->ended;
+    set->vnode[vnode].differs = (stored->suspect & JOURNAL_DIFFERS) != 0;
     stored->gap = stored->ended = false;
-    stored->known = here;
+    stored->known = same_stream;
     if (anew)
         vnode_disk_void(set, vnode); /* it gets a snapshot, in the stream of this worker */
-    if (here)
+    if (same_stream)
         disk->journal->vnode[vnode].base[0] = base->batch; /* until then this one is needed */
     else
         journal_from_elsewhere(disk->journal, vnode);
@@ -201,15 +201,15 @@ void vnode_restore_end(
      * chain has replaced the loss or an operator has accepted it. So a restart finds the same.
      */
     if (damaged)
-        journal_hold(disk->journal, vnode);
+        journal_pin(disk->journal, vnode);
     if (anew) {
         vnode_disk_wants(set, vnode);
         return;
     }
-    stored->based = stored->vouches = true;
+    stored->based = stored->has_snapshot = true;
     stored->committed = set->chains.chain[vnode].committed;
     set->chains.cold[vnode].written = last;
     chain_is_stored(&set->chains, vnode, last);
-    if (stored->doubt != stored->doubt_written)
+    if (stored->suspect != stored->suspect_written)
         chain_unwritten(&set->chains, vnode); /* later batches would hide the reason */
 }

@@ -82,9 +82,9 @@ void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
         .address = client, .class = frame->class, .partition = frame->partition};
     uint64_t version = 0;
     if (frame->type == WIRE_FRAME_WRITE_FRAGMENT) {
-        const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
-        caller.session = part->session;
-        caller.number = part->number;
+        const struct wire_write_fragment *fragment = (const struct wire_write_fragment *)frame;
+        caller.session = fragment->session;
+        caller.number = fragment->number;
     } else {
         const struct wire_request *request = (const struct wire_request *)(frame + 1);
         caller = vnode_caller_of(frame, request, client);

@@ -85,7 +85,7 @@ static enum chain_fill chain_put_stored(struct chain_packet *packet, uint32_t vn
         chain_add_frame(packet->link, chain, WIRE_FRAME_STORED, (uint32_t)sizeof *frame);
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
-    frame->sequence = chain_stored_here(packet->set, vnode);
+    frame->sequence = chain_durable_index(packet->set, vnode);
     chain_note(packet->link, packet->class, chain, LINK_FRAME_STORED, 0, 0);
     return CHAIN_DONE;
 }

@@ -12,12 +12,12 @@
 #define SESSION_READ_LOOKS 4096u /* sessions and numbers after which a read ends */
 
 /* A position in a snapshot: the content of a struct torc_cursor. */
-struct session_mark {
+struct session_cursor {
     uint64_t number; /* the answer to it comes next; 0: the session itself */
     uint32_t index;
     uint32_t reserved;
 };
-static_assert(sizeof(struct session_mark) == sizeof(struct torc_cursor), "mark");
+static_assert(sizeof(struct session_cursor) == sizeof(struct torc_cursor), "mark");
 
 void session_take_snapshots(struct session_table *table, struct arena *arena, uint32_t vnodes)
 {
@@ -106,12 +106,12 @@ int session_frozen_done(
     struct session_table *table, uint32_t vnode, const struct torc_cursor *before)
 {
     struct session_frozen *frozen = session_frozen_of(table, vnode);
-    struct session_mark mark;
-    memcpy(&mark, before, sizeof mark);
-    if (frozen == NULL || mark.index > table->sessions)
+    struct session_cursor cursor;
+    memcpy(&cursor, before, sizeof cursor);
+    if (frozen == NULL || cursor.index > table->sessions)
         return -TORC_EINVAL;
-    if (mark.index > frozen->done)
-        frozen->done = mark.index;
+    if (cursor.index > frozen->done)
+        frozen->done = cursor.index;
     return 0;
 }
 
@@ -120,7 +120,7 @@ int session_frozen_done(
 struct session_reader {
     const struct session_table *table;
     const struct session_frozen *frozen;
-    struct session_mark mark; /* what comes next */
+    struct session_cursor cursor; /* what comes next */
     uint8_t *out;
     uint32_t room;
     uint32_t looks;
@@ -149,7 +149,7 @@ static void session_count_answers(struct session_reader *reader, uint64_t from,
         reader->looks++;
         if (reader->room < bytes) {
             record->more = 1;
-            reader->mark.number = number;
+            reader->cursor.number = number;
             return;
         }
         reader->room -= bytes;
@@ -207,24 +207,24 @@ static int session_read_one(struct session_reader *reader)
 {
     const struct session_table *table = reader->table;
     const struct session_frozen *frozen = reader->frozen;
-    struct session_mark *mark = &reader->mark;
+    struct session_cursor *cursor = &reader->cursor;
     const struct session_slot *answer;
-    struct session_kept session = session_live(table, frozen->vnode, mark->index, &answer);
-    if (frozen->is_kept[mark->index]) {
-        session = frozen->kept[mark->index];
-        answer = &frozen->answer[(size_t)mark->index << table->window_shift];
+    struct session_kept session = session_live(table, frozen->vnode, cursor->index, &answer);
+    if (frozen->is_kept[cursor->index]) {
+        session = frozen->kept[cursor->index];
+        answer = &frozen->answer[(size_t)cursor->index << table->window_shift];
     }
     const uint64_t first = session_span_lowest(session.applied);
-    if (mark->number != 0 && (session.number == 0 || mark->number < first ||
-                                 mark->number > session_span_highest(session.applied)))
+    if (cursor->number != 0 && (session.number == 0 || cursor->number < first ||
+                                   cursor->number > session_span_highest(session.applied)))
         return -TORC_EINVAL;
     reader->looks++;
     if (session.number != 0) {
-        uint64_t from = mark->number == 0 ? first : mark->number;
+        uint64_t from = cursor->number == 0 ? first : cursor->number;
         if (session_read_record(reader, from, &session, answer) == 0)
             return 0;
     }
-    *mark = (struct session_mark){.index = mark->index + 1};
+    *cursor = (struct session_cursor){.index = cursor->index + 1};
     return 1;
 }
 
@@ -232,20 +232,21 @@ int session_frozen_read(struct session_table *table, uint32_t vnode, const struc
     uint8_t *out, uint32_t out_bytes, struct torc_frozen_piece *piece)
 {
     const struct session_frozen *frozen = session_frozen_of(table, vnode);
-    struct session_mark mark;
-    memcpy(&mark, from, sizeof mark);
-    if (frozen == NULL || out_bytes < TORC_FROZEN_BYTES_MIN || mark.index > table->sessions ||
-        mark.index < frozen->done)
+    struct session_cursor cursor;
+    memcpy(&cursor, from, sizeof cursor);
+    if (frozen == NULL || out_bytes < TORC_FROZEN_BYTES_MIN || cursor.index > table->sessions ||
+        cursor.index < frozen->done)
         return -TORC_EINVAL;
     struct session_reader reader = {
-        .table = table, .frozen = frozen, .mark = mark, .out = out, .room = out_bytes};
+        .table = table, .frozen = frozen, .cursor = cursor, .out = out, .room = out_bytes};
     int result = 1;
-    while (result == 1 && reader.mark.index < table->sessions && reader.looks < SESSION_READ_LOOKS)
+    while (
+        result == 1 && reader.cursor.index < table->sessions && reader.looks < SESSION_READ_LOOKS)
         result = session_read_one(&reader);
     if (result < 0)
         return result;
-    memcpy(&piece->next, &reader.mark, sizeof piece->next);
+    memcpy(&piece->next, &reader.cursor, sizeof piece->next);
     piece->bytes = out_bytes - reader.room;
-    piece->ended = reader.mark.index == table->sessions;
+    piece->ended = reader.cursor.index == table->sessions;
     return 0;
 }

@@ -15,9 +15,9 @@ int vnode_piece_read(
     int result = 0;
 
     if (piece->part == WIRE_SNAPSHOT_HISTORY) {
-        piece->read.bytes = frozen->marks.count * (uint32_t)sizeof(struct wire_epoch_start);
+        piece->read.bytes = frozen->history.count * (uint32_t)sizeof(struct wire_epoch_start);
         piece->read.ended = true;
-        memcpy(piece->out, frozen->marks.mark, piece->read.bytes);
+        memcpy(piece->out, frozen->history.start, piece->read.bytes);
     } else if (piece->part == WIRE_SNAPSHOT_SESSIONS) {
         result = session_frozen_read(
             set->sessions, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
@@ -55,7 +55,7 @@ void vnode_piece_passed(struct vnode_set *set, const struct vnode_frozen *frozen
 }
 
 int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, uint16_t part,
-    bool ends, const void *records, uint32_t bytes, struct epoch_history *marks)
+    bool ends, const void *records, uint32_t bytes, struct epoch_history *history)
 {
     const struct torc_service_ops *ops = set->service->ops;
     struct wire_vnode_record record;
@@ -63,7 +63,9 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
 
     switch (part) {
     case WIRE_SNAPSHOT_HISTORY:
-        return history_take(marks, records, bytes / sizeof *marks->mark, number) ? 0 : -TORC_EINVAL;
+        return history_take(history, records, bytes / sizeof *history->start, number)
+                   ? 0
+                   : -TORC_EINVAL;
     case WIRE_SNAPSHOT_SESSIONS:
         result = session_restore(set->sessions, vnode, records, bytes);
         return result == 0 && ends ? session_restore_end(set->sessions, vnode) : result;

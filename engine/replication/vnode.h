@@ -86,7 +86,7 @@ struct vnode_frozen {
     uint64_t id; /* 0: none */
     uint64_t number;
     uint64_t touched_ns;
-    struct epoch_history marks;
+    struct epoch_history history;
     uint64_t limits;  /* of the vnode, as of `number` */
     uint64_t time_ms; /* likewise */
     uint64_t ahead;   /* likewise */
@@ -119,7 +119,7 @@ struct vnode_fetch {
     struct wire_epoch_start mixed; /* target of an earlier delta that broke off; first 0: none */
     uint64_t asked_ns;
     uint64_t wait_ns; /* timeout of the request */
-    struct epoch_history marks;
+    struct epoch_history history;
     uint64_t bytes, begun_ns; /* received of this snapshot, and since when */
     uint16_t part;            /* of the next piece, as is the cursor */
     uint8_t cursor[16];
@@ -176,7 +176,7 @@ struct vnode_set {
     uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
-    uint64_t unpromised;  /* blocks beyond all quotas: vnode_limits_admit_new */
+    uint64_t unreserved;  /* blocks beyond all quotas: vnode_limits_admit_new */
     uint64_t join_ns;     /* when the next joiner, or the digest, does something */
     uint64_t join_serial, snapshot_id;
     struct vnode_frozen frozen[VNODE_FROZEN];
@@ -282,15 +282,15 @@ struct vnode_client {
 void vnode_write(
     struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client);
 void vnode_write_fragment(
-    struct vnode_set *set, const struct wire_write_fragment *part, struct vnode_client client);
+    struct vnode_set *set, const struct wire_write_fragment *fragment, struct vnode_client client);
 void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client);
 
 /* ---- read_index.c, read.c ---- frames of peers about reads, and what waits for them */
 
 enum chain_result vnode_read_index_request(struct vnode_set *set, uint32_t vnode, uint32_t from,
     const struct wire_read_index_request *ask);
-enum chain_result vnode_read_index_reply(
-    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_reply *word);
+enum chain_result vnode_read_index_reply(struct vnode_set *set, uint32_t vnode, uint32_t from,
+    const struct wire_read_index_reply *reply);
 enum chain_result vnode_read_down(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_down *down);
 
@@ -312,10 +312,10 @@ void vnode_limits_formed(struct vnode_set *set, uint64_t blocks);
 
 /*
  * True if the worker has memory for a new vnode of another class than 0 with that quota, beside the
- * quotas of its other vnodes. Later calls count this one, too. Set `unpromised` to UNKNOWN whenever
+ * quotas of its other vnodes. Later calls count this one, too. Set `unreserved` to UNKNOWN whenever
  * other quotas may have changed.
  */
-#define VNODE_UNPROMISED_UNKNOWN UINT64_MAX
+#define VNODE_UNRESERVED_UNKNOWN UINT64_MAX
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks);
 /* True if the worker has memory for all its vnodes under the quotas of the ring. Vnodes that are
  * being cleared do not count. */
@@ -361,7 +361,7 @@ enum chain_result vnode_snapshot_piece(
 /* ---- join_state.c ---- */
 
 struct vnode_transfer {
-    uint64_t mark;             /* changes with each progress */
+    uint64_t progress;         /* changes with each progress */
     enum transfer_why why;     /* what blocks it, however briefly */
     enum transfer_why awaits;  /* the reason if it makes no progress */
     uint32_t tries;            /* joiner: times that it began again */

@@ -130,8 +130,7 @@ static inline bool join_is_limited(const struct vnode_set *set)
 uint16_t join_pace_pieces(struct vnode_set *set, const struct vnode_fetch *fetch);
 /* Counts a piece of so many bytes against the bandwidth. */
 void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes);
-/* When to send the next request. Call before the first one, and when all pieces of one have come.
- */
+/* Returns when to send the first request, or the next one after all pieces have come. */
 uint64_t join_pace_next_ns(const struct vnode_set *set, const struct vnode_fetch *fetch);
 
 /* Returns the vnode's snapshot of that kind; NULL: it has none, or one that is thawing. */
@@ -199,7 +198,7 @@ void vnode_piece_passed(struct vnode_set *set, const struct vnode_frozen *frozen
     const struct torc_cursor *cursor);
 /* Restores the next piece of a snapshot at entry `number`. Returns 0 or an error. */
 int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, uint16_t part,
-    bool ends, const void *records, uint32_t bytes, struct epoch_history *marks);
+    bool ends, const void *records, uint32_t bytes, struct epoch_history *history);
 
 /* Returns the number up to which the log may be released. */
 uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode);

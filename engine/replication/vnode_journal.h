@@ -20,21 +20,21 @@
 #define STORED_NO_CUT UINT64_MAX
 
 struct vnode_stored {
-    uint64_t committed; /* commit index that was written last */
-    uint64_t cut;       /* a truncation that is not written yet; STORED_NO_CUT: none */
-    uint64_t whole;     /* batch that completes its newest snapshot, until that is synced */
-    uint64_t full_ns;   /* at a head: when the last DISK_FULL came */
-    uint64_t doubted;   /* batch that has `doubt_written` */
-    uint32_t kept;      /* recovered: its index in shared.kept */
-    uint32_t next;      /* in the list that begins at committed_first */
+    uint64_t committed;     /* commit index that was written last */
+    uint64_t cut;           /* a truncation that is not written yet; STORED_NO_CUT: none */
+    uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
+    uint64_t full_ns;       /* at a head: when the last DISK_FULL came */
+    uint64_t suspect_batch; /* batch that has `suspect_written` */
+    uint32_t kept;          /* recovered: its index in shared.kept */
+    uint32_t next;          /* in the list that begins at committed_first */
     bool listed;
-    bool based;            /* the stream has the BEGIN of a snapshot, so entries may follow */
-    bool vouches;          /* it has the WHOLE, too, so synced entries count as durable */
-    bool gap;              /* in recovery: records are missing, so all later ones are ignored */
-    bool ended;            /* in recovery: later records belong to an incomplete snapshot */
-    uint8_t doubt;         /* enum journal_doubt: from recovery until it is complete in a chain */
-    uint8_t doubt_written; /* the same, as written last */
-    bool known;            /* the stream has records of it, so it needs a LEFT when it leaves */
+    bool based;        /* the stream has the BEGIN of a snapshot, so entries may follow */
+    bool has_snapshot; /* it has the WHOLE, too, so synced entries count as durable */
+    bool gap;          /* in recovery: records are missing, so all later ones are ignored */
+    bool ended;        /* in recovery: later records belong to an incomplete snapshot */
+    uint8_t suspect;   /* enum journal_suspect: from recovery until it is complete in a chain */
+    uint8_t suspect_written; /* the same, as written last */
+    bool known;              /* the stream has records of it, so it needs a LEFT when it leaves */
 };
 
 /* The snapshot that is being written; the journal takes one at a time. */
@@ -50,7 +50,7 @@ struct vnode_disk {
     struct journal *journal;
     struct vnode_stored *vnode; /* [vnodes] */
     uint32_t *kept;    /* [places] recovered vnodes that are in no chain yet, or VNODE_NONE */
-    uint32_t homeless; /* recovered vnodes whose class is in no ring yet */
+    uint32_t unplaced; /* recovered vnodes whose class is in no ring yet */
     struct vnode_save save;
     uint64_t restored;        /* entries */
     uint32_t committed_first; /* list of vnodes whose commit index is not written yet */
@@ -120,9 +120,9 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
 void vnode_restore_place(struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch);
 /* Makes a recovered vnode an ordinary one, before it joins or leaves its chain. */
 void vnode_restore_adopt(struct vnode_set *set, uint32_t vnode);
-/* Ends the vnode's recovery. `here`: it was read from the stream that this worker continues. */
-void vnode_restore_end(
-    struct vnode_set *set, uint32_t vnode, const struct vnode_base *base, bool here, uint8_t doubt);
+/* Ends the vnode's recovery. `same_stream`: it came from the stream that this worker continues. */
+void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
+    bool same_stream, uint8_t suspect);
 
 /* disk_full.c: handles DISK_FULL; now and then, repeats it or ends its effect. */
 enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_t from);

@@ -6,13 +6,13 @@
 
 bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes)
 {
-    static const uint32_t least[] = {[JOURNAL_BEGIN] = sizeof(struct journal_begin),
+    static const uint32_t min[] = {[JOURNAL_BEGIN] = sizeof(struct journal_begin),
         [JOURNAL_PIECE] = sizeof(struct journal_piece),
         [JOURNAL_ENTRY] = sizeof(struct journal_head) + sizeof(struct journal_former),
         [JOURNAL_ANEW] = sizeof(struct journal_head)};
     const struct journal_piece *piece = body;
     if (kind < JOURNAL_BEGIN || kind > JOURNAL_ANEW || bytes < sizeof(struct journal_head) ||
-        bytes < least[kind])
+        bytes < min[kind])
         return false;
     return kind != JOURNAL_PIECE ||
            (piece->reserved == 0 && (piece->ends <= 1 || piece->ends == JOURNAL_ENDS_ALL));
@@ -53,7 +53,7 @@ void journal_begin(struct journal *journal, uint64_t next_batch, uint64_t next_s
 {
     TORC_ASSERT(segments < JOURNAL_SEGMENTS_MAX);
     disk_writer_begin(journal->writer, next_batch, next_segment);
-    journal->told = next_batch - 1;
+    journal->reported = next_batch - 1;
     for (uint32_t i = 0; i < segments; i++)
         journal->segment[i] = (struct journal_segment){
             .segment = segment[i].segment, .first_batch = segment[i].first_batch};
@@ -121,7 +121,8 @@ void journal_touch(struct journal *journal, uint32_t vnode, uint64_t number)
     struct journal_vnode *state = &journal->vnode[vnode];
     const uint64_t batch = state->batch;
     const uint32_t slot = journal_slot(journal, batch);
-    TORC_ASSERT(batch > journal->told && batch - journal->told <= journal->config.writer.buffers);
+    TORC_ASSERT(
+        batch > journal->reported && batch - journal->reported <= journal->config.writer.buffers);
     struct journal_touch *touch = &journal->touch[(size_t)slot * journal->config.vnodes];
     if (state->touched != batch) {
         state->touched = batch;
@@ -139,19 +140,19 @@ void journal_void(struct journal *journal, uint32_t vnode)
 
 bool journal_synced(struct journal *journal, uint32_t *vnode, uint64_t *number)
 {
-    while (journal->told < disk_writer_synced(journal->writer)) {
-        const uint32_t slot = journal_slot(journal, journal->told + 1);
+    while (journal->reported < disk_writer_synced(journal->writer)) {
+        const uint32_t slot = journal_slot(journal, journal->reported + 1);
         const struct journal_touch *touch = &journal->touch[(size_t)slot * journal->config.vnodes];
-        while (journal->telling < journal->touches[slot]) {
-            const struct journal_touch *next = &touch[journal->telling++];
+        while (journal->next_report < journal->touches[slot]) {
+            const struct journal_touch *next = &touch[journal->next_report++];
             if (next->serial != journal->vnode[next->vnode].serial && !MUTANT(journal_void_ignored))
                 continue;
             *vnode = next->vnode;
             *number = next->number;
             return true;
         }
-        journal->touches[slot] = journal->saving[slot] = journal->telling = 0;
-        journal->told++;
+        journal->touches[slot] = journal->saving[slot] = journal->next_report = 0;
+        journal->reported++;
     }
     return false;
 }
@@ -165,7 +166,7 @@ static uint64_t group_idle(struct journal *journal, uint64_t now_ns)
 
     if (journal->confirm_ns == 0)
         journal->confirm_ns = now_ns + JOURNAL_CONFIRM_NS;
-    if (journal->writer->closed != journal->writer->vouched && !MUTANT(last_batch_unvouched)) {
+    if (journal->writer->closed != journal->writer->last_empty && !MUTANT(last_batch_unvouched)) {
         if (now_ns >= journal->confirm_ns)
             (void)disk_writer_confirm(journal->writer);
         else
@@ -183,7 +184,7 @@ static uint64_t group_close(struct journal *journal, uint64_t now_ns)
     const uint64_t in_flight = writer->closed - writer->synced;
 
     /* Wait for a batch with records. An empty one delays nothing. */
-    if (in_flight > 1 || (in_flight == 1 && writer->closed != writer->vouched))
+    if (in_flight > 1 || (in_flight == 1 && writer->closed != writer->last_empty))
         return UINT64_MAX;
     if (journal->asked_ns != 0) { /* a batch has just completed */
         journal->sync_ns += (now_ns - journal->asked_ns) / 8 - journal->sync_ns / 8;

@@ -48,7 +48,7 @@ struct WIRE_PACKED journal_head {
     uint32_t place;  /* counts the vnode's records in this stream: a gap is a loss */
     uint64_t number; /* BEGIN, WHOLE: all up to it is in the snapshot; PIECE: counts them, from 0;
                         ENTRY, COMMITTED: all up to it is committed; CUT: the log ends there;
-                        LEFT: of the chain epoch that it was in; DOUBT: enum journal_doubt;
+                        LEFT: of the chain epoch that it was in; DOUBT: enum journal_suspect;
                         ANEW: 0: what comes does not go on from what was */
 };
 static_assert(sizeof(struct journal_head) == 16, "an entry behind it is 8-aligned");
@@ -104,7 +104,7 @@ struct WIRE_PACKED journal_place {
 static_assert(sizeof(struct journal_place) == 8, "place");
 
 /* Why a log that was kept may lack what was acknowledged (rule 10). */
-enum journal_doubt {
+enum journal_suspect {
     JOURNAL_TORN = 1,    /* the end of the stream was cut */
     JOURNAL_DAMAGED = 2, /* what was synced could not be read */
     JOURNAL_DIFFERS = 8, /* with DAMAGED: the state differs from that of the other replicas */
@@ -150,7 +150,7 @@ struct journal_vnode {
     uint64_t until;         /* while pinned: last batch that may contain a record */
     uint64_t touched;       /* batch whose list has this vnode at index `at` */
     uint32_t at;
-    bool held;       /* its log is suspect, so segments from base[0] to `until` stay */
+    bool pinned;     /* its log is suspect, so segments from base[0] to `until` stay */
     bool elsewhere;  /* its data is in the stream of a worker that no longer exists */
     uint32_t place;  /* of its newest record */
     uint32_t serial; /* reports of batches with an older serial are void */
@@ -184,12 +184,12 @@ struct journal {
     struct journal_vnode *vnode;     /* [vnodes] */
     struct journal_touch *touch;     /* [buffers][vnodes] */
     uint32_t *touches;               /* [buffers] */
-    uint64_t told;                   /* journal_synced has reported all batches up to this one */
-    uint32_t telling;                /* index of its next report in the following batch */
+    uint64_t reported;               /* journal_synced has reported all batches up to this one */
+    uint32_t next_report;            /* index of its next report in the following batch */
     uint32_t *saving;                /* [buffers] bytes of snapshots in each batch */
     struct journal_segment *segment; /* [JOURNAL_SEGMENTS_MAX], oldest first */
     uint32_t segments;
-    uint32_t held_at, held; /* index of the first pinned segment, and number of them */
+    uint32_t pinned_at, pinned; /* index of the first pinned segment, and number of them */
     /* space: see journal_clean.c */
     uint64_t live;    /* total size of the newest snapshots */
     uint64_t largest; /* size of the largest one */
@@ -252,7 +252,7 @@ void journal_snapshot_whole(struct journal *journal, uint32_t vnode);
 void journal_from_elsewhere(struct journal *journal, uint32_t vnode);
 /* Pins the segments of a vnode with a suspect log, until it has a complete snapshot here or is let
  * go. Set its `base` and `batch` first. */
-void journal_hold(struct journal *journal, uint32_t vnode);
+void journal_pin(struct journal *journal, uint32_t vnode);
 /* At start: notes a record of the vnode that counts. */
 void journal_restored(struct journal *journal, uint32_t vnode, const struct disk_scan_item *item);
 /* Nothing of the vnode is needed any more, except pinned segments. */

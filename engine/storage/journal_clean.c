@@ -28,17 +28,17 @@ void journal_from_elsewhere(struct journal *journal, uint32_t vnode)
     journal->vnode[vnode].elsewhere = true;
 }
 
-void journal_hold(struct journal *journal, uint32_t vnode)
+void journal_pin(struct journal *journal, uint32_t vnode)
 {
     journal->vnode[vnode].until = journal->vnode[vnode].batch;
-    journal->vnode[vnode].held = !MUTANT(doubt_unheld);
+    journal->vnode[vnode].pinned = !MUTANT(doubt_unheld);
 }
 
 void journal_forget(struct journal *journal, uint32_t vnode)
 {
     struct journal_vnode *state = &journal->vnode[vnode];
     state->begins = JOURNAL_NOTHING;
-    if (state->held)
+    if (state->pinned)
         return;
     journal->elsewhere -= state->elsewhere;
     state->elsewhere = false;
@@ -50,7 +50,7 @@ void journal_forget(struct journal *journal, uint32_t vnode)
 
 void journal_let_go(struct journal *journal, uint32_t vnode)
 {
-    journal->vnode[vnode].held = false;
+    journal->vnode[vnode].pinned = false;
     journal_forget(journal, vnode);
 }
 
@@ -58,7 +58,7 @@ void journal_snapshot_whole(struct journal *journal, uint32_t vnode)
 {
     struct journal_vnode *state = &journal->vnode[vnode];
     const uint64_t begins = state->begins;
-    if (state->held || state->elsewhere)
+    if (state->pinned || state->elsewhere)
         journal_let_go(journal, vnode);
     for (uint32_t i = JOURNAL_SNAPSHOTS_MAX; i-- > 1;)
         state->base[i] = state->base[i - 1];
@@ -83,7 +83,7 @@ void journal_restored(struct journal *journal, uint32_t vnode, const struct disk
 
 uint64_t journal_bytes(const struct journal *journal)
 {
-    return (journal->segments - journal->held) * journal->config.writer.segment_bytes;
+    return (journal->segments - journal->pinned) * journal->config.writer.segment_bytes;
 }
 
 /* Returns the maximum size of the stream: its budget, or less if the disk has less. */
@@ -102,7 +102,7 @@ static bool journal_short(const struct journal *journal)
 {
     const uint64_t reserve =
         JOURNAL_RESERVE * journal->config.writer.segment_bytes + 2 * journal->largest;
-    return journal->room < reserve && journal->segments - journal->held > 2 &&
+    return journal->room < reserve && journal->segments - journal->pinned > 2 &&
            !MUTANT(reserve_written);
 }
 
@@ -140,12 +140,12 @@ bool journal_no_space(const struct journal *journal)
  * a quarter of the log. */
 static uint32_t journal_kept(const struct journal *journal)
 {
-    const uint64_t most = journal_max(journal);
+    const uint64_t max = journal_max(journal);
     const uint64_t each = journal->live + journal->config.writer.segment_bytes;
     uint32_t kept = journal->config.snapshots;
-    if (journal_short(journal) || journal_bytes(journal) > most / 4 * 3 || MUTANT(one_is_kept))
+    if (journal_short(journal) || journal_bytes(journal) > max / 4 * 3 || MUTANT(one_is_kept))
         return 1;
-    while (kept > 1 && kept * each > most / 4)
+    while (kept > 1 && kept * each > max / 4)
         kept--;
     return kept;
 }
@@ -165,7 +165,7 @@ static uint64_t journal_needs(const struct journal_vnode *state, uint32_t snapsh
 /* Returns the index of the first segment that is not pinned. */
 static uint32_t journal_first(const struct journal *journal)
 {
-    return journal->held_at == 0 ? journal->held : 0;
+    return journal->pinned_at == 0 ? journal->pinned : 0;
 }
 
 /*
@@ -196,7 +196,7 @@ uint32_t journal_oldest(struct journal *journal)
         const bool renew = state->base[0] < journal->renew;
         const uint64_t needs = renew ? state->base[0] : journal_needs(state, kept);
         begun |= state->begins != JOURNAL_NOTHING;
-        if (needs >= oldest || state->begins != JOURNAL_NOTHING || state->held ||
+        if (needs >= oldest || state->begins != JOURNAL_NOTHING || state->pinned ||
             (!renew && (needs >= room || journal->fresh - state->since < apart)))
             continue;
         oldest = needs;
@@ -219,7 +219,7 @@ bool journal_renewed(const struct journal *journal)
 {
     for (uint32_t i = 0; i < journal->config.vnodes; i++) {
         const struct journal_vnode *state = &journal->vnode[i];
-        if (!state->held && (state->base[0] < journal->renew || state->begins != JOURNAL_NOTHING))
+        if (!state->pinned && (state->base[0] < journal->renew || state->begins != JOURNAL_NOTHING))
             return false;
     }
     return true;
@@ -228,35 +228,35 @@ bool journal_renewed(const struct journal *journal)
 /* ---- which segments are removed ---- */
 
 /* Pins the segments with batches from `from` to `to`, and all between them. */
-static void journal_count_held(struct journal *journal, uint64_t from, uint64_t to)
+static void journal_count_pinned(struct journal *journal, uint64_t from, uint64_t to)
 {
     const struct journal_segment *segment = journal->segment;
-    journal->held = journal->held_at = 0;
+    journal->pinned = journal->pinned_at = 0;
     for (uint32_t i = 0; i + 1 < journal->segments && segment[i].first_batch <= to; i++) {
         if (segment[i + 1].first_batch <= from)
-            journal->held_at++;
+            journal->pinned_at++;
         else
-            journal->held++;
+            journal->pinned++;
     }
 }
 
 /* Returns the oldest batch that a vnode needs, except vnodes with pinned segments. */
 static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
 {
-    uint64_t needed = JOURNAL_NOTHING, held_from = JOURNAL_NOTHING, held_to = 0;
+    uint64_t needed = JOURNAL_NOTHING, pinned_from = JOURNAL_NOTHING, pinned_to = 0;
     journal->largest = 0;
     for (uint32_t i = 0; i < journal->config.vnodes; i++) {
         const struct journal_vnode *state = &journal->vnode[i];
         journal->largest = state->bytes > journal->largest ? state->bytes : journal->largest;
-        const uint64_t needs = state->held ? state->begins : journal_needs(state, snapshots);
+        const uint64_t needs = state->pinned ? state->begins : journal_needs(state, snapshots);
         if (needs < needed)
             needed = needs;
-        if (!state->held || state->elsewhere)
+        if (!state->pinned || state->elsewhere)
             continue;
-        held_from = state->base[0] < held_from ? state->base[0] : held_from;
-        held_to = state->until > held_to ? state->until : held_to;
+        pinned_from = state->base[0] < pinned_from ? state->base[0] : pinned_from;
+        pinned_to = state->until > pinned_to ? state->until : pinned_to;
     }
-    journal_count_held(journal, held_from, held_to);
+    journal_count_pinned(journal, pinned_from, pinned_to);
     return needed;
 }
 

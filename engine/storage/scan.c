@@ -63,22 +63,22 @@ static void scan_open(struct disk_scan *scan, const struct disk_batch *batch)
 
 /* What follows a batch that is not whole. */
 struct scan_behind {
-    uint64_t vouched; /* a later batch says that all up to this one were synced */
-    uint64_t number;  /* of the next whole batch; 0: none */
+    uint64_t synced; /* a later batch says that all up to this one were synced */
+    uint64_t number; /* of the next whole batch; 0: none */
     uint64_t offset;
 };
 
 static struct scan_behind scan_look_behind(const struct disk_scan *scan)
 {
-    struct scan_behind behind = {.vouched = scan->next_first == 0 ? 0 : scan->next_first - 1};
+    struct scan_behind behind = {.synced = scan->next_first == 0 ? 0 : scan->next_first - 1};
     if (MUTANT(disk_old_end_torn))
-        behind.vouched = 0;
+        behind.synced = 0;
     for (uint64_t at = scan->offset; at < scan->view.bytes; at += TORC_DISK_BLOCK) {
         const struct disk_batch *head = disk_batch_head(&scan->view, at);
         if (head == NULL || head->number < scan->expected)
             continue;
-        if (head->synced > behind.vouched && !MUTANT(disk_vouch_ignored))
-            behind.vouched = head->synced;
+        if (head->synced > behind.synced && !MUTANT(disk_vouch_ignored))
+            behind.synced = head->synced;
         const bool counts = scan->next_first == 0 || head->number < scan->next_first;
         if (behind.number == 0 && counts && disk_batch_whole(&scan->view, at) != NULL) {
             behind.number = head->number;
@@ -125,7 +125,7 @@ static enum disk_scan_what scan_torn(struct disk_scan *scan, struct disk_scan_it
 static enum disk_scan_what scan_damaged(
     struct disk_scan *scan, struct disk_scan_item *item, const struct scan_behind *behind)
 {
-    uint64_t last = behind->vouched;
+    uint64_t last = behind->synced;
     if (behind->number != 0 && behind->number <= last)
         last = behind->number - 1;
     const uint64_t count = last - scan->expected + 1;
@@ -168,15 +168,15 @@ static bool scan_salvage(struct disk_scan *scan, struct disk_scan_item *item)
 }
 
 /* Handles a missing batch, or one that is not whole. */
-static enum disk_scan_what scan_trouble(struct disk_scan *scan, struct disk_scan_item *item)
+static enum disk_scan_what scan_missing(struct disk_scan *scan, struct disk_scan_item *item)
 {
     struct scan_behind behind = scan_look_behind(scan);
-    if (behind.vouched < scan->expected && disk_batch_written(&scan->view, scan->offset) &&
+    if (behind.synced < scan->expected && disk_batch_written(&scan->view, scan->offset) &&
         !MUTANT(disk_torn_always))
-        behind.vouched = scan->expected;
-    if (behind.vouched >= scan->expected && scan_salvage(scan, item))
+        behind.synced = scan->expected;
+    if (behind.synced >= scan->expected && scan_salvage(scan, item))
         return DISK_SCAN_DAMAGED;
-    if (behind.vouched >= scan->expected)
+    if (behind.synced >= scan->expected)
         return scan_damaged(scan, item, &behind);
     return scan_nothing_left(scan) ? scan_end(scan, item) : scan_torn(scan, item);
 }
@@ -249,7 +249,7 @@ enum disk_scan_what disk_scan_next(struct disk_scan *scan, struct disk_scan_item
             return scan_end(scan, item);
         const struct disk_batch *batch = disk_batch_whole(&scan->view, scan->offset);
         if (batch == NULL || batch->number != scan->expected)
-            return scan_trouble(scan, item);
+            return scan_missing(scan, item);
         scan_open(scan, batch);
         scan->broken = false;
         scan->batches++;

@@ -50,7 +50,7 @@ void disk_writer_begin(struct disk_writer *writer, uint64_t next_batch, uint64_t
     TORC_ASSERT(next_batch > 0 && next_segment > 0 && writer->under_way == 0);
     TORC_ASSERT(writer->phase != DISK_WRITER_STARTING && !writer->removing);
     writer->synced = writer->asked = writer->closed = next_batch - 1;
-    writer->vouched = next_batch - 1;
+    writer->last_empty = next_batch - 1;
     writer->segment = next_segment - 1;
     writer->done = 0;
     writer->open = false;
@@ -104,13 +104,13 @@ bool disk_writer_probe(struct disk_writer *writer)
         return false;
     struct disk_builder *builder = writer_builder(writer, writer->closed + 1);
     disk_batch_begin(builder, builder->memory, writer->config.batch_bytes);
-    writer->vouched = ++writer->closed;
+    writer->last_empty = ++writer->closed;
     return true;
 }
 
 bool disk_writer_confirm(struct disk_writer *writer)
 {
-    return writer->closed != writer->vouched && writer->phase == DISK_WRITER_OPEN &&
+    return writer->closed != writer->last_empty && writer->phase == DISK_WRITER_OPEN &&
            disk_writer_probe(writer);
 }
 

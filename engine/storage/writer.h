@@ -55,7 +55,7 @@ struct disk_writer {
     uint64_t synced;              /* all batches up to this one are synced */
     uint64_t asked;               /* all batches up to this one were submitted */
     uint64_t closed;              /* all batches up to this one are closed; the next one is open */
-    uint64_t vouched;             /* the last batch without records */
+    uint64_t last_empty;          /* the last batch without records */
     uint64_t segment;             /* number of the newest segment */
     uint64_t offset;              /* of the next batch in it */
     uint32_t seed;                /* of its CRCs */

@@ -63,12 +63,12 @@ static enum wire_drop check_refuse(const struct wire_frame *frame)
     return refuse->version_min <= refuse->version_max ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
 
-bool wire_history_is_sound(const struct wire_epoch_start *mark, uint32_t count, uint64_t last)
+bool wire_history_is_sound(const struct wire_epoch_start *start, uint32_t count, uint64_t last)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (mark[i].epoch == 0 || mark[i].first == 0 || mark[i].first > last)
+        if (start[i].epoch == 0 || start[i].first == 0 || start[i].first > last)
             return false;
-        if (i > 0 && (mark[i].epoch <= mark[i - 1].epoch || mark[i].first <= mark[i - 1].first))
+        if (i > 0 && (start[i].epoch <= start[i - 1].epoch || start[i].first <= start[i - 1].first))
             return false;
     }
     return true;

@@ -139,15 +139,13 @@ enum wire_frame_type {
     WIRE_FRAME_DIGEST = 39, /* leader and member: a comparison of replicas */
 };
 
-/* Head of every frame. For LINK_ACK, HELLO, INFO, CHUNK, REFUSE class, partition and epoch are 0.
- */
+/* Head of every frame. Frames of no vnode, such as LINK_ACK, have class, partition and epoch 0. */
 struct WIRE_PACKED wire_frame {
     uint8_t type; /* enum wire_frame_type */
     /* READ: enum wire_read_level; REPLY: enum wire_reply_flag; of fragments and their
      * acknowledgements: how long they are (wire_fragment_bytes); else 0. */
     uint8_t flags;
-    uint16_t
-        length; /* bytes of the frame, this head included, padded to a multiple of 8 with zeros */
+    uint16_t length; /* bytes of the frame, with this head and its padding */
     uint16_t class;
     uint16_t partition;
     uint64_t epoch; /* chain epoch of the vnode, as the sender knows it */
@@ -383,7 +381,7 @@ struct WIRE_PACKED wire_epoch_start {
 #define WIRE_HISTORY_MAX 16u
 
 /* True if epochs and numbers both grow, none is 0, and no number is beyond `last`. */
-bool wire_history_is_sound(const struct wire_epoch_start *mark, uint32_t count, uint64_t last);
+bool wire_history_is_sound(const struct wire_epoch_start *start, uint32_t count, uint64_t last);
 
 /* What a joiner has: its log up to `last`, its state up to `applied`, and its epoch history. */
 struct WIRE_PACKED wire_join_ask {
@@ -391,7 +389,7 @@ struct WIRE_PACKED wire_join_ask {
     uint64_t serial; /* grows with each attempt; the answers name it */
     uint64_t last;
     uint64_t applied; /* at most last */
-    uint32_t marks;   /* 0..WIRE_HISTORY_MAX; so many follow, both of their numbers growing */
+    uint32_t marks;   /* epochs in its history, 0..WIRE_HISTORY_MAX; both of their numbers grow */
     uint32_t reserved;
     /* struct wire_epoch_start[marks] */
 };

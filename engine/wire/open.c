@@ -70,8 +70,7 @@ static __attribute__((noinline, cold)) enum wire_drop open_failed(
 /* What shows that a packet is not damaged. The seal has checked a signature already. */
 enum open_by { OPEN_BY_CRC, OPEN_BY_SIGNATURE };
 
-/* Checks a frame, and continues the packet's CRC. `frame_type` is a constant that equals its type.
- */
+/* Checks a frame, and continues the packet's CRC. `frame_type` is its type, as a constant. */
 static inline __attribute__((always_inline)) enum wire_drop open_usual(
     const struct wire_frame *frame, enum wire_frame_type frame_type, uint8_t type, enum open_by by,
     uint32_t *crc)

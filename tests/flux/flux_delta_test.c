@@ -89,8 +89,8 @@ static void a_state_of_another_history_is_not_built_on(void **state)
     struct flux *flux = with_one_away(3);
     write_one(flux, 0, WIRE_OP_PUT);
     struct chain_cold *cold = &flux->node[2].worker->vnodes.chains.cold[flux_vnode(flux, 2, 0)];
-    assert_int_equal(cold->marks.count, 1);
-    cold->marks.mark[0].epoch = 77;
+    assert_int_equal(cold->history.count, 1);
+    cold->history.start[0].epoch = 77;
     come_back(flux);
     check_joined(flux, 0, 1);
 }
@@ -101,7 +101,7 @@ static void a_state_of_unknown_history_is_not_built_on(void **state)
     (void)state;
     struct flux *flux = with_one_away(4);
     write_one(flux, 0, WIRE_OP_PUT);
-    flux->node[2].worker->vnodes.chains.cold[flux_vnode(flux, 2, 0)].marks.count = 0;
+    flux->node[2].worker->vnodes.chains.cold[flux_vnode(flux, 2, 0)].history.count = 0;
     come_back(flux);
     check_joined(flux, 0, 1);
 }

@@ -75,7 +75,7 @@ static void parts_in_any_order_become_the_whole(void **state)
     struct prng prng = {5};
     struct assembly_pool pool = fixture_pool(2, &memory);
     for (unsigned t = 0; t < sizeof totals / sizeof *totals; t++) {
-        static bool came[ASSEMBLY_PARTS_MAX];
+        static bool came[ASSEMBLY_FRAGMENTS_MAX];
         struct assembly_name name = name_of(1, t);
         struct assembly *assembly = assembly_start(&pool, &name, totals[t], 1);
         memset(assembly->bytes, 0, totals[t]);
