@@ -72,15 +72,6 @@ bool non_member_is_present(const struct membership *m, const struct non_member *
     return non_member->id != 0 && heard_lately(m, non_member->heard_ns) && !added;
 }
 
-/* The epoch in which the member was removed; the current one if that is not remembered. */
-static uint64_t gone_at(const struct membership *m, uint32_t id)
-{
-    for (unsigned i = 0; i < REMOVED_MEMBERS_MAX; i++)
-        if (m->outside.removed_member[i].id == id)
-            return m->outside.removed_member[i].epoch;
-    return m->state.epoch;
-}
-
 void removal_note(struct membership *m, uint32_t id, const char *name)
 {
     struct removed_member *gone =
@@ -89,15 +80,22 @@ void removal_note(struct membership *m, uint32_t id, const char *name)
     memcpy(gone->name, name, sizeof gone->name);
 }
 
-const char *removal_name(const struct membership *m, uint32_t id)
+/* Returns the member's latest removal, or NULL if none is remembered. */
+static const struct removed_member *removal_find(const struct membership *m, uint32_t id)
 {
-    for (uint32_t i = 1; i <= REMOVED_MEMBERS_MAX; i++) { /* the last one first */
+    for (uint32_t i = 1; i <= REMOVED_MEMBERS_MAX; i++) {
         const struct removed_member *gone =
             &m->outside.removed_member[(m->outside.removed_next - i) % REMOVED_MEMBERS_MAX];
         if (gone->id == id)
-            return gone->name;
+            return gone;
     }
     return NULL;
+}
+
+const char *removal_name(const struct membership *m, uint32_t id)
+{
+    const struct removed_member *gone = removal_find(m, id);
+    return gone != NULL ? gone->name : NULL;
 }
 
 void non_member_receive(struct membership *m, const struct wire_view *view, struct torc_addr from)
@@ -119,7 +117,8 @@ void non_member_receive(struct membership *m, const struct wire_view *view, stru
         return;
     m->control->counters.refused[fault]++;
     non_member_note(m, view, from, fault);
-    presence_refuse(m, view, from, fault, gone_at(m, view->header.sender));
+    const struct removed_member *gone = removal_find(m, view->header.sender);
+    presence_refuse(m, view, from, fault, gone != NULL ? gone->epoch : m->state.epoch);
 }
 
 /* ---- this node ---- */
