@@ -14,7 +14,6 @@ struct node {
     struct shared shared;
     struct control *control;
     struct worker *worker[TORC_WORKERS_MAX];
-    struct torc_disk_identity disk;
     struct restore *restore; /* NULL: durability is memory */
 };
 

@@ -174,7 +174,6 @@ static struct node *node_take(struct arena *arena, const struct node_config *con
         return NULL;
     node->restore = restore;
     node->shared.kept = kept;
-    node->disk = config->disk.identity;
     node->shared.workers = workers;
     node->shared.worker = side;
     node->control = control;

@@ -135,7 +135,9 @@ bool world_lacks_memory(const struct world *world);
 /* Are all members up, all chains at full strength and balanced, and has every member published
  * that? */
 bool world_whole(const struct world *world);
-/* Something that is in the way of that, for people. */
+/* Has a leader proposed an entry that takes a member out of its chains, and not yet applied it? */
+bool world_member_is_going(const struct world *world);
+/* Something that keeps the world from being whole, for people. */
 void world_want(const struct world *world, char *text, size_t bytes);
 
 /* From now on. */

@@ -166,6 +166,7 @@ void world_wipe(struct world *world, unsigned id)
     if (world->node[id].node != NULL)
         abort();
     disk_sim_wipe(world->node[id].disk);
+    world->node[id].config.disk.identity = world->node[id].disk->identity;
 }
 
 void world_disk_fails(struct world *world, unsigned id, bool full)
@@ -340,6 +341,17 @@ bool world_whole(const struct world *world)
     const struct state *state = world_newest(world);
     return state != NULL && state->claimed && live_balanced(world, state) &&
            live_adopted(world, state);
+}
+
+bool world_member_is_going(const struct world *world)
+{
+    for (unsigned id = 1; id <= world->config.nodes; id++) {
+        const struct membership *live = live_of(world, id);
+        for (uint16_t i = 0; live != NULL && i < live->leader.leases.slots; i++)
+            if (live->leader.leases.holder[i].blocked)
+                return true;
+    }
+    return false;
 }
 
 static void want_chain(const struct state *state, uint32_t partition, char *text, size_t bytes)

@@ -285,7 +285,8 @@ static void crew_step(void *context, struct torc_burst *burst)
     struct crew_client *client = context;
     struct crew *crew = client->crew;
     while (!crew->stopped && client->next_ns <= burst->now_ns) {
-        call_begin(client, draw_key(crew), draw_kind(crew));
+        const enum history_kind kind = draw_kind(crew); /* C leaves the order of arguments open */
+        call_begin(client, draw_key(crew), kind);
         client->next_ns += draw_interval_ns(crew);
     }
     const bool reads = crew->finals && client->number == 0;

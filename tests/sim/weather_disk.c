@@ -51,9 +51,12 @@ static bool all_up(const struct weather_disk *disk, const struct plan *plan)
     return true;
 }
 
-/* Does another member have all that this one has? An operator may have left a cluster with one. */
+/* Does another member have all that this one has, and stay in its chains? An operator may have left
+ * a cluster with one copy, and an entry in Raft's log may be about to. */
 static bool has_copies(const struct world *world)
 {
+    if (world_member_is_going(world))
+        return false;
     const struct state *state = world_newest(world);
     for (uint32_t p = 0; p < state->places; p++)
         if (state->chain[p].length < 2)
