@@ -151,6 +151,9 @@
     X(class_without_room, "a class is made for which members have no memory")                      \
     X(ring_pieces_overtaken, "a client's pieces of a ring are gone when the next ring is there")   \
     X(fetch_held_for_memory, "a joiner keeps others from joining while it waits for memory")       \
+    X(failed_join_at_once, "a joiner that cannot restore a snapshot asks again at once")           \
+    X(joiner_before_full_log, "a new joiner gets the vnode that a full log needs a snapshot of")   \
+    X(kept_despite_failed_join, "outdated data stays although a snapshot found no memory")         \
     X(joiners_block_others, "a joiner waits for memory that it has")                               \
     X(joins_before_said, "a member joins before it said on which workers it has data")             \
     X(kept_beside_joiner, "a worker keeps data that another worker of its node gets anew")         \

@@ -333,7 +333,8 @@ static void adopt_drop_kept(struct worker *worker, const struct ring *ring, uint
 static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t self)
 {
     const struct vnode_set *set = &worker->vnodes;
-    if (self == RING_NO_MEMBER || (set->lost_slots == 0 && vnode_limits_all_fit(set)))
+    if (self == RING_NO_MEMBER ||
+        (set->lost_slots == 0 && !set->out_of_memory && vnode_limits_all_fit(set)))
         return;
     adopt_drop_kept(worker, ring, self, SHORT_CHAINS_KEPT);
     const bool has_slots_soon = set->lost_slots == 0 || set->clear_first != VNODE_NONE;
@@ -368,11 +369,13 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
     }
     if (worker->keeps_unneeded && !MUTANT(kept_holds_memory))
         adopt_kept(worker, ring, self);
+    worker->vnodes.out_of_memory = false;
 }
 
 void worker_adopt_again(struct worker *worker)
 {
-    if (worker->ring != NULL && worker->vnodes.free_first != VNODE_NONE)
+    if (worker->ring != NULL &&
+        (worker->vnodes.free_first != VNODE_NONE || worker->vnodes.out_of_memory))
         adopt_chains(worker, worker->ring);
 }
 

@@ -333,11 +333,11 @@ static void worker_read_ring(struct worker *worker)
     __atomic_store_n(&worker->side->adopted, worker->revision, __ATOMIC_RELEASE);
 }
 
-/* Runs timers, and retries chains that found no slot. */
+/* Runs timers, and looks again at the ring if a chain found no slot or no memory. */
 static void worker_tidy(struct worker *worker, struct torc_burst *burst)
 {
     vnode_tidy(&worker->vnodes, &burst->wake_ns);
-    if (TORC_LIKELY(worker->vnodes.lost_slots == 0))
+    if (TORC_LIKELY(worker->vnodes.lost_slots == 0 && !worker->vnodes.out_of_memory))
         return;
     worker_adopt_again(worker);
     const uint64_t now_ns = worker->vnodes.chains.now_ns;

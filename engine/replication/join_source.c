@@ -238,6 +238,13 @@ static bool join_builds_on(
     return ops->frozen_since(set->service, frozen->vnode, since) == 0;
 }
 
+/* True if the worker's log is nearly full, and a snapshot of this vnode would free a segment. */
+static bool disk_awaits_snapshot(struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].durable && journal_is_nearly_full(set->disk->journal) &&
+           journal_oldest(set->disk->journal) == vnode;
+}
+
 /* Answers a new JOIN_ASK: the joiner continues from the log, or gets a snapshot. */
 static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask)
 {
@@ -253,7 +260,9 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;
     }
-    struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
+    /* The disk goes first, or a joiner that keeps beginning again would stop all writes. */
+    const bool waits = disk_awaits_snapshot(set, vnode) && !MUTANT(joiner_before_full_log);
+    struct vnode_frozen *frozen = waits ? NULL : vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
     if (frozen == NULL) {
         chains->cold[vnode].blocked_by = TRANSFER_SOURCE_BUSY;
         return; /* other snapshots are being read: the joiner asks again */
@@ -404,8 +413,7 @@ static bool snapshot_blocks_disk(struct vnode_set *set, uint32_t vnode)
 {
     if (!set->vnode[vnode].durable || (set->chains.cold[vnode].agreed && !join_is_limited(set)))
         return false;
-    struct journal *journal = set->disk->journal;
-    return set->no_space || (journal_is_nearly_full(journal) && journal_oldest(journal) == vnode);
+    return set->no_space || disk_awaits_snapshot(set, vnode);
 }
 
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)

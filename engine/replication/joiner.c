@@ -15,10 +15,12 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/replication/vnode_journal.h"
 
-#define JOIN_ASK_NS   2000000u  /* until a JOIN_ASK is repeated */
-#define JOIN_PAUSE_NS 10000000u /* until a joiner looks again whether transfers are paused */
-#define JOIN_CLEAR_NS 20000u    /* between two steps of clearing the old state */
-#define JOIN_TRIES    4u        /* how often a joiner that begins again doubles its share of time */
+#define JOIN_ASK_NS    2000000u   /* until a JOIN_ASK is repeated */
+#define JOIN_PAUSE_NS  10000000u  /* until a joiner looks again whether transfers are paused */
+#define JOIN_FAILED_NS 100000000u /* until a joiner that could not restore a snapshot asks again   \
+                                   */
+#define JOIN_CLEAR_NS  20000u     /* between two steps of clearing the old state */
+#define JOIN_TRIES     4u /* how often a joiner that begins again doubles its share of time */
 
 struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode)
 {
@@ -156,6 +158,10 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode_datagram datagram;
+    if (set->chains.now_ns < set->vnode[vnode].join_retry_ns && !MUTANT(failed_join_at_once)) {
+        join_at(set, vnode, set->vnode[vnode].join_retry_ns);
+        return; /* the next snapshot is likely to fail like the last one */
+    }
     if (join_pauses(set, vnode))
         return;
     join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
@@ -367,9 +373,15 @@ static bool fetch_take(
     struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
 {
     uint32_t vnode = fetch->vnode;
-    if (vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
-            piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history) != 0) {
+    const int error = vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
+        piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
+    if (error != 0) {
         COUNT(set->counters->drop_bad_snapshot);
+        set->vnode[vnode].join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
+        if (error == -TORC_ENOMEM) {
+            set->chains.cold[vnode].blocked_by = TRANSFER_NO_MEMORY;
+            set->out_of_memory = !MUTANT(kept_despite_failed_join);
+        }
         join_with_nothing(set, vnode);
         return false;
     }

@@ -59,6 +59,7 @@ struct vnode {
     uint64_t read_answered; /* number of the newest one that was answered */
     uint64_t read_ns;       /* when to ask again */
     uint64_t join_ns;       /* when the joiner does something next */
+    uint64_t join_retry_ns; /* it asks no earlier, since it could not restore a snapshot */
     uint32_t tail_link;     /* to the chain's tail; CHAIN_NO_LINK: this is the tail */
     uint32_t join_next;     /* next in the list of joiners, of free slots, or of clearing vnodes */
     uint32_t place;         /* of its partition in the ring */
@@ -176,6 +177,7 @@ struct vnode_set {
     uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
+    bool out_of_memory;   /* for a snapshot, although all quotas fit: some vnode exceeds its own */
     uint64_t unreserved;  /* blocks beyond all quotas: vnode_limits_admit_new */
     uint64_t join_ns;     /* when the next joiner, or the digest, does something */
     uint64_t join_serial, snapshot_id;

@@ -20,7 +20,11 @@ static bool is_whole(struct world *world, void *context)
 void durable_whole(struct world *world)
 {
     world_run(world, 50 * MS);
-    assert_true(world_run_until(world, is_whole, NULL, 5000 * MS));
+    if (!world_run_until(world, is_whole, NULL, 5000 * MS)) {
+        char want[256];
+        world_want(world, want, sizeof want);
+        fail_msg("the cluster does not become whole: %s", want);
+    }
     world_run(world, 10 * MS);
 }
 

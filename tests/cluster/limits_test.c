@@ -237,6 +237,7 @@ static void storm(uint64_t seed, bool evicts)
                                                .reads = 10,
                                                .every_ns = MS / 20,
                                                .deadline_ns = 2000 * MS});
+    load_resume(load);
     for (unsigned turn = 0; turn < 12; turn++) {
         const unsigned id = 1 + (unsigned)world_random(world, NODES);
         world_kill(world, id);
@@ -258,6 +259,8 @@ static void storm(uint64_t seed, bool evicts)
     world_run(world, 2500 * MS);
     durable_whole(world);
     check_alike(world, NODES, PARTITIONS, wish.blocks);
+    assert_true(load_counts(load).done > 10000);
+    assert_true(load_counts(load).statuses[TORC_STATUS_FULL] > 0);
     load_destroy(load);
     world_destroy(world);
 }

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A joiner had no memory for a snapshot, since partitions held more than their lowered quota. It
+ * began again at once, 50,000 times a second. Its source never had the vnode free for the snapshot
+ * that its log needed, and stopped the writes of all its partitions. No reason was named, and
+ * the joiner kept outdated data of other partitions that it could have dropped.
+ */
+#include <torc/error.h>
+
+#include "engine/node/internal.h"
+#include "tests/cluster/durable.h"
+#include "tests/cluster/load.h"
+#include "tests/harness/group.h"
+
+#define MS TALE_MS
+
+static const struct torc_service_ops *usual;
+static struct torc_service_ops failing;
+static bool (*is_short)(const struct vnode_set *set);
+static struct vnode_set *joiner;
+
+static int restore(struct torc_service *service, uint32_t vnode, uint64_t sequence,
+    const uint8_t *records, uint32_t bytes)
+{
+    return is_short(joiner) ? -TORC_ENOMEM
+                            : usual->restore(service, vnode, sequence, records, bytes);
+}
+
+/* Starts a node whose service has no memory for snapshots while `when` holds. */
+static void start_short(struct world *world, unsigned id, bool (*when)(const struct vnode_set *))
+{
+    world_start(world, id);
+    joiner = &world_node(world, id)->worker[0]->vnodes;
+    is_short = when;
+    usual = joiner->service->ops;
+    failing = *usual;
+    failing.restore = restore;
+    joiner->service->ops = &failing;
+}
+
+static bool always(const struct vnode_set *set)
+{
+    (void)set;
+    return true;
+}
+
+static bool keeps_data(const struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (set->vnode[i].use == VNODE_KEPT)
+            return true;
+    return false;
+}
+
+static struct load *load_of(struct world *world, unsigned keys)
+{
+    return load_create(world, &(struct load_config){.keys = keys,
+                                  .value_bytes = 100,
+                                  .client = 1,
+                                  .every_ns = MS / 5,
+                                  .deadline_ns = 2000 * MS});
+}
+
+static void a_join_that_fails_waits_and_stops_no_writes(void **unused)
+{
+    (void)unused;
+    struct world *world = durable_world(1, 3, 1, 3);
+    struct hand hand[3];
+    durable_open(hand, world, 3);
+    for (unsigned i = 0; i < 3 * 100; i++) /* more than a log keeps for a joiner */
+        durable_put(&hand[i % 3], i % 3, 0, i);
+    struct load *load = load_of(world, 1); /* the joiners of idle partitions never fall behind */
+    world_kill(world, 3);
+    world_wipe(world, 3);
+    load_resume(load);
+    world_run(world, 300 * MS);
+    start_short(world, 3, always);
+    world_run(world, 2000 * MS); /* fills the logs several times */
+
+    const uint64_t done = load_counts(load).done;
+    world_run(world, 500 * MS);
+    assert_in_range(load_counts(load).done - done, 2000, 3000);
+    assert_in_range(joiner->counters->drop_bad_snapshot, 10, 90);
+    assert_true(joiner->join_first != VNODE_NONE);
+    while (joiner->vnode[joiner->join_first].join != VNODE_JOIN_ASK)
+        world_run(world, MS);
+    assert_int_equal(joiner->chains.cold[joiner->join_first].blocked_by, TRANSFER_NO_MEMORY);
+
+    joiner->service->ops = usual;
+    durable_whole(world);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+static void outdated_data_makes_way_for_a_snapshot(void **unused)
+{
+    (void)unused;
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 4,
+        .partitions = 12,
+        .replicas = 2,
+        .claim = TORC_CLAIM_SPREAD,
+        .class = {.durability = RING_DURABILITY_DISK}});
+    durable_whole(world);
+    struct load *load = load_of(world, 40);
+    load_resume(load);
+    world_run(world, 50 * MS);
+    world_kill(world, 4);
+    world_run(world, 300 * MS);
+    start_short(world, 4, keeps_data);
+    durable_whole(world);
+    assert_true(joiner->counters->drop_bad_snapshot > 0);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+TEST_GROUP(failing_join_stops_its_source)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_join_that_fails_waits_and_stops_no_writes),
+        cmocka_unit_test(outdated_data_makes_way_for_a_snapshot),
+    };
+    return GROUP_RUN(tests);
+}
