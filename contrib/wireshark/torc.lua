@@ -52,7 +52,7 @@ local structs = {
     committed = { bytes = 24, {16, 8, "sequence"} },
     write_fragment = { bytes = 48, {16, 16, "session"}, {32, 8, "number"}, {40, 4, "total"},
         {44, 4, "offset"} },
-    fragment_ack = { bytes = 56, {16, 16, "session"}, {32, 8, "number"}, {40, 4, "parts"},
+    fragment_ack = { bytes = 56, {16, 16, "session"}, {32, 8, "number"}, {40, 4, "fragments"},
         {44, 4, "delay_us"}, {48, 8, "bitmap"} },
     reply = { bytes = 64, {16, 16, "session"}, {32, 8, "number"}, {40, 2, "status"}, {42, 2, "bytes"},
         {44, 4, "delay_us"}, {48, 8, "version"}, {56, 4, "total"}, {60, 4, "offset"} },

@@ -53,7 +53,8 @@ void host_disk_say(struct torc_node *node, uint32_t worker, const struct node_di
 /* After a sleep that wake_fd may have ended. */
 void host_disk_woken(const struct host_disk_end *end);
 
-/* restore.c: reads all streams back. 0, or an error with its line: then the node must not run. */
+/* disk_restore.c: reads all streams back. 0, or an error with its line: then the node must not run.
+ */
 int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes);
 
 /* Says how much the logs may take, and whether there is room for that. */

@@ -51,7 +51,7 @@ host_config_dep = declare_dependency(link_with: host_config,
   include_directories: [include, root], dependencies: host_deps)
 host_thread_sources = files('watch.c', 'watch_disk.c', 'worker.c')
 host_worker_sources = files('steer.c') + host_thread_sources
-host = static_library('torc_host', files('crash.c', 'disk.c', 'layout.c', 'node.c', 'protect.c', 'provider.c', 'question.c', 'restore.c', 'repeats.c', 'scrub.c', 'service.c', 'trace.c',
+host = static_library('torc_host', files('crash.c', 'disk.c', 'layout.c', 'node.c', 'protect.c', 'provider.c', 'question.c', 'disk_restore.c', 'repeats.c', 'scrub.c', 'service.c', 'trace.c',
   'data_dir.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_dep = declare_dependency(link_with: host,

@@ -88,7 +88,8 @@ static void vnode_advanced(struct vnode_set *set, uint32_t vnode)
         vnode_disk_committed(set, vnode);
 }
 
-/* A released entry stays in its place until something is appended, and so until it is applied. */
+/* Entries may have been released already. They stay readable until the next append, so nothing may
+ * be appended between their commit and this call. */
 __attribute__((noinline)) void vnode_apply_committed(struct vnode_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chains.chain[vnode];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Exactly once (rule 11). The head recognizes a repeated request here, and every member checks
- * again before it applies an entry (vnode_apply_request).
+ * Exactly once (rule 11). The head recognizes a repeated request (session_head.c), and every member
+ * checks again before it applies an entry (session_apply.c). This file keeps the table.
  *
  * A vnode's sessions lie in an open-addressing table of cache lines, by the id's hash, never more
  * than two thirds full; removal shifts back what follows, so there are no tombstones. The line has

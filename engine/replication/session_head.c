@@ -48,10 +48,9 @@ static inline enum session_verdict session_asked(const struct session_table *tab
     if (TORC_LIKELY(number > session_span_highest(session->appended) &&
                     number > session_span_highest(session->applied)))
         return SESSION_NEW;
-    if ((number < session_span_lowest(session->applied) ||
-            number < session_span_lowest(session->appended)) &&
-        !MUTANT(stale_taken))
-        return SESSION_STALE;
+    if (number < session_span_lowest(session->applied) ||
+        number < session_span_lowest(session->appended))
+        return MUTANT(stale_taken) ? SESSION_NEW : SESSION_STALE;
     if (MUTANT(dedupe_off) || MUTANT(dedupe_at_head_off))
         return SESSION_NEW;
     if (session_answered(table, session, number, answer))

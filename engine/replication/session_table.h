@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The table of sessions, as its files share it: session.c, session_snapshot.c.
+ * The table of sessions, as the files session*.c share it.
  */
 #ifndef REPLICATION_SESSION_TABLE_H
 #define REPLICATION_SESSION_TABLE_H

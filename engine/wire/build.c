@@ -67,6 +67,7 @@ static inline __attribute__((always_inline)) uint32_t build_crc_of(
         crc = wire_crc_frame(crc, frame, type);
         at += frame->length;
     } while (at < end);
+    TORC_ASSERT(at == end);
     header->crc = crc;
     return header->length;
 }

@@ -216,8 +216,9 @@ struct torc_service_ops {
     const char *name;
     /*
      * Prefetches the memory that commands on these keys will use; `count` is at most
-     * TORC_AHEAD_MOST. Load first what all the hashes lead to, then what this points to. Changes no
-     * state. May be NULL.
+     * TORC_AHEAD_MOST. Load first what all the hashes lead to, then what this points to. The keys
+     * are hints: no command may follow for some, and a hash may be 0. Changes no state. May be
+     * NULL.
      */
     void (*prefetch)(struct torc_service *service, const struct torc_ahead *ahead, uint32_t count);
     /* Executes a committed entry. */
