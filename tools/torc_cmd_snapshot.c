@@ -7,15 +7,19 @@
 
 #include <torc/error.h>
 
+#include "engine/membership/control.h"
 #include "tools/torc_stats_view.h"
 #include "tools/torc_status.h"
 
-#define POLL_NS 100000000u
+#define POLL_NS  100000000u
+/* For this long after a request, the node's cached statistics may lack the request. */
+#define STALE_NS (2 * CONTROL_STATS_FRESH_NS)
 
 struct snapshot {
     struct torc_member_info member;
     const char *failure; /* why it failed; NULL: it did not */
     uint64_t number;     /* of the request */
+    uint64_t asked_ns;   /* when the node's answer to the request arrived */
     bool asked, done;
 };
 
@@ -25,9 +29,11 @@ static bool has_ended(struct torc_client *client, struct snapshot *one, uint64_t
     int code;
     if (one->done || one->failure != NULL)
         return true;
+    const bool is_fresh = cli_now_ns() - one->asked_ns >= STALE_NS;
     json_t *stats = stats_ask(client, one->member.id, timeout_ns, &code);
     one->done = code >= 0 && (uint64_t)status_number(stats, "node.snapshots_done") >= one->number;
-    if (code >= 0 && (uint64_t)status_number(stats, "node.snapshots_asked") < one->number)
+    if (code >= 0 && is_fresh &&
+        (uint64_t)status_number(stats, "node.snapshots_asked") < one->number)
         one->failure = "it restarted meanwhile: repeat the command";
     json_decref(stats);
     return one->done || one->failure != NULL;
@@ -51,6 +57,7 @@ static void ask(struct torc_client *client, struct snapshot *one, uint64_t timeo
 {
     const int status = torc_client_snapshot(client, one->member.id, timeout_ns, &one->number);
     one->asked = status == 0;
+    one->asked_ns = cli_now_ns();
     if (status == -TORC_EREFUSED)
         one->failure = "it keeps nothing on disk (durability: memory)";
     else if (status != 0)
