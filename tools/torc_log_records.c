@@ -11,20 +11,51 @@
 
 /* ---- Raft's ---- */
 
-static const char *const command_names[] = {[COMMAND_FORM] = "form",
-    [COMMAND_ADD] = "add",
-    [COMMAND_UP] = "up",
-    [COMMAND_DOWN] = "down",
-    [COMMAND_DRAIN] = "drain",
-    [COMMAND_REMOVE] = "remove",
-    [COMMAND_CLAIM] = "claim",
-    [COMMAND_STEPS] = "steps",
-    [COMMAND_RESET] = "reset",
-    [COMMAND_ISOLATE] = "sever",
-    [COMMAND_MOVE] = "move",
-    [COMMAND_TUNE] = "tune",
-    [COMMAND_TRANSFERS] = "transfers",
-    [COMMAND_QUOTA] = "quota"};
+/* The switch has no default, so that the compiler refuses a command without a name. */
+static const char *command_name(enum command_type type)
+{
+    switch (type) {
+    case COMMAND_FORM:
+        return "form";
+    case COMMAND_ADD:
+        return "add";
+    case COMMAND_UP:
+        return "up";
+    case COMMAND_DOWN:
+        return "down";
+    case COMMAND_DRAIN:
+        return "drain";
+    case COMMAND_REMOVE:
+        return "remove";
+    case COMMAND_CLAIM:
+        return "claim";
+    case COMMAND_STEPS:
+        return "steps";
+    case COMMAND_RESET:
+        return "reset";
+    case COMMAND_ISOLATE:
+        return "sever";
+    case COMMAND_REASON:
+        return "reason";
+    case COMMAND_MOVE:
+        return "move";
+    case COMMAND_TUNE:
+        return "tune";
+    case COMMAND_CLASS:
+        return "class";
+    case COMMAND_BUCKET:
+        return "bucket";
+    case COMMAND_ACCOUNT:
+        return "account";
+    case COMMAND_PLAN:
+        return "plan";
+    case COMMAND_TRANSFERS:
+        return "transfers";
+    case COMMAND_QUOTA:
+        return "quota";
+    }
+    return "unknown";
+}
 
 static void raft_command(json_t *json, const uint8_t *bytes, uint32_t count)
 {
@@ -42,8 +73,7 @@ static void raft_command(json_t *json, const uint8_t *bytes, uint32_t count)
         return;
     }
     memcpy(command.bytes, bytes, count);
-    if (command_names[command.head.type] != NULL)
-        cli_set_text(json, "command", command_names[command.head.type]);
+    cli_set_text(json, "command", command_name((enum command_type)command.head.type));
     switch ((enum command_type)command.head.type) {
     case COMMAND_ADD:
         cli_set_number(json, "node", command.add.id);

@@ -27,6 +27,7 @@ static const char *operation_name(uint16_t operation)
         [WIRE_OP_SESSION_CLOSE] = "session-close",
         [WIRE_OP_NOOP] = "none",
         [WIRE_OP_LIMITS] = "limits",
+        [WIRE_OP_CLEAR] = "clear",
         [WIRE_OP_PUT] = "put",
         [WIRE_OP_DELETE] = "delete",
         [WIRE_OP_CAS] = "cas",

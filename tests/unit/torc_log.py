@@ -144,6 +144,16 @@ def every_record_is_shown():
          "Raft segment 1 batch 2 at 8280: entry index 1 term 1 command none")
 
 
+def commands_have_names():
+    commands = {"reason": (11, 24, b""), "class": (14, 64, bytes(24) + b"kv"), "bucket": (15, 80, b"\1"),
+                "account": (16, 336, b"\1"), "plan": (17, 16, struct.pack("<II", 4, 2))}
+    entries = [(ENTRY, struct.pack("<QQBBHI", index, 1, 2, 0, size, 0) +
+                (struct.pack("<BBHI", kind, 0, size, 0) + body).ljust(size, b"\0"))
+               for index, (kind, size, body) in enumerate(commands.values(), 1)]
+    done = run("show", directory([segment(1, 1, [entries])]), "--json")
+    same("names", [json.loads(line).get("command") for line in done.stdout.splitlines()], list(commands))
+
+
 def a_workers_records_are_shown_by_partition():
     def record(kind, partition, number):
         return kind, struct.pack("<HHIQ", 0, partition, 1, number)
@@ -242,6 +252,7 @@ def what_cannot_be_read_is_refused():
 a_good_log_is_well()
 a_cluster_past_63_bits_is_no_negative_number()
 every_record_is_shown()
+commands_have_names()
 a_workers_records_are_shown_by_partition()
 one_flipped_bit_is_found()
 either_copy_of_rafts_log_is_read()
