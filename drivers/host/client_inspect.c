@@ -172,7 +172,7 @@ static int info_text(struct torc_client *client, enum wire_info_kind kind, uint3
     struct stats_wait wait = {0};
     if (text == NULL || bytes == 0)
         return -TORC_EINVAL;
-    const uint64_t until = client_now_ns() + timeout_ns;
+    const uint64_t until = client_deadline(timeout_ns);
     int status = torc_client_ring(client, timeout_ns, &info);
     if (status != 0)
         return status;
@@ -273,7 +273,7 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
 {
     struct torc_ring_info info;
     struct change_wait wait = {.result = result};
-    const uint64_t until = client_now_ns() + timeout_ns;
+    const uint64_t until = client_deadline(timeout_ns);
     int status = torc_client_ring(client, timeout_ns, &info);
     if (status == 0)
         status = client_core_admin(client->core, question, until, change_ended, &wait);

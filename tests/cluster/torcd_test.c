@@ -306,6 +306,25 @@ static void test_a_member_that_was_killed_serves_again(void **state)
     torcd_cluster_end(&cluster);
 }
 
+static void test_the_longest_timeout_does_not_end_at_once(void **state)
+{
+    static char text[1 << 18];
+    const struct torc_bucket_info bucket = {.name = "carts"};
+    struct torcd_cluster cluster;
+    struct torc_changed changed;
+    (void)state;
+    torcd_cluster_make(&cluster, 1, 0, "");
+    start_all(&cluster);
+    struct torc_client *client = connect_to(&cluster, 1);
+    const int bytes = torc_client_stats(client, 1, UINT64_MAX, text, sizeof text);
+    const int code =
+        torc_client_bucket_change(client, TORC_BUCKET_CREATE, &bucket, 0, UINT64_MAX, &changed);
+    torc_client_close(client);
+    torcd_cluster_end(&cluster);
+    assert_in_range(bytes, 1, sizeof text);
+    assert_int_equal(code, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -325,6 +344,7 @@ int main(void)
         cmocka_unit_test(test_help_and_version_end_with_0),
         cmocka_unit_test(test_a_killed_client_leaves_the_cluster_healthy),
         cmocka_unit_test(test_a_member_that_was_killed_serves_again),
+        cmocka_unit_test(test_the_longest_timeout_does_not_end_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
