@@ -11,9 +11,10 @@ void copy_begin(struct copy *copy, const struct change *change)
         .made = {{.budget = budget}, {.budget = budget}}};
 }
 
-/* Does to the copy what the command does to key number `key` of its words. Returns its count. */
-static uint32_t run_on_key(struct copy *copy, const struct command_kind *kind,
-    const struct words *words, uint32_t key, struct reply *reply)
+/* Does to the copy what the command does to key number `key` of its words. Adds its count to *sum.
+ * False: there is no memory for the value, and the copy is unchanged. */
+static bool run_on_key(struct copy *copy, const struct command_kind *kind,
+    const struct words *words, uint32_t key, struct reply *reply, int64_t *sum)
 {
     struct buffer *made = &copy->made[copy->turn];
     const uint8_t *before = copy->record.value.at;
@@ -29,22 +30,22 @@ static uint32_t run_on_key(struct copy *copy, const struct command_kind *kind,
     struct word *value = &change.record.value;
     if (value->at != before && value->bytes != 0 && made->used == 0) {
         /* It lies in the words, which a script does not keep. */
-        if (!buffer_append(made, value->at, value->bytes)) {
-            reply_rewind(reply, 0);
-            reply_error(reply, ERROR_NO_MEMORY);
-            return 0;
-        }
+        if (!buffer_append(made, value->at, value->bytes))
+            return false;
         value->at = made->bytes;
     }
     copy->turn ^= value->at != before;
     copy->record = change.record;
-    return change.count;
+    *sum += change.count;
+    return true;
 }
 
 void copy_run(struct copy *copy, const struct command_kind *kind, const struct words *words,
     struct reply *reply)
 {
     const uint32_t keys = command_keys(kind, words);
+    const size_t before = reply->buffer.used; /* in an EXEC: the answers to earlier commands */
+    const bool was_cut = reply->is_cut;
     int64_t sum = 0;
     for (uint32_t i = 0; i < keys; i++) {
         const struct word key = word_at(words, command_key(kind, i));
@@ -58,8 +59,14 @@ void copy_run(struct copy *copy, const struct command_kind *kind, const struct w
     }
     if (kind->join == JOIN_ARRAY)
         reply_array(reply, keys);
-    for (uint32_t i = 0; i < keys; i++)
-        sum += run_on_key(copy, kind, words, command_key(kind, i), reply);
+    for (uint32_t i = 0; i < keys; i++) {
+        if (!run_on_key(copy, kind, words, command_key(kind, i), reply, &sum)) {
+            reply_rewind(reply, before);
+            reply->is_cut = was_cut;
+            reply_error(reply, ERROR_NO_MEMORY);
+            return;
+        }
+    }
     if (kind->join == JOIN_SUM)
         reply_number(reply, sum);
     else if (kind->join == JOIN_OK)

@@ -198,6 +198,32 @@ static void test_no_memory(void **state)
     clear(table);
 }
 
+/* Sends `head`, a value of 150,000 bytes and the end of its line. */
+static void check_large(struct table *table, const char *head, const char *expected)
+{
+    static char value[150000];
+    memset(value, 'x', sizeof value);
+    say(table, head);
+    say(table, "$150000\r\n");
+    say_bytes(table, value, sizeof value, SIZE_MAX);
+    check(table, "\r\n", expected);
+}
+
+static void test_exec_without_memory_for_a_value_answers_each_command_once(void **state)
+{
+    (void)state;
+    static const char *const heads[] = {
+        "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n", "*3\r\n$4\r\nMSET\r\n$1\r\nk\r\n"};
+    for (unsigned i = 0; i < 2; i++) {
+        struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 200000);
+        check(table, "MULTI\r\nSET k v\r\n", "+OK\r\n+QUEUED\r\n");
+        check_large(table, heads[i], "+QUEUED\r\n");
+        check(table, "GET k\r\n", "+QUEUED\r\n");
+        check(table, "EXEC\r\n", "*3\r\n+OK\r\n-" ERROR_NO_MEMORY "\r\n$1\r\nv\r\n");
+        clear(table);
+    }
+}
+
 /* A web page can make a browser post to the door's port. */
 static void test_the_body_of_an_http_request_is_not_run(void **state)
 {
@@ -256,6 +282,7 @@ int main(void)
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_deaf_client),
         cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_exec_without_memory_for_a_value_answers_each_command_once),
         cmocka_unit_test(test_the_body_of_an_http_request_is_not_run),
         cmocka_unit_test(test_endless_scripts_let_others_take_turns),
         cmocka_unit_test(test_scripts_leave_most_memory_to_requests),
