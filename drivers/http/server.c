@@ -202,7 +202,7 @@ static struct answer answer_account(
         return no_answer();
     const uint32_t enough = MUTANT(metrics_need_admin) ? TORC_RIGHT_ADMIN : page->rights;
     if ((account.rights & enough) == 0 && !MUTANT(page_for_any_account))
-        return plain(MHD_HTTP_FORBIDDEN, "this account lacks the right admin\n");
+        return plain(MHD_HTTP_FORBIDDEN, "this account lacks the admin right\n");
     return page->answer(http);
 }
 

@@ -364,7 +364,7 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         return;
     if (!accounts_is_admin(m, to.account, from))
         operator_answer(m, &to, TORC_STATUS_FORBIDDEN,
-            "this account lacks the right admin: use one that has it, or the cluster's key file");
+            "this account lacks the admin right: use one that has it, or the cluster's key file");
     else if (admin->cluster != 0 && admin->cluster != m->control->cluster)
         operator_answer(
             m, &to, TORC_STATUS_INVALID, "this node belongs to another cluster: check --seed");

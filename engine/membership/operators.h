@@ -76,7 +76,7 @@ bool bucket_request_answered(
 
 /* ---- accounts.c ---- */
 
-/* True if a client has no account (id 0), or one with the right admin. Counts a refusal. */
+/* True if a client has no account (id 0), or one with the admin right. Counts a refusal. */
 bool accounts_is_admin(struct membership *m, uint32_t id, struct torc_addr from);
 /* Returns the rows of the published ring that a client may see. There must be such a ring. */
 struct account_table accounts_seen_by(const struct control *control, uint32_t id);

@@ -490,7 +490,7 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
 /*
  * Writes a node's counters as lines "name value", with a final 0, and returns their length.
  * -TORC_ENOTFOUND: no such node; -TORC_ETIMEDOUT; -TORC_ETOOBIG: the text is longer than `bytes`;
- * -TORC_EREFUSED; -TORC_EPERM: the client's account lacks the right admin.
+ * -TORC_EREFUSED; -TORC_EPERM: the client's account lacks the admin right.
  */
 int torc_client_stats(
     struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);

@@ -298,6 +298,8 @@ static void only_an_admin_administers_and_no_account_changes_accounts(void **sta
     assert_int_equal(change(world, admin, WIRE_ACCOUNT_RENEW, user)->status, TORC_STATUS_FORBIDDEN);
     assert_int_equal(
         change(world, user.id, WIRE_ACCOUNT_REMOVE, user)->status, TORC_STATUS_FORBIDDEN);
+    assert_non_null(
+        strstr(change(world, user.id, WIRE_ACCOUNT_REMOVE, user)->text, "lacks the admin right"));
     world_destroy(world);
 }
 
