@@ -53,7 +53,7 @@ void bucket_print_row(const struct torc_bucket_info *bucket)
     char part[16], ttl[32] = "none";
     part_text(bucket, part);
     if (bucket->ttl_ms != 0)
-        snprintf(ttl, sizeof ttl, "%.10gs", (double)bucket->ttl_ms / 1e3);
+        snprintf(ttl, sizeof ttl, "%.14gs", (double)bucket->ttl_ms / 1e3);
     printf("%-32s %5u  %-12s %-13s %8u  %-5s %-10s %-6s %-9s %s\n", bucket->name, bucket->id, part,
         cli_level_names[bucket->read], bucket->replicas, cli_hash_names[bucket->hash],
         bucket_durability_names[bucket->durability], bucket_eviction_names[bucket->eviction], ttl,

@@ -68,7 +68,7 @@ bool change_new_member(
     *what = (struct torc_change){.verb = verb,
         .node = node,
         .address = cli->address,
-        .workers = (uint16_t)cli->workers,
+        .workers = cli->workers != 0 ? (uint16_t)cli->workers : 1,
         .rack = (uint16_t)cli->rack,
         .capacity = (uint32_t)cli->capacity,
         .name = cli->name}; /* NULL: the leader knows which name it has, or had */

@@ -66,13 +66,14 @@ struct cli {
     uint64_t timeout_ns;
     uint8_t *hex; /* the key that --hex gave; NULL: none */
     size_t hex_bytes;
-    uint64_t version;         /* that the key must have; 0: any */
-    uint64_t expiry;          /* of the key, as the client library takes it */
-    int level;                /* enum torc_read_level */
-    bool has_level;           /* false: gets go by their bucket */
-    struct torc_addr address; /* of a member to add; port 0: none was given */
-    const char *name;         /* NULL: none */
-    uint64_t workers, rack, capacity;
+    uint64_t version;                 /* that the key must have; 0: any */
+    uint64_t expiry;                  /* of the key, as the client library takes it */
+    bool has_ttl;                     /* --ttl was given */
+    int level;                        /* enum torc_read_level */
+    bool has_level;                   /* false: gets go by their bucket */
+    struct torc_addr address;         /* of a member to add; port 0: none was given */
+    const char *name;                 /* NULL: none */
+    uint64_t workers, rack, capacity; /* 0: not given */
     bool off, accept_loss, watch;
     bool frozen, overwrite;
     uint64_t node;  /* 0: all */
@@ -194,6 +195,9 @@ const char *cli_take_signed(const char *text, int64_t *out);
 const char *cli_take_bytes(const char *text, uint64_t high, uint64_t *out);
 const char *cli_take_seconds(const char *text, uint64_t *out_ns); /* "2.5", "400ms" */
 const char *cli_take_expiry(const char *text, uint64_t *out);     /* "10s", "2h", "never" */
+
+/* Parses how long a key lives. False if the text is no time, or more than 1000 years. */
+bool cli_lifetime_us(const char *text, uint64_t *us);
 
 /* ---- torc_help.c ---- */
 

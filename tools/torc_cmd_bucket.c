@@ -10,15 +10,15 @@
 
 /* What the options say; one command runs in a process. */
 static struct torc_bucket_info wanted;
-static uint32_t given; /* enum torc_bucket_field */
-static bool has_part;
+static uint32_t given;           /* enum torc_bucket_field */
+static const char *last_option;  /* the name of the last option given, or NULL */
+static const char *fixed_option; /* the same among the options that only create takes */
 
 /* ---- options ---- */
 
-static const char *take_part(struct cli *cli, const char *value)
+static const char *parse_part(struct cli *cli, const char *value)
 {
     (void)cli;
-    has_part = true;
     if (strcmp(value, "all") == 0 || strcmp(value, "tag") == 0) {
         wanted.part = *value == 'a' ? TORC_PART_ALL : TORC_PART_TAG;
         return NULL;
@@ -32,43 +32,31 @@ static const char *take_part(struct cli *cli, const char *value)
     return NULL;
 }
 
-CLI_TAKE_WORD(take_level, wanted.read, cli_level_names)
-CLI_TAKE_WORD(take_eviction, wanted.eviction, bucket_eviction_names)
-CLI_TAKE_WORD(take_hash, wanted.hash, cli_hash_names)
-CLI_TAKE_WORD(take_durability, wanted.durability, bucket_durability_names)
-CLI_TAKE_NUMBER(take_replicas, wanted.replicas, 1, TORC_REPLICAS_MAX)
-CLI_TAKE_NUMBER(take_partitions, wanted.partitions, 1, TORC_PARTITIONS_MAX)
+CLI_TAKE_WORD(parse_read, wanted.read, cli_level_names)
+CLI_TAKE_WORD(parse_evict, wanted.eviction, bucket_eviction_names)
+CLI_TAKE_WORD(parse_hash, wanted.hash, cli_hash_names)
+CLI_TAKE_WORD(parse_durability, wanted.durability, bucket_durability_names)
+CLI_TAKE_NUMBER(parse_replicas, wanted.replicas, 1, TORC_REPLICAS_MAX)
+CLI_TAKE_NUMBER(parse_partitions, wanted.partitions, 1, TORC_PARTITIONS_MAX)
 
-static const char *take_read(struct cli *cli, const char *value)
+static const char *parse_ttl(struct cli *cli, const char *value)
 {
-    given |= TORC_BUCKET_READ;
-    return take_level(cli, value);
-}
-
-static const char *take_evict(struct cli *cli, const char *value)
-{
-    given |= TORC_BUCKET_EVICTION;
-    return take_eviction(cli, value);
-}
-
-static const char *take_ttl(struct cli *cli, const char *value)
-{
-    uint64_t ns = 0;
+    uint64_t us = 0;
     (void)cli;
-    const char *fault = cli_take_seconds(value, &ns);
-    wanted.ttl_ms = (ns + 999999) / 1000000;
-    given |= TORC_BUCKET_TTL;
-    return fault;
+    if (strcmp(value, "never") != 0 && !cli_lifetime_us(value, &us))
+        return "must be a time of up to 1000 years, in seconds or with a unit, such as 90, 10m or "
+               "30d, or never";
+    wanted.ttl_ms = (us + 999) / 1000;
+    return NULL;
 }
 
-static const char *take_memory(struct cli *cli, const char *value)
+static const char *parse_memory(struct cli *cli, const char *value)
 {
     (void)cli;
-    given |= TORC_BUCKET_MEMORY;
     return cli_take_bytes(value, UINT64_C(1) << 60, &wanted.memory);
 }
 
-static const char *take_service(struct cli *cli, const char *value)
+static const char *parse_service(struct cli *cli, const char *value)
 {
     (void)cli;
     if (value[0] == 0 || strlen(value) >= sizeof wanted.service)
@@ -76,6 +64,28 @@ static const char *take_service(struct cli *cli, const char *value)
     memcpy(wanted.service, value, strlen(value) + 1);
     return NULL;
 }
+
+/* Defines the `take` of --name. `field`: its enum torc_bucket_field; 0 if it cannot change. */
+#define SETTING(name, field)                                                                       \
+    static const char *take_##name(struct cli *cli, const char *value)                             \
+    {                                                                                              \
+        given |= (field);                                                                          \
+        last_option = "--" #name;                                                                  \
+        if ((field) == 0)                                                                          \
+            fixed_option = last_option;                                                            \
+        return parse_##name(cli, value);                                                           \
+    }
+
+SETTING(replicas, 0)
+SETTING(hash, 0)
+SETTING(durability, 0)
+SETTING(service, 0)
+SETTING(partitions, 0)
+SETTING(part, 0)
+SETTING(read, TORC_BUCKET_READ)
+SETTING(ttl, TORC_BUCKET_TTL)
+SETTING(evict, TORC_BUCKET_EVICTION)
+SETTING(memory, TORC_BUCKET_MEMORY)
 
 static const struct cli_row rows[] = {
     {"--replicas", "N", "create: replicas of each key (the cluster's setting)", 0, take_replicas},
@@ -99,8 +109,10 @@ static const struct cli_row rows[] = {
     {"--read", "linearizable|tail|local",
         "how new the value of a get without --level must be; see torc help get (linearizable)", 0,
         take_read},
-    {"--ttl", "TIME", "keys expire this long after they were written, such as 10m (never)", 0,
-        take_ttl},
+    {"--ttl", "TIME",
+        "keys expire this long after they were written, such as 10m or 30d; 0 or never: they stay "
+        "(never)",
+        0, take_ttl},
     {"--evict", "oldest|none",
         "like maxmemory-policy in Redis: when memory is full, oldest removes the keys that expire "
         "soonest or were written longest "
@@ -184,13 +196,13 @@ static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
         fault = "the name of the bucket is missing";
     else if (strlen(cli->argument[1]) >= sizeof wanted.name || *cli->argument[1] == 0)
         fault = "a bucket's name must have 1 to 31 characters";
-    else if (*verb == TORC_BUCKET_CHANGE && has_part)
-        fault = "--part cannot change, since keys would be in other partitions: create another "
-                "bucket";
+    else if (*verb == TORC_BUCKET_CHANGE && fixed_option != NULL)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s cannot change: create another bucket. Only --read, --ttl, --evict and --memory can "
+            "change",
+            fixed_option);
     else if (*verb == TORC_BUCKET_CHANGE && given == 0)
         fault = "nothing to change: add --read, --ttl, --evict or --memory";
-    else if (*verb == TORC_BUCKET_REMOVE && (given != 0 || has_part))
-        fault = "remove takes only the bucket's name: leave out its settings";
     if (fault == NULL) {
         memcpy(wanted.name, cli->argument[1], strlen(cli->argument[1]));
         return CLI_DONE;
@@ -206,6 +218,8 @@ static int run_bucket(struct cli *cli)
     const bool shows = strcmp(word, "show") == 0 && cli->arguments == 2;
     enum torc_bucket_verb verb = TORC_BUCKET_CREATE;
     int status = lists || shows ? CLI_DONE : take_words(cli, &verb);
+    if (status == CLI_DONE && last_option != NULL && (lists || shows || verb == TORC_BUCKET_REMOVE))
+        return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", word, last_option);
     if (shows)
         cli->bucket = cli->argument[1]; /* cli_connect fails if it does not exist */
     struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
@@ -233,7 +247,7 @@ const struct cli_verb cli_verbs_bucket[] = {
             "keys itself, other evicting "
             "buckets share its memory, unless they are created with --memory.",
         .words = CLI_ITEMS({"list", "shows all buckets"}, {"show", "shows one, and how full it is"},
-            {"create", "makes a bucket; --part cannot change later"},
+            {"create", "makes a bucket; the options marked \"create:\" cannot change later"},
             {"change", "changes --read, --ttl, --memory or --evict. Buckets that share memory must "
                        "all evict keys, or none: so create a cache with --evict from the start"},
             {"remove", "removes a bucket with all its keys; its name can be used again"}),

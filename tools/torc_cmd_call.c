@@ -16,14 +16,13 @@ static struct {
 
 static const char *take_argument(struct cli *cli, const char *value)
 {
-    char *rest;
+    int64_t number = 0;
     (void)cli;
-    const long long number = strtoll(value, &rest, 10);
-    if (*value == '-' && *rest == 0 && rest != value + 1) {
-        chosen.argument = (uint64_t)number; /* as services read it */
-        return NULL;
-    }
-    return cli_take_number(value, 0, UINT64_MAX, &chosen.argument);
+    if (*value != '-')
+        return cli_take_number(value, 0, UINT64_MAX, &chosen.argument);
+    const char *fault = cli_take_signed(value, &number);
+    chosen.argument = (uint64_t)number; /* as services read it */
+    return fault;
 }
 
 static const char *take_to(struct cli *cli, const char *value)

@@ -2,7 +2,6 @@
  *
  * put, get, del, cas, add, expire, ttl.
  */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -52,8 +51,7 @@ static int take_arguments(struct call *call)
     case KV_PUT:
         return take_value(call);
     case KV_CAS:
-        errno = 0;
-        if (cli_take_number(text, 0, UINT64_MAX, &cli->version) != NULL || errno != 0) {
+        if (cli_take_number(text, 0, UINT64_MAX, &cli->version) != NULL) {
             why = "the version must be a number, as torc get --json shows it; 0 means that the key "
                   "must not exist";
             break;
@@ -234,6 +232,16 @@ static int report(const struct call *call, int code)
     return cli_exit_of(&call->result);
 }
 
+/* True if the bucket in use adds an expiry to each write that has none. */
+static bool bucket_has_ttl(const struct cli *cli, struct torc_client *client)
+{
+    struct torc_bucket_info bucket;
+    for (uint32_t i = 0; torc_client_bucket_info(client, i, &bucket) == 0; i++)
+        if (strcmp(bucket.name, cli->bucket != NULL ? cli->bucket : "default") == 0)
+            return bucket.ttl_ms != 0;
+    return false;
+}
+
 static int run_kv(struct cli *cli)
 {
     struct call call = {.cli = cli, .verb = (enum kv_verb)cli->variant};
@@ -242,7 +250,12 @@ static int run_kv(struct cli *cli)
     call.key = cli_key(cli, &call.key_bytes);
     int status = call.key == NULL ? CLI_USAGE : take_arguments(&call);
     struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
-    if (client != NULL)
+    const bool wants_never = cli->has_ttl && cli->expiry == TORC_EXPIRY_NEVER;
+    if (client != NULL && wants_never && bucket_has_ttl(cli, client))
+        status = CLI_FAIL(cli, CLI_NO,
+            "--ttl never: each write gets the ttl of this bucket; write without --ttl, then run "
+            "torc expire KEY never");
+    else if (client != NULL)
         status = report(&call, send_call(client, &call));
     torc_client_close(client);
     return status;
@@ -266,13 +279,15 @@ static int run_kv(struct cli *cli)
 
 static const char *take_ttl(struct cli *cli, const char *value)
 {
+    cli->has_ttl = true;
     return cli_take_expiry(value, &cli->expiry);
 }
 
-static const struct cli_row put_rows[] = {{"--ttl", "TIME",
-                                              "the key expires after this many seconds; a unit may "
-                                              "follow, as in 400ms, 10m or 24h (never)",
-                                              0, take_ttl},
+static const struct cli_row put_rows[] = {
+    {"--ttl", "TIME",
+        "the key expires after this many seconds; a unit may "
+        "follow, as in 400ms, 10m or 24h (the bucket's --ttl, else never)",
+        0, take_ttl},
     {0}};
 
 CLI_TAKE_NUMBER(take_version, cli->version, 1, UINT64_MAX)

@@ -225,10 +225,28 @@ static int member_drain(const struct cli *cli, uint32_t node)
     return drain.safe ? CLI_DONE : CLI_NO;
 }
 
+/* Returns the name of a given option that describes a new member, or NULL. */
+static const char *option_of_add(const struct cli *cli)
+{
+    if (cli->address.port != 0)
+        return "--address";
+    if (cli->name != NULL)
+        return "--name";
+    if (cli->workers != 0)
+        return "--workers";
+    if (cli->rack != 0)
+        return "--rack";
+    return cli->capacity != 0 ? "--capacity" : NULL;
+}
+
 static int run_member(struct cli *cli)
 {
     const char *verb = cli->argument[0];
     uint32_t node = 0;
+    if (*verb != 'd' && cli->off)
+        return CLI_FAIL(cli, CLI_USAGE, "--off is only for drain: leave it out");
+    if (*verb != 'a' && option_of_add(cli) != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s is only for add: leave it out", option_of_add(cli));
     if (strcmp(verb, "list") == 0 && cli->arguments == 1)
         return status_show(cli, status_print_members);
     if (*verb == 'l' || cli->arguments != 2)

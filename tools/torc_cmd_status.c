@@ -169,9 +169,7 @@ const struct cli_verb cli_verbs_status[] = {
             "--check prints one line for monitoring systems, in the format of Nagios plugins. It "
             "exits with 0 if all members are up and all partitions have all "
             "replicas; 1 if something is missing or replicas differ, but everything is served; "
-            "2 if there is no "
-            "leader, no answer, or a partition that refuses reads or writes; 3 if the state is "
-            "unknown.",
+            "2 if there is no leader, no answer, or a partition that refuses reads or writes.",
         .exits =
             CLI_ITEMS({"0", "a leader answered"}, {"1", "members answer, but there is no leader"},
                 {"2", "the command line is wrong"}, {"4", "the cluster cannot be reached"}),

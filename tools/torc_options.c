@@ -151,7 +151,6 @@ static void defaults(struct cli *cli)
     cli->value_bytes = 64;
     cli->window = 256;
     cli->reads = 50;
-    cli->workers = 1;
     cli->clients = 1;
     cli->config = HOST_CONFIG_DEFAULT;
 }

@@ -11,6 +11,7 @@
 #include "drivers/host/endpoint.h"
 #include "drivers/host/units.h"
 #include "engine/base/text.h"
+#include "engine/ring/bucket.h"
 #include "tools/torc_cli.h"
 
 const char *const cli_level_names[] = {[TORC_READ_LINEARIZABLE] = "linearizable",
@@ -44,8 +45,9 @@ const char *cli_take_number(const char *text, uint64_t low, uint64_t high, uint6
 {
     static char why[96];
     char *end = NULL;
+    errno = 0;
     const unsigned long long value = strtoull(text, &end, 10);
-    if (*text >= '0' && *text <= '9' && *end == 0 && value >= low && value <= high) {
+    if (*text >= '0' && *text <= '9' && *end == 0 && errno == 0 && value >= low && value <= high) {
         *out = value;
         return NULL;
     }
@@ -89,17 +91,23 @@ const char *cli_take_seconds(const char *text, uint64_t *out_ns)
     return NULL;
 }
 
+bool cli_lifetime_us(const char *text, uint64_t *us)
+{
+    return units_duration_us(text, 1000000000u, us) && *us <= RING_TTL_MAX_MS * 1000;
+}
+
 const char *cli_take_expiry(const char *text, uint64_t *out)
 {
-    uint64_t ns = 0;
+    uint64_t us = 0;
     if (strcmp(text, "never") == 0) {
         *out = TORC_EXPIRY_NEVER;
         return NULL;
     }
-    if (!units_duration(text, 1000000000u, &ns) || ns < 1000000)
-        return "must be a time of at least 1ms, in seconds or with a unit, such as 90, 10m or 24h, "
+    if (!cli_lifetime_us(text, &us) || us < 1000)
+        return "must be a time of at least 1ms and up to 1000 years, in seconds or with a unit, "
+               "such as 90, 10m or 24h, "
                "or never";
-    *out = TORC_EXPIRY_IN(ns / 1000000);
+    *out = TORC_EXPIRY_IN(us / 1000);
     return NULL;
 }
 

@@ -86,14 +86,17 @@ static const char *take_number(const char *text, struct decimal *number)
     return at;
 }
 
-static bool take(const char *text, const struct unit *units, uint64_t bare, uint64_t *value)
+/* Sets *value in multiples of `step` of the smallest unit, rounded up. */
+static bool take(
+    const char *text, const struct unit *units, uint64_t bare, uint64_t step, uint64_t *value)
 {
     struct decimal number;
     const char *name = take_number(text, &number);
     if (name == NULL)
         return false;
     const uint64_t factor = *name == 0 && bare != 0 ? bare : factor_of(units, name);
-    const unsigned __int128 exact = (unsigned __int128)number.digits * factor / number.scale;
+    const unsigned __int128 exact =
+        ((unsigned __int128)number.digits * factor / number.scale + step - 1) / step;
     if (factor == 0 || exact > UINT64_MAX)
         return false;
     *value = (uint64_t)exact;
@@ -102,12 +105,17 @@ static bool take(const char *text, const struct unit *units, uint64_t bare, uint
 
 bool units_size(const char *text, uint64_t *bytes)
 {
-    return take(text, sizes, 1, bytes);
+    return take(text, sizes, 1, 1, bytes);
 }
 
 bool units_duration(const char *text, uint64_t bare_ns, uint64_t *ns)
 {
-    return take(text, durations, bare_ns, ns);
+    return take(text, durations, bare_ns, 1, ns);
+}
+
+bool units_duration_us(const char *text, uint64_t bare_ns, uint64_t *us)
+{
+    return take(text, durations, bare_ns, 1000, us);
 }
 
 static void write_text(uint64_t value, const struct unit *unit, char *text, size_t text_bytes)

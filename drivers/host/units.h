@@ -26,6 +26,8 @@ bool units_size(const char *text, uint64_t *bytes);
  * *ns as it was, if the text is no duration or does not fit.
  */
 bool units_duration(const char *text, uint64_t bare_ns, uint64_t *ns);
+/* The same in microseconds, rounded up, for times beyond the 584 years that nanoseconds hold. */
+bool units_duration_us(const char *text, uint64_t bare_ns, uint64_t *us);
 
 /* "64MiB", "10s": exact, in the largest unit that divides the value. */
 void units_size_text(uint64_t bytes, char *text, size_t text_bytes);

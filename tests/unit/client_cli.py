@@ -7,6 +7,7 @@ usage: client_cli.py TORC
 import hashlib
 import json
 import os
+import re
 import struct
 import subprocess
 import sys
@@ -37,7 +38,8 @@ def answer(*arguments):
 
 
 def fails(status, text, *arguments, env=None):
-    done = run(*arguments, env=env)
+    # The seed is invalid, so that a command that is wrongly accepted reaches no cluster on this host.
+    done = run(*arguments, env=env or {"TORC_SEED": "127.0.0.1:x"})
     same(f"{arguments} exits", done.returncode, status)
     same(f"{arguments} says one line", done.stderr.count("\n"), 1)
     same(f"{arguments} says {text!r}: {done.stderr!r}", text in done.stderr, True)
@@ -130,6 +132,10 @@ def wrong_usage():
         fails(2, "letters, digits, dots", "member", "add", "4", "--address", "10.0.0.4:7400", "--name", name)
     for address in ["0.0.0.0", "0.1.2.3", "224.0.0.1", "255.255.255.255"]:
         fails(2, "not the address of a host", "member", "add", "4", "--address", f"{address}:7400")
+    fails(2, "--off is only for drain", "member", "remove", "4", "--off")
+    for option, value in [("--address", "10.0.0.4"), ("--name", "n"), ("--workers", "2"), ("--rack", "1"),
+                          ("--capacity", "9")]:
+        fails(2, f"{option} is only for add", "member", "drain", "4", option, value)
     fails(2, "past 65535", "member", "add", "4", "--address", "10.0.0.4:65535", "--workers", "2")
     fails(2, "add --accept-loss", "partition", "reset", "3")
     fails(2, "move: unknown command; the only one is reset", "partition", "move", "3")
@@ -173,6 +179,26 @@ def options_stand_anywhere():
     same("options alone", run("--json").returncode, 2)
 
 
+def numbers_out_of_range():
+    for arguments in [("del", "k", "--version"), ("keys", "--max"), ("call", "1", "k", "--argument")]:
+        fails(2, f"to {2**64 - 1}", *arguments, str(2**64))
+    fails(2, f"from {-2**63}", "call", "1", "k", "--argument", str(-2**63 - 1))
+    fails(2, "the version must be a number", "cas", "k", str(2**64), "v")
+    for arguments in [("bucket", "create", "b", "--ttl"), ("put", "k", "v", "--ttl"), ("expire", "k")]:
+        fails(2, "1000 years", *arguments, "365001d")
+    fails(2, "at least 1ms", "put", "k", "v", "--ttl", "0")
+
+
+def no_setting_of_a_bucket_is_ignored():
+    fixed = [("--replicas", "1"), ("--hash", "sha1"), ("--durability", "disk"), ("--service", "kv"),
+             ("--partitions", "4"), ("--part", "tag")]
+    for option, value in fixed:
+        fails(2, f"{option} cannot change", "bucket", "change", "b", "--read", "local", option, value)
+    for setting in fixed + [("--read", "tail"), ("--ttl", "1"), ("--evict", "none"), ("--memory", "1MiB")]:
+        for words in [("remove", "b"), ("show", "b"), ("list",)]:
+            fails(2, f"{words[0]} takes no {setting[0]}", "bucket", *words, *setting)
+
+
 def errors_in_json():
     for status, arguments in [(2, ("put", "k")), (2, ("status", "--check")), (1, ("peer", "4", *REFERENCE)),
                               (4, ("status", "--timeout", "0.3", "--seed", "127.0.0.1:9"))]:
@@ -209,11 +235,13 @@ def nobody_there():
     fails(4, "--seed or TORC_SEED", "stats", "--timeout", "300ms", env={"TORC_SEED": "127.0.0.1:9"})
     done = run("status", "--check", "--timeout", "0.3", "--seed", "127.0.0.1:9")
     same("for monitoring", (done.returncode, done.stdout), (2, "CRITICAL: no member answers\n"))
+    text = " ".join(run("help", "status").stdout.split())
+    same("the statuses of --check", re.findall(r"(?:exits with|;) (\d) if", text), ["0", "1", "2"])
 
 
 for check in [the_reference_ring, the_reference_object, a_few_of_the_twelve_thousand, other_rings,
               the_picture, wrong_usage, what_was_meant, options_stand_anywhere,
-              errors_in_json, help_for_all, nobody_there]:
+              numbers_out_of_range, no_setting_of_a_bucket_is_ignored, errors_in_json, help_for_all, nobody_there]:
     before = wrong
     check()
     print(f"{'ok' if wrong == before else 'WRONG'}: {check.__name__.replace('_', ' ')}")
