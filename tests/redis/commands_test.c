@@ -357,7 +357,6 @@ static void test_scripts(void **state)
         {"EVALSHA 098E0F0D1448c0a81dafe820f66d460eb09263da 0 x", "$1\r\nx"},
         {"SCRIPT EXISTS 098e0f0d1448c0a81dafe820f66d460eb09263da x", "*2\r\n:1\r\n:0"},
         {"SCRIPT FLUSH", "+OK"},
-        /* the empty entry of a forgotten script has no hash */
         {"SCRIPT EXISTS 0000000000000000000000000000000000000000", "*1\r\n:0"},
         {"EVALSHA 0000000000000000000000000000000000000000 0",
             "-NOSCRIPT No matching script. Please use EVAL."},

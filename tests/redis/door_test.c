@@ -267,6 +267,11 @@ static void test_scripts_leave_most_memory_to_requests(void **state)
         check(table, request, ":1\r\n");
     }
     assert_in_range(table->door.budget.used, 1 << 16, (1 << 17) + 4096);
+    /* No hash finds the empty entries of the scripts that were forgotten. */
+    check(table, "SCRIPT EXISTS 0000000000000000000000000000000000000000 \"\"\r\n",
+        "*2\r\n:0\r\n:0\r\n");
+    check(table, "EVALSHA 0000000000000000000000000000000000000000 0\r\n",
+        "-NOSCRIPT No matching script. Please use EVAL.\r\n");
     clear(table);
 }
 
