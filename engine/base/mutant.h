@@ -154,6 +154,7 @@
     X(failed_join_at_once, "a joiner that cannot restore a snapshot asks again at once")           \
     X(joiner_before_full_log, "a new joiner gets the vnode that a full log needs a snapshot of")   \
     X(kept_despite_failed_join, "outdated data stays although a snapshot found no memory")         \
+    X(late_vnode_unscanned, "a vnode that waited for memory never gets its first quota")           \
     X(joiners_block_others, "a joiner waits for memory that it has")                               \
     X(joins_before_said, "a member joins before it said on which workers it has data")             \
     X(kept_beside_joiner, "a worker keeps data that another worker of its node gets anew")         \

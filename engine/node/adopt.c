@@ -266,6 +266,9 @@ static uint32_t adopt_take(struct vnode_set *set, const struct ring *ring, uint3
         set->crowded = true;
         return VNODE_NONE;
     }
+    /* It may come long after its ring, when the scan for quotas and removed buckets has ended. */
+    if (!MUTANT(late_vnode_unscanned))
+        set->scan_rare = set->chains.vnodes;
     return vnode_take(set, class->number, (uint16_t)(place - class->first), place);
 }
 

@@ -252,7 +252,8 @@ int64_t torc_result_number(const struct torc_result *result);
 /*
  * Expiry: a key may have a time at which it is gone. That is a number: milliseconds since 1970, or
  * one of these. The cluster's nodes decide by their clocks, up to 20 ms late, or later while they
- * make up for one that failed. All replicas agree.
+ * make up for one that failed. All replicas agree. In a bucket with a time to live, a put with
+ * TORC_EXPIRY_NEVER gets that time; torc_expire removes it.
  */
 #define TORC_EXPIRY_NEVER  UINT64_C(0)
 #define TORC_EXPIRY_IN(ms) (UINT64_C(1) << 63 | (uint64_t)(ms)) /* so long after the write */
