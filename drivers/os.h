@@ -6,6 +6,10 @@
 #ifndef DRIVERS_OS_H
 #define DRIVERS_OS_H
 
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE
+#endif
+
 #include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>

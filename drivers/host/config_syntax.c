@@ -157,7 +157,7 @@ static const char *in_words(const struct text *text, yaml_mark_t mark, const cha
 /* True if the first line with a setting is like "port 6379", as in redis.conf. Sets *mark to it. */
 static bool find_redis_style(const struct text *text, yaml_mark_t *mark)
 {
-    char line[LINE_BYTES];
+    char line[LINE_BYTES] = "";
     const char *end = text->start + text->bytes;
     size_t number = 0;
     for (const char *at = text->start; at != NULL; number++) {

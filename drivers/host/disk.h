@@ -38,7 +38,7 @@ struct host_disk_end {
     struct torc_disk_request request[HOST_DISK_REQUESTS];
 };
 
-/* What the driver completed, before a step. Was there anything? */
+/* Gives the node the driver's completions, before a step. True if there were any. */
 bool host_disk_fetch(struct host_disk_end *end, struct node *node);
 /* What the step asks for, after it. */
 void host_disk_ask(struct host_disk_end *end, struct node *node);
@@ -53,8 +53,8 @@ void host_disk_say(struct torc_node *node, uint32_t worker, const struct node_di
 /* After a sleep that wake_fd may have ended. */
 void host_disk_woken(const struct host_disk_end *end);
 
-/* disk_restore.c: reads all streams back. 0, or an error with its line: then the node must not run.
- */
+/* disk_restore.c: replays all workers' logs. Returns 0, or an error with a message in `error`; then
+ * the node must not start. */
 int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes);
 
 /* Says how much the logs may take, and whether there is room for that. */

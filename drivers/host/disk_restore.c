@@ -14,6 +14,7 @@
 struct restore {
     struct torc_node *node;
     struct host_stream host[TORC_DISK_STREAMS_MAX];
+    struct host_stream *reading; /* the only one whose scratch takes memory */
     uint64_t keep_bytes; /* memory for segments of all streams: most are needed three times */
     uint64_t read_bytes, read_ns, began_ns, told_ns;
     char *error;
@@ -73,6 +74,9 @@ static const void *restore_read(
 {
     struct restore *restore = stream->context;
     struct host_stream *host = &restore->host[stream->number];
+    if (restore->reading != host && restore->reading != NULL)
+        host_stream_rest(restore->reading);
+    restore->reading = host;
     const bool was_kept = host->kept[position].data != NULL;
     const uint64_t began_ns = host_now_ns();
     host->keep_bytes = restore->keep_bytes;

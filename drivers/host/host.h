@@ -8,8 +8,7 @@
  *   watch.c    control's thread: its steps, the port's counters, lines for the log
  *   worker.c   a worker's thread
  *   storage.c  Raft's log on disk
- *   disk.c     the workers' logs on disk
- *   disk_restore.c  reads the workers' logs at start
+ *   disk.c     the workers' logs on disk; disk_restore.c reads them at start
  *   scrub.c    a thread that searches the logs for damage
  *   data_dir.c opens the data directory, and the eventfds that wake threads
  *   service.c  services: those of the program, and those in shared objects

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include <torc/error.h>
 
@@ -29,7 +30,10 @@ int host_stream_open(
     for (int i = 0; i < count; i++)
         largest = segment[i].bytes > largest ? segment[i].bytes : largest;
     host->stream.segments = (uint32_t)count;
-    host->scratch = aligned_alloc(TORC_DISK_BLOCK, disk_blocks(largest)); /* touched only if used */
+    host->scratch_bytes = disk_blocks(largest);
+    void *scratch = mmap(NULL, host->scratch_bytes, PROT_READ | PROT_WRITE,
+        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    host->scratch = scratch != MAP_FAILED ? scratch : NULL;
     return host->scratch != NULL ? 0 : -TORC_ENOMEM;
 }
 
@@ -38,8 +42,14 @@ void host_stream_close(struct host_stream *host)
     for (uint32_t i = 0; i < host->stream.segments; i++)
         free(host->kept[i].data);
     free(host->kept);
-    free(host->scratch);
+    if (host->scratch != NULL)
+        (void)munmap(host->scratch, host->scratch_bytes);
     free((void *)host->stream.segment);
+}
+
+void host_stream_rest(struct host_stream *host)
+{
+    (void)madvise(host->scratch, host->scratch_bytes, MADV_DONTNEED);
 }
 
 const void *host_stream_read(

@@ -20,7 +20,8 @@ struct host_stream {
     struct torc_disk *disk;
     struct host_segment *kept; /* by position */
     uint8_t *scratch;          /* for a segment that is not kept */
-    uint64_t keep_bytes;       /* memory for further ones */
+    uint64_t scratch_bytes;
+    uint64_t keep_bytes; /* memory for further ones */
 };
 
 /*
@@ -30,6 +31,9 @@ struct host_stream {
 int host_stream_open(
     struct host_stream *host, struct torc_disk *disk, uint32_t number, uint64_t keep_bytes);
 void host_stream_close(struct host_stream *host);
+
+/* Gives back the memory of the last segment that was read and not kept. */
+void host_stream_rest(struct host_stream *host);
 
 /* recovery_stream.read. A segment that cannot be read counts as damaged, like unreadable blocks. */
 const void *host_stream_read(

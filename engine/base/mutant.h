@@ -155,6 +155,11 @@
     X(joiner_before_full_log, "a new joiner gets the vnode that a full log needs a snapshot of")   \
     X(kept_despite_failed_join, "outdated data stays although a snapshot found no memory")         \
     X(late_vnode_unscanned, "a vnode that waited for memory never gets its first quota")           \
+    X(joiners_take_all_slots, "joiners leave a full log no slot for its snapshot")                 \
+    X(short_kept_despite_failure,                                                                  \
+        "data of short chains stays although a snapshot found no memory")                          \
+    X(full_forgotten_between_scans,                                                                \
+        "a head with many vnodes forgets a full disk between reminders")                           \
     X(joiners_block_others, "a joiner waits for memory that it has")                               \
     X(joins_before_said, "a member joins before it said on which workers it has data")             \
     X(kept_beside_joiner, "a worker keeps data that another worker of its node gets anew")         \

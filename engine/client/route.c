@@ -122,9 +122,11 @@ void client_read_elsewhere(struct client_core *core, struct client_request *requ
 /* Returns the destination of a write. */
 static inline uint32_t head_of(struct client_core *core, const struct client_request *request)
 {
-    const uint32_t length = core->ring->chain_length[request->partition];
-    if (MUTANT(two_writers) && length > 0 && (request->deadline_ns & 1) != 0)
-        return destination_at(core, request->partition, length - 1);
+    if (MUTANT(two_writers) && (request->deadline_ns & 1) != 0) {
+        const uint32_t length = core->ring->chain_length[request->partition];
+        if (length > 0)
+            return destination_at(core, request->partition, length - 1);
+    }
     return client_session_of(core, request)->head;
 }
 

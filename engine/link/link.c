@@ -41,7 +41,7 @@ void link_init(struct link *link, uint16_t member, uint16_t peer_worker, struct 
         .rto_ns = LINK_RTO_FIRST_NS,
         .next = UINT32_MAX};
     link->credit = link->credit_now = credit < LINK_WINDOW ? credit : LINK_WINDOW;
-    for (unsigned i = 0; i < LINK_CLASSES; i++) {
+    for (unsigned i = 0; i < LINK_RANKS; i++) {
         link->pending_first[i] = UINT32_MAX;
         link->pending_end[i] = &link->pending_first[i];
     }
@@ -137,13 +137,13 @@ static void link_advance_oldest(struct link *link)
                              : link->frames_put;
 }
 
-/* Queues a lost frame after those of its class, before those of higher classes. */
+/* Queues a lost frame after those of its rank, before those of higher ranks. */
 static void link_queue_resend(struct link *link, const struct link_frame *frame)
 {
     TORC_ASSERT(link->resend_put - link->resend_taken < LINK_FRAMES);
     uint32_t place = link->resend_put++;
     while (place != link->resend_taken &&
-           link->resend[(place - 1) & (LINK_FRAMES - 1)].class > frame->class) {
+           link->resend[(place - 1) & (LINK_FRAMES - 1)].rank > frame->rank) {
         link->resend[place & (LINK_FRAMES - 1)] = link->resend[(place - 1) & (LINK_FRAMES - 1)];
         place--;
     }

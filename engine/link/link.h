@@ -11,8 +11,8 @@
  * or when it is older than the retransmission timeout. RTT estimation after RFC 6298.
  *
  * A peer refuses frames for which it has no memory, and the frames that free its memory may come on
- * the same link. So frames have classes, and none waits for one of a higher class. Lost frames are
- * sent again by class, and each class finds space where the next higher one finds none.
+ * the same link. So frames have ranks, and none waits for one of a higher rank. Lost frames are
+ * sent again by rank, and each rank finds space where the next higher one finds none.
  *
  * Context: the worker that owns the link.
  */
@@ -28,8 +28,8 @@
 #define LINK_WINDOW        256u  /* packets in flight at most; a power of 2 */
 #define LINK_FRAMES        1024u /* frames in flight or to be sent again at most; a power of 2 */
 #define LINK_PACKET_FRAMES 64u   /* frames of one packet at most */
-#define LINK_CLASSES       (TORC_REPLICAS_MAX + 2u)
-#define LINK_STORED_DUE    0x80000000u /* in pending_classes, beside the classes */
+#define LINK_RANKS         (TORC_REPLICAS_MAX + 2u)
+#define LINK_STORED_DUE    0x80000000u /* in pending_ranks, beside the ranks */
 #define LINK_REORDER       3u
 #define LINK_RTO_FIRST_NS  10000000u
 #define LINK_RTO_MIN_NS    1000000u
@@ -51,7 +51,7 @@ struct link_frame {
     uint16_t generation; /* of the vnode's chain; a frame of an earlier one is out of date */
     uint16_t fragment;
     uint8_t kind;
-    uint8_t class; /* below LINK_CLASSES; lower classes go first */
+    uint8_t rank; /* below LINK_RANKS; lower ranks go first */
 };
 static_assert(sizeof(struct link_frame) == 16, "four in a cache line");
 
@@ -88,7 +88,7 @@ struct link {
     struct link_sent *sent;    /* [LINK_WINDOW] by number */
     struct link_frame *frames; /* [LINK_FRAMES], a ring: frames_put - frames_taken in it */
     uint32_t frames_put, frames_taken;
-    struct link_frame *resend; /* [LINK_FRAMES], a ring of those to be sent again, by class */
+    struct link_frame *resend; /* [LINK_FRAMES], a ring of those to be sent again, by rank */
     uint32_t resend_put, resend_taken;
     uint32_t unresolved; /* frames in flight and not known to have arrived or be lost */
 
@@ -100,11 +100,11 @@ struct link {
     uint32_t ack_count;
     uint32_t credit; /* packets that the peer may have in flight to us */
 
-    /* where pending vnodes wait to be sent to this peer: the owner's lists, by class */
-    uint32_t pending_first[LINK_CLASSES];
-    uint32_t *pending_end[LINK_CLASSES]; /* where the next one is written: behind the last */
-    uint32_t pending_classes;            /* bit c: the list of class c is not empty */
-    uint32_t stored_due_first;           /* vnodes with a STORED due; valid with LINK_STORED_DUE */
+    /* where pending vnodes wait to be sent to this peer: the owner's lists, by rank */
+    uint32_t pending_first[LINK_RANKS];
+    uint32_t *pending_end[LINK_RANKS]; /* where the next one is written: behind the last */
+    uint32_t pending_ranks;            /* bit r: the list of rank r is not empty */
+    uint32_t stored_due_first;         /* vnodes with a STORED due; valid with LINK_STORED_DUE */
 };
 
 /* `links` links, cut from the arena; NULL when it only counts. Each must then be link_init'ed. */
@@ -127,12 +127,12 @@ static inline bool link_resend_any(const struct link *link)
 /* True if a packet with frames that must arrive may be sent now. */
 bool link_may_send(const struct link *link);
 
-/* True if that packet may have new frames of this class. Frames in flight and lost frames are at
+/* True if that packet may have new frames of this rank. Frames in flight and lost frames are at
  * most LINK_FRAMES together, so a lost frame always fits the queue. */
-static inline bool link_may_note(const struct link *link, uint32_t class)
+static inline bool link_may_note(const struct link *link, uint32_t rank)
 {
     return link->unresolved + (link->resend_put - link->resend_taken) <=
-           LINK_FRAMES - LINK_PACKET_FRAMES * (class + 1);
+           LINK_FRAMES - LINK_PACKET_FRAMES * (rank + 1);
 }
 
 /*
@@ -162,11 +162,11 @@ static inline bool link_packet_takes(const struct link *link, uint32_t bytes)
 /* The packet is sealed and goes out. */
 void link_packet_sent(struct link *link, uint64_t now_ns);
 
-/* The class of the next lost frame; LINK_CLASSES: none. */
-static inline uint32_t link_resend_class(const struct link *link)
+/* The rank of the next lost frame; LINK_RANKS: none. */
+static inline uint32_t link_resend_rank(const struct link *link)
 {
-    return link_resend_any(link) ? link->resend[link->resend_taken & (LINK_FRAMES - 1)].class
-                                 : LINK_CLASSES;
+    return link_resend_any(link) ? link->resend[link->resend_taken & (LINK_FRAMES - 1)].rank
+                                 : LINK_RANKS;
 }
 /* Takes the next lost frame. False: there is none. */
 bool link_resend_take(struct link *link, struct link_frame *frame);

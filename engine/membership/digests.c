@@ -22,7 +22,7 @@
 #include "engine/membership/internal.h"
 
 #define DIGEST_TRIES       4u         /* for a chain, each time that it is due */
-#define DIGEST_ASK_NS      5000000u   /* between two requests to a member, at spare */
+#define DIGEST_ASK_NS      5000000u   /* between two requests to a member, at least */
 #define DIGEST_ASK_MAX_NS  500000000u /* and at most */
 #define DIGEST_ASKS_A_STEP 4u         /* comparisons: heartbeats need the mailbox, too */
 #define DIGEST_NEXT_NS     500000u    /* until the next ones */

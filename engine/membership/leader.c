@@ -252,7 +252,8 @@ static bool lead_up(struct membership *m)
 /* ---- members go ---- */
 
 /* Proposes DOWN for silent members whose leases have ended. Members that fell silent together go
- * down together, so that a chain that loses all its members stays whole. */
+ * down in one command, so that a chain whose members all failed still lists them all, and waits for
+ * them. A survivor of each other chain must answer first (survivors.c). */
 static bool lead_down(struct membership *m)
 {
     uint8_t command[COMMAND_BYTES];

@@ -341,7 +341,9 @@ static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t 
         return;
     adopt_drop_kept(worker, ring, self, SHORT_CHAINS_KEPT);
     const bool has_slots_soon = set->lost_slots == 0 || set->clear_first != VNODE_NONE;
-    if (has_slots_soon && vnode_limits_all_fit(set))
+    const bool has_memory_soon =
+        !set->out_of_memory || set->clear_first != VNODE_NONE || MUTANT(short_kept_despite_failure);
+    if (has_slots_soon && has_memory_soon && vnode_limits_all_fit(set))
         return;
     /* Else two nodes that each keep what the other joins would wait for each other's memory. */
     adopt_drop_kept(worker, ring, self, SHORT_CHAINS_DROPPED);

@@ -221,7 +221,7 @@ static void replay_places(struct node *node, const struct recovery_pass *pass)
     for (uint64_t i = 0; i < head->number; i++, place++) {
         const struct restore_vnode *vnode = vnode_of(restore, place->class, place->partition);
         if (record_counts(pass, vnode))
-            vnode_restore_place(
+            vnode_restore_check_count(
                 &node->worker[vnode->worker]->vnodes, vnode->slot, place->place, item->batch);
     }
 }
@@ -262,7 +262,7 @@ static int read_stream(
     struct recovery_pass pass;
     int error = 0;
     recovery_begin(&pass, stream, from, stream->segments);
-    pass.scan.salvages = true; /* places show what is missing */
+    pass.scan.salvages = true; /* each vnode numbers its records, so a gap shows a loss */
     while (error == 0 && recovery_next(&pass)) {
         if (pass.item.what == DISK_SCAN_DAMAGED && which == RESTORE_LOOK)
             look_damage(restore, &pass);

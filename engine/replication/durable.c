@@ -57,9 +57,9 @@ void chain_stored_due(struct chain_set *set, uint32_t vnode)
         return;
     cold->stored_due = true;
     cold->stored_due_next =
-        (link->pending_classes & LINK_STORED_DUE) != 0 ? link->stored_due_first : CHAIN_NO_ITEM;
+        (link->pending_ranks & LINK_STORED_DUE) != 0 ? link->stored_due_first : CHAIN_NO_ITEM;
     link->stored_due_first = vnode;
-    link->pending_classes |= LINK_STORED_DUE;
+    link->pending_ranks |= LINK_STORED_DUE;
     chain_activate(set, number);
 }
 
@@ -75,13 +75,13 @@ void chain_stored_cancel(struct chain_set *set, uint32_t vnode)
     *place = cold->stored_due_next;
     cold->stored_due = false;
     if (link->stored_due_first == CHAIN_NO_ITEM)
-        link->pending_classes &= ~LINK_STORED_DUE;
+        link->pending_ranks &= ~LINK_STORED_DUE;
 }
 
 void chain_stored_cancel_link(struct chain_set *set, uint32_t number)
 {
     struct link *link = &set->link[number];
-    while ((link->pending_classes & LINK_STORED_DUE) != 0)
+    while ((link->pending_ranks & LINK_STORED_DUE) != 0)
         chain_stored_cancel(set, link->stored_due_first);
 }
 

@@ -45,7 +45,7 @@ void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_reques
                                   : chain_refuses(&set->chains, &set->chains.chain[vnode],
                                         head_entry_bytes(request));
 
-    if (why != NULL) {
+    if (set->draining || why != NULL) {
         COUNT(*why);
         if (!MUTANT(busy_silent))
             vnode_reply(set, caller, TORC_STATUS_BUSY, nonce_of(request), VNODE_BUSY_DELAY_US);

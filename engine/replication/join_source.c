@@ -46,6 +46,14 @@ void vnode_frozen_end(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_f
         vnode_frozen_give(set, frozen);
 }
 
+/* True if joiners may take one slot only: they are slow, or the log must free segments now. */
+static bool disk_needs_slot(const struct vnode_set *set)
+{
+    return join_is_limited(set) ||
+           (set->disk != NULL && journal_is_nearly_full(set->disk->journal) &&
+               set->disk->journal->cleans && !MUTANT(joiners_take_all_slots));
+}
+
 /*
  * Returns a free slot for such a snapshot. NULL: there is none, or the vnode is frozen. One slot is
  * for scans, the others for joiners and the disk. A scan's snapshot makes way, since its client can
@@ -69,8 +77,7 @@ static struct vnode_frozen *frozen_place(
             return NULL; /* it can be frozen again once it has thawed */
         }
         of_scan = other->for_whom == VNODE_FOR_SCAN ? other : of_scan;
-        /* Slow transfers take one slot only: the disk needs the other. */
-        if (join_is_limited(set) && for_whom == VNODE_FOR_JOINER && other->for_whom == for_whom)
+        if (for_whom == VNODE_FOR_JOINER && other->for_whom == for_whom && disk_needs_slot(set))
             return NULL;
         used += vnode_frozen_yields(other->for_whom) == scans;
     }

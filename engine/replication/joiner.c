@@ -17,8 +17,7 @@
 
 #define JOIN_ASK_NS    2000000u   /* until a JOIN_ASK is repeated */
 #define JOIN_PAUSE_NS  10000000u  /* until a joiner looks again whether transfers are paused */
-#define JOIN_FAILED_NS 100000000u /* until a joiner that could not restore a snapshot asks again   \
-                                   */
+#define JOIN_FAILED_NS 100000000u /* until it asks again after a restore failed */
 #define JOIN_CLEAR_NS  20000u     /* between two steps of clearing the old state */
 #define JOIN_TRIES     4u /* how often a joiner that begins again doubles its share of time */
 
@@ -142,6 +141,19 @@ static void join_with_nothing(struct vnode_set *set, uint32_t vnode)
     join_anew(set, vnode);
 }
 
+/* Begins again after a pause, since a piece could not be restored. */
+static void join_failed(struct vnode_set *set, uint32_t vnode, int error)
+{
+    struct vnode *state = &set->vnode[vnode];
+    const uint8_t tries = state->join_tries;
+    join_with_nothing(set, vnode);
+    state->join_tries = tries; /* they count how often it fell behind */
+    state->join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
+    set->chains.cold[vnode].blocked_by =
+        error == -TORC_ENOMEM ? TRANSFER_NO_MEMORY : TRANSFER_REFUSED;
+    set->out_of_memory |= error == -TORC_ENOMEM && !MUTANT(kept_despite_failed_join);
+}
+
 /* ---- asking ---- */
 
 /* True if transfers are paused: the joiner requests nothing, and tries again later. */
@@ -210,7 +222,9 @@ static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_j
     join_whole(set, vnode);
 }
 
-static void join_drop(struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
+/* Drops the joiner's log, and prepares to fetch the snapshot or delta that the tail offers. */
+static void join_begin_fetch(
+    struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     struct vnode *state = &set->vnode[vnode];
@@ -268,7 +282,7 @@ enum chain_result vnode_join_agreed(
     else if (log)
         join_keep(set, vnode, agreed);
     else if (agreed->verdict == WIRE_JOIN_SNAPSHOT || join_can_build(set, vnode, agreed))
-        join_drop(set, vnode, agreed);
+        join_begin_fetch(set, vnode, agreed);
     else
         COUNT(set->counters->drop_bad_sync);
     return CHAIN_TAKEN;
@@ -287,7 +301,8 @@ static bool is_next(const struct vnode_fetch *fetch, const struct wire_snapshot_
            memcmp(piece->cursor, fetch->cursor, sizeof fetch->cursor) == 0;
 }
 
-/* Keeps a piece that overtook the next one, which may be late or lost. */
+/* Keeps a piece that is not the next one: it is early, or a duplicate. The next request clears all
+ * kept pieces. */
 static void early_keep(
     struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
 {
@@ -377,12 +392,7 @@ static bool fetch_take(
         piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
     if (error != 0) {
         COUNT(set->counters->drop_bad_snapshot);
-        set->vnode[vnode].join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
-        if (error == -TORC_ENOMEM) {
-            set->chains.cold[vnode].blocked_by = TRANSFER_NO_MEMORY;
-            set->out_of_memory = !MUTANT(kept_despite_failed_join);
-        }
-        join_with_nothing(set, vnode);
+        join_failed(set, vnode, error);
         return false;
     }
     if (!fetch_mends(fetch)) {

@@ -15,13 +15,13 @@
 struct chain_packet {
     struct chain_set *set;
     struct link *link;
-    uint32_t class;                   /* what is put into it now */
+    uint32_t rank;                    /* what is put into it now */
     struct wire_committed *committed; /* the last COMMITTED frame; NULL: none yet */
 };
 
 enum chain_fill { CHAIN_DONE, CHAIN_PACKET_FULL };
 
-static inline uint32_t chain_class(const struct chain *chain, enum chain_direction direction)
+static inline uint32_t chain_rank(const struct chain *chain, enum chain_direction direction)
 {
     if (MUTANT(link_classes_ignored))
         return 1;
@@ -40,13 +40,13 @@ static inline __attribute__((always_inline)) void *chain_add_frame(
 }
 
 /* Notes that the frame that was added last must arrive. */
-static inline void chain_note(struct link *link, uint32_t class, const struct chain *chain,
+static inline void chain_note(struct link *link, uint32_t rank, const struct chain *chain,
     enum link_frame_kind kind, uint64_t sequence, uint32_t fragment)
 {
     struct link_frame frame = {.sequence = sequence,
         .fragment = (uint16_t)fragment,
         .kind = (uint8_t)kind,
-        .class = (uint8_t) class};
+        .rank = (uint8_t)rank};
     static_assert(
         offsetof(struct chain, generation) == offsetof(struct chain, vnode) + 2 &&
             offsetof(struct link_frame, generation) == offsetof(struct link_frame, vnode) + 2,
@@ -57,13 +57,13 @@ static inline void chain_note(struct link *link, uint32_t class, const struct ch
 
 /* Adds a FORWARD with an entry of so many bytes. */
 static inline __attribute__((always_inline)) enum chain_fill chain_add_entry(struct link *link,
-    uint32_t class, const struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
+    uint32_t rank, const struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
 {
     struct wire_frame *frame =
         chain_add_frame(link, chain, WIRE_FRAME_FORWARD, (uint32_t)sizeof *frame + bytes);
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
-    chain_note(link, class, chain, LINK_FRAME_ENTRY, entry->sequence, 0);
+    chain_note(link, rank, chain, LINK_FRAME_ENTRY, entry->sequence, 0);
     wire_copy(frame + 1, entry, bytes);
     return CHAIN_DONE;
 }
@@ -81,7 +81,7 @@ static inline __attribute__((always_inline)) bool chain_send_now(
     struct link *link = &set->link[chain->link[CHAIN_DOWN]];
     if (TORC_UNLIKELY(chain->pending[CHAIN_DOWN] || chain->sent + 1 != chain->log.last))
         return false;
-    while (TORC_UNLIKELY(chain_add_entry(link, chain_class(chain, CHAIN_DOWN), chain, entry,
+    while (TORC_UNLIKELY(chain_add_entry(link, chain_rank(chain, CHAIN_DOWN), chain, entry,
                              bytes) == CHAIN_PACKET_FULL))
         if (!chain_next_packet(set, link, entry))
             return false;
@@ -103,14 +103,14 @@ static inline void chain_list(
 {
     if (chain->pending[direction])
         return;
-    const uint32_t number = chain->link[direction], class = chain_class(chain, direction);
+    const uint32_t number = chain->link[direction], rank = chain_rank(chain, direction);
     TORC_ASSERT(number != CHAIN_NO_LINK);
     struct link *link = &set->link[number];
     chain->pending[direction] = true;
     chain->pending_next[direction] = CHAIN_NO_ITEM;
-    *link->pending_end[class] = chain_item(chain->vnode, direction);
-    link->pending_end[class] = &chain->pending_next[direction];
-    link->pending_classes |= 1u << class;
+    *link->pending_end[rank] = chain_item(chain->vnode, direction);
+    link->pending_end[rank] = &chain->pending_next[direction];
+    link->pending_ranks |= 1u << rank;
     if (TORC_UNLIKELY(!link->queued))
         chain_activate(set, number);
 }
@@ -122,14 +122,14 @@ static inline uint32_t chain_item_done(struct chain *chain, enum chain_direction
     return chain->pending_next[direction];
 }
 
-/* The link's list of a class begins with that item from now on; CHAIN_NO_ITEM: it is empty. */
-static inline void chain_list_from(struct link *link, uint32_t class, uint32_t item)
+/* The link's list of a rank begins with that item from now on; CHAIN_NO_ITEM: it is empty. */
+static inline void chain_list_from(struct link *link, uint32_t rank, uint32_t item)
 {
-    link->pending_first[class] = item;
+    link->pending_first[rank] = item;
     if (item != CHAIN_NO_ITEM)
         return;
-    link->pending_end[class] = &link->pending_first[class];
-    link->pending_classes &= ~(1u << class);
+    link->pending_end[rank] = &link->pending_first[rank];
+    link->pending_ranks &= ~(1u << rank);
 }
 
 /* ---- send.c and send_rare.c ---- */

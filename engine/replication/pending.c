@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Which vnodes have something to send: each link has a list for each class of frames. The vnodes
+ * Which vnodes have something to send: each link has a list for each rank of frames. The vnodes
  * wait there until the link fills packets (send.c).
  */
 #include "engine/replication/chain_internal.h"
@@ -27,14 +27,14 @@ static void chain_unpend_item(struct chain_set *set, uint32_t vnode, enum chain_
 {
     struct chain *chain = &set->chain[vnode];
     struct link *link = &set->link[chain->link[direction]];
-    const uint32_t item = chain_item(vnode, direction), class = chain_class(chain, direction);
-    uint32_t *place = &link->pending_first[class];
+    const uint32_t item = chain_item(vnode, direction), rank = chain_rank(chain, direction);
+    uint32_t *place = &link->pending_first[rank];
     while (*place != item)
         place = &set->chain[*place / 2].pending_next[*place % 2];
     *place = chain_item_done(chain, direction);
     if (*place == CHAIN_NO_ITEM)
-        link->pending_end[class] = place;
-    chain_list_from(link, class, link->pending_first[class]);
+        link->pending_end[rank] = place;
+    chain_list_from(link, rank, link->pending_first[rank]);
 }
 
 void chain_unpend(struct chain_set *set, uint32_t vnode)
@@ -49,11 +49,11 @@ void chain_unpend_link(struct chain_set *set, uint32_t number)
 {
     struct link *link = &set->link[number];
     chain_stored_cancel_link(set, number);
-    while (link->pending_classes != 0) {
-        const uint32_t class = (uint32_t)__builtin_ctz(link->pending_classes);
-        const uint32_t item = link->pending_first[class];
+    while (link->pending_ranks != 0) {
+        const uint32_t rank = (uint32_t)__builtin_ctz(link->pending_ranks);
+        const uint32_t item = link->pending_first[rank];
         chain_list_from(
-            link, class, chain_item_done(&set->chain[item / 2], (enum chain_direction)(item % 2)));
+            link, rank, chain_item_done(&set->chain[item / 2], (enum chain_direction)(item % 2)));
     }
 }
 

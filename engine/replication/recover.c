@@ -166,7 +166,8 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     }
 }
 
-void vnode_restore_place(struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch)
+void vnode_restore_check_count(
+    struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch)
 {
     struct journal_vnode *journal = &set->disk->journal->vnode[vnode];
     if (set->disk->vnode[vnode].ended)

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * At the end of its loop, a worker fills packets peer by peer: first the acknowledgement, then
- * class by class the lost frames and the new ones. A packet has frames of many vnodes. It is filled
+ * rank by rank the lost frames and the new ones. A packet has frames of many vnodes. It is filled
  * to the MTU or until nothing is left, and is never held back.
  *
- * Class 0 has commit indexes, and the others have entries by their steps to the tail. If the peer
+ * Rank 0 has commit indexes, and the others have entries by their steps to the tail. If the peer
  * lacks memory, commit indexes free some, and it has reserved some for entries that are nearer
  * their tail (log_room).
  */
@@ -43,7 +43,7 @@ static inline __attribute__((always_inline)) enum chain_fill chain_put_commit(
         frame->sequence = sequence;
         packet->committed = frame;
     }
-    chain_note(link, packet->class, chain, kind, 0, 0);
+    chain_note(link, packet->rank, chain, kind, 0, 0);
     return CHAIN_DONE;
 }
 
@@ -67,10 +67,9 @@ static enum chain_fill chain_put_new(
     uint64_t last = log_last(log, vnode);
     while (chain->sent < last) {
         const struct wire_entry *entry = log_entry(log, vnode, chain->sent + 1);
-        enum chain_fill fill = chain_entry_fits(entry)
-                                   ? chain_add_entry(packet->link, packet->class, chain, entry,
-                                         wire_entry_bytes(entry))
-                                   : chain_put_fragments(packet, vnode, entry);
+        enum chain_fill fill = chain_entry_fits(entry) ? chain_add_entry(packet->link, packet->rank,
+                                                             chain, entry, wire_entry_bytes(entry))
+                                                       : chain_put_fragments(packet, vnode, entry);
         if (MUTANT(full_packet_skips) && chain_entry_fits(entry) && fill == CHAIN_PACKET_FULL)
             chain->sent++;
         if (fill == CHAIN_PACKET_FULL)
@@ -95,11 +94,11 @@ static __attribute__((noinline)) enum chain_fill chain_put_item(
                                                         : CHAIN_DONE;
 }
 
-/* Adds the lost frames of the packet's class. */
+/* Adds the lost frames of the packet's rank. */
 static __attribute__((noinline)) enum chain_fill chain_put_lost(struct chain_packet *packet)
 {
     struct link_frame frame;
-    while (link_resend_class(packet->link) == packet->class) {
+    while (link_resend_rank(packet->link) == packet->rank) {
         (void)link_resend_take(packet->link, &frame);
         if (chain_put_again(packet, &frame) == CHAIN_PACKET_FULL) {
             link_resend_untake(packet->link);
@@ -109,12 +108,12 @@ static __attribute__((noinline)) enum chain_fill chain_put_lost(struct chain_pac
     return CHAIN_DONE;
 }
 
-/* Adds the new frames of the packet's class, vnode by vnode in the order of their list. */
+/* Adds the new frames of the packet's rank, vnode by vnode in the order of their list. */
 static __attribute__((noinline)) enum chain_fill chain_put_pending(
     struct chain_packet *restrict packet)
 {
     struct chain *const chains = packet->set->chain;
-    uint32_t item = packet->link->pending_first[packet->class];
+    uint32_t item = packet->link->pending_first[packet->rank];
     while (item != CHAIN_NO_ITEM) {
         struct chain *chain = &chains[item / 2];
         if (TORC_LIKELY(item % 2 == CHAIN_UP && chain->due[CHAIN_UP] == 0 &&
@@ -128,56 +127,55 @@ static __attribute__((noinline)) enum chain_fill chain_put_pending(
             item = chain_item_done(chain, (enum chain_direction)(item % 2));
         }
     }
-    chain_list_from(packet->link, packet->class, item);
+    chain_list_from(packet->link, packet->rank, item);
     return item == CHAIN_NO_ITEM ? CHAIN_DONE : CHAIN_PACKET_FULL;
 }
 
-/* The lowest class, from `from` on, that has something to send; LINK_CLASSES: none. */
-static uint32_t chain_next_class(const struct link *link, uint32_t from)
+/* The lowest rank, from `from` on, that has something to send; LINK_RANKS: none. */
+static uint32_t chain_next_rank(const struct link *link, uint32_t from)
 {
-    uint32_t lost = link_resend_class(link);
-    uint32_t pending = (link->pending_classes & ~LINK_STORED_DUE) >> from;
-    uint32_t first = pending != 0 ? from + (uint32_t)__builtin_ctz(pending) : LINK_CLASSES;
+    uint32_t lost = link_resend_rank(link);
+    uint32_t pending = (link->pending_ranks & ~LINK_STORED_DUE) >> from;
+    uint32_t first = pending != 0 ? from + (uint32_t)__builtin_ctz(pending) : LINK_RANKS;
     return lost >= from && lost < first ? lost : first;
 }
 
 static void chain_fill_packet(struct chain_packet *packet)
 {
     struct link *link = packet->link;
-    if (TORC_UNLIKELY((link->pending_classes & LINK_STORED_DUE) != 0) && link_may_note(link, 0) &&
+    if (TORC_UNLIKELY((link->pending_ranks & LINK_STORED_DUE) != 0) && link_may_note(link, 0) &&
         chain_put_stored_due(packet) == CHAIN_PACKET_FULL)
         return;
-    packet->class = chain_next_class(link, 0);
-    while (packet->class < LINK_CLASSES) {
+    packet->rank = chain_next_rank(link, 0);
+    while (packet->rank < LINK_RANKS) {
         if (chain_put_lost(packet) == CHAIN_PACKET_FULL)
             return;
-        if (link_may_note(link, packet->class) && chain_put_pending(packet) == CHAIN_PACKET_FULL)
+        if (link_may_note(link, packet->rank) && chain_put_pending(packet) == CHAIN_PACKET_FULL)
             return;
-        /* After a timeout, send one class a packet: the peer refuses a packet as a whole. */
+        /* After a timeout, send one rank a packet: the peer refuses a packet as a whole. */
         if (link->backoff > 0 && link->building > 0)
             return;
-        packet->class = chain_next_class(link, packet->class + 1);
+        packet->rank = chain_next_rank(link, packet->rank + 1);
     }
 }
 
 static bool chain_link_wants(const struct link *link)
 {
-    return link->pending_classes != 0 || link_resend_any(link);
+    return link->pending_ranks != 0 || link_resend_any(link);
 }
 
-/* Returns the lowest pending class. STORED frames count as class 0. */
-static uint32_t chain_first_class(const struct link *link)
+/* Returns the lowest pending rank. STORED frames count as rank 0. */
+static uint32_t chain_first_rank(const struct link *link)
 {
-    return link->pending_classes == LINK_STORED_DUE
-               ? 0
-               : (uint32_t)__builtin_ctz(link->pending_classes);
+    return link->pending_ranks == LINK_STORED_DUE ? 0
+                                                  : (uint32_t)__builtin_ctz(link->pending_ranks);
 }
 
 /* True if chain_fill_packet would add anything. */
 static bool chain_link_ready(const struct link *link)
 {
     return link_resend_any(link) ||
-           (link->pending_classes != 0 && link_may_note(link, chain_first_class(link)));
+           (link->pending_ranks != 0 && link_may_note(link, chain_first_rank(link)));
 }
 
 /* Begins a packet in the next buffer, of which there must be one. */
@@ -212,11 +210,11 @@ void chain_end_packet(struct chain_set *set, struct link *link)
 __attribute__((noinline)) bool chain_next_packet(
     struct chain_set *set, struct link *link, const struct wire_entry *entry)
 {
-    const bool others_wait = (link->pending_classes & ~1u) != 0 || link_resend_any(link);
+    const bool others_wait = (link->pending_ranks & ~1u) != 0 || link_resend_any(link);
     if (set->burst == NULL || !chain_entry_fits(entry) || others_wait || link->backoff != 0)
         return false;
     chain_end_packet(set, link);
-    if (!link_may_send(link) || !link_may_note(link, LINK_CLASSES - 1) ||
+    if (!link_may_send(link) || !link_may_note(link, LINK_RANKS - 1) ||
         set->burst->tx_used == set->burst->tx_count)
         return false;
     chain_begin_packet(set, link);
@@ -292,7 +290,7 @@ bool chain_quiet(const struct chain_set *set)
     for (uint32_t i = 0; i < set->links; i++) {
         const struct link *link = &set->link[i];
         const bool is_answered = link->backoff < CHAIN_TIMEOUTS_GONE;
-        if (!link->dead && is_answered && (!link_idle(link) || link->pending_classes != 0))
+        if (!link->dead && is_answered && (!link_idle(link) || link->pending_ranks != 0))
             return false;
     }
     return set->stalled == CHAIN_NO_ITEM;

@@ -24,7 +24,7 @@ static enum chain_fill chain_put_fragment(
     frame->total = total;
     frame->offset = offset;
     memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
-    chain_note(packet->link, packet->class, chain, LINK_FRAME_FRAGMENT, entry->sequence, fragment);
+    chain_note(packet->link, packet->rank, chain, LINK_FRAME_FRAGMENT, entry->sequence, fragment);
     return CHAIN_DONE;
 }
 
@@ -57,7 +57,7 @@ static enum chain_fill chain_put_joined(struct chain_packet *packet, uint32_t vn
         return CHAIN_PACKET_FULL;
     frame->serial = cold->serial;
     frame->number = disk ? cold->stored : log_last(set->log, vnode);
-    chain_note(packet->link, packet->class, chain, LINK_FRAME_COMMITTED, 0, 0);
+    chain_note(packet->link, packet->rank, chain, LINK_FRAME_COMMITTED, 0, 0);
     return CHAIN_DONE;
 }
 
@@ -86,7 +86,7 @@ static enum chain_fill chain_put_stored(struct chain_packet *packet, uint32_t vn
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
     frame->sequence = chain_durable_index(packet->set, vnode);
-    chain_note(packet->link, packet->class, chain, LINK_FRAME_STORED, 0, 0);
+    chain_note(packet->link, packet->rank, chain, LINK_FRAME_STORED, 0, 0);
     return CHAIN_DONE;
 }
 
@@ -157,7 +157,7 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
     const struct wire_entry *entry = log_entry(set->log, frame->vnode, frame->sequence);
     enum chain_fill fill =
         frame->kind == LINK_FRAME_ENTRY
-            ? chain_add_entry(packet->link, packet->class, chain, entry, wire_entry_bytes(entry))
+            ? chain_add_entry(packet->link, packet->rank, chain, entry, wire_entry_bytes(entry))
             : chain_put_fragment(packet, frame->vnode, entry, frame->fragment);
     if (fill == CHAIN_DONE)
         COUNT(set->counters->entries_resent);

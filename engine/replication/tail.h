@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A put at the tail. All members have the entry, so it is committed as it arrives (rule 4). The
- * tail applies it from its packet, without a copy in the log, and answers the client.
+ * tail applies it from its packet, without a copy in the log, and answers the client. A tail that
+ * has a disk or a joiner needs the copy: it appends the entry (middle.c), and commit.c decides.
  */
 #ifndef REPLICATION_TAIL_H
 #define REPLICATION_TAIL_H
@@ -13,7 +14,7 @@
  * Commits the predecessor's next entry at a tail that need not keep it. True: the caller must apply
  * the entry. False: nothing happened; call chain_forward instead.
  */
-static inline bool chain_pass(
+static inline bool tail_commit_unlogged(
     struct chain_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry)
 {
     if (!chain_is_tail(chain) ||
@@ -27,11 +28,12 @@ static inline bool chain_pass(
     return true;
 }
 
-/* chain_pass, and applies the entry with the next vnode_apply_all. Keep its packet until then. */
+/* tail_commit_unlogged, and applies the entry with the next vnode_apply_all. Keep its packet until
+ * then. */
 static inline bool tail_commit(
     struct vnode_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry)
 {
-    if (!chain_pass(&set->chains, chain, from, entry))
+    if (!tail_commit_unlogged(&set->chains, chain, from, entry))
         return false;
     TORC_ASSERT(chain->applied + 1 == chain->committed);
     chain->applied++;

@@ -24,6 +24,7 @@ struct vnode_stored {
     uint64_t cut;           /* a truncation that is not written yet; STORED_NO_CUT: none */
     uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
     uint64_t full_ns;       /* at a head: when the last DISK_FULL came */
+    uint8_t full_scans;     /* and for how many more scans it counts at least */
     uint64_t suspect_batch; /* batch that has `suspect_written` */
     uint32_t kept;          /* recovered: its index in shared.kept */
     uint32_t next;          /* in the list that begins at committed_first */
@@ -117,7 +118,8 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
 int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     const struct journal_head *head, uint32_t bytes);
 /* A PLACES record in `batch` has this place for the vnode's last record. */
-void vnode_restore_place(struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch);
+void vnode_restore_check_count(
+    struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch);
 /* Makes a recovered vnode an ordinary one, before it joins or leaves its chain. */
 void vnode_restore_adopt(struct vnode_set *set, uint32_t vnode);
 /* Ends the vnode's recovery. `same_stream`: it came from the stream that this worker continues. */

@@ -37,7 +37,9 @@
     X(PER_NODE, per_node, "at the limit: torc transfers limit --per-node")                         \
     X(ORDER, order, "copies that only even out heads and tails run one at a time")                 \
     X(NO_REPORT, no_report, "the leader waits for a node to report its memory or its disk")        \
-    X(LEADER, leader, "the leader is about to start these copies")
+    X(LEADER, leader, "the leader is about to start these copies")                                 \
+    /* of transfers that have begun; nodes send these numbers, so new ones go last */              \
+    X(REFUSED, refused, "the target's service refuses the data: compare its version on both nodes")
 
 enum transfer_why {
     TRANSFER_MOVES = 0, /* nothing stands in its way */

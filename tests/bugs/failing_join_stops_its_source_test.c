@@ -61,14 +61,13 @@ static struct load *load_of(struct world *world, unsigned keys)
                                   .deadline_ns = 2000 * MS});
 }
 
-static void a_join_that_fails_waits_and_stops_no_writes(void **unused)
+static void fail_joins(uint32_t partitions)
 {
-    (void)unused;
-    struct world *world = durable_world(1, 3, 1, 3);
-    struct hand hand[3];
-    durable_open(hand, world, 3);
-    for (unsigned i = 0; i < 3 * 100; i++) /* more than a log keeps for a joiner */
-        durable_put(&hand[i % 3], i % 3, 0, i);
+    struct world *world = durable_world(1, 3, 1, partitions);
+    struct hand hand[8];
+    durable_open(hand, world, partitions);
+    for (unsigned i = 0; i < partitions * 100; i++) /* more than a log keeps for a joiner */
+        durable_put(&hand[i % partitions], i % partitions, 0, i);
     struct load *load = load_of(world, 1); /* the joiners of idle partitions never fall behind */
     world_kill(world, 3);
     world_wipe(world, 3);
@@ -79,10 +78,10 @@ static void a_join_that_fails_waits_and_stops_no_writes(void **unused)
 
     const uint64_t done = load_counts(load).done;
     world_run(world, 500 * MS);
-    assert_in_range(load_counts(load).done - done, 2000, 3000);
-    assert_in_range(joiner->counters->drop_bad_snapshot, 10, 90);
+    assert_true(load_counts(load).done - done > 2000); /* of 2,500 */
+    assert_in_range(joiner->counters->drop_bad_snapshot, 10, 30 * partitions);
     assert_true(joiner->join_first != VNODE_NONE);
-    while (joiner->vnode[joiner->join_first].join != VNODE_JOIN_ASK)
+    while (joiner->vnode[joiner->join_first].join_retry_ns < joiner->chains.now_ns + 10 * MS)
         world_run(world, MS);
     assert_int_equal(joiner->chains.cold[joiner->join_first].blocked_by, TRANSFER_NO_MEMORY);
 
@@ -92,26 +91,39 @@ static void a_join_that_fails_waits_and_stops_no_writes(void **unused)
     world_destroy(world);
 }
 
-static void outdated_data_makes_way_for_a_snapshot(void **unused)
+static void a_join_that_fails_waits_and_stops_no_writes(void **unused)
 {
     (void)unused;
+    fail_joins(3); /* one holds the vnode that the log needs */
+    fail_joins(8); /* two hold all slots for snapshots */
+}
+
+static void return_short_of_memory(uint32_t replicas, uint32_t partitions)
+{
     struct world *world = world_create(&(struct world_config){.seed = 1,
         .nodes = 4,
-        .partitions = 12,
-        .replicas = 2,
+        .partitions = partitions,
+        .replicas = replicas,
         .claim = TORC_CLAIM_SPREAD,
         .class = {.durability = RING_DURABILITY_DISK}});
     durable_whole(world);
-    struct load *load = load_of(world, 40);
+    struct load *load = load_of(world, 4 * partitions);
     load_resume(load);
     world_run(world, 50 * MS);
     world_kill(world, 4);
-    world_run(world, 300 * MS);
+    world_run(world, partitions * 25 * MS); /* more writes than logs keep */
     start_short(world, 4, keeps_data);
     durable_whole(world);
     assert_true(joiner->counters->drop_bad_snapshot > 0);
     load_destroy(load);
     world_destroy(world);
+}
+
+static void outdated_data_makes_way_for_a_snapshot(void **unused)
+{
+    (void)unused;
+    return_short_of_memory(2, 12);
+    return_short_of_memory(4, 40); /* chains stay short without it */
 }
 
 TEST_GROUP(failing_join_stops_its_source)

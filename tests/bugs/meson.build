@@ -22,6 +22,7 @@ bugs_groups = [
   'epoch_for_each_frame',
   'failing_join_stops_its_source',
   'full_disk_ends_sessions',
+  'full_disk_forgotten',
   'halted_chains_on_the_wrong_worker',
   'info_of_unknown_kind',
   'joined_where_it_had_nothing',

@@ -101,7 +101,8 @@ static void what_no_slot_is_left_for_comes_again(void **state)
 
 static bool passes(struct chain_fixture *fixture, uint32_t from, uint64_t sequence)
 {
-    return chain_pass(&fixture->set, &fixture->set.chain[0], from, fixture_entry(0, sequence, 40));
+    return tail_commit_unlogged(
+        &fixture->set, &fixture->set.chain[0], from, fixture_entry(0, sequence, 40));
 }
 
 static void a_tail_keeps_nothing_of_an_entry_that_it_commits_as_it_comes(void **state)
