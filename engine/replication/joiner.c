@@ -29,6 +29,19 @@ struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode)
     return NULL;
 }
 
+/* Gives the joiner a fetch and a new serial, unless it has a fetch. False: others use them all. */
+static bool fetch_reserve(struct vnode_set *set, uint32_t vnode)
+{
+    if (vnode_fetch_of(set, vnode) != NULL)
+        return true;
+    struct vnode_fetch *fetch = vnode_fetch_of(set, VNODE_NONE);
+    if (fetch == NULL)
+        return false;
+    *fetch = (struct vnode_fetch){.vnode = vnode};
+    set->chains.cold[vnode].serial = ++set->join_serial;
+    return true;
+}
+
 static void fetch_end(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
@@ -147,7 +160,8 @@ static void join_failed(struct vnode_set *set, uint32_t vnode, int error)
     struct vnode *state = &set->vnode[vnode];
     const uint8_t tries = state->join_tries;
     join_with_nothing(set, vnode);
-    state->join_tries = tries; /* they count how often it fell behind */
+    (void)fetch_reserve(set, vnode); /* the tail keeps its snapshot until this vnode asks again */
+    state->join_tries = tries;       /* they count how often it fell behind */
     state->join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
     set->chains.cold[vnode].blocked_by =
         error == -TORC_ENOMEM ? TRANSFER_NO_MEMORY : TRANSFER_REFUSED;
@@ -181,14 +195,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     cold->blocked_by = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
     if (!has_memory && !MUTANT(fetch_held_for_memory))
         return; /* other vnodes have to give memory back first, which may need a fetch */
-    if (vnode_fetch_of(set, vnode) == NULL) {
-        struct vnode_fetch *fetch = vnode_fetch_of(set, VNODE_NONE);
-        if (fetch == NULL)
-            return; /* all fetches are in use by other joiners */
-        *fetch = (struct vnode_fetch){.vnode = vnode};
-        cold->serial = ++set->join_serial;
-    }
-    if (!has_memory)
+    if (!fetch_reserve(set, vnode) || !has_memory)
         return;
     cold->blocked_by = TRANSFER_MOVES;
     uint32_t epochs = cold->history.count;

@@ -52,6 +52,15 @@ static bool keeps_data(const struct vnode_set *set)
     return false;
 }
 
+static bool names_memory(struct world *world, void *context)
+{
+    (void)world, (void)context;
+    for (uint32_t i = joiner->join_first; i != VNODE_NONE; i = joiner->vnode[i].join_next)
+        if (vnode_transfer(joiner, i).why == TRANSFER_NO_MEMORY)
+            return true;
+    return false;
+}
+
 static struct load *load_of(struct world *world, unsigned keys)
 {
     return load_create(world, &(struct load_config){.keys = keys,
@@ -80,10 +89,7 @@ static void fail_joins(uint32_t partitions)
     world_run(world, 500 * MS);
     assert_true(load_counts(load).done - done > 2000); /* of 2,500 */
     assert_in_range(joiner->counters->drop_bad_snapshot, 10, 30 * partitions);
-    assert_true(joiner->join_first != VNODE_NONE);
-    while (joiner->vnode[joiner->join_first].join_retry_ns < joiner->chains.now_ns + 10 * MS)
-        world_run(world, MS);
-    assert_int_equal(joiner->chains.cold[joiner->join_first].blocked_by, TRANSFER_NO_MEMORY);
+    assert_true(world_run_until(world, names_memory, NULL, 200 * MS));
 
     joiner->service->ops = usual;
     durable_whole(world);
