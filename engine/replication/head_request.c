@@ -38,17 +38,26 @@ static uint64_t nonce_of(const struct wire_request *request)
     return request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
 }
 
+static void head_busy(
+    struct vnode_set *set, const struct wire_request *request, const struct vnode_caller *caller)
+{
+    if (!MUTANT(busy_silent))
+        vnode_reply(set, caller, TORC_STATUS_BUSY, nonce_of(request), VNODE_BUSY_DELAY_US);
+}
+
 void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     uint64_t hash, uint16_t position, const struct vnode_caller *caller)
 {
-    uint64_t *why = set->draining ? &set->counters->busy_draining
-                                  : chain_refuses(&set->chains, &set->chains.chain[vnode],
-                                        head_entry_bytes(request));
-
-    if (set->draining || why != NULL) {
+    if (set->draining) {
+        COUNT(set->counters->busy_draining);
+        head_busy(set, request, caller);
+        return;
+    }
+    uint64_t *why =
+        chain_refuses(&set->chains, &set->chains.chain[vnode], head_entry_bytes(request));
+    if (why != NULL) {
         COUNT(*why);
-        if (!MUTANT(busy_silent))
-            vnode_reply(set, caller, TORC_STATUS_BUSY, nonce_of(request), VNODE_BUSY_DELAY_US);
+        head_busy(set, request, caller);
         return;
     }
     if (TORC_UNLIKELY(set->no_space) && set->vnode[vnode].durable && !MUTANT(full_disk_ignored)) {
