@@ -160,6 +160,7 @@
         "data of short chains stays although a snapshot found no memory")                          \
     X(full_forgotten_between_scans,                                                                \
         "a head with many vnodes forgets a full disk between reminders")                           \
+    X(credit_for_absent_members, "a worker keeps credit for members that might be added")          \
     X(joiners_block_others, "a joiner waits for memory that it has")                               \
     X(joins_before_said, "a member joins before it said on which workers it has data")             \
     X(kept_beside_joiner, "a worker keeps data that another worker of its node gets anew")         \

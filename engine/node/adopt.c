@@ -13,7 +13,8 @@
 #include "engine/replication/vnode_journal.h"
 #include "engine/services/service.h"
 
-#define ADOPT_GLANCE 64u /* chains that are compared at once: most rings change few */
+#define ADOPT_CREDIT_MIN 4u  /* packets */
+#define ADOPT_GLANCE     64u /* chains that are compared at once: most rings change few */
 
 /* Returns this worker's position in the chain, joiner included; the number of positions if it has
  * none. */
@@ -157,9 +158,25 @@ static void links_renew(struct worker *worker, uint16_t member, uint64_t used)
     }
 }
 
+/* Returns the credit of a link: an even share for each worker in the ring. This node's own shares
+ * are the reserve for a member that is being added. */
+static uint32_t adopt_credit(const struct worker *worker, const struct ring *ring)
+{
+    uint32_t links = 0;
+    for (uint16_t i = 0; i < ring->members; i++)
+        links += ring->member[i].workers;
+    if (links > worker->links_max || MUTANT(credit_for_absent_members))
+        links = worker->links_max;
+    const uint32_t credit = worker->link_packets / (links > 0 ? links : 1);
+    return credit < ADOPT_CREDIT_MIN ? ADOPT_CREDIT_MIN
+           : credit < LINK_WINDOW    ? credit
+                                     : LINK_WINDOW;
+}
+
 static void adopt_members(struct worker *worker, const struct ring *ring)
 {
     struct chain_set *chains = &worker->vnodes.chains;
+    worker->credit = adopt_credit(worker, ring);
     uint64_t used = numbers_used(worker);
     for (uint16_t i = 0; i < worker->members; i++) {
         uint64_t incarnation = i < ring->members ? ring->member[i].incarnation : 0;
@@ -171,6 +188,7 @@ static void adopt_members(struct worker *worker, const struct ring *ring)
     for (uint32_t i = 0; i < chains->links; i++) {
         struct link *link = &chains->link[i];
         bool is_member = link->member < ring->members, dead = link->dead;
+        link->credit = worker->credit; /* the next LINK_ACK tells the peer */
         link->dead = !is_member || !ring_member_serves(ring->member[link->member].state);
         if (dead && !link->dead)
             chain_activate(chains, i); /* its packets in flight have to time out now */

@@ -182,9 +182,7 @@ struct worker *worker_create(
     worker->self_id = config->self;
     worker->number = number;
     /* Half of the receive descriptors are for the links, the other half for clients. */
-    const uint32_t credit =
-        config->receive_packets / 2 / (worker->links_max > 0 ? worker->links_max : 1);
-    worker->credit = credit < 4 ? 4 : credit;
+    worker->link_packets = config->receive_packets / 2;
     worker->side->silent = worker->silent + worker->members;
     worker->side->silent_count = worker->members;
     worker->silence_every_ns = config->membership.data_away_ns / ISOLATION_LOOKS;

@@ -55,6 +55,7 @@ struct worker {
     uint16_t workers_max; /* maximum number of workers of a member */
     uint32_t vnodes_max;  /* slots */
     uint32_t links_max;
+    uint32_t link_packets;    /* receive descriptors that all links share */
     uint32_t credit;          /* of a link */
     bool keeps_unneeded;      /* may have recovered vnodes whose chains serve without it */
     uint64_t *seen_epoch;     /* [places] chain epoch of the ring that was adopted; 0: none */

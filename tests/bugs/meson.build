@@ -13,6 +13,7 @@ bugs_groups = [
   'client_life_before',
   'committed_behind_entries',
   'comparison_starves',
+  'credit_for_absent_members',
   'cut_end_forgotten',
   'damaged_log_wins',
   'damaged_snapshot_not_missed',
