@@ -119,8 +119,8 @@ static void look_at_state(struct planner *planner, const struct state *state)
     const bool is_commit = state->committed != planner->last_commit ||
                            (planner->busy && planner->word.verb == WIRE_VERB_PLAN_COMMIT);
     planner->last_commit = state->committed;
-    if (planner->was_staged && !is_staged && is_commit && state->committed == planner->read.number &&
-        planner->read.number != 0) {
+    if (planner->was_staged && !is_staged && is_commit &&
+        state->committed == planner->read.number && planner->read.number != 0) {
         const struct shown spare = planner->committed;
         planner->committed = planner->read;
         planner->read = (struct shown){.chain = spare.chain};
