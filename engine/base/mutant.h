@@ -161,6 +161,7 @@
     X(full_forgotten_between_scans,                                                                \
         "a head with many vnodes forgets a full disk between reminders")                           \
     X(credit_for_absent_members, "a worker keeps credit for members that might be added")          \
+    X(fetch_kept_without_memory, "a joiner keeps its fetch after it lost its share of memory")     \
     X(joiners_block_others, "a joiner waits for memory that it has")                               \
     X(joins_before_said, "a member joins before it said on which workers it has data")             \
     X(kept_beside_joiner, "a worker keeps data that another worker of its node gets anew")         \

@@ -193,8 +193,13 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
     const bool has_memory = vnode_limits_admit(set, vnode);
     cold->blocked_by = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
-    if (!has_memory && !MUTANT(fetch_held_for_memory))
-        return; /* other vnodes have to give memory back first, which may need a fetch */
+    if (!has_memory && !MUTANT(fetch_held_for_memory)) {
+        /* Other vnodes have to give memory back first, which may need a fetch. This one may hold
+         * a fetch from a time when there was memory. */
+        if (set->vnode[vnode].join == VNODE_JOIN_ASK && !MUTANT(fetch_kept_without_memory))
+            fetch_end(set, vnode);
+        return;
+    }
     if (!fetch_reserve(set, vnode) || !has_memory)
         return;
     cold->blocked_by = TRANSFER_MOVES;
