@@ -25,6 +25,7 @@ struct fate {
     struct state_chain *before; /* [places] chains before a command */
     uint16_t *alone;            /* [places] slot of a chain's only full member, before it */
     uint64_t applied;           /* index */
+    uint64_t changed_ns;        /* when a command last changed the ring */
     struct fate_loss *loss;
     unsigned losses, room;
     char broken[256];
@@ -144,8 +145,10 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
         changes_tell(fate->trace, (world_now_ns(fate->world) - RUN_BEGIN_NS) / 1000,
             command_type(entry->data), &(struct changes_before){members, fate->before},
             &fate->state);
-    if (result.ring)
-        look(fate, command_type(entry->data), members);
+    if (!result.ring)
+        return;
+    fate->changed_ns = world_now_ns(fate->world);
+    look(fate, command_type(entry->data), members);
 }
 
 /* Its log does not go back far enough: its state does as well. */
@@ -196,6 +199,11 @@ bool fate_is_full(const struct fate *fate, uint32_t place, unsigned id)
     uint16_t slot = state_slot(&fate->state, id);
     return slot != STATE_NO_SLOT && runs(fate, &fate->state.member[slot]) &&
            state_position(&fate->state, place, slot) >= 0 && !state_halted(&fate->state, place);
+}
+
+uint64_t fate_changed_ns(const struct fate *fate)
+{
+    return fate->changed_ns;
 }
 
 unsigned fate_losses(const struct fate *fate)

@@ -36,6 +36,9 @@ bool fate_is_full(const struct fate *fate, uint32_t place, unsigned id);
 /* How people call the partition at a place of the newest state. Returns `name`. */
 const char *fate_partition(const struct fate *fate, uint32_t place, char name[STORY_NAME_BYTES]);
 
+/* When a command last changed the ring. */
+uint64_t fate_changed_ns(const struct fate *fate);
+
 /* How often chains began anew. */
 unsigned fate_losses(const struct fate *fate);
 

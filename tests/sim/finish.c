@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The end of a simulated world: all faults heal, the cluster comes to rest, and the last checks
+ * run.
+ */
+#include "engine/membership/internal.h"
+#include "engine/node/internal.h"
+#include "tests/sim/buckets.h"
+#include "tests/sim/run_internal.h"
+#include "tests/sim/state.h"
+
+#define RUN_ANSWER_NS       3000000000ull
+#define RUN_SERVICE_NS      60000000ull  /* the default lease, and 50 ms */
+#define RUN_SEED_NS         (50 * MS)    /* until a client without a ring asks the next seed */
+#define RUN_KNOWN_NS        200000000ull /* then every client has heard of a ring */
+#define RUN_ADOPTED_NS      (10 * MS) /* then all members have a new ring, and have compared logs */
+#define RUN_SETTLE_NS       400000000ull /* twice the longest timeout of a link */
+#define RUN_SETTLE_TIGHT_NS 3000000000ull
+#define RUN_LOOK_AGAIN_NS   50000000u
+
+/* "BUSY is a hint with a delay, never silence" (rule 12). */
+static void run_check_busy(struct run *run)
+{
+    uint64_t meant = 0;
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        meant +=
+            WORLD_COUNTER(run->world, id, busy_window) + WORLD_COUNTER(run->world, id, busy_log) +
+            WORLD_COUNTER(run->world, id, busy_draining) - WORLD_COUNTER(run->world, id, tx_short);
+    if ((int64_t)(meant - run->busy_told) > 0)
+        run_fail(run, "silence", "requests that met a full window or log were not answered BUSY");
+}
+
+static bool run_idle(struct world *world, void *context)
+{
+    const struct run *run = context;
+    (void)world;
+    return crew_pending(run->crew) == 0;
+}
+
+static bool run_drained(struct world *world, void *context)
+{
+    const struct run *run = context;
+    for (unsigned i = 0; i < run->plan.world.nodes; i++)
+        if (!node_drained(world_node(world, i + 1)))
+            return false;
+    return true;
+}
+
+/* How often chains were found stuck, by the last net that there is for them. */
+static uint64_t run_stuck(const struct run *run)
+{
+    uint64_t sum = 0;
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        sum += WORLD_COUNTER(run->world, id, chains_resent);
+    return sum;
+}
+
+static bool run_whole(struct world *world, void *context)
+{
+    const struct run *run = context;
+    return admin_mended(run->admin) && world_whole(world);
+}
+
+/*
+ * Once everything healed, and what waited for a timeout has been sent, links lose nothing: a chain
+ * that is still stuck has an entry that was forgotten. Only a large entry needs the last net: one
+ * that was damaged under way, or whose sender paused for so long that its receiver gave its parts
+ * up.
+ */
+static void run_settle(struct run *run)
+{
+    world_run(run->world, run->plan.tight ? RUN_SETTLE_TIGHT_NS : RUN_SETTLE_NS);
+    run->stuck = run_stuck(run);
+}
+
+/* Large entries that members dropped though they had parts of them. */
+static uint64_t run_parts_dropped(const struct run *run)
+{
+    uint64_t sum = 0;
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        sum += WORLD_COUNTER(run->world, id, parts_given_up) +
+               WORLD_COUNTER(run->world, id, drop_bad_part);
+    return sum;
+}
+
+static void run_check_stuck(struct run *run)
+{
+    if (run_stuck(run) > run->stuck && run_parts_dropped(run) == 0)
+        run_fail(run, "forgotten", "a chain was stuck although everything had healed");
+}
+
+/*
+ * A call that had long enough after everything healed ends with an answer, not at its deadline.
+ * Only sessions of clients that crashed may be in its way: they end by themselves, later.
+ */
+static void run_check_answers(struct run *run)
+{
+    for (size_t i = 0; i < run->history.count; i++) {
+        const struct history_op *op = &run->history.op[i];
+        uint64_t deadline_ns = op->start_ns + run->plan.deadline_ns;
+        bool at_deadline =
+            op->outcome != TORC_DONE && op->end_ns != HISTORY_NEVER && op->end_ns >= deadline_ns;
+        if (!at_deadline || op->status == TORC_STATUS_SESSIONS_FULL || op->crowded ||
+            deadline_ns < run->healed_ns + RUN_ANSWER_NS)
+            continue;
+        char why[160];
+        snprintf(why, sizeof why,
+            "key %u: a call from %llu us on ended without an answer (%s), although for the last "
+            "%llu us of its time nothing was wrong",
+            op->key, (unsigned long long)(op->start_ns - RUN_BEGIN_NS) / 1000,
+            torc_status_name(op->status),
+            (unsigned long long)(deadline_ns - run->healed_ns) / 1000);
+        run_fail(run, "liveness", why);
+    }
+}
+
+/* Nothing happens but that members crash, one after the other, and return. */
+static bool run_is_calm(const struct plan *plan)
+{
+    const struct world_config *world = &plan->world;
+    return plan->careful && world->loss + world->duplication + world->corruption == 0 &&
+           world->straggle + world->jitter_ns == 0 && world->class.min_members < 2 &&
+           world->lease_ns == 0 &&
+           plan->cut_every_ns + plan->pause_every_ns + plan->clock_every_ns + plan->sever_every_ns +
+                   plan->stall_every_ns + plan->hang_every_ns ==
+               0;
+}
+
+/*
+ * How long a call may take, at most; 0: there is no bound. Service goes on within the lease and 50
+ * ms; who has a sick disk is isolated after 100 ms and data_away_ns, some looks, and a lease.
+ */
+static uint64_t run_longest_call_ns(const struct plan *plan)
+{
+    if (plan->sick_alone && plan->hang_every_ns != 0)
+        return 100 * MS + 3 * plan->world.data_away_ns / 2 + RUN_SERVICE_NS;
+    if (!run_is_calm(plan))
+        return 0;
+    /* A new client may ask the member that is down for the ring first. Where packets are signed,
+     * clients are replaced when they get their account. */
+    const bool has_accounts = plan->world.protect != 0 || plan->world.key_files;
+    const bool has_new_clients =
+        plan->crash_every_ns != 0 || (has_accounts && plan->loop_every_ns != 0);
+    return RUN_SERVICE_NS + (has_new_clients ? RUN_SEED_NS : 0);
+}
+
+static void run_check_service(struct run *run)
+{
+    const uint64_t longest_ns = run_longest_call_ns(&run->plan);
+    for (size_t i = 0; i < run->history.count && longest_ns != 0; i++) {
+        const struct history_op *op = &run->history.op[i];
+        if (run->whole_ns == 0 || op->start_ns < run->whole_ns + RUN_KNOWN_NS || op->crowded ||
+            op->end_ns == HISTORY_NEVER || op->end_ns - op->start_ns <= longest_ns ||
+            (run->few_ns != 0 && op->end_ns > run->few_ns))
+            continue;
+        char why[160];
+        snprintf(why, sizeof why, "key %u: a call from %llu us on took %llu us", op->key,
+            (unsigned long long)(op->start_ns - RUN_BEGIN_NS) / 1000,
+            (unsigned long long)(op->end_ns - op->start_ns) / 1000);
+        run_fail(run, "service", why);
+    }
+}
+
+/* The same entries make the same state. */
+static void run_check_state(struct run *run)
+{
+    char why[256];
+    struct state_key key;
+    for (unsigned i = 0; (key.name = crew_key(run->crew, i)) != NULL; i++) {
+        key.bucket = buckets_id(&run->plan, i);
+        if (key.bucket >= fate_state(run->fate)->buckets && admin_is_crowded(run->admin))
+            continue;
+        if (!state_same(run->world, &key, why, sizeof why))
+            run_fail(run, "state", why);
+    }
+}
+
+static void fail_whole(struct run *run, const char *what)
+{
+    char want[160], why[240];
+    world_want(run->world, want, sizeof want);
+    snprintf(why, sizeof why, "%s: %s", what, want);
+    run_fail(run, "liveness", why);
+}
+
+/* All serve, at full strength and balanced. */
+static void run_heal(struct run *run)
+{
+    weather_clear(run->weather);
+    if (run->plan.world.class.durability == RING_DURABILITY_DISK) {
+        world_run(run->world, RUN_LOOK_AGAIN_NS);
+        weather_look_again(run->weather);
+    }
+    admin_mend(run->admin);
+    const bool serves = world_serving(run->world, 30 * S);
+    const bool is_whole = serves && world_run_until(run->world, run_whole, run, 30 * S);
+    /* Clients may have written more than there is memory for in all replicas. */
+    if (!is_whole && !world_lacks_memory(run->world))
+        fail_whole(run, serves ? "after everything healed the chains are not whole and balanced"
+                               : "after everything healed the cluster does not serve");
+    run->healed_ns = world_now_ns(run->world);
+}
+
+/* A key's read may have to wait for what was left over to be committed. */
+static void run_read_all(struct run *run)
+{
+    crew_read_all(run->crew);
+    if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 20 * S))
+        run_fail(run, "liveness", "a read has no outcome although its deadline passed");
+    if (crew_unread(run->crew) > 0)
+        run_fail(run, "liveness", "a key cannot be read although everything healed");
+}
+
+/* Chains may be complete and balanced while the leader still changes their order. */
+static bool run_rests(struct world *world, void *context)
+{
+    const struct run *run = context;
+    const struct state *state = fate_state(run->fate);
+    const unsigned leader = world_leader(world);
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state->chain[p].joined != 0 || state->chain[p].leaver != 0)
+            return false;
+    return leader != 0 && leader_plan_is_done(world_node(world, leader)->control->membership);
+}
+
+/* Waits for changes of chains that are under way, or that the members may not have adopted yet. */
+static void run_until_rest(struct run *run)
+{
+    const bool is_adopted = world_now_ns(run->world) >= fate_changed_ns(run->fate) + RUN_ADOPTED_NS;
+    if (is_adopted && run_rests(run->world, run))
+        return;
+    (void)world_run_until(run->world, run_rests, run, 5 * S);
+    world_run(run->world, RUN_SETTLE_NS);
+}
+
+void run_finish(struct run *run)
+{
+    crew_stop(run->crew);
+    scans_stop(run->scans);
+    planner_stop(run->planner);
+    stranger_stop(&run->stranger);
+    run_heal(run);
+    run_settle(run);
+    if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
+        run_fail(run, "liveness", "a call has no outcome although its deadline passed");
+    run_look(run);
+    if (run->result.held && sim_digests_damage(&run->digests, run->world, &run->plan))
+        run_settle(run);
+    const uint64_t over_ns = crew_over_ns(run->crew);
+    if (over_ns > world_now_ns(run->world))
+        world_run(run->world, over_ns - world_now_ns(run->world) + 1);
+    if (!admin_is_crowded(run->admin)) /* else some keys are in buckets that there are not */
+        run_read_all(run);
+    run_until_rest(run);
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        node_drain(world_node(run->world, id));
+    if (!world_run_until(run->world, run_drained, run, 30 * S))
+        run_fail(run, "liveness", "a node does not drain although everything healed");
+    run_until_rest(run); /* a delayed copy of an operator's command can arrive at any time */
+    run_look(run);
+    rules_check_quiet(run->rules);
+    run_look(run);
+    run_check_stuck(run);
+    run_check_answers(run);
+    run_check_service(run);
+    if (weather_broken(run->weather) != NULL)
+        run_fail(run, "back-off", weather_broken(run->weather));
+    run_check_state(run);
+    if (!run->options->no_checks)
+        run_check_busy(run);
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * One simulated world with its actors and checks, shared by run.c and finish.c.
+ */
+#ifndef SIM_RUN_INTERNAL_H
+#define SIM_RUN_INTERNAL_H
+
+#include "tests/sim/admin.h"
+#include "tests/sim/digests.h"
+#include "tests/sim/echo.h"
+#include "tests/sim/fate.h"
+#include "tests/sim/planner.h"
+#include "tests/sim/rules.h"
+#include "tests/sim/run.h"
+#include "tests/sim/scans.h"
+#include "tests/sim/stranger.h"
+#include "tests/sim/strays.h"
+#include "tests/sim/transfers.h"
+#include "tests/sim/weather.h"
+
+#define MS 1000000ull
+#define S  1000000000ull
+
+struct run {
+    const struct run_options *options;
+    struct plan plan;
+    struct world *world;
+    struct crew *crew;
+    struct weather *weather;
+    struct rules *rules;
+    struct fate *fate;
+    struct admin *admin;
+    struct history history;
+    struct strays strays;
+    struct echo *echo;
+    struct scans *scans;     /* NULL: nobody scans */
+    struct planner *planner; /* NULL, both: nobody plans */
+    struct transfer_rules *transfers;
+    struct stranger stranger;
+    struct sim_digests digests;
+    uint64_t whole_ns; /* all chains were at full strength for the first time */
+    uint64_t few_ns;   /* from then on the planner had left too few members to survive a crash */
+    uint64_t moments;
+    uint64_t healed_ns; /* everything healed then, and all nodes served */
+    uint64_t busy_told; /* answers BUSY that were sent */
+    uint64_t stuck;     /* chains found stuck until everything had healed */
+    struct run_result result;
+};
+
+/* Records a broken invariant, unless another one broke before. */
+void run_fail(struct run *run, const char *invariant, const char *why);
+
+/* Fails the run if any actor or check has found something. */
+void run_look(struct run *run);
+
+/* Heals all faults, and checks that everything finishes: liveness is an invariant, too. */
+void run_finish(struct run *run);
+
+#endif
