@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Chains: steps, and what becomes of them when members come and go.
+ * Changes the chains of the cluster state: when members fail or restart, and by the leader's steps.
+ * step_apply has all steps, such as the promotion of a joiner to a full member.
  */
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"

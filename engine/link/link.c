@@ -1,4 +1,8 @@
-/* SPDX-License-Identifier: BSD-3-Clause */
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Acknowledgements of packets, loss and credit; link.h has the overview. Acknowledgements of
+ * entries are handled in engine/replication, by chain_committed and chain_joined.
+ */
 #include "engine/link/link.h"
 
 #include <string.h>

@@ -1,4 +1,7 @@
-/* SPDX-License-Identifier: BSD-3-Clause */
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A worker's memory (worker_create) and its loop (worker_step, at the end of this file).
+ */
 #include "engine/node/worker.h"
 
 #include <string.h>

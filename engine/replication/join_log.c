@@ -3,6 +3,9 @@
  * The log's part of a join (rules 7 and 8), at the tail and at the joiner: where their logs begin
  * to differ, what the joiner has acknowledged, and when commits wait for it. joiner.c and
  * join_source.c do the rest: snapshots, and the messages of both sides.
+ *
+ * The tail only reports that its joiner has caught up. The joiner becomes a full member in
+ * step_apply (cluster/state_chains.c), and acts as the tail after chain_sync (chain_change.c).
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"

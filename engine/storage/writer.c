@@ -1,4 +1,8 @@
-/* SPDX-License-Identifier: BSD-3-Clause */
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Writes one stream; writer.h has the overview. A full disk is noticed in writer_failed.
+ * engine/replication/disk_full.c explains how heads then refuse writes.
+ */
 #include "engine/storage/writer.h"
 
 #include <string.h>
