@@ -126,9 +126,13 @@ static int make(const struct cli *cli, const char *path)
         return CLI_FAIL(cli, CLI_NO, "%s: cannot be written: %s", path, strerror(errno));
     if (!cli->json)
         printf(found != 0
-                   ? "%s: made, with key %u; copy it to every node, beside torc.yaml\n"
+                   ? "%s: made, with key %u; copy it to every node, as the file `" HOST_KEYS_NAME
+                     "` beside torc.yaml\n"
                    : "%s: has key %u, too; copy it to every node, then remove the older key\n",
             path, number);
+    if (!cli->json && found != 0 && (wanted_mode == NULL || strcmp(wanted_mode, "offer") == 0))
+        puts("it says \"protect: offer\", which keeps nobody out: once all nodes and clients have "
+             "a key, change that line to \"protect: sign\"");
     return CLI_DONE;
 }
 
@@ -156,29 +160,32 @@ static void print(const struct cli *cli, const struct seal_policy *policy)
         json_decref(keys);
 }
 
-static int show(const struct cli *cli, const char *path)
+static int show(const struct cli *cli, const char *path, struct seal_policy *policy)
 {
     char error[HOST_KEYS_ERROR_BYTES];
-    struct seal_policy policy;
-    if (host_keys_read(path, &policy, error) != 0)
+    if (host_keys_read(path, policy, error) != 0)
         return CLI_FAIL(cli, CLI_NO, "%s", error);
-    print(cli, &policy);
+    print(cli, policy);
     return CLI_DONE;
 }
 
-/* Does the cluster answer one who has this file? */
-static int check(struct cli *cli, const char *path)
+/* Asks whether the cluster answers a client that has this file. */
+static int check(struct cli *cli, const char *path, const struct seal_policy *policy)
 {
-    int status = show(cli, path);
-    if (status != CLI_DONE)
-        return status;
+    int status = CLI_DONE;
     cli->keys_file = path;
     struct torc_client *client = cli_connect(cli, &status);
     if (client == NULL)
         return status;
     torc_client_close(client);
-    if (!cli->json)
+    if (cli->json)
+        return CLI_DONE;
+    if (policy->mode >= SEAL_SIGN)
         printf("%s: accepts packets that are signed with it\n", cli->seed);
+    else
+        printf("%s: answers, but may lack the key, since this file also allows unsigned packets; "
+               "to test the key, check a copy that says \"protect: sign\"\n",
+            cli->seed);
     return CLI_DONE;
 }
 
@@ -187,7 +194,11 @@ static int run_key(struct cli *cli)
     const char *path = cli->arguments > 1 ? cli->argument[1] : CLI_KEYS_DEFAULT;
     if (strcmp(cli->argument[0], "new") == 0)
         return make(cli, path);
-    return strcmp(cli->argument[0], "show") == 0 ? show(cli, path) : check(cli, path);
+    struct seal_policy policy;
+    const int status = show(cli, path, &policy);
+    if (status != CLI_DONE || strcmp(cli->argument[0], "show") == 0)
+        return status;
+    return check(cli, path, &policy);
 }
 
 const struct cli_verb cli_verbs_key[] = {
