@@ -29,8 +29,8 @@ static bool is_among(const char *words, const char *word)
     return false;
 }
 
-/* NULL after a line on stderr: there is no such verb. */
-static const struct cli_verb *find(const char *name)
+/* NULL after a line on stderr: there is no such verb. `before` is the word before it, or "". */
+static const struct cli_verb *find(const char *name, const char *before)
 {
     struct nearest nearest = {.typed = name};
     const char *meant = NULL;
@@ -45,7 +45,9 @@ static const struct cli_verb *find(const char *name)
     }
     if (meant == NULL)
         meant = nearest.word;
-    if (meant != NULL)
+    if (*cli_instead_of(before) != 0) /* then `name` is its value, and may be a password */
+        fprintf(stderr, "torc: unknown option %s%s\n", before, cli_instead_of(before));
+    else if (meant != NULL)
         fprintf(stderr, "torc: unknown verb %s; did you mean torc %s?\n", name, meant);
     else
         fprintf(stderr, "torc: unknown verb %s; torc --help lists them\n", name);
@@ -98,7 +100,7 @@ static int no_verb(int count, char **values)
 static int run(int count, char **values, int at)
 {
     struct cli cli = {0};
-    const struct cli_verb *verb = find(values[at]);
+    const struct cli_verb *verb = find(values[at], at > 0 ? values[at - 1] : "");
     if (verb == NULL)
         return CLI_USAGE;
     memmove(values + 1, values, (size_t)at * sizeof *values);
@@ -113,7 +115,7 @@ static int help(const char *name)
     } else if (strcmp(name, "--json") == 0) {
         cli_describe(families, CLI_COUNT(families));
     } else {
-        const struct cli_verb *verb = find(name);
+        const struct cli_verb *verb = find(name, "");
         if (verb == NULL)
             return CLI_USAGE;
         cli_help(verb);

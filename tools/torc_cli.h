@@ -180,6 +180,9 @@ int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **valu
 /* Returns how many of the values are leading options and their values. */
 int cli_options_before(int count, char **values);
 
+/* For an option of redis-cli, such as -p: what torc has instead, after "; ". Otherwise "". */
+const char *cli_instead_of(const char *option);
+
 /* ---- torc_values.c ---- */
 
 /* Options that several verbs take. */

@@ -146,10 +146,11 @@ const struct cli_verb cli_verbs_cluster[] = {
         .usage = "join N --address ADDRESS[:PORT]\nleave N\nremove N\nreplace N M --address "
                  "ADDRESS[:PORT]\nplan\ncommit NUMBER\nclear",
         .what = "add and remove several nodes in one planned step",
-        .more = "Stage the changes, which only notes them, like MULTI in Redis. Then look at the "
+        .more = "First stage the changes: they are only queued, as after MULTI in Redis. Then look "
+                "at the "
                 "plan, and commit it. No data moves before the "
                 "commit, and then it moves once, not once for each node that comes or goes. "
-                "Every operator sees what is staged. torc member changes one node at once.",
+                "Every operator sees what is staged. torc member changes one node, without a plan.",
         .words = CLI_ITEMS(
             {"join", "stages a change: node N gets data; --address, --name, --workers, --rack and "
                      "--capacity "

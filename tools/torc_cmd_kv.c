@@ -298,7 +298,7 @@ static const struct cli_row del_rows[] = {
 
 const struct cli_verb cli_verbs_kv[] = {
     {.name = "put",
-        .usage = "KEY VALUE\n--hex DIGITS VALUE",
+        .usage = "KEY VALUE [--ttl TIME]\n--hex DIGITS VALUE [--ttl TIME]",
         .what = "store a value under a key",
         .more = VALUE_TEXT,
         .fields = CLI_ITEMS(RESULT_FIELDS),
@@ -327,7 +327,7 @@ const struct cli_verb cli_verbs_kv[] = {
             {"value_bytes", "its length"}),
         .examples = CLI_ITEMS({"get greeting", "prints hello"},
             {"get --raw photo > photo.jpg", "writes the value without a newline"}),
-        .also = "read fetch cat",
+        .also = "read fetch cat exists",
         .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET | CLI_LEVEL | CLI_RAW,
         .arguments_min = 1,
         .arguments_max = 1,
@@ -366,7 +366,7 @@ const struct cli_verb cli_verbs_kv[] = {
         .variant = KV_CAS},
     {.name = "add",
         .usage = "KEY NUMBER\n--hex DIGITS NUMBER",
-        .what = "add NUMBER to the number in a key's value, and print the sum",
+        .what = "add NUMBER to a key's value and print the sum, like INCRBY in Redis",
         .more = "A key that does not exist counts as 0. The value is a decimal number of 64 bits, "
                 "which torc put may have written. NUMBER is added exactly once, however often "
                 "packets are sent again.",

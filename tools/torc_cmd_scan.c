@@ -251,7 +251,7 @@ static const struct cli_row walk_rows[] = {PREFIX_ROW, FROM_ROW, {0}};
 
 const struct cli_verb cli_verbs_scan[] = {
     {.name = "keys",
-        .usage = "",
+        .usage = "[--prefix TEXT]",
         .what = "print the keys of a bucket, a line for each",
         .more = ONCE_TEXT " --json prints an object a line.",
         .exits = cli_exits_read,
@@ -266,7 +266,7 @@ const struct cli_verb cli_verbs_scan[] = {
         .run = run_scan,
         .variant = SCAN_KEYS},
     {.name = "scan",
-        .usage = "",
+        .usage = "[--prefix TEXT]",
         .what = "print the keys of a bucket with their values",
         .more = "A line has a key, a tab and the value. " ONCE_TEXT " --json prints an object a "
                 "line.",
@@ -281,7 +281,7 @@ const struct cli_verb cli_verbs_scan[] = {
         .run = run_scan,
         .variant = SCAN_VALUES},
     {.name = "count",
-        .usage = "",
+        .usage = "[--prefix TEXT]",
         .what = "print how many keys a bucket has",
         .exits = cli_exits_read,
         .fields = CLI_ITEMS(END_FIELDS),
@@ -300,6 +300,7 @@ const struct cli_verb cli_verbs_scan[] = {
         .fields = CLI_ITEMS(END_FIELDS),
         .examples =
             CLI_ITEMS({"delete --prefix session:", "deletes all keys that begin with session:"}),
+        .also = "flushdb flushall",
         .options = CLI_CLUSTER | CLI_BUCKET,
         .own = walk_rows,
         .arguments_max = 1, /* run_delete refuses it, and names torc del */

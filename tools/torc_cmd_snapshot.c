@@ -59,7 +59,8 @@ static void ask(struct torc_client *client, struct snapshot *one, uint64_t timeo
     one->asked = status == 0;
     one->asked_ns = cli_now_ns();
     if (status == -TORC_EREFUSED)
-        one->failure = "it keeps nothing on disk (durability: memory)";
+        one->failure =
+            "it keeps nothing on disk (durability: memory); torc backup FILE saves the data";
     else if (status != 0)
         one->failure = torc_strerror(status);
 }

@@ -120,6 +120,8 @@ void status_print_comparisons(const json_t *status)
         printf("\nreplicas are compared only by torc compare: ");
     else
         printf("\nreplicas are compared every %s: ", rounded((every_ms + 999) / 1000, every));
-    puts(status_print_outcomes(status, "digests") == 0 ? "none yet under this leader" : "");
+    puts(status_print_outcomes(status, "digests") == 0
+             ? "no comparison since this leader was elected"
+             : "");
     status_print_differences(status, INT64_MAX);
 }

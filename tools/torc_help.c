@@ -14,7 +14,7 @@
 
 const struct cli_item cli_exits[] = {
     {"0", "done"},
-    {"1", "not found, refused, or something was lost"},
+    {"1", "not found, refused, or failed; the message says why"},
     {"2", "the command line is wrong"},
     {"3", "no answer in time: a write or change may or may not have taken effect"},
     {"4", "the cluster cannot be reached"},

@@ -57,6 +57,17 @@ int cli_options_before(int count, char **values)
 
 /* ---- what is wrong ---- */
 
+const char *cli_instead_of(const char *option)
+{
+    static const struct cli_item instead[] = {{"-h", "; for a host, use --seed HOST"},
+        {"-p", "; for a port, use --seed HOST:PORT"}, {"-n", "; for a database, use --bucket NAME"},
+        {"-a", "; for a password, name an account's file in TORC_KEYS (torc help account)"}};
+    for (size_t i = 0; i < CLI_COUNT(instead); i++)
+        if (strcmp(option, instead[i].name) == 0)
+            return instead[i].text;
+    return "";
+}
+
 static int unknown_option(
     const struct cli *cli, const struct cli_verb *verb, const char *text, size_t length)
 {
@@ -66,7 +77,7 @@ static int unknown_option(
     if (text[1] != '-')
         return CLI_FAIL(cli, CLI_USAGE,
             "unknown option %s; if this is a value, put -- before it: torc %s ... -- %s%s", text,
-            verb->name, text, strcmp(text, "-p") == 0 ? "; for a port, use --seed HOST:PORT" : "");
+            verb->name, text, cli_instead_of(text));
     const struct cli_row *row;
     for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
         nearest_try(&nearest, row->name);
@@ -78,12 +89,12 @@ static int unknown_option(
     return CLI_USAGE;
 }
 
-/* Checks that the first argument is one of the verb's words. */
+/* Checks that there is a first argument, and that it is one of the verb's words. */
 static int check_word(const struct cli *cli, const struct cli_verb *verb)
 {
     char all[128] = "";
     size_t used = 0;
-    struct nearest nearest = {.typed = cli->argument[0]};
+    struct nearest nearest = {.typed = cli->argument[0] != NULL ? cli->argument[0] : ""};
     for (const struct cli_item *word = verb->words; word->name != NULL; word++) {
         if (strcmp(word->name, nearest.typed) == 0)
             return CLI_DONE;
@@ -92,7 +103,9 @@ static int check_word(const struct cli *cli, const struct cli_verb *verb)
         if (used < sizeof all)
             used += (size_t)snprintf(all + used, sizeof all - used, "%s%s", separator, word->name);
     }
-    if (nearest.word != NULL)
+    if (cli->argument[0] == NULL)
+        cli_say(cli, "an argument is missing: expected %s", all);
+    else if (nearest.word != NULL)
         cli_say(cli, "%s: did you mean torc %s %s?", nearest.typed, verb->name, nearest.word);
     else
         cli_say(cli, "%s: expected %s", nearest.typed, all);
@@ -104,7 +117,8 @@ static int check_arguments(const struct cli *cli, const struct cli_verb *verb)
     const int given = cli->arguments + (cli->hex != NULL);
     if (cli->help)
         return CLI_DONE;
-    if (verb->words != NULL && cli->argument[0] != NULL && check_word(cli, verb) != CLI_DONE)
+    const bool needs_word = cli->argument[0] != NULL || verb->arguments_min > 0;
+    if (verb->words != NULL && needs_word && check_word(cli, verb) != CLI_DONE)
         return CLI_USAGE;
     if (given >= verb->arguments_min && given <= verb->arguments_max)
         return CLI_DONE;

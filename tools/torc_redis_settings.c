@@ -112,7 +112,7 @@ static void print_help(FILE *out)
     fputs("usage: torc-redis [--seed ADDRESS[:PORT],...] [OPTIONS]\n"
           "\n"
           "Lets programs that know Redis use a torc cluster. Runs in the foreground. SIGTERM or\n"
-          "SIGINT ends it once the commands under way are answered.\n"
+          "SIGINT ends it once the commands under way are answered. Defaults are in parentheses.\n"
           "\n",
         out);
     for (unsigned i = 0; i < SETTINGS; i++) {
@@ -130,13 +130,17 @@ static void print_help(FILE *out)
             print_column(out, text);
         }
     }
-    fputs("  -c, --config FILE             these settings, and `password`, as \"key: value\"\n"
-          "                                (" REDIS_CONFIG_DEFAULT ", if it exists)\n"
-          "      --check                   only check the settings; status 0 if they are valid\n"
-          "  -h, --help                    show this text\n"
-          "  -V, --version                 show the version\n"
-          "\n"
-          "Commands:",
+    fputs(
+        "  -c, --config FILE             these settings, and `password`, as \"key: value\"\n"
+        "                                (" REDIS_CONFIG_DEFAULT ", if it exists)\n"
+        "      --check                   only check the settings; status 0 if they are valid\n"
+        "  -h, --help                    show this text\n"
+        "  -V, --version                 show the version\n"
+        "\n"
+        "There are no lists, hashes, sets, streams or Pub/Sub: subscribe is known only because a\n"
+        "client library sends it when it connects.\n"
+        "\n"
+        "Commands:",
         out);
     print_commands(out);
 }
@@ -252,6 +256,15 @@ static int take_option(
         line->option[line->count++] = (struct option){&settings_table[i].field, text};
         return -1;
     }
+    if (words_alike(name, "requirepass") || words_alike(name, "password")) {
+        fprintf(stderr,
+            "torc-redis: unknown option --%s; write \"password: ...\" in the file that --config "
+            "names\n",
+            name);
+        return EXIT_USAGE;
+    }
+    if (words_alike(name, "bind"))
+        nearest.word = "listen";
     if (nearest.word == NULL)
         return usage("unknown option --", name);
     fprintf(stderr, "torc-redis: unknown option --%s; did you mean --%s?\n", name, nearest.word);

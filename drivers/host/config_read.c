@@ -91,6 +91,21 @@ static void find_elsewhere(const char *key, char text[EXPECTED_BYTES])
                 used > 0 ? " or " : "", i->path[0] != 0 ? i->path : "the top of the file");
 }
 
+/* Returns what torc has in place of a setting of redis.conf; NULL for other keys. */
+static const char *instead_of_redis(const char *key)
+{
+    static const struct {
+        const char *key, *instead;
+    } settings[] = {{"maxmemory", "memory.kv"}, {"maxmemory-policy", "torc bucket create --evict"},
+        {"appendonly", "cluster.durability"}, {"dir", "data_dir"},
+        {"bind", "the node's address in cluster.members"},
+        {"requirepass", "a key file (torc help key)"}};
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+        if (words_alike(key, settings[i].key))
+            return settings[i].instead;
+    return NULL;
+}
+
 static int unknown_key(
     const struct config_report *report, const struct scope *scope, const yaml_node_t *name)
 {
@@ -117,6 +132,10 @@ static int unknown_key(
         return config_wrong_at(report, name->start_mark, path,
             "no such key here; it belongs to %s: move it there, and check the indentation",
             expected);
+    const char *instead = instead_of_redis(key);
+    if (instead != NULL)
+        return config_wrong_at(report, name->start_mark, path,
+            "no such key; for this setting of Redis, use %s", instead);
     if (nearest.word != NULL)
         return config_wrong_at(
             report, name->start_mark, path, "no such key; did you mean %s?", nearest.word);

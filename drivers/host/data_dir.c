@@ -62,7 +62,7 @@ static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
         node->disk = NULL;
         return FAIL_WITH(result, error, error_bytes, "data_dir: %s", why);
     }
-    host_trace(&node->trace, "data_dir: %s, by %s%s%s", node->config.data_dir,
+    host_trace(&node->trace, "data_dir: %s, disk driver %s%s%s", node->config.data_dir,
         node->disk->ops->name, why[0] != 0 ? ": " : "", why);
     node->storage = host_storage_create(node->disk);
     if (node->storage == NULL)

@@ -95,6 +95,8 @@ bool endpoint_read(const char *text, enum endpoint_use use, struct endpoint *end
     struct in_addr literal;
     const size_t length = strcspn(text, ":");
     *endpoint = (struct endpoint){0};
+    if (strstr(text, "://") != NULL)
+        return refuse(error, "a URL; write ADDRESS or ADDRESS:PORT");
     if (is_ipv6(text))
         return refuse(error, "an IPv6 address; torc supports only IPv4: write the IPv4 address");
     if (text[length] == ':' && !read_port(text + length + 1, &endpoint->address.port))

@@ -101,8 +101,8 @@ static int take_line(const struct line *line, char *text, struct seal_policy *po
     const char *second = is_mode || first == NULL ? NULL : strtok_r(NULL, space, &rest);
     const bool is_account = strcmp(word, "account") == 0;
     if (!is_mode && !is_account && strcmp(word, "key") != 0)
-        return wrong(
-            line, "expected \"protect: ...\" or \"key NUMBER DIGITS\", or \"account NAME SECRET\"");
+        return wrong(line, "expected \"protect: ...\" or \"key NUMBER DIGITS\", or \"account NAME "
+                           "SECRET\"; torc key new and torc account add make such files");
     if (policy->account != 0 ||
         (is_account && (policy->mode != UINT32_MAX || policy->secret[0].number != 0)))
         return wrong(line, "an account's file has only the line \"account NAME SECRET\"");
@@ -186,16 +186,17 @@ int host_keys_read(const char *path, struct seal_policy *policy, char error[HOST
 {
     char text[FILE_BYTES_MAX + 1];
     const int file = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    if (file < 0) {
-        const int code = errno == ENOENT   ? -TORC_ENOTFOUND
-                         : errno == EACCES ? -TORC_EPERM
-                                           : -TORC_EIO;
-        return refuse(path, code,
-            errno == EACCES ? "this user may not read the key file; run as its owner, or as a "
-                              "member of its group"
-                            : strerror(errno),
+    if (file < 0 && errno == ENOENT)
+        return refuse(path, -TORC_ENOTFOUND,
+            "the key file does not exist; torc help key says where it is looked for, and how to "
+            "make one",
             error);
-    }
+    if (file < 0 && errno == EACCES)
+        return refuse(path, -TORC_EPERM,
+            "this user may not read the key file; run as its owner, or as a member of its group",
+            error);
+    if (file < 0)
+        return refuse(path, -TORC_EIO, strerror(errno), error);
     int result = read_text(file, path, text, error);
     close(file);
     if (result == 0)

@@ -51,9 +51,9 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
         *why = "a member runs a release in which buckets cannot have partitions of their own: "
                "update all nodes first";
     if (*why == NULL && !capacity_takes_class(m, wanted))
-        *why = "the nodes have too little memory for its own partitions: raise "
-               "memory.partitions (0 by default) on each node; if that is enough, "
-               "raise memory.kv or ask for less memory";
+        *why = "this bucket needs partitions of its own: raise memory.partitions (0 by default) by "
+               "their number on each node, and restart it; if it is high enough, raise memory.kv "
+               "or lower --memory";
     if (*why != NULL)
         return CLASS_REFUSED;
     struct command_class command = {.head = command_head(COMMAND_CLASS, 0),

@@ -34,6 +34,8 @@ CASES = [
     ("cluster: 10.0.0.1:6379,a:1\n", [], 0, "valid"),
     ("port: 1\n", ["--prot", "7000"], 2, "unknown option --prot; did you mean --port?"),
     ("port: 1\n", ["--password", "secret"], 2, "unknown option --password"),
+    ("port: 1\n", ["--requirepass", "secret"], 2, "write \"password: ...\" in the file"),
+    ("port: 1\n", ["--bind", "127.0.0.1"], 2, "did you mean --listen?"),
     ("port: 1\n", ["--order=both"], 2, "--order both: expected connection or key"),
     ("port: 1\n", ["--port"], 2, "a value is missing after --port"),
     ("port: 1\n", ["7000"], 2, "unexpected argument 7000"),

@@ -163,6 +163,14 @@ def what_was_meant():
     for typed, meant in [("gett", "get"), ("set", "put"), ("remove", "del"), ("members", "member"),
                          ("stat", "status"), ("statsu", "status"), ("GET", "get")]:
         fails(2, f"unknown verb {typed}; did you mean torc {meant}?", typed, "k")
+    for option, instead in [("-h", "--seed HOST"), ("-p", "--seed HOST:PORT"), ("-n", "--bucket"), ("-a", "TORC_KEYS")]:
+        fails(2, f"unknown option {option}; for a ", option, "7", "get", "k")
+        fails(2, instead, option, "7", "get", "k")
+    fails(2, "usage: torc keys [--prefix TEXT]", "keys", "*")
+    fails(2, "usage: torc put KEY VALUE [--ttl TIME]", "put", "k", "v", "EX", "10")
+    fails(2, "a URL; write ADDRESS", "get", "k", "--seed", "redis://127.0.0.1:6379")
+    fails(2, "an argument is missing: expected list, add, remove or drain", "member")
+    fails(1, "the key file does not exist", "key", "show", "/nonexistent/keys")
     fails(2, "ad: did you mean torc member add?", "member", "ad", "4")
     fails(2, "check: expected verify or show", "log", "check", "/tmp")
     fails(2, "unknown option --tiemout; did you mean --timeout?", "get", "k", "--tiemout", "3")

@@ -66,6 +66,8 @@ static const struct {
         "t.yaml:6:3: cluster.replicas: given twice, first on line 5; leave one"},
     {13, "cluster: {}\nmemory:", "t.yaml:13:1: cluster: given twice, first on line 2; leave one"},
     {6, "  colour: red", "t.yaml:6:3: cluster.colour: no such key; expected " CLUSTER_KEYS},
+    {1, "node: 2\nmaxmemory: 1gb",
+        "t.yaml:2:1: maxmemory: no such key; for this setting of Redis, use memory.kv"},
     {1, "node: 2\nlease: 10ms",
         "t.yaml:2:1: lease: no such key here; it belongs to cluster: move it there, and check the "
         "indentation"},

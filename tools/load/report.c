@@ -118,7 +118,7 @@ void load_pass_print(const struct load_pass *pass)
         (double)pass->latency.max_ns / 1e3, pass->retries);
     if (pass->refused + pass->unknown + pass->not_found + pass->mismatch + pass->wrong != 0)
         printf("       %10" PRIu64 " refused, %" PRIu64 " unknown, %" PRIu64 " not found, %" PRIu64
-               " of another version, %" PRIu64 " with other bytes\n",
+               " version mismatches, %" PRIu64 " wrong values\n",
             pass->refused, pass->unknown, pass->not_found, pass->mismatch, pass->wrong);
 }
 
