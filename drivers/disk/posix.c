@@ -71,6 +71,11 @@ void disk_posix_failed(const struct torc_disk *disk, const struct torc_disk_requ
 
 /* ---- what the thread does ---- */
 
+static bool stream_is_rafts(const struct posix_stream *stream)
+{
+    return stream->number == TORC_DISK_STREAM_RAFT || stream->number == TORC_DISK_STREAM_COPY;
+}
+
 static void stream_close_segment(struct posix_stream *stream)
 {
     if (stream->fd >= 0)
@@ -278,8 +283,12 @@ static void stream_end(struct posix_stream *stream)
         (void)pthread_join(stream->thread, NULL);
     }
     stream_close_segment(stream);
-    if (stream->spare.bytes != 0)
+    /* A worker's spare stays for the next start. To free so many blocks can stop a disk for 10 ms,
+     * and with it the other nodes that use this disk. */
+    if (stream->spare.bytes != 0 && stream_is_rafts(stream))
         segment_spare_drop(&stream->posix->folder, stream->number, &stream->spare);
+    else if (stream->spare.fd >= 0)
+        (void)close(stream->spare.fd);
     (void)pthread_cond_destroy(&stream->work);
     (void)pthread_mutex_destroy(&stream->mutex);
 }
@@ -304,11 +313,10 @@ static int stream_begin(struct posix *posix, uint32_t number)
     stream->spare.fd = -1;
     (void)pthread_mutex_init(&stream->mutex, NULL);
     os_condition_init(&stream->work);
-    if (posix->config.spare_bytes != 0) {
+    if (posix->config.spare_bytes != 0 && stream_is_rafts(stream))
         segment_spare_drop(&posix->folder, number, &stream->spare); /* left by an earlier process */
-        const bool raft = number == TORC_DISK_STREAM_RAFT || number == TORC_DISK_STREAM_COPY;
-        stream->spare.bytes = raft ? 0 : posix->config.spare_bytes;
-    }
+    else if (posix->config.spare_bytes != 0)
+        segment_spare_reuse(&posix->folder, number, posix->config.spare_bytes, &stream->spare);
     if (posix->config.in_place)
         return 0;
     (void)snprintf(name, sizeof name, "disk-%" PRIu32, number);

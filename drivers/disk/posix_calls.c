@@ -166,6 +166,11 @@ int calls_reserve(const struct disk_posix_faults *faults, int fd, off_t bytes)
     return result == -EOPNOTSUPP || result == -ENOSYS ? 0 : result;
 }
 
+int calls_zero(const struct disk_posix_faults *faults, int fd, off_t bytes)
+{
+    return CALL(faults, fallocate, fallocate(fd, FALLOC_FL_ZERO_RANGE, 0, bytes));
+}
+
 int calls_truncate(const struct disk_posix_faults *faults, int fd)
 {
     return CALL(faults, ftruncate, ftruncate(fd, 0));

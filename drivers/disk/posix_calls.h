@@ -46,6 +46,8 @@ int calls_sync(const struct disk_posix_faults *faults, int fd);
 int calls_sync_data(const struct disk_posix_faults *faults, int fd);
 /* Returns 0 also if the file system cannot reserve space. */
 int calls_reserve(const struct disk_posix_faults *faults, int fd, off_t bytes);
+/* Makes a file's first bytes read as zeros, and keeps their blocks. Not all file systems can. */
+int calls_zero(const struct disk_posix_faults *faults, int fd, off_t bytes);
 int calls_truncate(const struct disk_posix_faults *faults, int fd);
 int calls_rename(
     const struct disk_posix_faults *faults, int folder, const char *from, const char *to);

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <torc/error.h>
 #include <unistd.h>
 
@@ -67,6 +68,23 @@ void segment_spare_drop(
         (void)close(spare->fd);
     (void)calls_unlink(folder->faults, folder->fd, name);
     *spare = (struct segment_spare){.fd = -1};
+}
+
+void segment_spare_reuse(const struct segment_folder *folder, uint32_t stream, uint64_t bytes,
+    struct segment_spare *spare)
+{
+    char name[SEGMENT_NAME];
+    struct stat file;
+    spare_name(name, stream);
+    const int flags = O_RDWR | O_NOFOLLOW | (folder->direct ? O_DIRECT : 0);
+    *spare = (struct segment_spare){.fd = calls_open(folder->faults, folder->fd, name, flags)};
+    /* After a crash in segment_start, the file may be a segment under a second name. */
+    const bool is_usable = spare->fd >= 0 && fstat(spare->fd, &file) == 0 && file.st_nlink == 1 &&
+                           (uint64_t)file.st_size == bytes &&
+                           calls_zero(folder->faults, spare->fd, (off_t)bytes) == 0;
+    if (!is_usable)
+        segment_spare_drop(folder, stream, spare);
+    spare->bytes = bytes;
 }
 
 struct spares_forget {

@@ -3,7 +3,7 @@
  * Segments as files of a data directory: creation, removal, list, reading.
  *
  *   DIR/STREAM-SEGMENT-BATCH.seg     a segment; BATCH is its first one
- *   DIR/STREAM.spare                 becomes the stream's next segment; removed at start
+ *   DIR/STREAM.spare                 becomes the stream's next segment
  *
  * A spare file was filled with zeros. Later writes to it change no extent of the file, so a sync
  * does not wait for the file system's journal. On ext4 this halves the time of a sync.
@@ -51,6 +51,9 @@ int64_t segment_read(const struct segment_folder *folder, uint32_t stream,
 /* Fills a part of a spare. False: it is complete, or failed; segments can do without one. */
 bool segment_spare_step(
     const struct segment_folder *folder, uint32_t stream, struct segment_spare *spare);
+/* Wants a spare of `bytes`. Empties and takes the file of an earlier process, or removes it. */
+void segment_spare_reuse(const struct segment_folder *folder, uint32_t stream, uint64_t bytes,
+    struct segment_spare *spare);
 /* Removes the spares of streams from `first` on, whose workers no longer exist. */
 void segment_spares_forget(const struct segment_folder *folder, uint32_t first);
 /* Closes and removes a spare, also one that an earlier process left. */

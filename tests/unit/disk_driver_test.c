@@ -337,107 +337,6 @@ static void what_is_no_request_is_refused(void **state)
     files_forget(path);
 }
 
-static bool has_file(const char *folder, const char *name)
-{
-    char path[128];
-    (void)snprintf(path, sizeof path, "%s/%s", folder, name);
-    return access(path, F_OK) == 0;
-}
-
-/* There were more workers once: whoever is worker 0 now removes what they left. */
-static void a_former_streams_files_are_removed(void **state)
-{
-    (void)state;
-    char path[64], file[128];
-    struct disk_posix_config config;
-    struct torc_disk *disk;
-    struct torc_disk_completion done;
-    char why[256];
-    static const char *const names[] = {
-        "00005-0000000000000007-0000000000000009.seg", "00005.spare", "x.spare"};
-    files_folder(path);
-    files_config(&config, path);
-    config.streams = 2;
-    config.spare_bytes = 65536;
-    for (unsigned turn = 0; turn < 2; turn++) {
-        assert_int_equal(disk_open(files_driver, &config, &disk, why, sizeof why), 0);
-        for (unsigned i = 0; i < 3 && turn == 0; i++) {
-            (void)snprintf(file, sizeof file, "%s/%s", path, names[i]);
-            (void)close(open(file, O_CREAT | O_WRONLY, 0600));
-        }
-        if (turn == 0)
-            disk->ops->close(disk);
-    }
-    assert_true(has_file(path, names[0]) && !has_file(path, names[1]) && has_file(path, names[2]));
-    const struct torc_disk_request request = {.what = TORC_DISK_DELETE, .stream = 5, .segment = 7};
-    assert_int_equal(disk->ops->submit(disk, &request, 1), 1);
-    while (disk->ops->complete(disk, TORC_DISK_STREAM_WORKER, &done, 1) == 0)
-        (void)usleep(1000);
-    assert_true(done.stream == 5 && done.segment == 7 && done.outcome == TORC_DISK_OK);
-    assert_false(has_file(path, names[0]));
-    disk->ops->close(disk);
-    files_forget(path);
-}
-
-static void a_spare_becomes_the_next_segment(void **state)
-{
-    (void)state;
-    char path[64];
-    struct disk_posix_config config;
-    struct files files;
-    struct disk_scan scan;
-    struct said said;
-    struct files_faults faults = {0};
-    const struct disk_posix_faults hook = {.before = files_before, .context = &faults};
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
-    files_folder(path);
-    files_config(&config, path);
-    config.faults = &hook;
-    assert_int_equal(files_open(&files, &config), 0);
-    files_writer(&files, 1, 1);
-    assert_true(files_batch(&files, 9000));
-    files_settle(&files);
-    assert_true(has_file(path, "00000.spare") && faults.count[DISK_POSIX_link] == 0);
-    for (int i = 0; i < 6; i++) {
-        assert_true(files_batch(&files, 9000));
-        files_settle(&files);
-    }
-    assert_true(has_file(path, "00000.spare") && faults.count[DISK_POSIX_link] == 1);
-    assert_int_equal(files_scan(&files, &scan, &said), 0);
-    assert_true(said.records == 7 && said.damaged == 0 && said.torn_batch == 0);
-    files_close(&files);
-    assert_false(has_file(path, "00000.spare"));
-    files_forget(path);
-}
-
-/* What a crash leaves is none of the stream's, whatever is in it. */
-static void a_spare_of_a_former_life_is_removed(void **state)
-{
-    (void)state;
-    char path[64], file[128];
-    struct disk_posix_config config;
-    struct files files;
-    struct disk_scan scan;
-    struct said said;
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
-    files_folder(path);
-    files_config(&config, path);
-    assert_int_equal(files_open(&files, &config), 0);
-    files_close(&files);
-    (void)snprintf(file, sizeof file, "%s/00000.spare", path);
-    const int fd = open(file, O_CREAT | O_WRONLY, 0600);
-    assert_int_equal(write(fd, path, sizeof path), sizeof path);
-    (void)close(fd);
-    assert_int_equal(files_open(&files, &config), 0);
-    assert_false(has_file(path, "00000.spare"));
-    assert_int_equal(files_scan(&files, &scan, &said), 0);
-    assert_true(scan.batches == 0);
-    files_close(&files);
-    files_forget(path);
-}
-
 /* One call always fails, in one way. */
 struct refusal {
     enum disk_posix_call call;
@@ -555,9 +454,6 @@ TEST_GROUP(disk_driver)
         cmocka_unit_test(writes_that_queued_up_share_a_sync),
         cmocka_unit_test(a_killed_process_keeps_its_promises),
         cmocka_unit_test(what_is_no_request_is_refused),
-        cmocka_unit_test(a_former_streams_files_are_removed),
-        cmocka_unit_test(a_spare_becomes_the_next_segment),
-        cmocka_unit_test(a_spare_of_a_former_life_is_removed),
         cmocka_unit_test(without_direct_writes_the_cache_serves),
         cmocka_unit_test(without_io_uring_system_calls_serve),
         cmocka_unit_test(a_full_disk_is_named_and_space_is_taken_up_again),

@@ -42,7 +42,7 @@ unit_groups = [
   'host_text', 'host_trace', 'http_metrics', 'net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_sweep', 'net_frame_build',
   'net_frame_parse', 'net_neighbours',
 ]
-unit_disk_groups = ['disk_answers', 'disk_driver', 'disk_unreadable'] # run with each driver
+unit_disk_groups = ['disk_answers', 'disk_driver', 'disk_spare', 'disk_unreadable'] # run with each driver
 # These compute so much themselves that optimising them takes less time than it saves.
 unit_busy_groups = ['kv_limit', 'link_model', 'ring_chains', 'ring_plan_flow', 'ring_plan_seconds', 'ring_plan_walk']
 unit_sources = files('host_names.c')
