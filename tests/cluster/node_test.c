@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +16,8 @@
 #include <torc/client.h>
 #include <torc/node.h>
 
+#include "drivers/host/host.h"
+#include "engine/node/internal.h"
 #include "tests/free_ports.h"
 
 #define NODES  3u
@@ -67,6 +70,26 @@ static void use_cluster(unsigned port)
     torc_client_close(client);
 }
 
+/* Returns how many full packets fit the 4 MiB buffer of a socket, as far as this host grants it. */
+static uint32_t socket_packets(void)
+{
+    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), wanted = 4 << 20;
+    int bytes = 0;
+    if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &wanted, sizeof wanted) != 0)
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &wanted, sizeof wanted);
+    assert_int_equal(getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, &(socklen_t){sizeof bytes}), 0);
+    close(fd);
+    return (uint32_t)bytes / 2304; /* what the kernel charges for one */
+}
+
+/* The members share half of the socket's buffer. With less credit, links wait for acknowledgements
+ * and only throughput shows it. */
+static void assert_full_credit(const struct torc_node *node)
+{
+    const uint32_t share = socket_packets() / 2 / NODES;
+    assert_int_equal(node->engine->worker[0]->credit, share < LINK_WINDOW ? share : LINK_WINDOW);
+}
+
 static void test_three_nodes_in_one_process_serve_and_stop(void **state)
 {
     (void)state;
@@ -90,6 +113,8 @@ static void test_three_nodes_in_one_process_serve_and_stop(void **state)
     for (unsigned i = 0; i < NODES; i++)
         wait_for(node[i], TORC_NODE_SERVING);
     use_cluster(port[1]);
+    for (unsigned i = 0; i < NODES; i++)
+        assert_full_credit(node[i]);
     for (unsigned i = 0; i < NODES; i++) {
         assert_int_equal(torc_node_stop(node[i], 1000), 0);
         assert_int_equal(torc_node_state(node[i]), TORC_NODE_STOPPED);
