@@ -55,9 +55,9 @@ struct world_node {
     uint64_t since_ns, shown_ns;
     int64_t drift_ppm;
     int64_t day_ahead_ms; /* its time of day is the world's and so much */
-    /* live membership */
-    struct torc_disk *disk; /* NULL: membership is static */
-    uint64_t disk_bytes;    /* that it holds; 0: no limit */
+    /* its disk, and the log of Raft on it */
+    struct torc_disk *disk;
+    uint64_t disk_bytes; /* that it holds; 0: no limit */
     struct host_storage *storage;
     struct membership_store store;
 };
