@@ -226,7 +226,9 @@ __attribute__((format(printf, 2, 3))) void cli_say(const struct cli *cli, const 
 struct torc_client *cli_connect(const struct cli *cli, int *status);
 /* The same for verbs that an account may use only with the admin right. */
 struct torc_client *cli_connect_admin(const struct cli *cli, int *status);
-/* The same, with options that the public header lacks (drivers/host/client_host.h). */
+/* Returns the line that a failed cli_connect printed; NULL if no node answered at all. */
+const char *cli_connect_error(void);
+/* cli_connect with options that the public header lacks (drivers/host/client_host.h). */
 struct client_extras;
 struct torc_client *cli_connect_with(
     const struct cli *cli, const struct client_extras *extras, int *status);

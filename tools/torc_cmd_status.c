@@ -126,6 +126,7 @@ static int run_check(const struct cli *cli)
 {
     int exit = CLI_DONE;
     struct torc_client *client = cli_connect_admin(cli, &exit);
+    const char *cause = client == NULL ? cli_connect_error() : NULL;
     if (client != NULL) {
         struct status status = status_ask(client, cli->timeout_ns);
         const bool known = status_check(cli, &status, &exit);
@@ -135,7 +136,7 @@ static int run_check(const struct cli *cli)
         if (known)
             return (int)health;
     }
-    printf("%s: no member answers\n", words[NOT_SERVING]);
+    printf("%s: %s\n", words[NOT_SERVING], cause != NULL ? cause : "no member answers");
     return (int)NOT_SERVING;
 }
 

@@ -16,6 +16,7 @@
 static struct {
     bool json;
     char error[1024]; /* the newest line on stderr, without "torc VERB: " */
+    bool is_silence;  /* the line says only that no node answered */
 } printed;
 
 void cli_say(const struct cli *cli, const char *format, ...)
@@ -32,6 +33,7 @@ void cli_say(const struct cli *cli, const char *format, ...)
 static void say_unreachable(const struct cli *cli, const struct torc_client *client, int error)
 {
     const char *cause = torc_client_trouble(client);
+    printed.is_silence = *cause == 0;
     const bool lacks_keys =
         *cli->keys_file == 0 && getenv("TORC_KEYS") == NULL && access(CLI_KEYS_DEFAULT, F_OK) == 0;
     if (lacks_keys && *cause != 0)
@@ -51,6 +53,11 @@ static void say_unreachable(const struct cli *cli, const struct torc_client *cli
             cli->keys_file != NULL && *cli->keys_file != 0
                 ? ". If its nodes have no key file, set TORC_KEYS to an empty string"
                 : "");
+}
+
+const char *cli_connect_error(void)
+{
+    return printed.is_silence ? NULL : printed.error;
 }
 
 struct torc_client *cli_connect(const struct cli *cli, int *status)
