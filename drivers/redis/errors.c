@@ -42,12 +42,20 @@ static void reply_refusal(
     case TORC_STATUS_SMALL_MTU:
         reply_error(reply, "ERR %s: %s", where, text);
         return;
-    default: /* over by itself soon */
-        if (*cause != 0)
-            reply_error(reply, "TRYAGAIN %s does not answer: %s", where, cause);
-        else
-            reply_error(reply, "TRYAGAIN %s: %s", where, text);
+    case TORC_STATUS_WRONG_EPOCH:
+    case TORC_STATUS_NO_LEASE:
+    case TORC_STATUS_SETTLING:
+        text = "its nodes wait for a leader to be elected, or for a failed node to be replaced; "
+               "try again, and see torc status if this lasts";
+        break;
+    default:
+        break;
     }
+    /* All other refusals end by themselves. */
+    if (*cause != 0)
+        reply_error(reply, "TRYAGAIN %s does not answer: %s", where, cause);
+    else
+        reply_error(reply, "TRYAGAIN %s: %s", where, text);
 }
 
 void reply_loading(struct reply *reply, const struct torc_client *client)

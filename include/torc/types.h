@@ -46,14 +46,17 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(OK, 0, "ok")                                                                                 \
     X(NOT_FOUND, 1, "no such key")                                                                 \
     X(MISMATCH, 2, "the key has another version")                                                  \
-    X(FULL, 3, "the partition's share of memory.kv is used up; add a node, or delete keys")        \
+    X(FULL, 3,                                                                                     \
+        "out of memory: the partition's share of the setting memory.kv is used up; raise it, add " \
+        "a node, or delete keys")                                                                  \
     X(INVALID, 4, "the request is malformed or outside the limits")                                \
     X(BUSY, 5, "the node is busy; try again after the delay")                                      \
     X(UNKNOWN_SESSION, 6, "no such session on this partition; the client must open another")       \
     X(SESSIONS_FULL, 7,                                                                            \
         "the partition has no free session: too many clients write to it at once "                 \
         "(cluster.sessions)")                                                                      \
-    X(WRONG_EPOCH, 8, "the ring, which maps partitions to nodes, has changed; fetch it again")     \
+    X(WRONG_EPOCH, 8,                                                                              \
+        "the partition's nodes have changed, or wait for a leader to be elected; try again")       \
     X(NOT_READY, 9, "the node is starting and does not serve yet; try again")                      \
     X(MEMBER_LOST, 10, "no longer used: a member that restarts joins again")                       \
     X(WRONG_NODE, 11,                                                                              \
@@ -65,13 +68,13 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(CHANGED, 16, "the value changed while it was being read; read it again")                     \
     X(NO_SERVICE, 17, "the service does not know the operation")                                   \
     X(NO_LEASE, 18,                                                                                \
-        "the member has no lease and so may not answer reads; ask the partition's head")           \
+        "the node has no contact with a leader, so its data may be outdated; try again")           \
     X(TOO_FEW, 19,                                                                                 \
         "the partition has fewer replicas than cluster.min_members; start the nodes that are "     \
         "down")                                                                                    \
     X(WAITING, 20,                                                                                 \
         "no node that has the partition's data is up; torc status names the nodes to start")       \
-    X(SETTLING, 21, "the partition's replicas have just changed; try again after the delay")       \
+    X(SETTLING, 21, "the partition pauses briefly, since a node has joined or left it; try again") \
     X(NO_SPACE, 22, "a replica's disk is full; writes are refused until it has free space")        \
     X(NO_MEMBER, 23, "the node is not a member of its cluster; torc member add adds it")           \
     X(NOT_A_NUMBER, 26, "the value is not a decimal number of 64 bits")                            \

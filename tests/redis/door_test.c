@@ -74,6 +74,7 @@ static void test_contention(void **state)
 static void test_trouble(void **state)
 {
     (void)state;
+    static const char no_leader[] = "-TRYAGAIN partition 7: its nodes wait for a leader";
     static const struct {
         enum torc_outcome outcome;
         enum torc_status status;
@@ -82,7 +83,10 @@ static void test_trouble(void **state)
         {TORC_OUTCOME_UNKNOWN, TORC_STATUS_TIMED_OUT, "INCR k\r\n", "-UNKNOWN it may have"},
         {TORC_OUTCOME_UNKNOWN, TORC_STATUS_TIMED_OUT, "GET k\r\n", "-TRYAGAIN partition 7"},
         {TORC_REFUSED, TORC_STATUS_BUSY, "SET k v\r\n", "-TRYAGAIN partition 7"},
-        {TORC_REFUSED, TORC_STATUS_FULL, "MSET k v l w\r\n", "-OOM partition 7"},
+        {TORC_REFUSED, TORC_STATUS_NO_LEASE, "GET k\r\n", no_leader},
+        {TORC_REFUSED, TORC_STATUS_WRONG_EPOCH, "SET k v\r\n", no_leader},
+        {TORC_REFUSED, TORC_STATUS_SETTLING, "SET k v\r\n", no_leader},
+        {TORC_REFUSED, TORC_STATUS_FULL, "MSET k v l w\r\n", "-OOM partition 7: out of memory: "},
         {TORC_REFUSED, TORC_STATUS_WAITING, "DEL k l\r\n", "-CLUSTERDOWN partition 7"},
         {TORC_REFUSED, TORC_STATUS_TOO_FEW, "APPEND k v\r\n", "-NOREPLICAS partition 7"},
         {TORC_REFUSED, TORC_STATUS_NO_SPACE, "SET k v\r\n", "-MISCONF partition 7"},
