@@ -78,7 +78,9 @@ uint32_t command_kinds_count(void);
 /* NULL: there is no such command. */
 const struct command_kind *command_find(struct word name);
 
-/* The error for a request that command_find does not know, as Redis words it: clients look for it.
+/*
+ * The error for a command that torc lacks, with the reason if the command is well known. It begins
+ * as in Redis, since clients look for these words.
  */
 void command_reply_unknown(const struct words *words, struct reply *reply);
 

@@ -6,6 +6,8 @@
 #include "drivers/redis/commands.h"
 
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 #include "drivers/redis/connection.h"
 
@@ -205,11 +207,70 @@ const struct command_kind *command_find(struct word name)
     return NULL;
 }
 
+/* Well-known commands of Redis that torc lacks. */
+static const struct {
+    const char *reason;
+    const char *names; /* separated by spaces */
+} missing[] = {
+    {"torc has no lists, only strings",
+        "blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush "
+        "lpushx lrange lrem lset ltrim rpop rpoplpush rpush rpushx"},
+    {"torc has no hashes, only strings; use a key for each field",
+        "hdel hexists hexpire hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset "
+        "hrandfield hscan hset hsetnx hstrlen httl hvals"},
+    {"torc has no sets, only strings",
+        "sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers "
+        "smismember smove spop srandmember srem sscan sunion sunionstore"},
+    {"torc has no sorted sets, only strings",
+        "bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard "
+        "zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex "
+        "zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank zremrangebyscore "
+        "zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore"},
+    {"torc has no streams, only strings",
+        "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup "
+        "xrevrange xtrim"},
+    {"torc has no geospatial indexes, only strings",
+        "geoadd geodist geohash geopos georadius georadiusbymember geosearch geosearchstore"},
+    {"torc has no HyperLogLogs, only strings", "pfadd pfcount pfmerge"},
+    {"torc has no commands for bits; GETRANGE and SETRANGE work on bytes",
+        "bitcount bitfield bitfield_ro bitop bitpos getbit setbit"},
+    {"torc has no publish/subscribe",
+        "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe "
+        "unsubscribe"},
+    {"torc has no atomic commands on several keys, which may be on different nodes; use "
+     "GET, SET and DEL on each key",
+        "copy move msetnx rename renamenx"},
+    {"torc has no functions; EVAL runs a script on one key", "fcall fcall_ro function"},
+    {"torc has no RDB or AOF files; see torc backup --help",
+        "bgrewriteaof bgsave dump lastsave migrate restore save"},
+    {"torc replicates and fails over by itself; torc status shows the nodes",
+        "failover psync replicaof role sentinel slaveof sync"},
+};
+
+/* Returns why torc lacks the command; NULL if the name is not among those above. */
+static const char *why_missing(struct word name)
+{
+    for (size_t i = 0; i < sizeof missing / sizeof missing[0]; i++) {
+        for (const char *at = missing[i].names; *at != 0; at += *at == ' ') {
+            const size_t bytes = strcspn(at, " ");
+            if (bytes == name.bytes && strncasecmp(at, (const char *)name.at, bytes) == 0)
+                return missing[i].reason;
+            at += bytes;
+        }
+    }
+    return NULL;
+}
+
 void command_reply_unknown(const struct words *words, struct reply *reply)
 {
+    const struct word name = word_at(words, 0);
+    const char *reason = why_missing(name);
+    if (reason != NULL) {
+        reply_error(reply, "ERR unknown command '%.*s': %s", WORD_UP_TO(name, 128), reason);
+        return;
+    }
     char arguments[160] = "";
     size_t used = 0;
-    const struct word name = word_at(words, 0);
     for (uint32_t i = 1; i < words->count && used < 128; i++) {
         const struct word word = word_at(words, i);
         const int bytes = word.bytes < 128 - used ? (int)word.bytes : (int)(128 - used);

@@ -144,6 +144,12 @@ static void test_connection(void **state)
         {"DELEX k IFNE v", ":1"},
         {"MEMORY USAGE k", "$-1"},
         {"NOSUCH a b", "-ERR unknown command 'NOSUCH', with args beginning with: 'a' 'b' "},
+        {"LPUSH k v", "-ERR unknown command 'LPUSH': torc has no lists, only strings"},
+        {"rpushx k v", "-ERR unknown command 'rpushx': torc has no lists, only strings"},
+        {"LPUS", "-ERR unknown command 'LPUS', with args beginning with: "},
+        {"SUBSCRIBE news", "-ERR unknown command 'SUBSCRIBE': torc has no publish/subscribe"},
+        {"RENAME k l", "-ERR unknown command 'RENAME': torc has no atomic commands on several "
+                       "keys, which may be on different nodes; use GET, SET and DEL on each key"},
         {"GET", "-ERR wrong number of arguments for 'get' command"},
         {"CONFIG GET s*e", "*2\r\n$4\r\nsave\r\n$0\r\n"},
         {"RESET", "+RESET"},
