@@ -138,6 +138,15 @@ static int make(const struct cli *cli, const char *path)
 
 /* ---- show, check ---- */
 
+/* Returns why an answer of the cluster does not prove that it has the key; NULL if it does. */
+static const char *warning_of_check(const struct seal_policy *policy)
+{
+    if (policy->mode >= SEAL_SIGN)
+        return NULL;
+    return "a node that answers may lack the key, since this file also allows unsigned packets; "
+           "to test the key, check a copy that says \"protect: sign\"";
+}
+
 static void print(const struct cli *cli, const struct seal_policy *policy)
 {
     char digits[17];
@@ -153,11 +162,15 @@ static void print(const struct cli *cli, const struct seal_policy *policy)
         json_array_append_new(keys, json_pack("{s:i, s:s}", "number", (int)policy->secret[i].number,
                                         "fingerprint", digits));
     }
-    if (cli->json)
-        cli_print_json(json_pack(
-            "{s:s, s:o}", "protect", seal_mode_name((enum seal_mode)policy->mode), "keys", keys));
-    else
+    if (!cli->json) {
         json_decref(keys);
+        return;
+    }
+    json_t *json = json_pack(
+        "{s:s, s:o}", "protect", seal_mode_name((enum seal_mode)policy->mode), "keys", keys);
+    if (strcmp(cli->argument[0], "check") == 0)
+        json_object_set_new(json, "warning", json_pack("s?", warning_of_check(policy)));
+    cli_print_json(json);
 }
 
 static int show(const struct cli *cli, const char *path, struct seal_policy *policy)
@@ -180,12 +193,11 @@ static int check(struct cli *cli, const char *path, const struct seal_policy *po
     torc_client_close(client);
     if (cli->json)
         return CLI_DONE;
-    if (policy->mode >= SEAL_SIGN)
+    const char *warning = warning_of_check(policy);
+    if (warning == NULL)
         printf("%s: accepts packets that are signed with it\n", cli->seed);
     else
-        printf("%s: answers, but may lack the key, since this file also allows unsigned packets; "
-               "to test the key, check a copy that says \"protect: sign\"\n",
-            cli->seed);
+        printf("%s: answers; warning: %s\n", cli->seed, warning);
     return CLI_DONE;
 }
 
@@ -220,7 +232,8 @@ const struct cli_verb cli_verbs_key[] = {
             CLI_ITEMS({"0", "done"}, {"1", "the file is missing, wrong, or open to other users"},
                 {"2", "the command line is wrong"}, {"4", "check: the cluster does not answer"}),
         .fields = CLI_ITEMS({"protect", "none, offer, sign or encrypt"},
-            {"keys", "number, fingerprint of each key"}),
+            {"keys", "number, fingerprint of each key"},
+            {"warning", "check: why an answer does not prove that nodes have the key; or null"}),
         .examples = CLI_ITEMS({"key new", "make " CLI_KEYS_DEFAULT},
             {"key show", "its fingerprints, to compare with those of another node"},
             {"key check --seed n1", "checks that n1 accepts packets signed with this file"}),
