@@ -27,14 +27,15 @@ static void print_replicas(const char *list)
         const unsigned long node = strtoul(list, &end, 10);
         if (end[0] != ':' || end[1] == 0 || end[2] != ':')
             return;
-        const char state = end[1];
+        const char content = end[1];
         const unsigned long long keys = strtoull(end + 3, &end, 10);
-        printf("    node %lu: state %c, %llu key%s\n", node, state, keys, keys == 1 ? "" : "s");
+        printf("    node %lu: content %c, %llu key%s\n", node, content, keys, keys == 1 ? "" : "s");
         list = end + (*end == ',');
     }
+    puts("    replicas with the same letter have the same content");
 }
 
-/* True if a state occurs twice in such a list. */
+/* True if a letter occurs twice in such a list. */
 static bool has_equal_replicas(const char *list)
 {
     for (; *list != 0; list++)
