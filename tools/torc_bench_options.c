@@ -195,10 +195,10 @@ const struct cli_row bench_rows[] = {
         "draw the latencies of the last measurement, or of the one that --search found", 0,
         take_latency_svg},
     {"--curve-svg", "FILE", "draw the latencies of all measurements by rate", 0, take_curve_svg},
-    {"--device", "DEVICE", "use this DPDK port instead of a socket; repeat it for more clients", 0,
-        take_device},
+    {"--device", "DEVICE", "use this DPDK device instead of a socket; repeat it for more clients",
+        0, take_device},
     {"--address", "IP/BITS",
-        "with --device: address of the first port; further ports have the next addresses", 0,
+        "with --device: address of the first device; further devices have the next addresses", 0,
         take_address},
     {"--gateway", "IP", "with --device: the router to other subnets", 0, take_gateway}, {0}};
 

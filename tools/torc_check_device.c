@@ -60,7 +60,7 @@ static void check_iommu(struct check *check, const char *driver)
 {
     switch (card_memory(check, driver)) {
     case CARD_IOMMU:
-        check_say(check, "iommu", CHECK_OK, "vfio-pci can use the port");
+        check_say(check, "iommu", CHECK_OK, "vfio-pci can use the network card");
         break;
     case CARD_UNSAFE:
         check_say(check, "iommu", CHECK_OK,
@@ -183,19 +183,19 @@ static void check_numa(struct check *check)
     struct check_cpus near, both;
     if (node < 0 || !check_text(check, list, sizeof list,
                         "/sys/devices/system/node/node%lld/cpulist", (long long)node)) {
-        check_say(check, "numa", CHECK_SKIPPED, "the port belongs to no NUMA node");
+        check_say(check, "numa", CHECK_SKIPPED, "the network card belongs to no NUMA node");
         return;
     }
     check_cpus_read(&near, list);
     const unsigned local = check_cpus_both(&near, &check->allowed, &both);
     if (local >= workers && local == check->cpus) {
-        check_say(check, "numa", CHECK_OK, "the port and all processors belong to NUMA node %lld",
-            (long long)node);
+        check_say(check, "numa", CHECK_OK,
+            "the network card and all processors belong to NUMA node %lld", (long long)node);
         return;
     }
     check_say(check, "numa", check->dpdk ? CHECK_MISSING : CHECK_ADVICE,
-        "the port belongs to NUMA node %lld, but %u of the %u processors that torcd may run on do "
-        "not",
+        "the network card belongs to NUMA node %lld, but %u of the %u processors that torcd may "
+        "run on do not",
         (long long)node, check->cpus - local, check->cpus);
     check_mend(check, "taskset -c %s torcd --config FILE", list);
 }

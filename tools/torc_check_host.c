@@ -163,10 +163,10 @@ static void check_locked(struct check *check)
     if (check->pci[0] == 0 || check->config->dpdk.hugepages != 0) {
         check_say(check, "locked_memory", CHECK_SKIPPED, "the configuration locks no memory");
     } else if (limit >= wanted || check_capable(check, CAP_IPC_LOCK)) {
-        check_say(check, "locked_memory", CHECK_OK, "enough for the port's buffers");
+        check_say(check, "locked_memory", CHECK_OK, "enough for the network card's buffers");
     } else {
         check_say(check, "locked_memory", CHECK_MISSING,
-            "%llu KiB may be locked, but the port's buffers need %u MiB",
+            "%llu KiB may be locked, but the network card's buffers need %u MiB",
             (unsigned long long)(limit / 1024), DPDK_PLAIN_MB);
         check_mend(check, "ulimit -l unlimited");
     }

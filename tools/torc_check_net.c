@@ -65,7 +65,8 @@ static void check_mtu(struct check *check)
                             ? -1
                             : check_number(check, -1, "/sys/class/net/%s/mtu", check->interface);
     if (mtu < 0) {
-        check_say(check, "mtu", CHECK_SKIPPED, "the port is not an interface of the kernel");
+        check_say(
+            check, "mtu", CHECK_SKIPPED, "the network card is not an interface of the kernel");
     } else if (mtu >= min_mtu) {
         check_say(check, "mtu", CHECK_OK, "%lld on %s", (long long)mtu, check->interface);
     } else {

@@ -109,7 +109,7 @@ static int check_net(struct host_config *config, const struct config_report *rep
             (unsigned long long)config->queues, workers, workers);
     if (is_dpdk && config->dpdk.device[0] == 0)
         return config_wrong(report, "net.dpdk.device",
-            "missing; the driver %s needs the name of a network port, such as 0000:03:00.0 or "
+            "missing; the driver %s needs the name of a network card, such as 0000:03:00.0 or "
             "net_af_packet0,iface=eth0",
             config->driver);
     return 0;

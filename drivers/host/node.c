@@ -128,8 +128,8 @@ static int open_port(struct torc_node *node, char *error, size_t error_bytes)
     struct torc_net *net = node->port.net;
     if (net->packet_bytes < WIRE_PACKET_BYTES) {
         snprintf(error, error_bytes,
-            "net: the port carries UDP payloads of up to %u bytes, but %u are needed; raise its "
-            "MTU to 1500",
+            "net: the network interface carries UDP payloads of up to %u bytes, but %u are needed; "
+            "raise its MTU to 1500",
             net->packet_bytes, WIRE_PACKET_BYTES);
         close_port(node);
         return -TORC_ENODEV;

@@ -2,6 +2,7 @@
 #include "drivers/host/host.h"
 
 #include <poll.h>
+#include <string.h>
 #include <sys/eventfd.h>
 
 #include "drivers/os.h"
@@ -15,17 +16,17 @@ static const char *link_text(enum torc_link_state link)
 {
     switch (link) {
     case TORC_LINK_UP:
-        return "port: up";
+        return "network interface: up";
     case TORC_LINK_DOWN:
-        return "port: down: no carrier, so nothing is sent or received: check the cable and the "
-               "switch";
+        return "network interface: down: no carrier, so nothing is sent or received: check the "
+               "cable and the switch";
     case TORC_LINK_MTU_SMALL:
-        return "port: its MTU is too small: raise it to 1500";
+        return "network interface: its MTU is too small: raise it to 1500";
     case TORC_LINK_REMOVED:
-        return "port: its network card is being removed from this machine, which waits for this "
-               "node: stop it";
+        return "network interface: its card is being removed from this machine, which waits for "
+               "this node: stop it";
     }
-    return "port: in an unknown state";
+    return "network interface: in an unknown state";
 }
 
 static void watch_port(struct torc_node *node)
@@ -42,15 +43,22 @@ static void watch_port(struct torc_node *node)
     node->logged_link = link;
 }
 
+/* Logs a new state with its reason, and each new problem that this reason does not contain. */
 static void watch_state(struct torc_node *node)
 {
-    enum torc_node_state state = node_state(node->engine);
+    const enum torc_node_state state = node_state(node->engine);
+    char reason[HOST_TRACE_LINE - sizeof "degraded: "] = "";
     const char *news;
-    if (state != node->logged_state)
-        host_trace(&node->trace, "%s", torc_node_state_name(state));
+    if (state != node->logged_state) {
+        if (state != TORC_NODE_SERVING)
+            node_trouble(node->engine, reason, sizeof reason);
+        host_trace(
+            &node->trace, "%s%s%s", torc_node_state_name(state), *reason != 0 ? ": " : "", reason);
+    }
     node->logged_state = state;
     while ((news = node_news(node->engine)) != NULL)
-        host_trace(&node->trace, "%s", news);
+        if (strstr(reason, news) == NULL)
+            host_trace(&node->trace, "%s", news);
 }
 
 /* Wakes sleeping workers for which control has left something. */

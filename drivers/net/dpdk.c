@@ -130,8 +130,8 @@ static int dpdk_configure(struct dpdk_net *net, char *error, size_t bytes)
     int result = dpdk_attempt(net, queues, &conf);
     if (result)
         return dpdk_fail(error, bytes, TORC_EIO,
-            "%s: the port does not support %u queues (%s): set net.queues lower", net->device.name,
-            queues, rte_strerror(-result));
+            "%s: the network card does not support %u queues (%s): set net.queues lower",
+            net->device.name, queues, rte_strerror(-result));
     net->interrupts = conf.intr_conf.rxq;
     net->configured = true;
     net->descriptors_rx = net->descriptors_tx = net->config.descriptors;
@@ -200,7 +200,7 @@ static int dpdk_queues(struct dpdk_net *net, char *error, size_t bytes)
                 net->port, i, net->descriptors_tx, (unsigned)net->socket, NULL);
         if (result)
             return dpdk_fail(error, bytes, TORC_EIO,
-                "%s: the port does not support queue %u (%s): set net.queues lower",
+                "%s: the network card does not support queue %u (%s): set net.queues lower",
                 net->device.name, i, rte_strerror(-result));
     }
     return 0;
@@ -220,7 +220,7 @@ static int dpdk_trains(struct dpdk_net *net, char *error, size_t bytes)
         if (!net->queue[i]->train) {
             if (i == 0)
                 close(fd);
-            return dpdk_fail(error, bytes, TORC_ENOMEM, "not enough memory for a port");
+            return dpdk_fail(error, bytes, TORC_ENOMEM, "not enough memory for a network card");
         }
         net->queue[i]->train->fd = fd;
     }
@@ -250,7 +250,7 @@ static int dpdk_start(struct dpdk_net *net, char *error, size_t bytes)
         rte_eth_dev_set_mtu(net->port, (uint16_t)wanted);
     int result = rte_eth_dev_start(net->port);
     if (result)
-        return dpdk_fail(error, bytes, TORC_EIO, "%s: the port does not start (%s)",
+        return dpdk_fail(error, bytes, TORC_EIO, "%s: the network card does not start (%s)",
             net->device.name, rte_strerror(-result));
     net->net.packet_bytes = net->config.packet_bytes;
     net->net.steers = net->net.queues == 1;
@@ -270,8 +270,8 @@ static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
     if (result)
         return result;
     if (rte_eth_dev_info_get(net->port, &net->info) != 0)
-        return dpdk_fail(error, bytes, TORC_EIO, "%s: the port does not report its properties",
-            net->device.name);
+        return dpdk_fail(error, bytes, TORC_EIO,
+            "%s: the network card does not report its properties", net->device.name);
     net->socket = rte_eth_dev_socket_id(net->port);
     result = dpdk_address(net, error, bytes);
     if (result == 0)
@@ -308,7 +308,7 @@ int torc_dpdk_open(
 {
     struct dpdk_net *made = calloc(1, sizeof *made);
     if (!made)
-        return dpdk_fail(error, error_bytes, TORC_ENOMEM, "not enough memory for a port");
+        return dpdk_fail(error, error_bytes, TORC_ENOMEM, "not enough memory for a network card");
     made->net.ops = &dpdk_ops;
     made->config = *config;
     dpdk_defaults(&made->config);

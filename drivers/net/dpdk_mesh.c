@@ -151,7 +151,7 @@ static int mesh_node(struct dpdk_mesh *mesh, const struct torc_dpdk_mesh_config 
 {
     struct dpdk_net *net = calloc(1, sizeof *net);
     if (!net)
-        return dpdk_fail(error, bytes, TORC_ENOMEM, "no memory for a port");
+        return dpdk_fail(error, bytes, TORC_ENOMEM, "no memory for a network device");
     *out = &net->net;
     mesh->open++;
     net->mesh = mesh;
@@ -170,7 +170,7 @@ static int mesh_node(struct dpdk_mesh *mesh, const struct torc_dpdk_mesh_config 
         return dpdk_fail(error, bytes, TORC_EINVAL, "node %u: %s", node, wrong);
     int result = mesh_port(net, net->device.name, node);
     if (result)
-        return dpdk_fail(error, bytes, TORC_EIO, "node %u: DPDK cannot make its ring port (%s)",
+        return dpdk_fail(error, bytes, TORC_EIO, "node %u: DPDK cannot make its ring device (%s)",
             node, rte_strerror(-result));
     mesh_wire(net, config);
     return 0;

@@ -111,7 +111,7 @@ static const char *node_config_wrong(const struct node_config *config)
     if (config->service_count > NODE_SERVICES_MAX)
         return "the node has too many services";
     if (config->packet_bytes < WIRE_PACKET_BYTES)
-        return "the port's MTU is too small: UDP payloads of 1472 bytes (MTU 1500) are needed";
+        return "the network interface's MTU is too small: raise it to 1500";
     if (config->log_bytes < log_bytes_min())
         return "memory.log is too small for the largest values";
     if (config->membership.disk == 0)

@@ -306,6 +306,21 @@ static void test_a_member_that_was_killed_serves_again(void **state)
     torcd_cluster_end(&cluster);
 }
 
+static void test_the_log_has_a_state_and_its_reason_on_one_line(void **state)
+{
+    (void)state;
+    struct torcd_cluster cluster;
+    torcd_cluster_make(&cluster, 1, 0, "");
+    start_all(&cluster);
+    for (unsigned node = 2; node <= 3; node++) {
+        kill(cluster.pid[node - 1], SIGKILL);
+        torcd_wait(&cluster, node);
+    }
+    assert_true(torcd_says(&cluster, 1, "n1: degraded: no leader is known"));
+    assert_null(strstr(torcd_trace(&cluster, 1), ": degraded\n"));
+    torcd_cluster_end(&cluster);
+}
+
 static void test_the_longest_timeout_does_not_end_at_once(void **state)
 {
     static char text[1 << 18];
@@ -344,6 +359,7 @@ int main(void)
         cmocka_unit_test(test_help_and_version_end_with_0),
         cmocka_unit_test(test_a_killed_client_leaves_the_cluster_healthy),
         cmocka_unit_test(test_a_member_that_was_killed_serves_again),
+        cmocka_unit_test(test_the_log_has_a_state_and_its_reason_on_one_line),
         cmocka_unit_test(test_the_longest_timeout_does_not_end_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
