@@ -11,6 +11,49 @@
 #define POLL_NS     200000000u  /* between two checks of a member that drains */
 #define PROGRESS_NS 1000000000u /* between two lines of progress */
 
+/* ---- fewer copies ---- */
+
+/* Members that may take replicas. */
+static long long members_up(const struct status *status)
+{
+    size_t i;
+    json_t *member;
+    long long count = 0;
+    json_array_foreach(json_object_get(status->json, "members"), i, member)
+    {
+        count += strcmp(status_text(member, "state"), "up") == 0;
+    }
+    return count;
+}
+
+/*
+ * Writes a warning if the members that are up cannot hold all replicas, else "". Call with the
+ * leader's status, once `node` is being drained or removed.
+ */
+static void warn_of_copies(
+    const struct status *status, uint32_t node, char warning[STATUS_TEXT_BYTES])
+{
+    const long long up = members_up(status);
+    const long long replicas = status_number(status->json, "cluster.replicas");
+    const long long min_members = status_number(status->json, "cluster.min_members");
+    if (up >= replicas)
+        *warning = 0;
+    else if (up == 0 || up < min_members)
+        snprintf(warning, STATUS_TEXT_BYTES,
+            "without node %u, too few nodes are up to serve the partitions (%lld, and %lld "
+            "needed): start or add nodes",
+            node, up, min_members > 1 ? min_members : 1);
+    else
+        snprintf(warning, STATUS_TEXT_BYTES,
+            "without node %u, partitions have %lld %s instead of %lld: start or add a node", node,
+            up, up == 1 ? "copy" : "copies", replicas);
+}
+
+static void set_warning(json_t *json, const char *warning)
+{
+    json_object_set_new(json, "warning", *warning != 0 ? json_string(warning) : json_null());
+}
+
 /* ---- changes ---- */
 
 /* The answer has only the number of partitions that were reset. */
@@ -42,19 +85,33 @@ static int connect_and_change(const struct cli *cli, const struct torc_change *w
 {
     int exit = CLI_DONE;
     struct torc_changed result = {0};
-    char why[STATUS_TEXT_BYTES];
+    char why[STATUS_TEXT_BYTES], warning[STATUS_TEXT_BYTES] = "";
     struct torc_client *client = change_connect(cli, &exit);
     if (client == NULL)
         return exit;
     const int code = change_ask(cli, client, what, &result, why);
-    if (cli->json && code != -TORC_EINVAL)
-        cli_print_json(change_json(what, &result, why));
-    else if (code == 0 && what->verb == TORC_PARTITION_RESET && result.lost_count > 0)
+    if (code == 0 && what->verb == TORC_MEMBER_REMOVE) {
+        struct status status = status_ask(client, cli->timeout_ns);
+        if (status.leads)
+            warn_of_copies(&status, what->node, warning);
+        status_free(&status);
+    }
+    if (cli->json && code != -TORC_EINVAL) {
+        json_t *json = change_json(what, &result, why);
+        if (what->verb == TORC_MEMBER_REMOVE)
+            set_warning(json, warning);
+        cli_print_json(json);
+    } else if (code == 0 && what->verb == TORC_PARTITION_RESET && result.lost_count > 0) {
         print_given_up(cli, what, &result);
+    }
     torc_client_close(client);
     const int ends = change_exit(cli, code, &result, why);
     if (code == 0 && !cli->json)
         print_next(what, &result);
+    if (*warning != 0 && !cli->json) {
+        fflush(stdout);
+        cli_say(cli, "warning: %s", warning);
+    }
     return ends;
 }
 
@@ -67,21 +124,9 @@ struct drain {
     bool safe;            /* to stop: the leader said so */
     long long left;       /* replicas; -1: not known */
     long long copies, of; /* of each partition that the others can hold, and that are wanted */
-    char why[STATUS_TEXT_BYTES]; /* why it is not safe, and what to do */
+    char why[STATUS_TEXT_BYTES];     /* why it is not safe, and what to do */
+    char warning[STATUS_TEXT_BYTES]; /* of warn_of_copies */
 };
-
-/* Members that may take replicas. */
-static long long members_up(const struct status *status)
-{
-    size_t i;
-    json_t *member;
-    long long count = 0;
-    json_array_foreach(json_object_get(status->json, "members"), i, member)
-    {
-        count += strcmp(status_text(member, "state"), "up") == 0;
-    }
-    return count;
-}
 
 /* Another member that is drained and holds nothing any more; 0: none. */
 static long long drained_too(const struct status *status, uint32_t node)
@@ -148,6 +193,7 @@ static void look_at_drained(struct drain *drain, const struct status *status)
         drain->safe = json_is_true(json_object_get(member, "safe_to_stop"));
         drain->left = status_number(member, "replicas") + status_number(member, "joining");
         say_why(drain, status, member);
+        warn_of_copies(status, drain->what.node, drain->warning);
     } else if (status->leads) {
         snprintf(drain->why, sizeof drain->why,
             "it is no longer a member, so the cluster does not know what it holds");
@@ -184,6 +230,7 @@ static void print_drain_json(const struct drain *drain)
     json_object_set_new(json, "safe_to_stop", json_boolean(drain->safe));
     json_object_set_new(
         json, "replicas", drain->left >= 0 ? cli_json_u64((uint64_t)drain->left) : json_null());
+    set_warning(json, drain->warning);
     cli_print_json(json);
 }
 
@@ -191,8 +238,8 @@ static void print_drained(const struct drain *drain)
 {
     printf("node %u holds no replica: it is safe to stop\n", drain->what.node);
     if (drain->copies < drain->of)
-        printf(
-            "until it is back or another node is added, partitions have %lld %s instead of %lld\n",
+        printf("warning: until it is back or another node is added, partitions have %lld %s "
+               "instead of %lld\n",
             drain->copies, drain->copies == 1 ? "copy" : "copies", drain->of);
 }
 
@@ -330,7 +377,8 @@ const struct cli_verb cli_verbs_member[] = {
                       "node is safe to stop; --off ends the drain"}),
         .fields =
             CLI_ITEMS(CHANGE_FIELDS, {"safe_to_stop", "drain: true if the node can be stopped"},
-                {"replicas", "drain: replicas that the node still holds; null: unknown"}),
+                {"replicas", "drain: replicas that the node still holds; null: unknown"},
+                {"warning", "remove, drain: says if too few nodes remain for all copies; or null"}),
         .examples = CLI_ITEMS({"member add 4 --address 10.0.0.4", "then start torcd there"},
             {"member drain 2 --timeout 5m", "before maintenance; afterwards with --off"}),
         .also = "members node nodes peers join",
