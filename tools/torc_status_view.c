@@ -154,6 +154,14 @@ static void print_clock(const json_t *member)
             "", ahead + behind, ahead != 0 ? "ahead of" : "behind");
 }
 
+/* Why a member is down although it runs. */
+static const struct cli_item exclusions[] = {
+    {"unsigned", "it runs, but does not sign its packets: copy the key file to it"},
+    {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
+    {"no_accounts", "it stays down, since its release has no accounts: update it"},
+    {0},
+};
+
 static void print_member(const struct status *status, const json_t *member)
 {
     const bool silent = status_lists(status->silent, status_number(member, "node"));
@@ -169,7 +177,9 @@ static void print_member(const struct status *status, const json_t *member)
         json_is_true(json_object_get(member, "safe_to_stop"))  ? "  safe to stop"
         : json_is_true(json_object_get(member, "vote_needed")) ? "  its vote is needed"
                                                                : "");
-    if (json_object_get(member, "unheard_by") != NULL && silent)
+    if (json_object_get(member, "excluded") != NULL)
+        printf("%6s  %s\n", "", status_explain(exclusions, status_text(member, "excluded")));
+    else if (json_object_get(member, "unheard_by") != NULL && silent)
         printf("%6s  it does not answer: check that its torcd runs, then the network\n", "");
     else if (json_object_get(member, "unheard_by") != NULL)
         printf("%6s  data packets do not pass between it and node %s: check firewall, MTU and "
@@ -235,9 +245,24 @@ static bool lack_the_same(const json_t *a, const json_t *b)
     return true;
 }
 
-/* "partition 3", "partitions 0 to 255" */
-static void print_chain(const json_t *chain, long long last)
+/* The id of the first member that is down although it runs, or 0. */
+static long long first_excluded(const json_t *status)
 {
+    size_t i;
+    json_t *member;
+    json_array_foreach(json_object_get(status, "members"), i, member)
+    {
+        if (json_object_get(member, "excluded") != NULL)
+            return status_number(member, "node");
+    }
+    return 0;
+}
+
+/* "partition 3", "partitions 0 to 255" */
+static void print_chain(const json_t *status, const json_t *chain, long long last)
+{
+    const char *why = status_text(chain, "why");
+    const long long excluded = strcmp(why, "no_member_free") == 0 ? first_excluded(status) : 0;
     const long long first = status_number(chain, "partition");
     if (first == last)
         printf("partition %lld", first);
@@ -245,8 +270,11 @@ static void print_chain(const json_t *chain, long long last)
         printf("partitions %lld to %lld", first, last);
     if (status_number(chain, "class") != 0)
         printf(" of class %lld", status_number(chain, "class"));
-    printf(": %lld of %lld replicas: %s", status_number(chain, "has"), status_number(chain, "of"),
-        status_explain(chain_whys, status_text(chain, "why")));
+    printf(": %lld of %lld replicas: ", status_number(chain, "has"), status_number(chain, "of"));
+    if (excluded != 0)
+        printf("no other node is up and has capacity: see above why node %lld is down", excluded);
+    else
+        fputs(status_explain(chain_whys, why), stdout);
     if (status_number(chain, "member") != 0)
         printf(" (node %lld)", status_number(chain, "member"));
     if (json_object_get(chain, "writes") != NULL)
@@ -266,7 +294,7 @@ static void print_chains(const json_t *status)
             if (status_number(chain, "partition") != last + 1 || !lack_the_same(first, chain))
                 break;
         }
-        print_chain(first, last);
+        print_chain(status, first, last);
     }
     if (status_number(status, "chains.unlisted") > 0)
         printf("... and %lld partitions more\n", status_number(status, "chains.unlisted"));

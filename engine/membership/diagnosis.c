@@ -204,19 +204,39 @@ static bool report_peers(struct membership *m, enum peer_fault said)
     return any;
 }
 
-/* Reports a member whose packets the seal drops. Any host can send from its address, so this is
- * only a hint. */
-static void report_unsigned(struct membership *m)
+/* True if the last PRESENT that the seal dropped came from the peer's address. Any host can send
+ * from that address, so this is only a hint. */
+static bool is_dropped(const struct membership *m, const struct peer *peer)
 {
     const uint64_t refused = m->control->protect.refused;
     const struct torc_addr from = {
         .ip = (uint32_t)(refused >> 32), .port = (uint16_t)(refused >> 16)};
-    const char *what = (uint16_t)refused == SEAL_REFUSED_UNSIGNED
+    return refused != 0 && peer->id != 0 && address_equals(peer->address, from);
+}
+
+static bool dropped_was_unsigned(const struct membership *m)
+{
+    return (uint16_t)m->control->protect.refused == SEAL_REFUSED_UNSIGNED;
+}
+
+const char *diagnosis_exclusion(struct membership *m, uint32_t id)
+{
+    const struct peer *peer = peer_find(m, id);
+    if (peer == NULL)
+        return NULL;
+    if (is_dropped(m, peer))
+        return dropped_was_unsigned(m) ? "unsigned" : "other_key";
+    return accounts_exclude(m, peer) ? "no_accounts" : NULL;
+}
+
+static void report_unsigned(struct membership *m)
+{
+    const char *what = dropped_was_unsigned(m)
                            ? " does not sign its packets: copy the key file to it"
                            : " has another key: compare torc key show on both nodes";
-    for (uint16_t i = 0; refused != 0 && i < m->peers.count; i++) {
+    for (uint16_t i = 0; m->control->protect.refused != 0 && i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        if (peer->id != 0 && address_equals(peer->address, from))
+        if (is_dropped(m, peer))
             report_about(m, peer->id, peer->name, what, HEALTH_QUIET_NS);
     }
 }

@@ -79,6 +79,12 @@ static void status_member(
     isolated_tell_by(m, text, member->id);
     isolated_tell_why(m, text, slot);
     clocks_tell_why(m, text, slot);
+    /* Without a leader, a member that is up in the cluster state may be down. */
+    const bool is_up =
+        member->state == STATE_UP && !has_restarted(m, member) && consensus_leader_id(m) != 0;
+    const char *excluded = is_up ? NULL : diagnosis_exclusion(m, member->id);
+    if (excluded != NULL)
+        text_format(text, " excluded=%s", excluded);
     const char *lacked = m->leader.leading ? services_lacked(m, slot) : NULL;
     if (lacked != NULL)
         text_format(text, " lacks_service=%s", lacked);

@@ -398,6 +398,9 @@ static void an_older_release_stays_down_beside_accounts(void **state)
     assert_int_equal(world_newest(world)->member[id - 1].state, STATE_DOWN);
     node_trouble(world_node(world, world_leader(world)), trouble, sizeof trouble);
     assert_non_null(strstr(trouble, "its release has no accounts"));
+    uint32_t bytes;
+    const char *status = node_status_text(world_node(world, world_leader(world)), &bytes);
+    assert_non_null(memmem(status, bytes, " excluded=no_accounts\n", 22));
     world_destroy(world);
 }
 
