@@ -126,6 +126,21 @@ static void an_account_signs_only_its_own_questions(void **state)
     assert_true(scene->node->seal->refusals.count[ACCOUNT_REFUSED_secret] > 0);
 }
 
+/* Before its first ring a node knows no accounts. A refusal would end the client's calls. */
+static void a_starting_node_drops_packets_of_accounts_and_refuses_none(void **state)
+{
+    struct scene *scene = *state;
+    struct seal *seal = scene->node->seal;
+    seal->accounts = NULL;
+    assert_false(takes(scene, 1, SAMPLE_INFO_RING, 1, 5, 1));
+    assert_int_equal(seal->counters.drop_account_early, 1);
+    assert_int_equal(seal->refusals.count[ACCOUNT_REFUSED_unknown], 0);
+    assert_int_equal(seal->refusal.to.port, 0);
+    seal->accounts = &scene->table;
+    assert_true(takes(scene, 1, SAMPLE_INFO_RING, 1, 5, 2));
+    assert_int_equal(seal->counters.drop_account_early, 1);
+}
+
 static void no_changed_cut_or_reflected_packet_of_an_account_passes(void **state)
 {
     struct scene *scene = *state;
@@ -304,6 +319,7 @@ TEST_GROUP(seal_accounts)
 #define SCENE(test) cmocka_unit_test_setup_teardown(test, begin, end)
     const struct CMUnitTest tests[] = {
         SCENE(an_account_signs_only_its_own_questions),
+        SCENE(a_starting_node_drops_packets_of_accounts_and_refuses_none),
         SCENE(no_changed_cut_or_reflected_packet_of_an_account_passes),
         SCENE(an_answer_is_for_one_account),
         SCENE(an_account_encrypts_once_a_node_does),
