@@ -12,6 +12,7 @@
 #include "drivers/host/account.h"
 #include "drivers/host/host.h"
 #include "drivers/os.h"
+#include "engine/base/mutant.h"
 #include "engine/membership/control.h"
 #include "engine/node/protect.h"
 
@@ -185,6 +186,8 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
     int result;
     if (!keys_changed(protect, &result, &read, error))
         return;
+    if (result != 0 && MUTANT(lost_key_file_unprotects))
+        protect->wanted.mode = SEAL_NONE;
     if (result == 0) {
         protect->wanted = read;
         describe(&read, text, sizeof text);

@@ -357,6 +357,11 @@
     /* protected packets (engine/seal/seal.h) */                                                   \
     X(tag_unchecked, "signed packets are taken whatever their tag says")                           \
     X(unsigned_taken, "unsigned packets are taken where signed ones are asked for")                \
+    X(encrypt_sends_plain, "with protect: encrypt, packets are only signed")                       \
+    X(sign_without_waiting, "a running node insists on signatures before all members sign")        \
+    X(unsigned_member_overlooked, "a member that sends unsigned packets counts as signing")        \
+    X(lost_key_file_unprotects, "a node stops signing when its key file is lost or refused")       \
+    X(readable_key_file_taken, "a key file that other users may read is used")                     \
     X(window_unchecked, "a signed packet counts as often as it comes")                             \
     X(floor_forgotten, "old packets of a sender that lost its place count again")                  \
     X(reflection_taken, "a node takes the packets that it signed itself")                          \

@@ -38,17 +38,18 @@ static void sign_with(
     const struct torc_crypt *crypt = seal->config.crypt;
     const struct wire_packet *header = (const struct wire_packet *)tx->data;
     const uint32_t odd = key->number & 1;
+    const bool encrypts = seal->mode == SEAL_ENCRYPT && !MUTANT(encrypt_sends_plain);
     const uint64_t word = next_count(seal) | (odd ? SEAL_KEY_ODD : 0) |
                           (key->number != seal->newest ? SEAL_NEWER : 0) |
                           (seal->mode >= SEAL_SIGN ? SEAL_STRICT : 0) |
-                          (seal->mode == SEAL_ENCRYPT ? SEAL_ENCRYPTED : 0);
+                          (encrypts ? SEAL_ENCRYPTED : 0);
     const seal_nonce nonce = seal_nonce_of(key->salt, word);
     uint8_t tag[TORC_CRYPT_TAG_BYTES];
     /* The key belongs to this life and core: with others, nonces would repeat. */
     TORC_ASSERT(header->sender_incarnation == seal->config.life &&
                 header->sender_worker == seal->config.core);
     TORC_ASSERT(tx->bytes + WIRE_AUTH_BYTES <= tx->capacity && tx->bytes == header->length);
-    if (TORC_UNLIKELY(seal->mode == SEAL_ENCRYPT))
+    if (TORC_UNLIKELY(encrypts))
         encrypt_and_sign(seal, tx, place, &nonce, tag);
     else
         crypt->seal(

@@ -38,7 +38,8 @@ unit_groups = [
   # The log on disk: its format, what writes it and what recovers it.
   'disk_batch', 'disk_directory', 'disk_scan', 'disk_segment', 'disk_mirror', 'disk_writer',
   # Drivers and host.
-  'host_clock', 'host_config', 'host_config_wrong', 'host_disk', 'host_keys', 'host_memory', 'host_scrub', 'host_steer',
+  'host_clock', 'host_config', 'host_config_wrong', 'host_disk', 'host_keys', 'host_memory', 'host_protect',
+  'host_scrub', 'host_steer',
   'host_text', 'host_trace', 'http_metrics', 'net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_sweep', 'net_frame_build',
   'net_frame_parse', 'net_neighbours',
 ]
