@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Calls of all kinds upon few keys, for a time, by several clients: what shows how a cluster that
- * loses a member goes on, and what it promises meanwhile.
+ * loses a member goes on, and what it guarantees meanwhile.
  */
 #include <inttypes.h>
 #include <stdlib.h>

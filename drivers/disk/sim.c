@@ -29,7 +29,7 @@ struct sim_request {
     bool done;
 };
 
-/* Written by a process that died, and not synced by the next. */
+/* Written by a process that crashed, and not synced by the next. */
 struct sim_range {
     uint32_t stream;
     uint64_t segment, offset, bytes;

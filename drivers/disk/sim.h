@@ -33,7 +33,7 @@ struct disk_sim_counters {
 };
 
 enum disk_sim_crash {
-    DISK_SIM_PROCESS = 1, /* the process dies; what it wrote lies in the system's cache */
+    DISK_SIM_PROCESS = 1, /* the process ends; what it wrote is in the system's cache */
     DISK_SIM_POWER = 2,   /* the power goes */
 };
 

@@ -25,7 +25,7 @@ static void route_consult(struct dpdk_queue *queue, uint32_t hop)
     }
 }
 
-/* Packets of a destination's station vouch for its next hop. */
+/* Packets from a destination confirm the station of its next hop. */
 static void route_confirm(struct dpdk_queue *queue, struct dpdk_slot *slot)
 {
     uint32_t ip = __builtin_bswap32(frame_template_ip_raw(&slot->template));
@@ -72,7 +72,7 @@ struct dpdk_slot *dpdk_route(struct dpdk_queue *queue, uint32_t ip, uint64_t now
 }
 
 /* A slot that sends elsewhere is not to be used again before the table was asked. */
-static void route_doubt(struct dpdk_queue *queue, uint32_t ip, uint64_t mac)
+static void route_expire(struct dpdk_queue *queue, uint32_t ip, uint64_t mac)
 {
     struct dpdk_slot *slot = dpdk_slot_of(queue, ip);
     if (frame_template_ip_raw(&slot->template) == __builtin_bswap32(ip) &&
@@ -85,7 +85,7 @@ void dpdk_heard(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t no
     if (!frame_is_neighbour(&queue->self, ip) || frame_mac_is_group(mac))
         return;
     neighbours_learn(&queue->neighbours, ip, mac, now_ns, NEIGHBOUR_BY_PACKET);
-    route_doubt(queue, ip, mac);
+    route_expire(queue, ip, mac);
 }
 
 void dpdk_told(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now_ns,
@@ -95,7 +95,7 @@ void dpdk_told(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now
         return;
     route_confirm(queue, dpdk_slot_of(queue, ip));
     neighbours_learn(&queue->neighbours, ip, mac, now_ns, source);
-    route_doubt(queue, ip, mac);
+    route_expire(queue, ip, mac);
 }
 
 void dpdk_announce(struct dpdk_queue *queue, uint64_t now_ns)

@@ -13,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* The process that a directory's name speaks of; 0 if it speaks of none. */
+/* The process id in a directory's name; 0 if there is none. */
 static pid_t sweep_process(const char *name)
 {
     char *end;

@@ -151,7 +151,7 @@ static void await_nodes(struct command *command)
         door_wait(command, await_nodes);
         return;
     }
-    struct login *valid = login->state == LOGIN_VALID ? login : login_twin(door, login);
+    struct login *valid = login->state == LOGIN_VALID ? login : login_duplicate(door, login);
     if (valid != NULL) /* also if no node answered: they will check each call */
         admit(command, valid);
     else if (login->state != LOGIN_CHECKING)

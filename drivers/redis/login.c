@@ -50,7 +50,7 @@ static struct login *find(const struct door *door, const struct login *like, enu
     return NULL;
 }
 
-struct login *login_twin(const struct door *door, const struct login *login)
+struct login *login_duplicate(const struct door *door, const struct login *login)
 {
     return find(door, login, LOGIN_VALID);
 }
@@ -144,14 +144,14 @@ void logins_check(struct door *door)
             i->state == LOGIN_CHECKING ? torc_client_account(i->client, 0, NULL) : -TORC_EAGAIN;
         if (result == -TORC_EAGAIN)
             continue;
-        struct login *twin = login_twin(door, i);
+        struct login *duplicate = login_duplicate(door, i);
         i->state = result == 0 ? LOGIN_VALID : LOGIN_REFUSED;
         i->accepted_ns = door->now_ns;
-        if (twin != NULL && result == 0) {
-            twin->accepted_ns = door->now_ns;
+        if (duplicate != NULL && result == 0) {
+            duplicate->accepted_ns = door->now_ns;
             i->state = LOGIN_SPARE;
-        } else if (twin != NULL) {
-            twin->state = LOGIN_REFUSED;
+        } else if (duplicate != NULL) {
+            duplicate->state = LOGIN_REFUSED;
         }
     }
 }

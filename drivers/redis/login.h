@@ -20,7 +20,7 @@
 enum login_state {
     LOGIN_VALID = 0,
     LOGIN_CHECKING, /* no node has answered yet */
-    LOGIN_SPARE,    /* accepted, but connections are to use its twin */
+    LOGIN_SPARE,    /* accepted, but connections are to use its duplicate */
     LOGIN_REFUSED,  /* the secret is wrong, or the account was renewed or removed */
 };
 
@@ -52,7 +52,7 @@ struct login *login_open(
     struct door *door, uint64_t origin, struct word name, struct word secret, int *error);
 
 /* Returns another VALID login with the same name and secret, or NULL. */
-struct login *login_twin(const struct door *door, const struct login *login);
+struct login *login_duplicate(const struct door *door, const struct login *login);
 
 /* Both take NULL. */
 struct login *login_hold(struct login *login);

@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-/* X(name, what is wrong), by the rules of design section 3 */
+/* X(name, what is wrong), by the rules of docs/CONCEPTS.md */
 #define MUTANTS(X)                                                                                 \
     /* rule 1: one writer */                                                                       \
     X(number_skipped, "the head leaves a number out")                                              \
@@ -81,7 +81,7 @@
     X(kv_delete_keeps, "a deleted key is still there")                                             \
     X(kv_cas_blind, "compare-and-set does not compare")                                            \
     /* memory */                                                                                   \
-    X(joins_beyond_memory, "a replica joins though the worker's memory is promised to others")
+    X(joins_beyond_memory, "a replica joins though the worker's memory is reserved for others")
 
 /* Those of Raft, likewise for the tests that tests/mutants_of_tests.txt names. */
 #define RAFT_MUTANTS(X)                                                                            \
@@ -208,12 +208,12 @@
     X(lease_from_grant, "a member counts its lease from when it is granted")                       \
     X(lease_own_length, "a new leader waits only for leases of the length that it grants itself")  \
     X(lease_beyond_own, "a member takes a longer lease than the cluster state says it does")       \
-    X(severed_last, "a member out of reach of data leaves chains that nobody else serves")         \
-    X(severed_by_one, "whom one member does not hear goes, however many that one accuses")         \
-    X(severed_by_net, "members go one by one although it is the network that is broken")           \
+    X(isolated_leaves_last, "a member out of reach of data leaves chains that nobody else serves") \
+    X(isolated_by_one, "whom one member does not hear goes, however many that one accuses")        \
+    X(isolated_by_net, "members go one by one although it is the network that is broken")          \
     X(silent_to_itself, "a member that was added again does not hear itself, and stays isolated")  \
-    X(severed_swings, "a member comes back as soon as it is heard, however often it was severed")  \
-    X(severed_with_lease, "a member out of reach of data is removed before its lease has ended")   \
+    X(isolated_swings, "a member returns once it is heard, however often it was isolated")         \
+    X(isolated_with_lease, "a member out of reach of data is removed before its lease has ended")  \
     X(disks_not_compared, "a member goes for a slow disk although all disks are as slow")          \
     X(isolated_last, "a member goes for its disk although its chains cannot do without it")        \
     X(slow_disk_leads, "a member goes on leading although its disk hangs")                         \
@@ -231,7 +231,7 @@
     X(last_drained_first, "who was drained first is not safe to stop once another is drained")     \
     X(removal_goes_on, "who is added again while it is removed is removed all the same")           \
     X(seconds_alike, "the heads of a lost member all go to the same one")                          \
-    X(seconds_turn_for_ever, "chains are turned although that does not make heirs even")           \
+    X(seconds_turn_for_ever, "chains are turned although that does not balance their successors")  \
     X(later_command_skipped, "a member skips a command that its release does not know")            \
     X(older_refuses, "a leader proposes what members of an older release refuse")                  \
     X(plan_committed_unseen, "a commit carries out another plan than the operator saw")            \
@@ -257,7 +257,7 @@
     X(vote_left_to_the_dead, "a voter goes though one that is left may have died a moment ago")    \
     X(vote_taken_from_the_last, "one that is away loses its vote though the others are too few")   \
     X(stops_with_majority, "a member is said to be safe to stop though its vote is needed")        \
-    X(heir_leaves, "a leader that is to go hands over to another that is to go")                   \
+    X(transfer_target_leaves, "a leader that is to go hands over to another that is to go")        \
     X(chain_left_to_the_dead, "a member leaves its chain to who may have died a moment ago")       \
     X(mates_unasked, "a chain is left to a member that was not asked whether it still runs")       \
     X(late_packet_revives, "what a dead member said counts for what it says now")                  \
@@ -283,19 +283,19 @@
     X(ring_asked_at_length,                                                                        \
         "a client that heard nobody asks for the ring with long packets alone")                    \
     /* the log on disk */                                                                          \
-    X(disk_vouch_ignored, "recovery does not believe what later batches say was synced")           \
+    X(disk_synced_ignored, "recovery does not believe what later batches say was synced")          \
     X(disk_torn_always, "a damaged batch at the end of a log is cut off")                          \
     X(disk_torn_never, "a write that a crash cut short counts as damage")                          \
     X(disk_old_end_torn, "batches that an older segment lacks at its end are cut off")             \
     X(disk_cut_comes_back, "what was cut counts again, though a newer segment took its numbers")   \
     X(disk_batch_anywhere, "a batch counts wherever in its segment it lies")                       \
-    X(disk_vouched_unsynced, "a batch says of those under way that they are synced")               \
+    X(disk_synced_overstated, "a batch says of those under way that they are synced")              \
     X(disk_segment_hurries, "a segment begins while batches before it are under way")              \
     X(disk_buffer_reused, "a batch is built in memory that the disk still reads")                  \
     X(disk_gap_synced, "a synced batch counts for those before it")                                \
-    X(twin_first_counts, "a batch counts once one of two copies has it")                           \
-    X(twin_failed_goes_on, "a copy that lacks a batch is written on like the other")               \
-    X(twin_empty_believed, "a copy without a batch says that none was written")                    \
+    X(mirror_first_counts, "a batch counts once one of two copies has it")                         \
+    X(mirror_failed_goes_on, "a copy that lacks a batch is written on like the other")             \
+    X(mirror_empty_believed, "a copy without a batch says that none was written")                  \
     X(store_state_once, "a batch does not begin with term and vote")                               \
     X(store_prunes_entries, "segments go whose entries no snapshot stands for")                    \
     X(store_prunes_pieces, "segments go in which the newest snapshot begins")                      \
@@ -307,11 +307,11 @@
     X(store_replaced_restored, "entries are restored that were replaced later")                    \
     X(store_beginning_unmissed, "a log may lack its first segments without a snapshot")            \
     /* rule 4, durability disk, and section 5 */                                                   \
-    X(last_batch_unvouched, "nothing on disk says that the last batch was there")                  \
-    X(unsynced_vouched, "a member vouches for what its disk has not synced")                       \
+    X(last_batch_unconfirmed, "nothing on disk says that the last batch was there")                \
+    X(unsynced_is_durable, "a member reports unsynced entries as durable")                         \
     X(predecessor_unsynced, "the tail commits without its predecessors' disks")                    \
     X(joiner_unsynced, "a joiner acknowledges what its disk has not synced")                       \
-    X(journal_void_ignored, "a late completion vouches for an entry that took the number")         \
+    X(journal_void_ignored, "a late completion marks a newer entry of that number durable")        \
     X(cut_unwritten, "the disk is not told that the log was cut")                                  \
     X(released_unwritten, "the log forgets entries that the disk still has to get")                \
     X(snapshot_without_suffix, "what is not committed is not written again behind a snapshot")     \
@@ -340,14 +340,14 @@
     X(former_quota_lost, "a log of a former release is replayed with less than it was written")    \
     X(former_believed, "an old log counts although what may be newer is damaged")                  \
     X(former_log_removed, "logs of former workers go before others have what is in them")          \
-    X(doubt_unheld, "segments go that a vnode in doubt may need")                                  \
+    X(suspect_unpinned, "segments go that a suspect vnode may need")                               \
     X(cleaned_for_nothing, "vnodes are written anew although there is nothing to win")             \
     X(reserve_written, "entries take the room that is left to snapshots")                          \
     X(one_is_kept, "older snapshots go, however many are wanted")                                  \
     X(places_unread, "who lacks its last records is taken for whole")                              \
     X(salvaged_proves, "a record out of a damaged batch shows that none behind it was lost")       \
     X(gap_unseen, "records that are missing are not missed")                                       \
-    X(doubt_ignored, "a chain is restarted from a log that may lack its end")                      \
+    X(suspect_ignored, "a chain is restarted from a log that may lack its end")                    \
     X(damaged_wins, "a chain goes on from a damaged log though there is a sound one")              \
     X(shortest_resumes, "a chain is restarted from the shortest log that was kept")                \
     X(failed_disk_heard, "a member whose disk failed is taken up again and again")                 \

@@ -143,7 +143,7 @@ static bool can_spare(const struct state *state, uint32_t partition, uint16_t sl
         if (replica[i].member != slot && state_serves(state, partition, i) &&
             !state_is_isolated(&state->member[replica[i].member]))
             return true;
-    return MUTANT(severed_last);
+    return MUTANT(isolated_leaves_last);
 }
 
 void state_isolate(struct state *state, uint16_t slot, struct state_result *result)

@@ -142,7 +142,7 @@ static uint64_t well_for_ns(const struct membership *m, uint16_t slot)
     const unsigned times =
         restarts ? m->isolation.life[slot].early : m->isolation.record[slot].times;
     const unsigned doubles = times > 1 ? times - 1 : 0;
-    if (MUTANT(severed_swings))
+    if (MUTANT(isolated_swings))
         return 0;
     return (restarts ? m->config.restart_wait_ns : m->config.data_away_ns)
            << (doubles < ISOLATED_DOUBLES ? doubles : ISOLATED_DOUBLES);
@@ -263,7 +263,7 @@ bool isolated_propose(struct membership *m)
         decide(m);
     }
     if (isolation->next != STATE_NO_SLOT &&
-        (lease_book_ended(&m->leader.leases, isolation->next) || MUTANT(severed_with_lease)) &&
+        (lease_book_ended(&m->leader.leases, isolation->next) || MUTANT(isolated_with_lease)) &&
         survivors_answered(m, DEPARTURE_ISOLATED, &isolation->next, 1))
         return isolate(m, isolation->next, (enum command_why)isolation->why);
     return isolation->back != STATE_NO_SLOT && take_back(m, isolation->back);

@@ -27,7 +27,7 @@ struct recovered_chain {
     uint64_t last;        /* number of its last entry */
     uint16_t slot;
     uint16_t worker;
-    uint8_t doubt; /* enum wire_kept_doubt */
+    uint8_t suspect; /* enum wire_kept_suspect */
 };
 
 /* Why a member is to leave chains. */

@@ -23,7 +23,7 @@ static bool is_awaited(const struct state *state, uint32_t partition, uint16_t s
 static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
 {
     struct wire_fact fact = {
-        .partition = name, .what = WIRE_FACT_KEPT, .doubt = (uint8_t)kept->doubt};
+        .partition = name, .what = WIRE_FACT_KEPT, .doubt = (uint8_t)kept->suspect};
     if (__atomic_load_n(&kept->here, __ATOMIC_ACQUIRE) != 0) {
         fact.worker = kept->worker;
         fact.chain_epoch = kept->last;
@@ -50,7 +50,7 @@ static struct wire_fact kept_here(const struct membership *m, uint32_t place)
     }
     if (low < shared->kept_others && shared->kept_name[low] == name)
         return kept_fact(&shared->kept[first + low], name);
-    return kept_fact(&(struct shared_kept){.doubt = shared->kept_else}, name);
+    return kept_fact(&(struct shared_kept){.suspect = shared->kept_else}, name);
 }
 
 bool recovered_next(const struct membership *m, uint32_t *partition, struct wire_fact *fact)
@@ -114,7 +114,7 @@ void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *f
         .last = fact->chain_epoch,
         .slot = slot,
         .worker = fact->worker,
-        .doubt = fact->doubt};
+        .suspect = fact->doubt};
     m->leader.recovered_news |= is_awaited(&m->state, partition, slot);
 }
 
@@ -122,7 +122,7 @@ uint8_t recovered_worker(
     const struct membership *m, uint32_t partition, uint16_t slot, uint8_t otherwise)
 {
     const struct recovered_chain *kept = logs_count(m) ? kept_find(m, partition, slot) : NULL;
-    const bool is_present = kept != NULL && (kept->doubt & WIRE_KEPT_NOTHING) == 0 &&
+    const bool is_present = kept != NULL && (kept->suspect & WIRE_KEPT_NOTHING) == 0 &&
                             kept->worker < m->state.member[slot].workers;
     return is_present ? (uint8_t)kept->worker : otherwise;
 }
@@ -185,10 +185,10 @@ static struct choice choose(const struct membership *m, uint32_t partition)
             continue;
         }
         choice.reported++;
-        if ((kept->doubt & WIRE_KEPT_DAMAGED) == 0 || MUTANT(damaged_wins))
+        if ((kept->suspect & WIRE_KEPT_DAMAGED) == 0 || MUTANT(damaged_wins))
             choice.sound = longer(choice.sound, kept);
         choice.any = longer(choice.any, kept);
-        if (kept->doubt == 0 || MUTANT(doubt_ignored))
+        if (kept->suspect == 0 || MUTANT(suspect_ignored))
             choice.whole = longer(choice.whole, kept);
     }
     return choice;
@@ -206,7 +206,7 @@ static const struct recovered_chain *resumes(const struct membership *m, uint32_
     if (!accepted && !(all && choice.sound != NULL))
         return NULL;
     /* One that was damaged may be longer for want of the record that cut it. */
-    const bool sound = choice.sound != NULL && (choice.sound->doubt & WIRE_KEPT_NOTHING) == 0;
+    const bool sound = choice.sound != NULL && (choice.sound->suspect & WIRE_KEPT_NOTHING) == 0;
     return sound ? choice.sound : choice.any;
 }
 

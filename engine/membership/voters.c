@@ -149,7 +149,7 @@ uint32_t voters_successor(const struct membership *m)
         const uint16_t slot = slot_of_raft(m, info.id);
         if (slot == STATE_NO_SLOT || disks_is_slow(m, slot) ||
             ((!is_usable(&m->state.member[slot]) || leave_is_noted(m, slot)) &&
-                !MUTANT(heir_leaves)))
+                !MUTANT(transfer_target_leaves)))
             continue;
         successor = info.id;
         durable = info.durable;

@@ -321,7 +321,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
          * completed one, so the member cannot claim that it never had the partition.
          */
         if (end_damaged(node->restore, 0) && !MUTANT(lost_snapshot_unmissed))
-            node->shared.kept[kept].doubt = JOURNAL_DAMAGED;
+            node->shared.kept[kept].suspect = JOURNAL_DAMAGED;
         return;
     }
     const struct restore_stream *stream = &restore->stream[vnode->stream];
@@ -341,7 +341,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .here = 1,
         .worker = vnode->worker,
-        .doubt = set->disk->vnode[vnode->slot].suspect & (JOURNAL_TORN | JOURNAL_DAMAGED)};
+        .suspect = set->disk->vnode[vnode->slot].suspect & (JOURNAL_TORN | JOURNAL_DAMAGED)};
     set->disk->vnode[vnode->slot].kept = kept;
     restore->report.vnodes_damaged +=
         (set->disk->vnode[vnode->slot].suspect & JOURNAL_DAMAGED) != 0;

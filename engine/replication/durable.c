@@ -30,7 +30,7 @@ uint64_t chain_durable_index(const struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
     const struct chain_cold *cold = &set->cold[vnode];
-    const uint64_t own = MUTANT(unsynced_vouched) ? log_last(set->log, vnode) : cold->stored;
+    const uint64_t own = MUTANT(unsynced_is_durable) ? log_last(set->log, vnode) : cold->stored;
     if (chain_is_head(chain) || MUTANT(predecessor_unsynced))
         return own;
     return cold->upstream_durable < own ? cold->upstream_durable : own;

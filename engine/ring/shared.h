@@ -86,10 +86,10 @@ struct shared_transfer {
  * step; later its worker alone sets `here` to 0, once it takes part in a chain or is dropped.
  */
 struct shared_kept {
-    uint64_t last;   /* number of the last entry */
-    uint32_t here;   /* 1: there is something */
-    uint16_t worker; /* that has it */
-    uint16_t doubt;  /* enum wire_kept_doubt; DAMAGED without `here`: a snapshot may be lost */
+    uint64_t last;    /* number of the last entry */
+    uint32_t here;    /* 1: there is something */
+    uint16_t worker;  /* that has it */
+    uint16_t suspect; /* enum wire_kept_suspect; DAMAGED without `here`: a snapshot may be lost */
 };
 
 /*
@@ -161,7 +161,7 @@ struct shared {
     struct shared_kept *kept;
     const uint32_t *kept_name; /* [kept_others] class << 16 and partition, in rising order */
     uint32_t kept_others;
-    uint16_t kept_else; /* doubt about what is not named: enum wire_kept_doubt */
+    uint16_t kept_else; /* `suspect` of partitions without an entry: enum wire_kept_suspect */
     uint32_t workers;
     struct shared_worker *worker; /* [workers] */
     /* By slot, written by all workers: the time up to which an account has used its rate. */

@@ -166,7 +166,7 @@ static uint64_t group_idle(struct journal *journal, uint64_t now_ns)
 
     if (journal->confirm_ns == 0)
         journal->confirm_ns = now_ns + JOURNAL_CONFIRM_NS;
-    if (journal->writer->closed != journal->writer->last_empty && !MUTANT(last_batch_unvouched)) {
+    if (journal->writer->closed != journal->writer->last_empty && !MUTANT(last_batch_unconfirmed)) {
         if (now_ns >= journal->confirm_ns)
             (void)disk_writer_confirm(journal->writer);
         else

@@ -31,7 +31,7 @@ void journal_from_elsewhere(struct journal *journal, uint32_t vnode)
 void journal_pin(struct journal *journal, uint32_t vnode)
 {
     journal->vnode[vnode].until = journal->vnode[vnode].batch;
-    journal->vnode[vnode].pinned = !MUTANT(doubt_unheld);
+    journal->vnode[vnode].pinned = !MUTANT(suspect_unpinned);
 }
 
 void journal_forget(struct journal *journal, uint32_t vnode)

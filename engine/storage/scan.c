@@ -77,7 +77,7 @@ static struct scan_behind scan_look_behind(const struct disk_scan *scan)
         const struct disk_batch *head = disk_batch_head(&scan->view, at);
         if (head == NULL || head->number < scan->expected)
             continue;
-        if (head->synced > behind.synced && !MUTANT(disk_vouch_ignored))
+        if (head->synced > behind.synced && !MUTANT(disk_synced_ignored))
             behind.synced = head->synced;
         const bool counts = scan->next_first == 0 || head->number < scan->next_first;
         if (behind.number == 0 && counts && disk_batch_whole(&scan->view, at) != NULL) {

@@ -153,7 +153,7 @@ static void writer_ask_write(struct disk_writer *writer, struct torc_disk_reques
     const struct disk_seal seal = {.seed = writer->seed,
         .number = writer->asked,
         .offset = writer->offset,
-        .synced = MUTANT(disk_vouched_unsynced) ? writer->asked - 1 : writer->synced};
+        .synced = MUTANT(disk_synced_overstated) ? writer->asked - 1 : writer->synced};
     *request = (struct torc_disk_request){.what = TORC_DISK_WRITE,
         .stream = writer->config.stream,
         .segment = writer->segment,

@@ -66,7 +66,7 @@ struct WIRE_PACKED wire_heartbeat {
     uint32_t silent;  /* of these, the silent ones; the longest silent follow */
     uint64_t clock;   /* of the member, in ms since 1970; 0: not given */
 };
-static_assert(sizeof(struct wire_heartbeat) == 48, "beat");
+static_assert(sizeof(struct wire_heartbeat) == 48, "heartbeat");
 /* Behind a HEARTBEAT: a member that does not answer on the data path. */
 struct WIRE_PACKED wire_silent {
     uint32_t id;
@@ -93,7 +93,7 @@ enum wire_fact_what {
     WIRE_FACT_DIFFERS = 7,   /* from a full member: its replica differs, and is to leave */
 };
 /* Why a recovered log may lack acknowledged entries: bits of wire_fact.doubt. */
-enum wire_kept_doubt {
+enum wire_kept_suspect {
     WIRE_KEPT_TORN = 1,    /* the end of its log was cut */
     WIRE_KEPT_DAMAGED = 2, /* some of it could not be read */
     WIRE_KEPT_NOTHING = 4, /* there is nothing */
@@ -101,7 +101,7 @@ enum wire_kept_doubt {
 struct WIRE_PACKED wire_fact {
     uint32_t partition;   /* its class << 16, and its number */
     uint8_t what;         /* enum wire_fact_what */
-    uint8_t doubt;        /* KEPT: enum wire_kept_doubt; else 0 */
+    uint8_t doubt;        /* KEPT: enum wire_kept_suspect; else 0 */
     uint16_t worker;      /* KEPT: that has it; CLEARED: the bucket; else 0 */
     uint64_t chain_epoch; /* in which the fact holds; KEPT: the last number of the log */
 };

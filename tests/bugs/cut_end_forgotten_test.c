@@ -19,9 +19,9 @@
 
 #define US 1000u
 
-static uint8_t doubt_of(struct world *world, unsigned id)
+static uint8_t suspect_of(struct world *world, unsigned id)
 {
-    return ((const struct shared *)world_node(world, id))->kept[0].doubt;
+    return ((const struct shared *)world_node(world, id))->kept[0].suspect;
 }
 
 static void it_is_known_after_another_crash(void **state)
@@ -34,11 +34,11 @@ static void it_is_known_after_another_crash(void **state)
             world_kill(world, id);
         scar_tear(world, 1);
         world_start(world, 1);
-        assert_int_equal(doubt_of(world, 1), WIRE_KEPT_TORN);
+        assert_int_equal(suspect_of(world, 1), WIRE_KEPT_TORN);
         world_run(world, after_ns);
         world_kill(world, 1);
         world_start(world, 1);
-        assert_int_equal(doubt_of(world, 1), WIRE_KEPT_TORN);
+        assert_int_equal(suspect_of(world, 1), WIRE_KEPT_TORN);
         world_destroy(world);
     }
 }

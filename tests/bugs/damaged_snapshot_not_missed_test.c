@@ -29,7 +29,7 @@ static void who_may_have_had_one_says_so(void **state)
     world_start(world, 1);
     const struct shared_kept *kept = &((const struct shared *)world_node(world, 1))->kept[0];
     assert_false(kept->here);
-    assert_true((kept->doubt & WIRE_KEPT_DAMAGED) != 0);
+    assert_true((kept->suspect & WIRE_KEPT_DAMAGED) != 0);
     for (unsigned id = 2; id <= 3; id++)
         world_start(world, id);
     durable_whole(world);

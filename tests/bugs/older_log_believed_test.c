@@ -93,7 +93,7 @@ static void what_may_be_newer_and_is_damaged_is_missed(void **state)
         world_kill(world, id);
     world_start(world, 1);
     const struct shared_kept *kept = &((const struct shared *)world_node(world, 1))->kept[small];
-    assert_true((kept->doubt & WIRE_KEPT_DAMAGED) != 0);
+    assert_true((kept->suspect & WIRE_KEPT_DAMAGED) != 0);
     world_destroy(world);
 }
 

@@ -88,7 +88,7 @@ static void every_flipped_byte_is_seen(void **state)
         const struct shared_kept *log = kept(world, 2, 0);
         assert_true(report->damaged + report->torn > 0);
         assert_true(log->last <= entries);
-        assert_true(log->here == 0 || log->last == entries || log->doubt != 0);
+        assert_true(log->here == 0 || log->last == entries || log->suspect != 0);
         world_kill(world, 2);
         flip(world, 2, &extent, at, (uint8_t)(1u << at % 8));
     }
@@ -163,7 +163,7 @@ static void a_lost_write_is_missed(void **state)
             lose_last_write(world, id);
     world_start(world, 1);
     world_start(world, 2);
-    assert_true(kept(world, 1, 0)->doubt != 0 && kept(world, 2, 0)->doubt != 0);
+    assert_true(kept(world, 1, 0)->suspect != 0 && kept(world, 2, 0)->suspect != 0);
     world_run(world, 1000 * MS);
     assert_true(state_halted(world_newest(world), 0));
     world_start(world, 3);
@@ -198,8 +198,8 @@ static void a_vouching_batch_that_was_cut_is_no_loss(void **state)
         cut_vouching_batch(world, id, id != 2);
     world_start(world, 1);
     world_start(world, 2);
-    assert_int_equal(kept(world, 1, 0)->doubt, 0);
-    assert_int_equal(kept(world, 2, 0)->doubt, 0);
+    assert_int_equal(kept(world, 1, 0)->suspect, 0);
+    assert_int_equal(kept(world, 2, 0)->suspect, 0);
     world_run(world, 1000 * MS);
     assert_false(state_halted(world_newest(world), 0));
     durable_is_there(&hand, 0, 1, 77);
@@ -246,7 +246,7 @@ static void damage_on_all_is_waited_with(void **state)
         flip(world, id, &extent, extent.used - 3 * TORC_DISK_BLOCK + 100, 1);
         free(extent.data);
         world_start(world, id);
-        assert_true(kept(world, id, 0)->doubt != 0);
+        assert_true(kept(world, id, 0)->suspect != 0);
     }
     world_run(world, 3000 * MS);
     assert_true(state_halted(world_newest(world), 0));
@@ -296,7 +296,7 @@ static void what_a_chain_in_doubt_may_need_stays(void **state)
             if (turn > 0)
                 world_kill(world, id);
             world_start(world, id);
-            assert_true((kept(world, id, 0)->doubt & WIRE_KEPT_DAMAGED) != 0);
+            assert_true((kept(world, id, 0)->suspect & WIRE_KEPT_DAMAGED) != 0);
         }
         world_run(world, 1000 * MS);
         assert_true(state_halted(world_newest(world), 0));
@@ -333,8 +333,8 @@ static void who_waits_does_not_stop_the_others(void **state)
         damaged[id] = extent.segment.segment;
         free(extent.data);
         world_start(world, id);
-        assert_int_equal(kept(world, id, 0)->doubt, WIRE_KEPT_DAMAGED);
-        assert_int_equal(kept(world, id, 1)->doubt, 0);
+        assert_int_equal(kept(world, id, 0)->suspect, WIRE_KEPT_DAMAGED);
+        assert_int_equal(kept(world, id, 1)->suspect, 0);
     }
     world_run(world, 1000 * MS);
     for (unsigned i = 0; i < 9000; i++)
@@ -347,8 +347,8 @@ static void who_waits_does_not_stop_the_others(void **state)
     }
     for (unsigned id = 1; id <= 3; id++) {
         world_start(world, id);
-        assert_int_equal(kept(world, id, 0)->doubt, WIRE_KEPT_DAMAGED);
-        assert_int_equal(kept(world, id, 1)->doubt & WIRE_KEPT_DAMAGED, 0);
+        assert_int_equal(kept(world, id, 0)->suspect, WIRE_KEPT_DAMAGED);
+        assert_int_equal(kept(world, id, 1)->suspect & WIRE_KEPT_DAMAGED, 0);
     }
     world_run(world, 1000 * MS);
     assert_true(state_halted(world_newest(world), 0));
@@ -383,9 +383,9 @@ static void only_who_lost_something_is_in_doubt(void **state)
         flip(world, id, &extent, at[id], 1);
         free(extent.data);
         world_start(world, id);
-        assert_int_equal(kept(world, id, 0)->doubt, WIRE_KEPT_DAMAGED);
+        assert_int_equal(kept(world, id, 0)->suspect, WIRE_KEPT_DAMAGED);
         for (uint32_t p = 1; p < 4; p++)
-            assert_int_equal(kept(world, id, p)->doubt, 0);
+            assert_int_equal(kept(world, id, p)->suspect, 0);
     }
     world_run(world, 1000 * MS);
     for (unsigned i = 0; i < 9; i++)
@@ -427,7 +427,7 @@ static void of_a_damaged_batch_one_record_is_lost(void **state)
         free(extent.data);
         world_start(world, id);
         for (uint32_t p = 0; p < 4; p++)
-            assert_int_equal(kept(world, id, p)->doubt, p == 0 ? WIRE_KEPT_DAMAGED : 0);
+            assert_int_equal(kept(world, id, p)->suspect, p == 0 ? WIRE_KEPT_DAMAGED : 0);
     }
     world_run(world, 1000 * MS);
     durable_is_there(&hand[2], 2, 0, 5);
@@ -455,7 +455,7 @@ static void damage_beside_all_records_costs_nothing(void **state)
         free(extent.data);
         world_start(world, id);
         assert_int_equal(node_restore_report(world_node(world, id))->damaged, 1);
-        assert_int_equal(kept(world, id, 0)->doubt, 0);
+        assert_int_equal(kept(world, id, 0)->suspect, 0);
     }
     durable_whole(world);
     durable_is_there(&hand, 0, 2, 2);
@@ -479,7 +479,7 @@ static void an_end_that_was_cut_anywhere_is_cut_off(void **state)
         const struct node_restore_report *report = node_restore_report(world_node(world, 2));
         assert_int_equal(report->damaged, 0);
         assert_int_equal(report->torn, sector > 0);
-        assert_int_equal(kept(world, 2, 0)->doubt, sector > 0 ? WIRE_KEPT_TORN : 0);
+        assert_int_equal(kept(world, 2, 0)->suspect, sector > 0 ? WIRE_KEPT_TORN : 0);
         world_kill(world, 2);
         for (uint64_t at = from; at < extent.used; at++)
             if (extent.data[at] != 0)
@@ -510,7 +510,7 @@ static void of_logs_in_doubt_the_longest_counts(void **state)
             flip(world, id, &extent, batch + TORC_DISK_BLOCK + 1024, 1);
         free(extent.data);
         world_start(world, id);
-        assert_int_equal(kept(world, id, 0)->doubt, WIRE_KEPT_TORN);
+        assert_int_equal(kept(world, id, 0)->suspect, WIRE_KEPT_TORN);
     }
     durable_whole(world);
     durable_is_there(&hand, 0, 2, 2);

@@ -47,7 +47,7 @@ static void tell_kept(struct world *world, const struct state *state, uint32_t p
         if (kept == NULL || kept->here == 0)
             continue;
         fprintf(out, "    node %u kept up to %llu, doubt %u\n", state->member[i].id,
-            (unsigned long long)kept->last, kept->doubt);
+            (unsigned long long)kept->last, kept->suspect);
     }
 }
 
