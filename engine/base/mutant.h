@@ -158,8 +158,9 @@
     X(joiners_take_all_slots, "joiners leave a full log no slot for its snapshot")                 \
     X(short_kept_despite_failure,                                                                  \
         "data of short chains stays although a snapshot found no memory")                          \
-    X(full_forgotten_between_scans,                                                                \
-        "a head with many vnodes forgets a full disk between reminders")                           \
+    X(full_forgotten_between_scans, "a worker with many vnodes reports its full disk too seldom")  \
+    X(snapshot_not_declined, "a joiner that failed leaves its snapshot at the tail")               \
+    X(whole_credit_after_timeout, "each timeout sends a whole credit of packets again")            \
     X(credit_for_absent_members, "a worker keeps credit for members that might be added")          \
     X(fetch_kept_without_memory, "a joiner keeps its fetch after it lost its share of memory")     \
     X(joiners_block_others, "a joiner waits for memory that it has")                               \

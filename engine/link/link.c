@@ -64,6 +64,10 @@ static struct link_sent *link_sent_at(const struct link *link, uint64_t number)
 
 bool link_may_send(const struct link *link)
 {
+    /* Packets that timed out may still wait in the queue of a peer that only pauses. */
+    if (TORC_UNLIKELY(link->backoff != 0) && link->in_flight >= LINK_CREDIT_AFTER_TIMEOUT &&
+        !MUTANT(whole_credit_after_timeout))
+        return false;
     return !link->dead && link->in_flight < link->credit_now + MUTANT(link_credit_ignored) &&
            link_sent_at(link, link->next_number)->number == 0 &&
            link->frames_put - link->frames_taken <= LINK_FRAMES - LINK_PACKET_FRAMES &&

@@ -25,17 +25,18 @@
 #include "engine/base/counters.h"
 #include "engine/wire/wire.h"
 
-#define LINK_WINDOW        256u  /* packets in flight at most; a power of 2 */
-#define LINK_FRAMES        1024u /* frames in flight or to be sent again at most; a power of 2 */
-#define LINK_PACKET_FRAMES 64u   /* frames of one packet at most */
-#define LINK_RANKS         (TORC_REPLICAS_MAX + 2u)
-#define LINK_STORED_DUE    0x80000000u /* in pending_ranks, beside the ranks */
-#define LINK_REORDER       3u
-#define LINK_RTO_FIRST_NS  10000000u
-#define LINK_RTO_MIN_NS    1000000u
-#define LINK_RTO_MAX_NS    200000000u
-#define LINK_ACK_EVERY     16u     /* packets received before an acknowledgement goes out alone */
-#define LINK_ACK_DELAY_NS  200000u /* or so long after the first of them */
+#define LINK_WINDOW               256u /* packets in flight at most; a power of 2 */
+#define LINK_FRAMES               1024u /* frames in flight or to be sent again at most; a power of 2 */
+#define LINK_PACKET_FRAMES        64u /* frames of one packet at most */
+#define LINK_RANKS                (TORC_REPLICAS_MAX + 2u)
+#define LINK_STORED_DUE           0x80000000u /* in pending_ranks, beside the ranks */
+#define LINK_REORDER              3u
+#define LINK_CREDIT_AFTER_TIMEOUT 4u /* packets in flight until one is acknowledged */
+#define LINK_RTO_FIRST_NS         10000000u
+#define LINK_RTO_MIN_NS           1000000u
+#define LINK_RTO_MAX_NS           200000000u
+#define LINK_ACK_EVERY            16u /* packets received before an acknowledgement goes out alone */
+#define LINK_ACK_DELAY_NS         200000u /* or so long after the first of them */
 
 enum link_frame_kind {
     LINK_FRAME_ENTRY = 1,      /* entry `sequence` of `vnode`, whole */

@@ -286,11 +286,21 @@ static void worker_share_disk(struct worker *worker)
     }
 }
 
+/* The scan reports a full disk to each vnode's head, which forgets it after half a second. */
+static uint64_t worker_scan_pause_ns(const struct vnode_set *set)
+{
+    const uint32_t scans = set->chains.vnodes / WORKER_SCAN_VNODES + 1;
+    const bool is_slow = (uint64_t)scans * WORKER_SCAN_NS > WORKER_FULL_ROUND_NS;
+    return set->no_space && is_slow && !MUTANT(full_forgotten_between_scans)
+               ? WORKER_FULL_ROUND_NS / scans
+               : WORKER_SCAN_NS;
+}
+
 static void worker_scan(struct worker *worker, uint64_t now_ns)
 {
     __atomic_store_n(&worker->side->counters.log_moved_bytes,
         log_moved_bytes(worker->vnodes.chains.log), __ATOMIC_RELAXED);
-    worker->next_scan_ns = now_ns + WORKER_SCAN_NS;
+    worker->next_scan_ns = now_ns + worker_scan_pause_ns(&worker->vnodes);
     worker_read_bandwidth(worker);
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
     worker_check_silence(worker);

@@ -13,10 +13,7 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/replication/vnode_journal.h"
 
-/* A head forgets after this time and so many scans. DISK_FULL is repeated once a scan, and a worker
- * with thousands of vnodes takes more than half a second for one. */
-#define FULL_FORGET_NS    500000000u
-#define FULL_FORGET_SCANS 4u
+#define FULL_FORGET_NS 500000000u /* more than twice WORKER_FULL_ROUND_NS */
 
 static void full_send(struct vnode_set *set, uint32_t vnode)
 {
@@ -42,8 +39,6 @@ enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_
     }
     set->chains.chain[vnode].refuses |= CHAIN_REFUSES_DISK_FULL;
     set->disk->vnode[vnode].full_ns = set->chains.now_ns;
-    set->disk->vnode[vnode].full_scans =
-        MUTANT(full_forgotten_between_scans) ? 0 : FULL_FORGET_SCANS;
     return CHAIN_TAKEN;
 }
 
@@ -52,11 +47,7 @@ void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode)
     struct chain *chain = &set->chains.chain[vnode];
     if (set->no_space && !chain_is_head(chain))
         full_send(set, vnode);
-    if ((chain->refuses & CHAIN_REFUSES_DISK_FULL) == 0)
-        return;
-    struct vnode_stored *stored = &set->disk->vnode[vnode];
-    if (stored->full_scans > 0)
-        stored->full_scans--;
-    else if (set->chains.now_ns - stored->full_ns >= FULL_FORGET_NS)
+    if ((chain->refuses & CHAIN_REFUSES_DISK_FULL) != 0 &&
+        set->chains.now_ns - set->disk->vnode[vnode].full_ns >= FULL_FORGET_NS)
         chain->refuses &= (uint8_t)~CHAIN_REFUSES_DISK_FULL;
 }

@@ -363,6 +363,10 @@ enum chain_result vnode_snapshot_ask(
             join_again(set, vnode); /* the snapshot was idle for too long, and has ended */
         return CHAIN_TAKEN;
     }
+    if (ask->pieces == 0 && !set->chains.cold[vnode].heard) { /* the joiner declines it */
+        join_cancel(set, vnode);
+        return CHAIN_TAKEN;
+    }
     memcpy(&piece.cursor, ask->cursor, sizeof piece.cursor);
     frozen->touched_ns = set->chains.now_ns;
     vnode_piece_passed(set, frozen, piece.part, &piece.cursor);

@@ -154,14 +154,30 @@ static void join_with_nothing(struct vnode_set *set, uint32_t vnode)
     join_anew(set, vnode);
 }
 
+/* Tells the tail that the snapshot will not be read, so that other joiners get its slot. If the
+ * frame is lost, the snapshot ends after VNODE_FROZEN_IDLE_NS. */
+static void join_decline(struct vnode_set *set, uint32_t vnode, uint64_t snapshot)
+{
+    struct vnode_datagram datagram;
+    if (MUTANT(snapshot_not_declined))
+        return;
+    struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
+        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
+    if (ask == NULL)
+        return;
+    *ask = (struct wire_snapshot_ask){
+        .frame = ask->frame, .snapshot = snapshot, .part = WIRE_SNAPSHOT_HISTORY};
+    vnode_datagram_send(set, &datagram);
+}
+
 /* Begins again after a pause, since a piece could not be restored. */
 static void join_failed(struct vnode_set *set, uint32_t vnode, int error)
 {
     struct vnode *state = &set->vnode[vnode];
     const uint8_t tries = state->join_tries;
+    join_decline(set, vnode, vnode_fetch_of(set, vnode)->snapshot);
     join_with_nothing(set, vnode);
-    (void)fetch_reserve(set, vnode); /* the tail keeps its snapshot until this vnode asks again */
-    state->join_tries = tries;       /* they count how often it fell behind */
+    state->join_tries = tries; /* they count how often it fell behind */
     state->join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
     set->chains.cold[vnode].blocked_by =
         error == -TORC_ENOMEM ? TRANSFER_NO_MEMORY : TRANSFER_REFUSED;
@@ -196,7 +212,9 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     if (!has_memory && !MUTANT(fetch_held_for_memory)) {
         /* Other vnodes have to give memory back first, which may need a fetch. This one may hold
          * a fetch from a time when there was memory. */
-        if (set->vnode[vnode].join == VNODE_JOIN_ASK && !MUTANT(fetch_kept_without_memory))
+        if (set->vnode[vnode].join == VNODE_JOIN_MEND)
+            join_with_nothing(set, vnode); /* the fetch describes its mixed state */
+        else if (!MUTANT(fetch_kept_without_memory))
             fetch_end(set, vnode);
         return;
     }
@@ -281,12 +299,17 @@ enum chain_result vnode_join_agreed(
     }
     if (agreed->serial != cold->serial)
         return CHAIN_TAKEN;
+    const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    if (fetch == NULL && state->join != VNODE_JOIN_NONE) { /* it gave up this attempt */
+        if (agreed->snapshot != 0)
+            join_decline(set, vnode, agreed->snapshot);
+        return CHAIN_TAKEN;
+    }
     if (agreed->verdict == WIRE_JOIN_AGAIN) {
         join_anew(set, vnode);
         return CHAIN_TAKEN;
     }
     const bool mends = state->join == VNODE_JOIN_MEND, log = agreed->verdict == WIRE_JOIN_LOG;
-    const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     if (fetch == NULL || (state->join != VNODE_JOIN_ASK && !mends))
         return CHAIN_TAKEN; /* a repetition */
     if (mends && (log || agreed->number < fetch->mixed.first))

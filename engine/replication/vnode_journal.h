@@ -24,7 +24,6 @@ struct vnode_stored {
     uint64_t cut;           /* a truncation that is not written yet; STORED_NO_CUT: none */
     uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
     uint64_t full_ns;       /* at a head: when the last DISK_FULL came */
-    uint8_t full_scans;     /* and for how many more scans it counts at least */
     uint64_t suspect_batch; /* batch that has `suspect_written` */
     uint32_t kept;          /* recovered: its index in shared.kept */
     uint32_t next;          /* in the list that begins at committed_first */

@@ -113,9 +113,7 @@ static enum wire_drop check_snapshot_ask(const struct wire_frame *frame)
     const struct wire_snapshot_ask *ask = (const struct wire_snapshot_ask *)frame;
     if (ask->reserved != 0)
         return WIRE_DROP_bad_flags;
-    return ask->snapshot != 0 && part_travels(ask->part) && ask->pieces != 0
-               ? WIRE_TAKEN
-               : WIRE_DROP_bad_request;
+    return ask->snapshot != 0 && part_travels(ask->part) ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
 
 static enum wire_drop check_snapshot_piece(const struct wire_frame *frame)

@@ -459,7 +459,7 @@ struct WIRE_PACKED wire_snapshot_ask {
     uint64_t snapshot;  /* id */
     uint8_t cursor[16]; /* 0, or the `next` of the piece before */
     uint16_t part;      /* enum wire_snapshot_part, not END; the `next_part` of the piece before */
-    uint16_t pieces;    /* so many in a row, from there on; not 0 */
+    uint16_t pieces;    /* so many in a row, from there on; 0: the joiner declines the snapshot */
     uint32_t reserved;
 };
 static_assert(sizeof(struct wire_snapshot_ask) == 48, "snapshot ask");

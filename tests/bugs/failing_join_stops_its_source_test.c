@@ -8,6 +8,7 @@
 #include <torc/error.h>
 
 #include "engine/node/internal.h"
+#include "engine/replication/vnode_internal.h"
 #include "tests/cluster/durable.h"
 #include "tests/cluster/load.h"
 #include "tests/harness/group.h"
@@ -16,18 +17,19 @@
 
 static const struct torc_service_ops *usual;
 static struct torc_service_ops failing;
-static bool (*is_short)(const struct vnode_set *set);
+static bool (*is_short)(const struct vnode_set *set, uint32_t vnode);
 static struct vnode_set *joiner;
 
 static int restore(struct torc_service *service, uint32_t vnode, uint64_t sequence,
     const uint8_t *records, uint32_t bytes)
 {
-    return is_short(joiner) ? -TORC_ENOMEM
-                            : usual->restore(service, vnode, sequence, records, bytes);
+    return is_short(joiner, vnode) ? -TORC_ENOMEM
+                                   : usual->restore(service, vnode, sequence, records, bytes);
 }
 
 /* Starts a node whose service has no memory for snapshots while `when` holds. */
-static void start_short(struct world *world, unsigned id, bool (*when)(const struct vnode_set *))
+static void start_short(
+    struct world *world, unsigned id, bool (*when)(const struct vnode_set *, uint32_t))
 {
     world_start(world, id);
     joiner = &world_node(world, id)->worker[0]->vnodes;
@@ -38,14 +40,27 @@ static void start_short(struct world *world, unsigned id, bool (*when)(const str
     joiner->service->ops = &failing;
 }
 
-static bool always(const struct vnode_set *set)
+static bool always(const struct vnode_set *set, uint32_t vnode)
 {
-    (void)set;
+    (void)set, (void)vnode;
     return true;
 }
 
-static bool keeps_data(const struct vnode_set *set)
+static uint32_t failing_partitions; /* a bit for each */
+static unsigned failing_wanted;
+
+/* True for the first partitions that are restored. */
+static bool came_first(const struct vnode_set *set, uint32_t vnode)
 {
+    const uint32_t bit = 1u << set->chains.chain[vnode].partition;
+    if ((unsigned)__builtin_popcount(failing_partitions) < failing_wanted)
+        failing_partitions |= bit;
+    return (failing_partitions & bit) != 0;
+}
+
+static bool keeps_data(const struct vnode_set *set, uint32_t vnode)
+{
+    (void)vnode;
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
         if (set->vnode[i].use == VNODE_KEPT)
             return true;
@@ -104,6 +119,70 @@ static void a_join_that_fails_waits_and_stops_no_writes(void **unused)
     fail_joins(8); /* two hold all slots for snapshots */
 }
 
+/* Eight partitions, of which node 3 needs snapshots when it starts. */
+static struct world *without_node_3(void)
+{
+    struct world *world = durable_world(1, 3, 1, 8);
+    struct hand hand[8];
+    durable_open(hand, world, 8);
+    for (unsigned i = 0; i < 800; i++)
+        durable_put(&hand[i % 8], i % 8, 0, i);
+    world_kill(world, 3);
+    world_wipe(world, 3);
+    world_run(world, 300 * MS);
+    return world;
+}
+
+/* Two such joins held both of the tail's slots for snapshots, and four all of the joiner's fetches.
+ */
+static void joins_that_fail_hold_up_no_others(void **unused)
+{
+    (void)unused;
+    for (failing_wanted = 2; failing_wanted <= 6; failing_wanted += 4) {
+        struct world *world = without_node_3();
+        failing_partitions = 0;
+        start_short(world, 3, came_first);
+        world_run(world, 500 * MS);
+        assert_int_equal(joiner->counters->joins_by_snapshot, 8 - failing_wanted);
+        world_destroy(world);
+    }
+}
+
+static bool is_join_ask(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to;
+    struct wire_view view;
+    if (wire_open(packet, bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN)
+        return false;
+    const struct wire_frame *frame;
+    for (const uint8_t *cursor = view.frames; (frame = wire_next(&view, &cursor)) != NULL;)
+        if (frame->type == WIRE_FRAME_JOIN_ASK)
+            return true;
+    return false;
+}
+
+static bool uses_all_fetches(struct world *world, void *context)
+{
+    (void)world, (void)context;
+    return vnode_fetch_of(joiner, VNODE_NONE) == NULL;
+}
+
+/* Other vnodes may need a fetch before they can give memory back. */
+static void a_joiner_that_loses_its_memory_frees_its_fetch(void **unused)
+{
+    (void)unused;
+    struct world *world = without_node_3();
+    world_lose_if(world, is_join_ask, NULL);
+    start_short(world, 3, always);
+    assert_true(world_run_until(world, uses_all_fetches, NULL, 1000 * MS));
+    joiner->service_blocks = 0;
+    world_run(world, 5 * MS);
+    for (uint32_t i = 0; i < VNODE_FETCHES; i++)
+        assert_int_equal(joiner->fetch[i].vnode, VNODE_NONE);
+    world_destroy(world);
+}
+
 static void return_short_of_memory(uint32_t replicas, uint32_t partitions)
 {
     struct world *world = world_create(&(struct world_config){.seed = 1,
@@ -136,6 +215,8 @@ TEST_GROUP(failing_join_stops_its_source)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_join_that_fails_waits_and_stops_no_writes),
+        cmocka_unit_test(joins_that_fail_hold_up_no_others),
+        cmocka_unit_test(a_joiner_that_loses_its_memory_frees_its_fetch),
         cmocka_unit_test(outdated_data_makes_way_for_a_snapshot),
     };
     return GROUP_RUN(tests);

@@ -73,6 +73,7 @@ bugs_groups = [
   'starting_control_spins',
   'state_mixed_from_two',
   'status_before_command',
+  'timeouts_overrun_a_receiver',
   'two_states_in_one_batch',
   'vote_taken_from_the_last',
   'votes_split_again',

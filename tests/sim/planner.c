@@ -137,12 +137,17 @@ static void note_queued(void *context, const struct transfer_queued *transfer)
     *(bool *)context = true;
 }
 
-/* True if a transfer waits, for memory for example, or a chain for a member that has its data. */
+/* True if a transfer waits, for memory for example, or a chain for a member that has its data, or
+ * the leader for a member's report of what its disk kept. */
 static bool is_held_up(struct membership *leader)
 {
     bool waits = capacity_quota_will_fall(leader);
     for (uint32_t p = 0; p < leader->state.places; p++)
         waits |= state_full_up(&leader->state, p) == 0;
+    for (uint16_t i = 0; i < leader->state.slots && leader->plan.progress.rotations > 0; i++)
+        for (uint16_t c = 0; c <= leader->state.more && leader->state.member[i].state == STATE_UP;
+             c++)
+            waits |= !recovered_is_reported(leader, state_class(&leader->state, c)->first, i);
     transfers_walk_queue(leader, note_queued, &waits);
     return waits;
 }

@@ -151,7 +151,6 @@ static const struct breach breaches[] = {
     {"ask of a former part",   SAMPLE_SNAPSHOT_ASK, BODY(wire_snapshot_ask, part), 3, MEND_PACKET, BECAUSE(bad_request)},
     {"ask of a part to come",  SAMPLE_SNAPSHOT_ASK, BODY(wire_snapshot_ask, part), 5, MEND_PACKET, BECAUSE(bad_request)},
     {"ask of another cell",    SAMPLE_SNAPSHOT_ASK, BODY(wire_snapshot_ask, part), 257, MEND_PACKET, BECAUSE(bad_request)},
-    {"ask for no pieces",      SAMPLE_SNAPSHOT_ASK, BODY(wire_snapshot_ask, pieces), 0, MEND_PACKET, BECAUSE(bad_request)},
     {"ask with flags",         SAMPLE_SNAPSHOT_ASK, BODY(wire_snapshot_ask, reserved), 1, MEND_PACKET, BECAUSE(bad_flags)},
     {"piece of no snapshot",   SAMPLE_SNAPSHOT_PIECE, BODY(wire_snapshot_piece, snapshot), 0, MEND_PACKET, BECAUSE(bad_request)},
     {"piece of no part",       SAMPLE_SNAPSHOT_PIECE, BODY(wire_snapshot_piece, part), 0, MEND_PACKET, BECAUSE(bad_request)},

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Each timeout freed a link's whole credit, although the packets still waited in the queue of a
+ * peer that only paused. In 8 ms, a credit of 170 became 680 packets, and pushed out those of Raft.
+ */
+#include "engine/link/link.h"
+#include "tests/harness/group.h"
+
+#define CREDIT 170u
+
+static struct link_sent sent[LINK_WINDOW];
+static struct link_frame frames[LINK_FRAMES], resend[LINK_FRAMES];
+static struct counters counters;
+
+/* Sends packets of one frame while the link allows it. Returns how many. */
+static unsigned send_all(struct link *link, uint64_t now_ns)
+{
+    unsigned packets = 0;
+    for (struct link_frame frame = {0}; link_may_send(link); packets++) {
+        (void)link_resend_take(link, &frame);
+        link->building = 0;
+        link_packet_note(link, &frame);
+        link_packet_sent(link, now_ns);
+    }
+    return packets;
+}
+
+static void a_peer_that_pauses_gets_few_packets_beyond_its_credit(void **unused)
+{
+    (void)unused;
+    struct link link = {.sent = sent, .frames = frames, .resend = resend};
+    link_init(&link, 1, 0, (struct torc_addr){0}, CREDIT);
+    link.rto_ns = LINK_RTO_MIN_NS;
+    unsigned packets = 0;
+    uint64_t now_ns = 1;
+    for (; now_ns < 8000000; now_ns += 10000) {
+        link_timer(&link, now_ns, &counters);
+        packets += send_all(&link, now_ns);
+    }
+    assert_int_equal(counters.links_timeouts, 3);
+    assert_int_equal(packets, CREDIT + 3 * LINK_CREDIT_AFTER_TIMEOUT);
+
+    const struct wire_link_ack ack = {
+        .largest = link.next_number - 1, .bitmap = {UINT64_MAX}, .credit = CREDIT};
+    link_acknowledged(&link, &ack, now_ns, &counters);
+    assert_int_equal(send_all(&link, now_ns), CREDIT);
+}
+
+TEST_GROUP(timeouts_overrun_a_receiver)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_peer_that_pauses_gets_few_packets_beyond_its_credit),
+    };
+    return GROUP_RUN(tests);
+}
