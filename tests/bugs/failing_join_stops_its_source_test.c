@@ -85,7 +85,24 @@ static struct load *load_of(struct world *world, unsigned keys)
                                   .deadline_ns = 2000 * MS});
 }
 
-static void fail_joins(uint32_t partitions)
+/* True for a packet with a frame of the type in *context. Of SNAPSHOT_ASK, only declines count. */
+static bool has_frame(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)from, (void)to;
+    struct wire_view view;
+    if (wire_open(packet, bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN)
+        return false;
+    const struct wire_frame *frame;
+    for (const uint8_t *cursor = view.frames; (frame = wire_next(&view, &cursor)) != NULL;)
+        if (frame->type == *(const enum wire_frame_type *)context)
+            return frame->type != WIRE_FRAME_SNAPSHOT_ASK ||
+                   ((const struct wire_snapshot_ask *)frame)->pieces == 0;
+    return false;
+}
+
+/* Frames of type `lost` never arrive; 0: all do. */
+static void fail_joins(uint32_t partitions, enum wire_frame_type lost)
 {
     struct world *world = durable_world(1, 3, 1, partitions);
     struct hand hand[8];
@@ -97,6 +114,8 @@ static void fail_joins(uint32_t partitions)
     world_wipe(world, 3);
     load_resume(load);
     world_run(world, 300 * MS);
+    if (lost != 0)
+        world_lose_if(world, has_frame, &lost);
     start_short(world, 3, always);
     world_run(world, 2000 * MS); /* fills the logs several times */
 
@@ -115,8 +134,9 @@ static void fail_joins(uint32_t partitions)
 static void a_join_that_fails_waits_and_stops_no_writes(void **unused)
 {
     (void)unused;
-    fail_joins(3); /* one holds the vnode that the log needs */
-    fail_joins(8); /* two hold all slots for snapshots */
+    fail_joins(8, 0);
+    fail_joins(3, WIRE_FRAME_SNAPSHOT_ASK); /* one holds the vnode that the log needs */
+    fail_joins(4, WIRE_FRAME_SNAPSHOT_ASK); /* two hold all slots for snapshots */
 }
 
 /* Eight partitions, of which node 3 needs snapshots when it starts. */
@@ -148,20 +168,6 @@ static void joins_that_fail_hold_up_no_others(void **unused)
     }
 }
 
-static bool is_join_ask(
-    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
-{
-    (void)context, (void)from, (void)to;
-    struct wire_view view;
-    if (wire_open(packet, bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN)
-        return false;
-    const struct wire_frame *frame;
-    for (const uint8_t *cursor = view.frames; (frame = wire_next(&view, &cursor)) != NULL;)
-        if (frame->type == WIRE_FRAME_JOIN_ASK)
-            return true;
-    return false;
-}
-
 static bool uses_all_fetches(struct world *world, void *context)
 {
     (void)world, (void)context;
@@ -173,7 +179,8 @@ static void a_joiner_that_loses_its_memory_frees_its_fetch(void **unused)
 {
     (void)unused;
     struct world *world = without_node_3();
-    world_lose_if(world, is_join_ask, NULL);
+    enum wire_frame_type lost = WIRE_FRAME_JOIN_ASK;
+    world_lose_if(world, has_frame, &lost);
     start_short(world, 3, always);
     assert_true(world_run_until(world, uses_all_fetches, NULL, 1000 * MS));
     joiner->service_blocks = 0;

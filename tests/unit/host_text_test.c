@@ -163,7 +163,8 @@ static void test_endpoints(void **state)
         {"10.0.0.256", 0, 0, "neither an IPv4 address"},
         {"10.0.1", 0, 0, "neither an IPv4 address"}, /* inet_aton takes it for 10.0.0.1 */
         {"no such host", 0, 0, "neither an IPv4 address"},
-        {"http://db1:7400", 0, 0, "port must be a number"},
+        {"http://db1:7400", 0, 0, "a URL"},
+        {"db1:http", 0, 0, "port must be a number"},
         {"db1:", 0, 0, "port must be a number"},
         {"db1:0", 0, 0, "port must be a number"},
         {"db1:65536", 0, 0, "port must be a number"},
