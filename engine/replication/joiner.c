@@ -171,11 +171,12 @@ static void join_decline(struct vnode_set *set, uint32_t vnode, uint64_t snapsho
 }
 
 /* Begins again after a pause, since a piece could not be restored. */
-static void join_failed(struct vnode_set *set, uint32_t vnode, int error)
+static void join_failed(struct vnode_set *set, const struct vnode_fetch *fetch, int error)
 {
+    const uint32_t vnode = fetch->vnode;
     struct vnode *state = &set->vnode[vnode];
     const uint8_t tries = state->join_tries;
-    join_decline(set, vnode, vnode_fetch_of(set, vnode)->snapshot);
+    join_decline(set, vnode, fetch->snapshot);
     join_with_nothing(set, vnode);
     state->join_tries = tries; /* they count how often it fell behind */
     state->join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
@@ -427,7 +428,7 @@ static bool fetch_take(
         piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
     if (error != 0) {
         COUNT(set->counters->drop_bad_snapshot);
-        join_failed(set, vnode, error);
+        join_failed(set, fetch, error);
         return false;
     }
     if (!fetch_mends(fetch)) {
