@@ -27,7 +27,7 @@ static bool create(struct membership *m, const struct raft_config *config)
         consensus_fail(m, FAULT_STORAGE); /* two disks with one id */
         return false;
     }
-    memset(m->consensus.arena.base, 0, m->consensus.arena.capacity);
+    memset(m->consensus.arena.base, 0, m->consensus.arena.used); /* what an earlier Raft took */
     m->consensus.arena.used = 0;
     m->consensus.raft = raft_create(&m->consensus.arena, config);
     return true;
