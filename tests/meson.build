@@ -14,10 +14,7 @@ if get_option('mutants')
 endif
 # Tests are compiled to be built fast, not to run fast. What they test, and the simulator, keep their optimisation.
 cmocka = declare_dependency(dependencies: cmocka_as_is, compile_args: '-O1')
-# Of the programs that hold the tests of a folder: harness/group.h.
-group_dep = declare_dependency(dependencies: cmocka_as_is, sources: files('harness/group.c'),
-  compile_args: ['-D_GNU_SOURCE', '-O0'])
-own_net = files('harness/own_net')
+subdir('harness')
 subdir('unit')
 # Here, and not in its folder, so that it is build/tests/torc-check-history.
 torc_check_history = executable('torc-check-history', 'sim/check_history.c', 'sim/checker.c',

@@ -4,7 +4,7 @@
  * whoever led before for the leader for ever, and listened to nobody else.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static void take_out(struct sim *sim, uint32_t index)
 {

@@ -4,7 +4,7 @@
  * one had died a millisecond before, which nobody knew yet: nothing was left of the chain.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static void a_chain_is_left_only_to_who_answers(void **unused)
 {

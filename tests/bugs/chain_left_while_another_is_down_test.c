@@ -5,7 +5,7 @@
  * and what the living one had was given up.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static void part(struct sim *sim, uint32_t index, bool parted)
 {

@@ -12,8 +12,8 @@
 
 #include "engine/membership/control.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/world.h"
 #include "tests/harness/group.h"
+#include "tests/harness/world.h"
 
 #define MS 1000000ull
 

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 static void run_until_read(struct fake *fake)
 {

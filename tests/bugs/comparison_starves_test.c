@@ -12,7 +12,7 @@
 
 #include "engine/membership/control.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define PARTITIONS 14u

@@ -5,9 +5,9 @@
  * packets, and waited for acknowledgements all the time.
  */
 #include "engine/node/internal.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/load.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 static void the_members_that_exist_share_all_credit(void **unused)
 {

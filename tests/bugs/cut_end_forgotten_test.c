@@ -13,9 +13,9 @@
 
 #include "engine/ring/shared.h"
 #include "engine/wire/control.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/scar.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/scar.h"
 
 #define US 1000u
 

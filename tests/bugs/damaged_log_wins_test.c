@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "engine/storage/journal.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/scar.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/scar.h"
 
 #define MS TALE_MS
 

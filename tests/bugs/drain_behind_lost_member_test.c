@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/hand.h"
 #include "tests/harness/group.h"
+#include "tests/harness/hand.h"
 
 #define MS 1000000ull
 

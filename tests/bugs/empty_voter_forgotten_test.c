@@ -4,7 +4,7 @@
  * it any more, though Raft still needed its vote. With two voters that was the end.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static void who_votes_is_spoken_to_until_it_votes_no_more(void **unused)
 {

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/forge.h"
+#include "tests/harness/forge.h"
 #include "tests/harness/group.h"
 
 #define MS 1000000ull

@@ -9,9 +9,9 @@
 
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/load.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS TALE_MS
 

@@ -12,7 +12,7 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/ring/ring.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define MS       TALE_MS

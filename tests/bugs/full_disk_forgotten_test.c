@@ -7,7 +7,7 @@
 #include "drivers/disk/sim.h"
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_journal.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define MS TALE_MS

@@ -6,9 +6,9 @@
 #include "engine/membership/internal.h"
 #include "engine/node/internal.h"
 #include "engine/storage/journal.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/scar.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/scar.h"
 
 #define NODES      3u
 #define PARTITIONS 8u

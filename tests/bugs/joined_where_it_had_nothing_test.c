@@ -5,7 +5,7 @@
  * was copied, and what the others had kept took the memory that the copies needed.
  */
 #include "engine/node/internal.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define NODES      4u

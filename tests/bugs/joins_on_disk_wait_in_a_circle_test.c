@@ -4,7 +4,7 @@
  * until then. Both kinds shared two places. Workers that each fed two joiners had no place left for
  * their own joins, and waited for each other until the snapshots timed out after two seconds.
  */
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define PARTITIONS 15u

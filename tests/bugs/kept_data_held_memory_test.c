@@ -5,7 +5,7 @@
  * memory.
  */
 #include "engine/node/internal.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define NODES      4u

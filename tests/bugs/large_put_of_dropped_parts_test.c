@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 #define VALUE_BYTES (100u * 1024u) /* 77 parts */
 #define PARTS_MAX   100u

@@ -5,7 +5,7 @@
  * Later it was the same where the disk was lost a moment before, and nobody had noticed.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 /* The disk was lost so long before the other voter is removed. Four members: none of their chains
  * has a replica less for the sake of its order. */

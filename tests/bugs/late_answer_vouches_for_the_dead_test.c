@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "engine/client/core.h"
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 static uint32_t timeouts_of(const struct fake *fake, uint32_t member)
 {

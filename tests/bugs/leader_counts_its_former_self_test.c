@@ -4,7 +4,7 @@
  * it had been; so it let the other member of a chain of two leave, and nothing was left of it.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 /* Restarts the leader, the only one with whom another can agree. Does it lead again? */
 static bool restart_leader(struct sim *sim, uint32_t leader)

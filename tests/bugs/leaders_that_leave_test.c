@@ -5,7 +5,7 @@
  * enough to let the third learn and vote again.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static uint64_t elections(const struct sim *sim)
 {

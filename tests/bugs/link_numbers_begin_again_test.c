@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS 1000000ull
 

@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/world.h"
 #include "tests/harness/group.h"
+#include "tests/harness/world.h"
 
 #define S 1000000000ull
 

@@ -16,9 +16,9 @@
 #include "engine/ring/shared.h"
 #include "engine/storage/journal.h"
 #include "engine/wire/control.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/scar.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/scar.h"
 
 #define MS         TALE_MS
 #define PARTITIONS 8u

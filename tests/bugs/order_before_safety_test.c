@@ -5,7 +5,7 @@
  * happened with `replicas: 2` where no other member could hold a copy meanwhile.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static void lose_one_of_three(uint16_t replicas)
 {

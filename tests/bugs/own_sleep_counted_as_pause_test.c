@@ -11,8 +11,8 @@
 
 #include "engine/node/internal.h"
 #include "engine/node/worker.h"
-#include "tests/cluster/world.h"
 #include "tests/harness/group.h"
+#include "tests/harness/world.h"
 
 #define MS 1000000ull
 

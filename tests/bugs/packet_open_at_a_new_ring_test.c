@@ -3,8 +3,8 @@
  * An answer made the client begin a packet, and a new ring came in the same burst. The client then
  * forgot the packet and sent it unfinished. A client that signs its packets ended at an assertion.
  */
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 static void a_packet_that_an_answer_began_is_finished(void **state)
 {

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/forge.h"
+#include "tests/harness/forge.h"
 #include "tests/harness/group.h"
 
 #define NODES 9u /* with one partition a worker has 7 links */

@@ -4,7 +4,7 @@
  * was told the epoch of the first removal, ignored that as old, and never reported its removal.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static void remove_member(struct sim *sim, uint32_t index)
 {

@@ -11,9 +11,9 @@
 #include <cmocka.h>
 
 #include "engine/wire/control.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/tamper.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tamper.h"
 
 static void a_repair_is_a_snapshot_however_short_the_log(void **state)
 {

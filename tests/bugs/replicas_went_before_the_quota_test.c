@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/world.h"
 #include "tests/harness/group.h"
+#include "tests/harness/world.h"
 
 #define MS         1000000ull
 #define PARTITIONS 12u

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 #define NEWS_MS 15u /* at least so long until there is a ring without it */
 #define LATE_MS 35u /* one question just before the news, one to the dead, one to the living */

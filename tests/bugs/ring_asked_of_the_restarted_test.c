@@ -3,8 +3,8 @@
  * A node restarted while a new client fetched its ring. It answered that it has none, and the
  * client asked it for the missing pieces three more times before it turned to the next seed.
  */
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 static void the_next_seed_is_asked_at_once(void **state)
 {

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 /* Refuses the last put until the client has the ring of that epoch. Returns how long it took. */
 static uint64_t refused_until(struct fake *fake, uint64_t epoch, uint64_t max_ns)

@@ -6,7 +6,7 @@
  */
 #include "engine/membership/internal.h"
 #include "tests/harness/group.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 #define MS         1000000u
 #define PARTITIONS 500u

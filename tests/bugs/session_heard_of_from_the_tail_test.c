@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/hand.h"
 #include "tests/harness/group.h"
+#include "tests/harness/hand.h"
 
 #define MS 1000000ull
 

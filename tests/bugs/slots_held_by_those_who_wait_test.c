@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 #define WINDOW 16u /* of the session */
 #define SLOTS  2u  /* for large values */

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/world.h"
 #include "tests/harness/group.h"
+#include "tests/harness/world.h"
 
 #define MS 1000000ull
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static bool shows(struct sim *sim, const char *words)
 {

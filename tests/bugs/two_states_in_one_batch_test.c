@@ -11,9 +11,9 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/durable.h"
-#include "tests/cluster/scar.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/scar.h"
 
 static void the_later_one_counts(void **state)
 {

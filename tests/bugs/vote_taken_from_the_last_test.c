@@ -5,7 +5,7 @@
  * the only other voter, and no majority was to be had ever again, though the first one came back.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static void a_vote_is_taken_only_if_those_left_are_a_majority(void **unused)
 {

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/raft_sim.h"
+#include "tests/harness/raft_sim.h"
 
 #define DEATHS 2000u
 

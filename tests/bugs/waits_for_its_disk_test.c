@@ -13,7 +13,7 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/cluster/state.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define MS TALE_MS

@@ -9,9 +9,9 @@
 #include "engine/cluster/state.h"
 #include "engine/membership/control.h"
 #include "engine/node/protect.h"
-#include "tests/cluster/guests.h"
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/guests.h"
+#include "tests/harness/load.h"
 
 #define MS   UINT64_C(1000000)
 #define S    (1000 * MS)

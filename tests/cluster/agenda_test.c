@@ -2,7 +2,7 @@
  *
  * The world's agenda says the same as a look at every slot does.
  */
-#include "tests/cluster/agenda.h"
+#include "tests/harness/agenda.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -12,8 +12,8 @@
 
 #include "engine/node/internal.h"
 #include "engine/wire/control.h"
-#include "tests/cluster/tale.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 
 #define MS TALE_MS
 

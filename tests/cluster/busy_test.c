@@ -12,9 +12,9 @@
 
 #include "engine/node/internal.h"
 #include "engine/replication/log.h"
-#include "tests/cluster/parts.h"
-#include "tests/cluster/tale.h"
 #include "tests/harness/group.h"
+#include "tests/harness/parts.h"
+#include "tests/harness/tale.h"
 
 #define MS TALE_MS
 

@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "engine/node/inside.h"
-#include "tests/cluster/tale.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 
 #define MS TALE_MS
 

@@ -13,10 +13,10 @@
 #include "engine/membership/control.h"
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_journal.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/load.h"
-#include "tests/cluster/world_inside.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
+#include "tests/harness/world_inside.h"
 
 #define MS         TALE_MS
 #define PARTITIONS 6u

@@ -17,9 +17,9 @@
 #include "engine/ring/shared.h"
 #include "engine/storage/batch.h"
 #include "engine/wire/control.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/tale.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 #include "tests/sanitized.h"
 
 #define MS TALE_MS

@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/forge.h"
-#include "tests/cluster/tale.h"
+#include "tests/harness/forge.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 
 /* A FORWARD, sealed, is spoiled before or after that; nothing of it may count. */
 struct spoiling {

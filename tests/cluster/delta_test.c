@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/node/internal.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define MS   TALE_MS

@@ -12,9 +12,9 @@
 #include "engine/membership/control.h"
 #include "engine/node/internal.h"
 #include "engine/services/kv.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/tamper.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tamper.h"
 
 #define MS   TALE_MS
 #define KEYS 20u

@@ -14,9 +14,9 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/cluster/state.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/world_inside.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/world_inside.h"
 
 #define MS TALE_MS
 

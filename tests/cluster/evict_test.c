@@ -14,8 +14,8 @@
 #include "engine/ring/image.h"
 #include "engine/services/kv.h"
 #include "engine/wire/control.h"
-#include "tests/cluster/tale.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 
 #define MS    TALE_MS
 #define QUOTA 200u /* blocks, and so keys */

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "engine/node/internal.h"
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS   1000000ull
 #define KEYS 20000u

@@ -11,9 +11,9 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/forge.h"
-#include "tests/cluster/tale.h"
+#include "tests/harness/forge.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 
 #define MS TALE_MS
 

@@ -13,9 +13,9 @@
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/services/kv.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/load.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS         TALE_MS
 #define FIRST      200u /* blocks, when a cluster is new */

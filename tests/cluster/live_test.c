@@ -13,8 +13,8 @@
 
 #include "engine/base/histogram.h"
 #include "engine/cluster/state.h"
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 #include "tests/sanitized.h"
 
 #define MS       1000000ull

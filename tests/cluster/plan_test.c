@@ -13,9 +13,9 @@
 #include "engine/membership/control.h"
 #include "engine/membership/internal.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/load.h"
-#include "tests/cluster/world_inside.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
+#include "tests/harness/world_inside.h"
 
 #define MS      1000000ull
 #define MEMBERS 4u

@@ -2,8 +2,8 @@
  *
  * Clusters whose packets are signed, and one who hears all of them and has no key.
  */
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #include "engine/seal/keys.h"
 

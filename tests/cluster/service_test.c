@@ -12,7 +12,7 @@
 
 #include "engine/node/internal.h"
 #include "engine/services/service.h"
-#include "tests/cluster/durable.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
 #define MS TALE_MS

@@ -13,9 +13,9 @@
 #include "engine/client/core.h"
 #include "engine/node/internal.h"
 #include "engine/ring/image.h"
-#include "tests/cluster/durable.h"
-#include "tests/cluster/load.h"
+#include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS TALE_MS
 

@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/tale.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 
 #define MS TALE_MS
 

@@ -12,8 +12,8 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS       1000000ull
 #define BEAT_NS  (10 * MS)

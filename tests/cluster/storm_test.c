@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS 1000000ull
 #define S  1000000000ull

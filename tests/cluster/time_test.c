@@ -12,8 +12,8 @@
 
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
-#include "tests/cluster/tale.h"
 #include "tests/harness/group.h"
+#include "tests/harness/tale.h"
 
 #define MS   TALE_MS
 #define HOUR INT64_C(3600000) /* ms */

@@ -12,8 +12,8 @@
 #include "drivers/disk/sim.h"
 #include "engine/membership/transfers.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/load.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS   UINT64_C(1000000)
 #define MIB  (UINT64_C(1) << 20)

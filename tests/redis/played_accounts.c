@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
+#include "tests/harness/memory_fixture.h"
 #include "tests/redis/played_torc.h"
-#include "tests/unit/memory_fixture.h"
 
 struct account_client {
     bool is_open;

@@ -8,8 +8,8 @@
 #include <stdio.h>
 
 #include "drivers/redis/connection.h"
+#include "tests/harness/memory_fixture.h"
 #include "tests/redis/played_torc.h"
-#include "tests/unit/memory_fixture.h"
 
 #define NOW_MS 1700000000000u
 

@@ -14,8 +14,8 @@
 
 #include "drivers/host/client_host.h"
 #include "drivers/redis/connection.h"
-#include "tests/cluster/world.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
+#include "tests/harness/world.h"
 
 #define MS          UINT64_C(1000000)
 #define USERS       4u

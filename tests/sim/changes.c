@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/sim/changes.h"
 
-#include "tests/cluster/story.h"
+#include "tests/harness/story.h"
 
 void changes_tell_chain(FILE *out, const struct state *state, uint32_t place)
 {

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "engine/client/core.h"
-#include "tests/cluster/guests.h"
-#include "tests/cluster/pages.h"
+#include "tests/harness/guests.h"
+#include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/state.h"
 #include "tools/load/call.h"

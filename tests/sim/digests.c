@@ -4,7 +4,7 @@
 #include "engine/base/prng.h"
 #include "engine/membership/control.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/tamper.h"
+#include "tests/harness/tamper.h"
 
 #define MS          1000000ull
 #define PATIENCE_NS (30000 * MS)

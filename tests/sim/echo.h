@@ -21,7 +21,7 @@
 #ifndef TESTS_SIM_ECHO_H
 #define TESTS_SIM_ECHO_H
 
-#include "tests/cluster/world.h"
+#include "tests/harness/world.h"
 
 struct echo;
 

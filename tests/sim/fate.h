@@ -14,8 +14,8 @@
 #define TESTS_SIM_FATE_H
 
 #include "engine/cluster/state.h"
-#include "tests/cluster/story.h"
-#include "tests/cluster/world.h"
+#include "tests/harness/story.h"
+#include "tests/harness/world.h"
 #include "tests/sim/history.h"
 
 struct fate;

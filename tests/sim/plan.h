@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_PLAN_H
 #define TESTS_SIM_PLAN_H
 
-#include "tests/cluster/world.h"
+#include "tests/harness/world.h"
 
 #define PLAN_BUCKETS 3u
 

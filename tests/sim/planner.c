@@ -11,7 +11,7 @@
 #include "engine/membership/internal.h"
 #include "engine/membership/transfers.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/pages.h"
+#include "tests/harness/pages.h"
 
 #define PLANNER_DEADLINE_NS 400000000u
 #define PLANNER_TEXT_BYTES  32768u

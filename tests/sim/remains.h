@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#include "tests/cluster/world.h"
+#include "tests/harness/world.h"
 
 /* Where membership is live. */
 void remains_tell(struct world *world, FILE *out);

@@ -8,7 +8,7 @@
 
 #include "engine/node/inside.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/pages.h"
+#include "tests/harness/pages.h"
 #include "tests/sim/fate.h"
 #include "tests/sim/once.h"
 #include "tests/sim/plan.h"

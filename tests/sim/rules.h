@@ -19,7 +19,7 @@
 
 #include <stdbool.h>
 
-#include "tests/cluster/world.h"
+#include "tests/harness/world.h"
 
 struct rules;
 

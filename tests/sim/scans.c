@@ -9,7 +9,7 @@
 
 #include "engine/client/client.h"
 #include "engine/services/kv.h"
-#include "tests/cluster/pages.h"
+#include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
 
 #define SCANS_PAUSE_NS 300000u /* between two pieces: less than most faults last */

@@ -6,7 +6,7 @@
 
 #include "engine/node/internal.h"
 #include "engine/services/kv.h"
-#include "tests/cluster/story.h"
+#include "tests/harness/story.h"
 
 /* What one member's service holds of a key. */
 struct held {

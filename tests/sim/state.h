@@ -6,7 +6,7 @@
 #ifndef TESTS_SIM_STATE_H
 #define TESTS_SIM_STATE_H
 
-#include "tests/cluster/world.h"
+#include "tests/harness/world.h"
 
 /* A key, and the bucket that it is in. */
 struct state_key {

@@ -8,7 +8,7 @@
 #define TESTS_SIM_STRAYS_H
 
 #include "engine/base/prng.h"
-#include "tests/cluster/world.h"
+#include "tests/harness/world.h"
 
 struct strays {
     struct prng prng;

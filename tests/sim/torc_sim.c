@@ -13,7 +13,7 @@
 #include <time.h>
 
 #include "engine/seal/keys.h"
-#include "tests/cluster/story.h"
+#include "tests/harness/story.h"
 #include "tests/sim/mutants.h"
 #include "tests/sim/run.h"
 

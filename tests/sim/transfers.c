@@ -8,7 +8,7 @@
 #include "engine/membership/internal.h"
 #include "engine/membership/transfers.h"
 #include "engine/node/internal.h"
-#include "tests/cluster/world_inside.h"
+#include "tests/harness/world_inside.h"
 
 #define MS         UINT64_C(1000000)
 #define LOOK_NS    (10 * MS)

@@ -8,7 +8,7 @@
 
 #include "engine/base/mailbox.h"
 #include "engine/base/prng.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 #define PACKETS 100000u
 #define SLOTS   16u

@@ -14,7 +14,7 @@
 #include <time.h>
 
 #include "engine/ring/publish.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 #define READERS       3u
 #define RINGS_MAX     20000u

@@ -5,7 +5,7 @@
 #include "engine/base/mailbox.h"
 #include "engine/base/prng.h"
 #include "tests/harness/group.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 struct box {
     struct mailbox mailbox;

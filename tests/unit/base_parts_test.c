@@ -8,7 +8,7 @@
 #include "engine/base/prng.h"
 #include "engine/base/text.h"
 #include "tests/harness/group.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 static void cut(struct arena *arena, uint8_t *taken[3])
 {

@@ -5,7 +5,7 @@
 #include "engine/base/prng.h"
 #include "engine/replication/reassembly.h"
 #include "tests/harness/group.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 static struct assembly_pool fixture_pool(uint32_t count, void **memory)
 {

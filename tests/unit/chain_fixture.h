@@ -6,7 +6,7 @@
 #define UNIT_CHAIN_FIXTURE_H
 
 #include "engine/replication/head.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 #define CHAINS_CLUSTER 0x636861696e73u
 #define CHAINS_EPOCH   5u

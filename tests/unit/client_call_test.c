@@ -11,8 +11,8 @@
 
 #include <torc/error.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 static int setup(void **state)
 {

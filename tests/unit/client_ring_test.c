@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 static int setup(void **state)
 {

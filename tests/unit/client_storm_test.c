@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 #define PARTITIONS 12u
 #define KEYS       24u

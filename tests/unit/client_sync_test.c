@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
+#include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
-#include "tests/unit/client_fake.h"
 
 #define CALLERS 12u /* each puts again once it was answered; a partition each */
 #define READERS 6u

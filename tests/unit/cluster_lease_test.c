@@ -6,7 +6,7 @@
 #include "engine/base/prng.h"
 #include "engine/cluster/lease.h"
 #include "tests/harness/group.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 #define MS     1000000ull
 #define LENGTH (10 * MS)

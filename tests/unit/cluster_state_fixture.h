@@ -9,7 +9,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/cluster/state.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 #define STATES_MEMBERS 12u
 

@@ -6,7 +6,7 @@
 #define UNIT_KV_FIXTURE_H
 
 #include "engine/services/kv.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 struct kv_fixture {
     struct kv_store *kv;

@@ -6,7 +6,7 @@
 #define UNIT_LINK_FIXTURE_H
 
 #include "engine/link/link.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 #define LINK_CLUSTER 0x6c696e6bu
 #define US           1000ull

@@ -7,7 +7,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/replication/log.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 static inline struct log_stream *fixture_log_create(
     struct arena *arena, uint64_t bytes, uint32_t vnodes, uint32_t window)

@@ -8,7 +8,7 @@
  * usage: [SEEDS [FIRST]]
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 #define CHAOS_NS (1500 * MS)
 

@@ -7,9 +7,9 @@
 
 #include "engine/membership/control.h"
 #include "engine/membership/internal.h"
+#include "tests/harness/memory_fixture.h"
+#include "tests/harness/ring_fixture.h"
 #include "tests/unit/cluster_state_fixture.h"
-#include "tests/unit/memory_fixture.h"
-#include "tests/unit/ring_fixture.h"
 
 #define MS               1000000ull
 #define OWN_INCARNATION  0xabcdefull

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 #define SOON (2 * SIM_AWAY)
 

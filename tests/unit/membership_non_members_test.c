@@ -4,7 +4,7 @@
  * nobody is disturbed by them. And a member that is removed learns it, and shows nothing old.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 static struct sim *served(uint32_t members, uint32_t nodes)
 {

@@ -5,7 +5,7 @@
 #ifndef UNIT_MEMBERSHIP_STORY_H
 #define UNIT_MEMBERSHIP_STORY_H
 
-#include "tests/unit/membership_fixture.h"
+#include "tests/harness/membership_fixture.h"
 
 #define FAILOVER (SIM_LEASE + 50 * MS)
 

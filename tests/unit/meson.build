@@ -3,10 +3,6 @@ subdir('checks')
 
 # The samples are the wire's tests' packets, and the seeds of the fuzz target's corpus.
 wire_samples = static_library('wire_samples', files('wire_samples.c'), dependencies: engine_dep)
-client_fake = static_library('client_fake', files('client_fake.c'), dependencies: [engine_dep, cmocka])
-membership_sim = static_library('membership_sim', files('membership_disk.c', 'membership_fixture.c',
-  'membership_sim.c'), dependencies: [engine_dep, cmocka_as_is])
-raft_sim = static_library('raft_sim', files('raft_sim.c', 'raft_disk.c'), dependencies: engine_dep)
 
 unit_groups = [
   # What a worker keeps: log, sessions, the key-value store; and the engine's base.

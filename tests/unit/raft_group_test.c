@@ -11,7 +11,7 @@
 #include <torc/error.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/raft_sim.h"
+#include "tests/harness/raft_sim.h"
 
 static void three_elect_a_leader_and_commit(void **state)
 {

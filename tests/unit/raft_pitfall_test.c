@@ -12,7 +12,7 @@
 #include <torc/error.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/raft_sim.h"
+#include "tests/harness/raft_sim.h"
 
 static void append(struct raft_sim *sim, uint32_t to, uint64_t term, uint64_t previous,
     uint64_t previous_term, uint64_t commit, const struct raft_entry *entry)

@@ -24,8 +24,8 @@
 
 #include "engine/base/mutant.h"
 #include "tests/harness/group.h"
-#include "tests/unit/raft_disk.h"
-#include "tests/unit/raft_sim.h"
+#include "tests/harness/raft_disk.h"
+#include "tests/harness/raft_sim.h"
 
 #define STEPS 120u /* troubles in a world */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/harness/group.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 static uint16_t owner[TORC_PARTITIONS_MAX];
 static struct ring_replica chain[TORC_PARTITIONS_MAX * TORC_REPLICAS_MAX];

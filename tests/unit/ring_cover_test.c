@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/ring/cover.h"
 #include "tests/harness/group.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 /* Each partition is in one share, of a member that has it. */
 static void check_cover(const struct ring *ring, const struct ring_share *share, uint32_t count)

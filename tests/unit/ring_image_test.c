@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 #include <isa-l/crc.h>
 

@@ -5,7 +5,7 @@
 #include <openssl/bn.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 struct big {
     BN_CTX *context;

@@ -6,7 +6,7 @@
 #define UNIT_RING_PLAN_FIXTURE_H
 
 #include "engine/ring/plan.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 struct planned {
     struct plan_input in;

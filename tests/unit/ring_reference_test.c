@@ -3,7 +3,7 @@
  * The values of the systems whose rings this one reimplements, to the last digit.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 /* An integer as the first system encodes it: 83 61 NN, or 83 62 and four big-endian bytes. */
 static size_t encode(uint32_t object, uint8_t out[6])

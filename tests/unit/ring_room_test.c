@@ -8,7 +8,7 @@
 #include "engine/base/prng.h"
 #include "engine/ring/room.h"
 #include "tests/harness/group.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 #define CASES 4000u
 

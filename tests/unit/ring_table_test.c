@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/harness/group.h"
-#include "tests/unit/ring_fixture.h"
+#include "tests/harness/ring_fixture.h"
 
 static struct ring_fixture fixture;
 

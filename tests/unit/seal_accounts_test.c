@@ -3,7 +3,7 @@
  * Packets of accounts: the holder of an account's file is neither a member nor another account, and
  * nothing that he sends harms them.
  */
-#include "tests/cluster/forger.h"
+#include "tests/harness/forger.h"
 #include "tests/unit/seal_fixture.h"
 
 #define UNIT (UINT64_C(1) << SEAL_TIME_BITS)

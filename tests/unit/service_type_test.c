@@ -13,7 +13,7 @@
 #include "engine/services/kv.h"
 #include "engine/services/service.h"
 #include "tests/harness/group.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 static uint16_t write_nothing(const struct torc_command *command, struct torc_record *record)
 {

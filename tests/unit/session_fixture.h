@@ -6,7 +6,7 @@
 #define UNIT_SESSION_FIXTURE_H
 
 #include "engine/replication/session.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 /* free(*memory) when done. */
 static inline struct session_table *fixture_sessions(

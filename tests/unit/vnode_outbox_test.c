@@ -5,7 +5,7 @@
 #include "engine/base/prng.h"
 #include "engine/replication/outbox.h"
 #include "tests/harness/group.h"
-#include "tests/unit/memory_fixture.h"
+#include "tests/harness/memory_fixture.h"
 
 #define OUTBOX_CLUSTER 0x6f7574626f78u
 #define OUTBOX_TX      64u

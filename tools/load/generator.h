@@ -3,7 +3,7 @@
  * The load generator. It decides which call begins when, checks the values that gets return, and
  * counts. Like the engine it does no I/O and reads no clock: its host gives it the time, submits
  * its calls, and reports their results. The hosts are run.h (libtorc, in real time) and
- * tests/cluster/load.h (simulated clusters).
+ * tests/harness/load.h (simulated clusters).
  *
  *   closed loop   as soon as a call ends the next one begins
  *   open loop     a call begins when it is due, or as soon after that as a window has an idle call;

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Members whose control answers while packets of data do not pass: all of them, those in one
+ * direction, the long ones, or those of one worker. Writes to their chains stand still until they
+ * are taken out of them, and nobody else is; mended, they come back by themselves.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "engine/cluster/state.h"
+#include "tests/harness/group.h"
+#include "tests/harness/load.h"
+
+#define MS       1000000ull
+#define AWAY_NS  (400 * MS)
+#define SOON_NS  (AWAY_NS + AWAY_NS / 2 + 50 * MS) /* some looks more, and what a death takes */
+#define FLOWS_NS (2 * MS)
+
+enum how { ALL, FROM_IT, TO_IT, LONG, ONE_WORKER, HOWS };
+static const char *const names[HOWS] = {
+    "nothing passes", "nothing from it", "nothing to it", "no long packet", "nothing of a worker"};
+
+struct fault {
+    enum how how;
+    unsigned id;
+};
+
+static bool lose(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    const struct fault *fault = context;
+    const bool out = from.ip == world_address(fault->id, 0).ip;
+    const bool in = to.ip == world_address(fault->id, 0).ip;
+    if (((const struct wire_packet *)packet)->type != WIRE_DATA)
+        return false;
+    switch (fault->how) {
+    case FROM_IT:
+        return out;
+    case TO_IT:
+        return in;
+    case LONG:
+        return (in || out) && bytes > 1000;
+    case ONE_WORKER:
+        return (out && from.port == WORLD_PORT + 1) || (in && to.port == WORLD_PORT + 1);
+    default:
+        return in || out;
+    }
+}
+
+static bool whole(struct world *world, void *context)
+{
+    (void)context;
+    return world_whole(world);
+}
+
+static struct world *served(unsigned nodes, unsigned replicas)
+{
+    struct world *world = world_create(&(struct world_config){.seed = nodes,
+        .nodes = nodes,
+        .workers = 2,
+        .replicas = replicas,
+        .partitions = 16,
+        .claim = TORC_CLAIM_SPREAD,
+        .delay_ns = 10000,
+        .jitter_ns = 5000,
+        .data_away_ns = AWAY_NS,
+        .class = {.window = 256, .kv_blocks = 100000}});
+    assert_true(world_run_until(world, whole, NULL, 3000 * MS));
+    return world;
+}
+
+static struct load *loaded(struct world *world)
+{
+    struct load *load = load_create(world, &(struct load_config){.keys = 64,
+                                               .reads = 50,
+                                               .value_bytes = 1200,
+                                               .every_ns = MS / 5,
+                                               .deadline_ns = 2000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 64);
+    load_resume(load);
+    world_run(world, 20 * MS);
+    return load;
+}
+
+static void flows(struct world *world, struct load *load)
+{
+    size_t count;
+    (void)load_records(load, &count);
+    world_run(world, 50 * MS);
+    load_pause(load);
+    world_run(world, 50 * MS);
+    const struct load_record *call = load_records(load, &count);
+    assert_true(count > 100);
+    for (size_t i = 0; i < count; i++)
+        assert_true(call[i].done && call[i].end_ns - call[i].start_ns <= FLOWS_NS);
+    load_resume(load);
+}
+
+static unsigned severed(const struct world *world)
+{
+    const struct state *state = world_newest(world);
+    unsigned count = 0;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        const bool out = (state->member[i].flags & STATE_ISOLATED) != 0;
+        assert_int_equal(state->member[i].state, STATE_UP);
+        assert_true(!out || state_replicas_of(state, i) == 0);
+        count += out;
+    }
+    return count;
+}
+
+static bool is_severed(const struct world *world, unsigned id)
+{
+    const struct state *state = world_newest(world);
+    return (state->member[state_slot(state, id)].flags & STATE_ISOLATED) != 0;
+}
+
+static void chains_go_on_without_it(void **unused)
+{
+    (void)unused;
+    struct world *world = served(5, 3);
+    struct load *load = loaded(world);
+    for (enum how how = 0; how < HOWS; how++) {
+        struct fault fault = {.how = how, .id = 1 + how};
+        world_lose_if(world, lose, &fault);
+        world_run(world, SOON_NS);
+        assert_int_equal(severed(world), 1);
+        assert_true(is_severed(world, fault.id));
+        flows(world, load);
+        world_run(world, 5 * AWAY_NS);
+        assert_int_equal(severed(world), 1); /* nobody follows it, and it does not swing */
+        const uint64_t mended_ns = world_now_ns(world);
+        world_lose_if(world, NULL, NULL);
+        assert_true(world_run_until(world, whole, NULL, 5 * AWAY_NS));
+        assert_int_equal(severed(world), 0);
+        printf("%s: back %llu ms after it was mended\n", names[how],
+            (unsigned long long)((world_now_ns(world) - mended_ns) / MS));
+        flows(world, load);
+    }
+    load_destroy(load);
+    world_destroy(world);
+}
+
+/* Three nodes that have a replica each; then two, neither of which could say whose fault it is. */
+static void nobody_has_to_spare_one(void **unused)
+{
+    (void)unused;
+    for (unsigned nodes = 2; nodes <= 3; nodes++) {
+        struct world *world = served(nodes, nodes);
+        struct load *load = loaded(world);
+        struct fault fault = {.how = ALL, .id = 2};
+        world_lose_if(world, lose, &fault);
+        world_run(world, SOON_NS);
+        assert_int_equal(severed(world), 1);
+        assert_true(nodes == 2 || is_severed(world, 2));
+        flows(world, load);
+        world_lose_if(world, NULL, NULL);
+        assert_true(world_run_until(world, whole, NULL, 5 * AWAY_NS));
+        flows(world, load);
+        load_destroy(load);
+        world_destroy(world);
+    }
+}
+
+static bool lose_data(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to, (void)bytes;
+    return ((const struct wire_packet *)packet)->type == WIRE_DATA;
+}
+
+/* Nobody hears anybody: to take members out would mend nothing. */
+static void nobody_goes_when_the_network_is_broken(void **unused)
+{
+    (void)unused;
+    struct world *world = served(5, 3);
+    struct load *load = loaded(world);
+    const uint64_t epoch = world_newest(world)->epoch;
+    world_lose_if(world, lose_data, NULL);
+    world_run(world, 10 * AWAY_NS);
+    assert_int_equal(severed(world), 0);
+    assert_int_equal(world_newest(world)->epoch, epoch);
+    world_lose_if(world, NULL, NULL);
+    world_run(world, 2000 * MS);
+    flows(world, load);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+TEST_GROUP(isolated)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(chains_go_on_without_it),
+        cmocka_unit_test(nobody_has_to_spare_one),
+        cmocka_unit_test(nobody_goes_when_the_network_is_broken),
+    };
+    return GROUP_RUN(tests);
+}

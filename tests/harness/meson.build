@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: BSD-3-Clause
+
+# Of the programs that hold the tests of a folder: group.h.
+group_dep = declare_dependency(dependencies: cmocka_as_is, sources: files('group.c'),
+  compile_args: ['-D_GNU_SOURCE', '-O0'])
+own_net = files('own_net')
+
+# Whole nodes in one process, on a fake clock and a faulty network.
+world_deps = [engine_dep, crypt_dep, net_sim_dep, disk_sim_dep, host_storage_dep, load_generator_dep, cmocka_as_is]
+world_sources = files('world.c', 'world_live.c', 'world_seal.c', 'world_step.c', 'story.c', 'pages.c', 'guests.c')
+cluster_world = static_library('cluster_world', world_sources, 'hand.c', 'forge.c', 'parts.c', 'tale.c', 'load.c',
+  'durable.c', 'scar.c', 'tamper.c',
+  c_args: '-D_GNU_SOURCE', dependencies: world_deps)
+cluster_world_dep = declare_dependency(link_with: cluster_world, dependencies: world_deps)
+
+# One layer alone: a client without nodes, control without workers, Raft.
+client_fake = static_library('client_fake', files('client_fake.c'), dependencies: [engine_dep, cmocka])
+membership_sim = static_library('membership_sim', files('membership_disk.c', 'membership_fixture.c',
+  'membership_sim.c'), dependencies: [engine_dep, cmocka_as_is])
+raft_sim = static_library('raft_sim', files('raft_sim.c', 'raft_disk.c'), dependencies: engine_dep)

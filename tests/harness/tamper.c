@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tests/harness/tamper.h"
+
+#include "engine/node/internal.h"
+#include "engine/services/kv_store.h"
+#include "engine/services/user.h"
+
+struct replica tamper_replica(struct world *world, unsigned id, uint32_t place)
+{
+    struct node *node = world_node(world, id);
+    for (uint32_t w = 0; node != NULL && w < node->shared.workers; w++) {
+        struct vnode_set *set = &node->worker[w]->vnodes;
+        if (set->by_place[place] != VNODE_NONE)
+            return (struct replica){set, set->by_place[place]};
+    }
+    return (struct replica){0};
+}
+
+static uint8_t *bucket_byte(
+    const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t *version)
+{
+    for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
+        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
+            struct kv_item *item = kv_item_at(kv, bucket->block[i]);
+            if (item->value_bytes == 0 || kv_item_expires(item) ||
+                item->key_bytes >= KV_ITEM_PAYLOAD || (*version != 0 && item->version != *version))
+                continue;
+            *version = item->version;
+            return &item->bytes[item->key_bytes];
+        }
+    }
+    return NULL;
+}
+
+uint8_t *tamper_byte(struct replica replica, uint64_t *version)
+{
+    struct torc_service *service = replica.set->service;
+    const struct kv_store *kv =
+        kv_of(service->ops->freeze == kv_freeze ? service : user_service_of(service)->inner);
+    uint8_t *byte = NULL;
+    for (uint32_t home = 0; home < kv->homes && byte == NULL; home++)
+        for (uint32_t i = 0; i < kv_home_parts(kv, replica.vnode, home) && byte == NULL; i++)
+            byte = bucket_byte(kv, kv_home_part(kv, replica.vnode, home, i), version);
+    return byte;
+}
+
+unsigned tamper_member(const struct world *world, uint32_t place, unsigned position)
+{
+    const struct ring *ring = world_ring(world);
+    return ring->member[ring_chain(ring, place)[position].member].id;
+}
+
+bool tamper_is_reported(struct world *world, unsigned id, uint32_t place)
+{
+    const struct shared *shared = &world_node(world, id)->shared;
+    for (uint32_t w = 0; w < shared->workers; w++)
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
+            if (shared->worker[w].report[i].place == place &&
+                shared->worker[w].report[i].differs != 0)
+                return true;
+    return false;
+}
+
+static bool is_renewed(struct world *world, void *context)
+{
+    const struct shared *shared = context;
+    (void)world;
+    for (uint32_t w = 0; w < shared->workers; w++)
+        if (shared->worker[w].renewed != shared->renew)
+            return false;
+    return true;
+}
+
+bool tamper_snapshots(struct world *world, unsigned id, uint64_t ns)
+{
+    struct shared *shared = &world_node(world, id)->shared;
+    shared->renew++;
+    return world_run_until(world, is_renewed, shared, ns);
+}

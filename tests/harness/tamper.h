@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Replicas in a world, for tests that change a bit in their memory. The keys are those of a
+ * key-value store, with a service in front of it or without.
+ */
+#ifndef TESTS_HARNESS_TAMPER_H
+#define TESTS_HARNESS_TAMPER_H
+
+#include "engine/replication/vnode.h"
+#include "tests/harness/world.h"
+
+struct replica {
+    struct vnode_set *set; /* NULL: the node has no replica of that place */
+    uint32_t vnode;
+};
+struct replica tamper_replica(struct world *world, unsigned id, uint32_t place);
+
+/*
+ * The first byte of the value that has *version. If that is 0, chooses a key without an expiry and
+ * sets *version. NULL: there is none.
+ */
+uint8_t *tamper_byte(struct replica replica, uint64_t *version);
+
+/* The node of the chain's full member at that position, by the newest ring. */
+unsigned tamper_member(const struct world *world, uint32_t place, unsigned position);
+
+/* True if the node's worker has told its control that the replica differs. */
+bool tamper_is_reported(struct world *world, unsigned id, uint32_t place);
+
+/* Lets a node with logs write snapshots of all that it holds. False if that does not end in time.
+ */
+bool tamper_snapshots(struct world *world, unsigned id, uint64_t ns);
+
+#endif

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Between the files of the world: world.c (nodes, clients, clocks, what can be looked at) and
+ * world_step.c (the network, steps, time).
+ */
+#ifndef TESTS_HARNESS_WORLD_INSIDE_H
+#define TESTS_HARNESS_WORLD_INSIDE_H
+
+#include <assert.h>
+
+#include "drivers/disk/sim.h"
+#include "drivers/host/storage.h"
+#include "drivers/net/sim.h"
+#include "engine/ring/shared.h"
+#include "tests/harness/agenda.h"
+#include "tests/harness/story.h"
+#include "tests/harness/world.h"
+#include "tests/harness/world_seal.h"
+
+#define WORLD_TX          512u
+#define WORLD_RX          64u   /* packets a step gets at once */
+#define WORLD_INBOX       1024u /* packets that wait for a paused node: its receive ring */
+#define WORLD_WORKERS_MAX 4u
+static_assert(WORLD_NODES_MAX * (WORLD_WORKERS_MAX + 1) + WORLD_CLIENTS_MAX <= AGENDA_SLOTS,
+    "a slot for each control, worker and client");
+
+/* Something with an address that takes packets: a worker or a client. */
+struct world_end {
+    struct torc_addr address;
+    unsigned host, id, worker; /* id 0: a client */
+    unsigned slot;             /* in world->agenda */
+    unsigned count;            /* of inbox */
+    struct world_node *home;   /* of a worker; NULL: a client */
+    bool has_no_key;           /* a client whose packets are never signed */
+    struct node *node;
+    const struct mailbox *to_control;
+    void (*step)(void *context, struct torc_burst *burst);
+    void *context;
+    uint64_t wake_ns; /* world time; set by end_wake */
+    struct net_sim_packet *inbox[WORLD_INBOX];
+    struct world_mail *mail;
+    unsigned mails;
+};
+
+struct world_node {
+    struct node *node;
+    void *memory; /* pages that are never touched cost nothing */
+    uint64_t memory_bytes;
+    struct node_config config;
+    uint64_t incarnation;
+    uint64_t control_ns;
+    uint64_t paused_ns;  /* until then */
+    uint64_t stalled_ns; /* control alone, until then */
+    /* its clock: at world time since_ns it showed shown_ns, and goes by (1 + drift_ppm / 10^6) */
+    uint64_t since_ns, shown_ns;
+    int64_t drift_ppm;
+    int64_t day_ahead_ms; /* its time of day is the world's and so much */
+    /* its disk, and the log of Raft on it */
+    struct torc_disk *disk;
+    uint64_t disk_bytes; /* that it holds; 0: no limit */
+    struct host_storage *storage;
+    struct membership_store store;
+};
+
+struct world {
+    struct world_config config;
+    uint64_t now_ns;
+    struct net_sim *net;
+    struct ring *plan;
+    struct ring_member member[WORLD_NODES_MAX];
+    struct world_node node[WORLD_NODES_MAX + 1];
+    struct world_end *end; /* [ends]: workers of node 1, of node 2, ..., then clients */
+    unsigned ends;
+    /* when the control of each node, and then each end, can do something next */
+    struct agenda agenda;
+    uint64_t mail; /* bit of a control's slot: its workers have left something for it */
+    bool logs;     /* data is on disk too */
+    bool (*lose)(void *, struct torc_addr, struct torc_addr, const void *, uint32_t);
+    void *lose_context;
+    uint32_t (*rewrite)(void *, uint8_t *, uint32_t);
+    void *rewrite_context;
+    void (*hear)(void *, const struct world_heard *);
+    void *hear_context;
+    void (*watch)(void *, unsigned, unsigned);
+    void *watch_context;
+    void (*watch_control)(void *, unsigned);
+    void *watch_control_context;
+    void (*started)(void *, unsigned);
+    void *started_context;
+    uint64_t hash;
+    struct story *story;
+    struct world_seals *seals;   /* NULL: packets are not protected */
+    struct torc_tx tx[WORLD_TX]; /* each the data of a blank packet of `net` */
+};
+
+/* The end with that address; NULL: none. */
+static inline struct world_end *world_find(struct world *world, struct torc_addr to)
+{
+    const unsigned workers = world->config.workers, nodes = world->config.nodes;
+    unsigned node = to.ip - 0x0a000001u, client = to.ip - 0x0a000100u;
+    unsigned worker = to.port - WORLD_PORT;
+    if (node < nodes && worker < workers)
+        return &world->end[node * workers + worker];
+    if (client < WORLD_CLIENTS_MAX && to.port == 9000)
+        return &world->end[nodes * workers + client];
+    return NULL;
+}
+
+/* As world_find, of an end that must be there. */
+struct world_end *world_end(struct world *world, struct torc_addr address);
+/* The end wants to do something then. */
+void end_wake(struct world *world, struct world_end *end, uint64_t wake_ns);
+/* A node began, ended or paused: when its workers and its control are due. */
+void world_due(struct world *world, unsigned id);
+/* The buffer of world->tx[i] is another packet. */
+void world_tx_blank(struct world *world, unsigned i);
+void end_drop_inbox(struct world *world, struct world_end *end);
+
+/* The faults of the configuration as the network has them. */
+struct net_sim_faults world_net_faults(const struct world_config *config);
+
+/* What a node's clock shows at a moment of the world. */
+uint64_t clock_at(const struct world_node *node, uint64_t world_ns);
+/* The moment at which the clock, which shows shown_ns at now_ns, shows then_ns, or soon after. */
+uint64_t clock_reaches(
+    const struct world_node *node, uint64_t now_ns, uint64_t shown_ns, uint64_t then_ns);
+
+/* ---- world_live.c ---- */
+
+void world_live_add(struct world *world, unsigned id);
+void world_live_start(struct world_node *node);
+void world_live_memory(struct world *world, struct world_node *node);
+void world_live_end(struct world_node *node);
+void world_live_disk(struct world *world, struct world_node *node);
+const struct ring *world_live_ring(const struct world *world);
+/* The data's log on disk, if world->logs: what it kept, at start; what it completed, before a
+ * worker's step; what is asked of it, after: returns when there is something to fetch. */
+void world_live_restore(struct world *world, struct world_node *node);
+void world_live_complete(struct world *world, const struct world_end *end);
+uint64_t world_live_request(struct world *world, const struct world_end *end);
+
+/* The meeting place is the first thing in a node. */
+struct shared *world_meeting(const struct world *world, unsigned id);
+
+#endif

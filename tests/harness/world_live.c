@@ -1,0 +1,394 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A world's disks, one a node, which keep what was synced; and what its nodes decided.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <torc/error.h>
+
+#include "drivers/host/stream.h"
+#include "engine/base/prng.h"
+#include "engine/cluster/quota.h"
+#include "engine/node/internal.h"
+#include "tests/harness/world_inside.h"
+
+#define LIVE_DISK_DELAY_NS  20000u
+#define LIVE_DISK_JITTER_NS 180000u
+#define LIVE_BATCH_BYTES    (272u * TORC_DISK_BLOCK) /* the largest entry, and what is around it */
+#define LIVE_DISK_REQUESTS  16u
+
+void world_live_add(struct world *world, unsigned id)
+{
+    struct world_node *node = &world->node[id];
+    struct torc_disk_identity identity = {.cluster = WORLD_CLUSTER, .node = id};
+    uint64_t seed = world->config.seed * 31 + id;
+    const struct disk_sim_faults faults = {
+        .delay_ns = LIVE_DISK_DELAY_NS, .jitter_ns = LIVE_DISK_JITTER_NS};
+    memcpy(identity.disk, &seed, sizeof seed);
+    identity.disk[15] = (uint8_t)id;
+    node->disk = disk_sim_create(seed, &identity, &faults);
+    node->config.logs = world->config.logs;
+    node->config.members_max = (uint16_t)(world->config.nodes + 1);
+    node->config.peer_workers_max = (uint16_t)world->config.workers;
+    node->config.places_max = world->config.places;
+    node->config.vnodes_max = world->config.places > world->config.partitions
+                                  ? world->config.places
+                                  : world->config.partitions;
+    node->config.kv_vnodes = world->config.partitions + world->config.spare;
+    node->config.membership.form_wait_ns = 1000000000;
+    node->config.membership.heartbeat_ns = world->config.heartbeat_ns;
+    node->config.membership.lease_ns = world->config.lease_ns;
+    node->config.membership.data_away_ns = world->config.data_away_ns;
+    node->config.membership.compare_ns = world->config.compare_ns;
+    node->config.membership.restart_wait_ns =
+        world->config.restart_wait_ns != 0 ? world->config.restart_wait_ns : 1;
+    if (id <= world->config.members) /* later ones know of all */
+        node->config.ring.members = (uint16_t)world->config.members;
+    /* as small as may be, so that there is something to make room for */
+    node->config.disk = (struct node_disk_config){.identity = identity,
+        .batch_bytes = LIVE_BATCH_BYTES,
+        .segment_bytes = LIVE_BATCH_BYTES + TORC_DISK_BLOCK,
+        .buffers = world->config.large_logs ? 2 : 0,
+        .stream_bytes =
+            (world->config.large_logs ? 64ull : 16ull) * (LIVE_BATCH_BYTES + TORC_DISK_BLOCK)};
+}
+
+/* ---- the data's log: class.durability is disk ---- */
+
+void world_live_restore(struct world *world, struct world_node *node)
+{
+    struct host_stream host[WORLD_WORKERS_MAX];
+    struct recovery_stream stream[TORC_DISK_STREAMS_MAX] = {0};
+    if (!world->logs)
+        return;
+    for (uint32_t i = 0; i < WORLD_WORKERS_MAX; i++) {
+        if (host_stream_open(&host[i], node->disk, TORC_DISK_STREAM_WORKER + i, 0) != 0)
+            abort();
+        stream[TORC_DISK_STREAM_WORKER + i] = host[i].stream;
+    }
+    const int error = node_restore(node->node, stream);
+    if (error != 0) {
+        const struct recovery_fault *fault = &node_restore_report(node->node)->fault;
+        (void)fprintf(stderr, "node %u, stream %u, segment %llu: %s\n", node->config.self,
+            fault->stream, (unsigned long long)fault->segment, torc_strerror(error));
+        abort();
+    }
+    for (uint32_t i = 0; i < WORLD_WORKERS_MAX; i++)
+        host_stream_close(&host[i]);
+}
+
+static void live_room(const struct world *world, const struct world_end *end)
+{
+    const struct world_node *node = &world->node[end->id];
+    const uint64_t used = disk_sim_bytes(node->disk);
+    if (node->disk_bytes != 0)
+        node_disk_room(end->node, end->worker,
+            used < node->disk_bytes ? (node->disk_bytes - used) / world->config.workers : 0);
+}
+
+void world_live_complete(struct world *world, const struct world_end *end)
+{
+    struct torc_disk *disk = world->node[end->id].disk;
+    live_room(world, end);
+    struct torc_disk_completion done[LIVE_DISK_REQUESTS];
+    uint32_t count;
+    disk_sim_now(disk, world->now_ns);
+    while ((count = disk->ops->complete(
+                disk, TORC_DISK_STREAM_WORKER + end->worker, done, LIVE_DISK_REQUESTS)) > 0)
+        node_disk_complete(end->node, end->worker, done, count);
+}
+
+uint64_t world_live_request(struct world *world, const struct world_end *end)
+{
+    struct torc_disk *disk = world->node[end->id].disk;
+    struct torc_disk_request request[LIVE_DISK_REQUESTS];
+    uint32_t count;
+    while ((count = node_disk_requests(end->node, end->worker, request, LIVE_DISK_REQUESTS)) > 0)
+        (void)disk->ops->submit(disk, request, count);
+    return disk_sim_next_ns(disk);
+}
+
+struct torc_disk *world_disk(struct world *world, unsigned id)
+{
+    return world->node[id].disk;
+}
+
+/* Members have different amounts of memory, and more after a restart, or as much: a quota never
+ * falls below what a vnode holds, so with less there might be no place for all replicas. */
+void world_live_memory(struct world *world, struct world_node *node)
+{
+    if (world->config.memory == 0)
+        return;
+    struct prng prng = {node->incarnation};
+    const uint32_t places = world->config.places;
+    const uint32_t least =
+        (places > world->config.partitions ? places : world->config.partitions) + 1;
+    const uint32_t quotas = least + prng_below(&prng, world->config.memory);
+    if (quotas > node->config.kv_vnodes)
+        node->config.kv_vnodes = quotas;
+    node->config.vnodes_max = node->config.membership.slots = least;
+    node->config.membership.kv_blocks = node->config.kv_vnodes * world->config.class.kv_blocks;
+}
+
+/* A process begins, with what the disk kept. */
+void world_live_start(struct world_node *node)
+{
+    node->storage = host_storage_create(node->disk);
+    if (node->storage == NULL)
+        abort();
+    node->store = (struct membership_store){.context = node->storage,
+        .restore = host_storage_restore,
+        .proven = host_storage_proven,
+        .persist = host_storage_persist,
+        .persisted = host_storage_persisted};
+    node->config.membership.disk = host_storage_disk(node->disk);
+    node->config.membership.store = &node->store;
+}
+
+/* The process is gone, and with it what the disk had not synced. */
+void world_live_end(struct world_node *node)
+{
+    disk_sim_crash(node->disk, DISK_SIM_POWER);
+    host_storage_destroy(node->storage);
+    node->storage = NULL;
+}
+
+/* Before control's step: what the disk completed, and when it will have more. */
+void world_live_disk(struct world *world, struct world_node *node)
+{
+    disk_sim_now(node->disk, world->now_ns);
+    (void)host_storage_tick(node->storage, clock_at(node, world->now_ns));
+}
+
+void world_wipe(struct world *world, unsigned id)
+{
+    if (world->node[id].node != NULL)
+        abort();
+    disk_sim_wipe(world->node[id].disk);
+    world->node[id].config.disk.identity = world->node[id].disk->identity;
+}
+
+void world_disk_fails(struct world *world, unsigned id, bool full)
+{
+    disk_sim_fail(world->node[id].disk, 0, 0, 0, full ? TORC_DISK_NO_SPACE : TORC_DISK_FAILED);
+}
+
+void world_disk_holds(struct world *world, unsigned id, uint64_t bytes)
+{
+    disk_sim_hold(world->node[id].disk, bytes);
+    world->node[id].disk_bytes = bytes;
+}
+
+/* ---- who votes ---- */
+
+static const struct membership *live_of(const struct world *world, unsigned id)
+{
+    const struct node *node = world->node[id].node;
+    return node != NULL && node->control->membership->consensus.raft != NULL
+               ? node->control->membership
+               : NULL;
+}
+
+/* The node whose disk that is, if it runs. */
+static const struct membership *live_of_raft(const struct world *world, uint32_t raft_id)
+{
+    for (unsigned id = 1; id <= world->config.nodes; id++) {
+        const struct membership *live = live_of(world, id);
+        if (live != NULL && live->consensus.id == raft_id)
+            return live;
+    }
+    return NULL;
+}
+
+/* Voters as `live` knows them, all of whom run, have the same log and agree; 0: not so. */
+static unsigned live_voters_agreed(const struct world *world, const struct membership *live)
+{
+    unsigned voters = 0;
+    for (uint32_t i = 0; i < raft_member_count(live->consensus.raft); i++) {
+        struct raft_member_info info = raft_member(live->consensus.raft, i);
+        const struct membership *other = live_of_raft(world, info.id);
+        if (info.role != RAFT_VOTER)
+            continue;
+        if (other == NULL ||
+            raft_durable(other->consensus.raft) != raft_last(live->consensus.raft) ||
+            raft_term(other->consensus.raft) != raft_term(live->consensus.raft))
+            return 0;
+        voters++;
+    }
+    return voters;
+}
+
+bool world_may_wipe(const struct world *world, unsigned id)
+{
+    const struct membership *live = live_of(world, id);
+    return live != NULL && raft_commit(live->consensus.raft) == raft_last(live->consensus.raft) &&
+           live_voters_agreed(world, live) >= 3;
+}
+
+unsigned world_leader(const struct world *world)
+{
+    unsigned leader = 0;
+    uint64_t term = 0;
+    for (unsigned id = 1; id <= world->config.nodes; id++) {
+        const struct membership *live = live_of(world, id);
+        if (live == NULL || !raft_may_lead(live->consensus.raft) ||
+            raft_term(live->consensus.raft) < term)
+            continue;
+        term = raft_term(live->consensus.raft);
+        leader = id;
+    }
+    return leader;
+}
+
+bool world_lacks_memory(const struct world *world)
+{
+    const unsigned leader = world_leader(world);
+    if (leader == 0)
+        return false;
+    const struct capacity *capacity = &world->node[leader].node->control->membership->capacity;
+    return capacity->lacks_ns != 0 && capacity->fits < quota_floor(capacity->fullest);
+}
+
+const struct state *world_state(const struct world *world, unsigned id)
+{
+    const struct node *node = world->node[id].node;
+    return node != NULL ? &node->control->membership->state : NULL;
+}
+
+const struct state *world_newest(const struct world *world)
+{
+    const struct state *newest = NULL;
+    for (unsigned id = 1; id <= world->config.nodes; id++) {
+        const struct state *state = world_state(world, id);
+        if (state != NULL && state->formed && (newest == NULL || state->epoch > newest->epoch))
+            newest = state;
+    }
+    return newest;
+}
+
+/* The newest that any node published; the plan while there is none. */
+const struct ring *world_live_ring(const struct world *world)
+{
+    const struct ring *newest = NULL;
+    for (unsigned id = 1; id <= world->config.nodes; id++) {
+        if (world->node[id].node == NULL)
+            continue;
+        const struct ring *ring = world_meeting(world, id)->ring.current;
+        if (ring != NULL && (newest == NULL || ring->epoch > newest->epoch))
+            newest = ring;
+    }
+    return newest != NULL ? newest : world->plan;
+}
+
+static uint16_t replicas_of(const struct state *state, uint32_t place)
+{
+    uint16_t members = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        members += state->member[i].state != STATE_FREE;
+    const uint16_t replicas = state_class_of(state, place)->replicas;
+    return replicas < members ? replicas : members;
+}
+
+/* By how many replicas of a class members may differ. Blocks share the heads evenly, and each head
+ * brings its successors. */
+static uint32_t apart_in(const struct state *state, const struct ring_class *class)
+{
+    return state->shape.claim == TORC_CLAIM_BLOCKS ? class->replicas : 1;
+}
+
+/* Is every chain as long as it should be, and the work shared evenly? */
+static bool live_balanced(const struct world *world, const struct state *state)
+{
+    uint32_t low = UINT32_MAX, high = 0;
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state->chain[p].length != replicas_of(state, p) || state->chain[p].joined != 0 ||
+            state->chain[p].leaver != 0 || state_halted(state, p))
+            return false;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        uint32_t held = state_replicas_of(state, i);
+        if (state->member[i].state == STATE_FREE)
+            continue;
+        if (state->member[i].state != STATE_UP)
+            return false;
+        low = held < low ? held : low;
+        high = held > high ? held : high;
+    }
+    uint32_t apart = 0;
+    for (uint16_t i = 0; i <= state->more; i++) /* each class is even by itself */
+        apart += apart_in(state, state_class(state, i));
+    return high - low <= apart || world->config.memory != 0; /* who has more memory holds more */
+}
+
+static bool live_adopted(const struct world *world, const struct state *state)
+{
+    for (unsigned id = 1; id <= world->config.nodes; id++) {
+        uint16_t slot = state_slot(state, id);
+        if (slot == STATE_NO_SLOT)
+            continue;
+        if (world->node[id].node == NULL ||
+            world_incarnation(world, id) != state->member[slot].incarnation)
+            return false; /* the state is not of now */
+        const struct ring *ring = world_meeting(world, id)->ring.current;
+        if (ring == NULL || ring->epoch != state->epoch)
+            return false;
+    }
+    return true;
+}
+
+bool world_whole(const struct world *world)
+{
+    const struct state *state = world_newest(world);
+    return state != NULL && state->claimed && live_balanced(world, state) &&
+           live_adopted(world, state);
+}
+
+bool world_member_is_going(const struct world *world)
+{
+    for (unsigned id = 1; id <= world->config.nodes; id++) {
+        const struct membership *live = live_of(world, id);
+        for (uint16_t i = 0; live != NULL && i < live->leader.leases.slots; i++)
+            if (live->leader.leases.holder[i].blocked)
+                return true;
+    }
+    return false;
+}
+
+static void want_chain(const struct state *state, uint32_t partition, char *text, size_t bytes)
+{
+    const struct state_chain *chain = &state->chain[partition];
+    const struct ring_replica *place = state_replicas(state, partition);
+    int used = snprintf(text, bytes, "partition %u:", partition);
+    for (unsigned i = 0; i < chain->length + chain->joined && (size_t)used < bytes; i++)
+        used += snprintf(text + used, bytes - (size_t)used, "%s %u",
+            i == chain->length        ? ", joining:"
+            : i + 1u == chain->leaver ? " (leaves)"
+                                      : "",
+            state->member[place[i].member].id);
+}
+
+const char *world_log_trouble(const struct world *world, unsigned id)
+{
+    const struct world_node *node = &world->node[id];
+    return node->storage != NULL ? host_storage_why(node->storage) : "";
+}
+
+void world_want(const struct world *world, char *text, size_t bytes)
+{
+    const struct state *state = world_newest(world);
+    snprintf(text, bytes, "there is no state");
+    if (state == NULL || !state->claimed)
+        return;
+    int used = snprintf(text, bytes, "%s:",
+        live_adopted(world, state) ? "replicas are out of balance" : "a node has an older ring");
+    for (uint16_t i = 0; i < state->slots && (size_t)used < bytes; i++)
+        if (state->member[i].state != STATE_FREE)
+            used += snprintf(text + used, bytes - (size_t)used, " %u", state_replicas_of(state, i));
+    for (uint16_t i = 0; i < state->slots; i++)
+        if (state->member[i].state == STATE_DOWN)
+            snprintf(text, bytes, "member %u is down", state->member[i].id);
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state->chain[p].length != replicas_of(state, p) || state->chain[p].joined ||
+            state->chain[p].leaver != 0)
+            want_chain(state, p, text, bytes);
+}

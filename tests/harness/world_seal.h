@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Protected packets in a world: seals between its network and its ends, as the host has them. A
+ * stranger hears every packet. He sends recorded ones again, changed or not, to their receiver and
+ * to others. Once he has an account's file, he also signs packets of others with it. A witness
+ * knows what was signed, and when it counted.
+ */
+#ifndef TESTS_HARNESS_WORLD_SEAL_H
+#define TESTS_HARNESS_WORLD_SEAL_H
+
+#include <torc/driver.h>
+
+#include "engine/seal/keys.h"
+
+struct world;
+struct world_end;
+struct world_seals;
+
+/* All ends have that policy from the beginning. `changes`: key files change all the time, at one
+ * node after the other, and clients offer. */
+struct world_seals *world_seals_create(
+    struct world *world, enum seal_mode mode, bool changes, uint64_t seed);
+void world_seals_destroy(struct world_seals *seals);
+
+/* Before and after a step of an end; burst->now_ns is its clock. */
+void world_seals_receive(
+    struct world_seals *seals, const struct world_end *end, struct torc_burst *burst);
+void world_seals_send(
+    struct world_seals *seals, const struct world_end *end, struct torc_burst *burst);
+
+/* A step of a node's control: one nearer to what its key file says. */
+void world_seals_control(struct world_seals *seals, unsigned id);
+
+struct world_protection world_seals_result(const struct world_seals *seals);
+
+#endif
