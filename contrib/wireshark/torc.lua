@@ -19,7 +19,7 @@ local frame_types = {
     [13] = "CHUNK", [14] = "REFUSE", [15] = "SYNC", [16] = "SYNCED", [17] = "JOIN_ASK", [18] = "JOIN_AGREED",
     [19] = "SNAPSHOT_ASK", [20] = "SNAPSHOT_PIECE", [21] = "JOINED", [22] = "READ_INDEX_REQUEST",
     [23] = "READ_INDEX_REPLY", [24] = "READ_DOWN", [25] = "HEARTBEAT", [26] = "GRANT", [27] = "REPORT", [28] = "RAFT",
-    [29] = "PRESENT", [30] = "ADMIN", [31] = "ANSWER", [32] = "STORED", [33] = "DISK_FULL", [34] = "PROBE",
+    [29] = "PRESENT", [30] = "ADMIN", [31] = "ANSWER", [32] = "DURABLE", [33] = "DISK_FULL", [34] = "PROBE",
     [35] = "KNOCK", [36] = "WELCOME", [37] = "COOKIE", [38] = "WHO", [39] = "DIGEST",
 }
 local operations = {
@@ -70,7 +70,7 @@ local structs = {
         {56, 2, "part"}, {58, 2, "next_part"}, {60, 2, "bytes"} },
     vnode_record = { bytes = 32, {0, 8, "time"}, {8, 8, "limits"}, {16, 8, "ahead"}, {24, 8, "raised"} },
     joined = { bytes = 32, {16, 8, "serial"}, {24, 8, "number"} },
-    stored = { bytes = 24, {16, 8, "sequence"} },
+    durable = { bytes = 24, {16, 8, "sequence"} },
     read_index_request = { bytes = 24, {16, 8, "number"} },
     read_index_reply = { bytes = 40, {16, 8, "number"}, {24, 8, "committed"}, {32, 4, "status"} },
     read_down = { bytes = 40, {16, 4, "client_ip"}, {20, 2, "client_port"}, {24, 4, "account"},
@@ -123,14 +123,18 @@ local words = {
     ["answer.status"] = statuses,
 }
 
+-- Filters keep their names when docs/PROTOCOL.md renames a struct or a field.
+local filter_names = { ["durable.sequence"] = "stored.sequence" }
+
 local function make_field(struct, bytes, name)
-    local id, base = "torc." .. struct .. "." .. name, hex[name] and base.HEX or base.DEC
+    local path = struct .. "." .. name
+    local id, base = "torc." .. (filter_names[path] or path), hex[name] and base.HEX or base.DEC
     if name == "ip" or name:match("_ip$") then return ProtoField.ipv4(id, name) end
     if texts[name] then return ProtoField.stringz(id, name) end
     if bytes > 8 then return ProtoField.bytes(id, name) end
     local make = bytes == 1 and ProtoField.uint8 or bytes == 2 and ProtoField.uint16
         or bytes == 4 and ProtoField.uint32 or ProtoField.uint64
-    return make(id, name, base, words[struct .. "." .. name])
+    return make(id, name, base, words[path])
 end
 
 -- Fields of no struct: what follows one.

@@ -267,19 +267,20 @@ int directory_open(struct directory *directory, const struct disk_posix_config *
         .why = why,
         .why_bytes = why_bytes};
     *directory = (struct directory){.fd = -1, .lock_fd = -1};
-    struct directory_identity *stored = &directory->identity;
+    struct directory_identity *on_disk = &directory->identity;
     int error = directory_enter(&opening);
     if (error == 0)
-        error = directory_claim(&opening, stored, &disk->fresh);
+        error = directory_claim(&opening, on_disk, &disk->fresh);
     if (error == 0)
         error = directory_check_rights(&opening);
     if (error != 0) {
         directory_close(directory);
         return error;
     }
-    disk->former = stored->version != DIRECTORY_VERSION;
-    disk->identity = (struct torc_disk_identity){.cluster = stored->cluster, .node = stored->node};
-    memcpy(disk->identity.disk, stored->disk, sizeof disk->identity.disk);
+    disk->former = on_disk->version != DIRECTORY_VERSION;
+    disk->identity =
+        (struct torc_disk_identity){.cluster = on_disk->cluster, .node = on_disk->node};
+    memcpy(disk->identity.disk, on_disk->disk, sizeof disk->identity.disk);
     return 0;
 }
 

@@ -37,12 +37,12 @@ uint16_t frame_udp_checksum(const uint8_t *ip, const uint8_t *udp, uint32_t udp_
 
 bool frame_udp_ok(const uint8_t *ip, const uint8_t *udp, uint32_t udp_bytes, bool accept_partial)
 {
-    uint16_t stored;
-    memcpy(&stored, udp + 6, sizeof stored);
-    if (stored == 0)
+    uint16_t received;
+    memcpy(&received, udp + 6, sizeof received);
+    if (received == 0)
         return true;
     uint64_t pseudo = frame_pseudo_sum(ip, udp_bytes);
     if (frame_fold(frame_sum(udp, udp_bytes, pseudo)) == 0xffff)
         return true;
-    return accept_partial && stored == frame_fold(pseudo);
+    return accept_partial && received == frame_fold(pseudo);
 }

@@ -6,15 +6,15 @@
 
 #include "engine/cluster/state_internal.h"
 
-static uint64_t stored(uint64_t value)
+static uint64_t encoded(uint64_t value)
 {
     return value == WIRE_TRANSFERS_DEFAULT ? 0 : value + 1;
 }
 
 static const char *limits_fault(const struct wire_transfer_limits *wanted)
 {
-    if (stored(wanted->count) > WIRE_TRANSFERS_MAX + 1 ||
-        stored(wanted->per_node) > WIRE_TRANSFERS_MAX + 1)
+    if (encoded(wanted->count) > WIRE_TRANSFERS_MAX + 1 ||
+        encoded(wanted->per_node) > WIRE_TRANSFERS_MAX + 1)
         return "at most 1024 transfers can run at a time";
     if (wanted->bandwidth != 0 && wanted->bandwidth < WIRE_TRANSFERS_BANDWIDTH_MIN)
         return "the bandwidth must be at least 64KiB a second; 0 pauses transfers";
@@ -25,9 +25,9 @@ static const char *limits_fault(const struct wire_transfer_limits *wanted)
 static void resume(struct state_transfers *limits)
 {
     limits->paused = 0;
-    limits->count = limits->count == stored(0) ? 0 : limits->count;
-    limits->per_node = limits->per_node == stored(0) ? 0 : limits->per_node;
-    limits->bandwidth = limits->bandwidth == stored(0) ? 0 : limits->bandwidth;
+    limits->count = limits->count == encoded(0) ? 0 : limits->count;
+    limits->per_node = limits->per_node == encoded(0) ? 0 : limits->per_node;
+    limits->bandwidth = limits->bandwidth == encoded(0) ? 0 : limits->bandwidth;
 }
 
 void state_apply_transfers(
@@ -45,11 +45,11 @@ void state_apply_transfers(
     if ((wanted.fields & WIRE_TRANSFERS_PAUSE) != 0)
         limits.paused = 1;
     if ((wanted.fields & WIRE_TRANSFERS_COUNT) != 0)
-        limits.count = (uint16_t)stored(wanted.count);
+        limits.count = (uint16_t)encoded(wanted.count);
     if ((wanted.fields & WIRE_TRANSFERS_PER_NODE) != 0)
-        limits.per_node = (uint16_t)stored(wanted.per_node);
+        limits.per_node = (uint16_t)encoded(wanted.per_node);
     if ((wanted.fields & WIRE_TRANSFERS_BANDWIDTH) != 0)
-        limits.bandwidth = stored(wanted.bandwidth);
+        limits.bandwidth = encoded(wanted.bandwidth);
     result->changed = memcmp(&limits, &state->transfers, sizeof limits) != 0;
     state->transfers = limits;
 }
@@ -57,6 +57,6 @@ void state_apply_transfers(
 bool state_transfers_paused(const struct state *state)
 {
     const struct state_transfers *limits = &state->transfers;
-    return limits->paused != 0 || limits->count == stored(0) || limits->per_node == stored(0) ||
-           limits->bandwidth == stored(0);
+    return limits->paused != 0 || limits->count == encoded(0) || limits->per_node == encoded(0) ||
+           limits->bandwidth == encoded(0);
 }

@@ -29,7 +29,7 @@
 #define LINK_FRAMES               1024u /* frames in flight or to be sent again at most; a power of 2 */
 #define LINK_PACKET_FRAMES        64u /* frames of one packet at most */
 #define LINK_RANKS                (TORC_REPLICAS_MAX + 2u)
-#define LINK_STORED_DUE           0x80000000u /* in pending_ranks, beside the ranks */
+#define LINK_DURABLE_DUE          0x80000000u /* in pending_ranks, beside the ranks */
 #define LINK_REORDER              3u
 #define LINK_CREDIT_AFTER_TIMEOUT 4u /* packets in flight until one is acknowledged */
 #define LINK_RTO_FIRST_NS         10000000u
@@ -43,7 +43,7 @@ enum link_frame_kind {
     LINK_FRAME_FRAGMENT = 2,   /* one fragment of it */
     LINK_FRAME_COMMITTED = 3,  /* the vnode's current commit index, or JOINED */
     LINK_FRAME_ADVERTISED = 4, /* the current commit index, for a joiner */
-    LINK_FRAME_STORED = 5,     /* the current STORED */
+    LINK_FRAME_DURABLE = 5,    /* the current DURABLE */
 };
 
 struct link_frame {
@@ -105,7 +105,7 @@ struct link {
     uint32_t pending_first[LINK_RANKS];
     uint32_t *pending_end[LINK_RANKS]; /* where the next one is written: behind the last */
     uint32_t pending_ranks;            /* bit r: the list of rank r is not empty */
-    uint32_t stored_due_first;         /* vnodes with a STORED due; valid with LINK_STORED_DUE */
+    uint32_t durable_due_first;        /* vnodes with a DURABLE due; valid with LINK_DURABLE_DUE */
 };
 
 /* `links` links, cut from the arena; NULL when it only counts. Each must then be link_init'ed. */

@@ -48,7 +48,7 @@ void consensus_restore(struct membership *m)
     if (store == NULL || !create(m, &m->consensus.config))
         return;
     int kept = store->restore(store->context, m->consensus.raft);
-    m->consensus.stored = kept > 0;
+    m->consensus.has_state = kept > 0;
     if (kept > 0) {
         m->consensus.phase = PHASE_PROVING;
         m->consensus.restored = m->consensus.raft;
@@ -85,7 +85,7 @@ void consensus_begin(struct membership *m, bool initial)
     }
     if (!create(m, &config))
         return;
-    m->consensus.stored |= initial;
+    m->consensus.has_state |= initial;
     start(m);
 }
 
@@ -144,7 +144,7 @@ static void apply(struct membership *m, uint64_t first, uint64_t count)
     }
     look_at_shape(m);
     if (count > 0)
-        m->consensus.stored = true;
+        m->consensus.has_state = true;
     if (m->consensus.inflight == 0 || m->consensus.applied < m->consensus.inflight)
         return;
     m->consensus.inflight = 0;
@@ -160,7 +160,7 @@ static void install(struct membership *m, const struct raft_install *install)
     }
     look_at_shape(m);
     m->consensus.applied = install->index;
-    m->consensus.stored = true;
+    m->consensus.has_state = true;
     peers_update(m);
     removal_check_self(m);
 }
@@ -170,7 +170,7 @@ static void update_carry_out(struct membership *m, const struct raft_update *upd
     const struct membership_store *store = m->config.store;
     m->consensus.wake_ns = update->wake_ns;
     if (update->persist.token != 0) {
-        m->consensus.stored = true;
+        m->consensus.has_state = true;
         m->consensus.persist_asked = update->persist.token;
         if (m->consensus.persist_ns == 0)
             m->consensus.persist_ns = membership_now(m);

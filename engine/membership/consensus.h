@@ -48,7 +48,7 @@ struct consensus {
     uint64_t applied;    /* index */
     uint64_t inflight;   /* the leader: index of the command that is not applied yet; 0: none */
     uint8_t *image;      /* bytes for a snapshot of the state */
-    bool stored;         /* this node's disk holds state of a cluster */
+    bool has_state;      /* this node's disk holds state of a cluster */
     char misfit[256];    /* how the cluster differs from this configuration; "": it does not */
 };
 

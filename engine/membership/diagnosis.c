@@ -94,7 +94,7 @@ static void report_removed(struct membership *m)
 {
     char words[HEALTH_FACT_BYTES] =
         "this node is not a member: torc member add adds it to the cluster";
-    if (m->consensus.stored)
+    if (m->consensus.has_state)
         text_print(words, sizeof words,
             "removed from the cluster at epoch %lu: this node serves no data; stop it, or add it "
             "again (torc member add)",

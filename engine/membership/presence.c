@@ -160,7 +160,7 @@ static bool present_send(
         .kv_used = memory.kv_used};
     present.flags =
         (uint16_t)(WIRE_PRESENT_APPLIES | WIRE_PRESENT_DIGESTS | WIRE_PRESENT_TRANSFERS |
-                   WIRE_PRESENT_ACCOUNTS | (m->consensus.stored ? WIRE_PRESENT_STATE : 0) |
+                   WIRE_PRESENT_ACCOUNTS | (m->consensus.has_state ? WIRE_PRESENT_STATE : 0) |
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
                    (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
     for (uint32_t i = 0; i < WIRE_SERVICES; i++)

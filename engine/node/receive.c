@@ -124,8 +124,9 @@ static enum chain_result receive_rare_frame(
         return chain_synced(&set->chains, vnode, link, (const struct wire_synced *)frame);
     case WIRE_FRAME_JOINED:
         return chain_joined(&set->chains, vnode, link, (const struct wire_joined *)frame);
-    case WIRE_FRAME_STORED:
-        return chain_stored(&set->chains, vnode, link, (const struct wire_stored *)frame);
+    case WIRE_FRAME_DURABLE:
+        return chain_upstream_durable(
+            &set->chains, vnode, link, (const struct wire_durable *)frame);
     case WIRE_FRAME_DISK_FULL:
         return vnode_disk_full(set, vnode, link);
     case WIRE_FRAME_JOIN_ASK:

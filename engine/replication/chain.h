@@ -123,12 +123,12 @@ struct chain_cold {
     uint64_t advertised; /* the tail's commit index */
     /* where durability is disk: durable.c */
     uint64_t written;          /* entries up to it are in the journal; the log keeps the rest */
-    uint64_t stored;           /* entries up to it are synced on this member; 0: not known yet */
+    uint64_t own_durable;      /* entries up to it are synced on this member; 0: not known yet */
     uint64_t upstream_durable; /* the same for all earlier members, in this epoch */
-    bool durable;              /* this disk has a complete copy, so `stored` is valid */
+    bool durable;              /* this disk has a complete copy, so `own_durable` is valid */
     bool unwritten;            /* listed in set.unwritten */
-    bool stored_due;           /* listed at its link: a STORED frame is due */
-    uint32_t unwritten_next, stored_due_next;
+    bool durable_due;          /* listed at its link: a DURABLE frame is due */
+    uint32_t unwritten_next, durable_due_next;
     /* of all */
     bool timed; /* listed in set.timed */
     uint32_t timed_next;
@@ -277,9 +277,9 @@ void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct epoch_
 /* Lists the vnode among those with entries to be written to disk. */
 void chain_unwritten(struct chain_set *set, uint32_t vnode);
 /* All entries up to `number` are synced on this member. */
-void chain_is_stored(struct chain_set *set, uint32_t vnode, uint64_t number);
-/* The disk does not have the vnode's log until the next chain_is_stored. */
-void chain_is_not_stored(struct chain_set *set, uint32_t vnode);
+void chain_mark_durable(struct chain_set *set, uint32_t vnode, uint64_t number);
+/* The disk does not have the vnode's log until the next chain_mark_durable. */
+void chain_clear_durable(struct chain_set *set, uint32_t vnode);
 
 /* At start: appends the next entry of a vnode that is in no chain. -TORC_ENOMEM: no memory. */
 int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire_entry *entry);
@@ -304,8 +304,8 @@ enum chain_result chain_synced(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_synced *synced);
 enum chain_result chain_joined(
     struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_joined *joined);
-enum chain_result chain_stored(
-    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_stored *stored);
+enum chain_result chain_upstream_durable(
+    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_durable *frame);
 
 /*
  * Takes the list of vnodes whose next entry waits for log memory. Returns the first one, or

@@ -231,6 +231,6 @@ enum chain_result chain_synced(
     if (chain->sent < log_last(set->log, vnode))
         chain_pend(set, vnode, CHAIN_DOWN);
     if ((chain->special & CHAIN_DISK) != 0)
-        chain_stored_due(set, vnode);
+        chain_durable_due(set, vnode);
     return CHAIN_TAKEN;
 }

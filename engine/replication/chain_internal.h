@@ -117,10 +117,10 @@ uint64_t chain_durable_index(const struct chain_set *set, uint32_t vnode);
  * yet, or are kept for a member that restarts. */
 uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t number);
 
-/* Schedules a STORED frame for the successor; cancels it; cancels all of a link. */
-void chain_stored_due(struct chain_set *set, uint32_t vnode);
-void chain_stored_cancel(struct chain_set *set, uint32_t vnode);
-void chain_stored_cancel_link(struct chain_set *set, uint32_t link);
+/* Schedules a DURABLE frame for the successor; cancels it; cancels all of a link. */
+void chain_durable_due(struct chain_set *set, uint32_t vnode);
+void chain_durable_cancel(struct chain_set *set, uint32_t vnode);
+void chain_durable_cancel_link(struct chain_set *set, uint32_t link);
 
 /* Drops entries that wait to be appended. */
 void chain_drop_waiting(struct chain_set *set, uint32_t vnode);

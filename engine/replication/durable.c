@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Durability `disk` (rule 4). Each member sends down the chain the number up to which it and all
- * members before it have synced (STORED). The tail commits the lower of that number and its own.
+ * members before it have synced (DURABLE). The tail commits the lower of that number and its own.
  * Entries are forwarded at once and never wait for a disk.
  */
 #include <string.h>
@@ -30,7 +30,8 @@ uint64_t chain_durable_index(const struct chain_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chain[vnode];
     const struct chain_cold *cold = &set->cold[vnode];
-    const uint64_t own = MUTANT(unsynced_is_durable) ? log_last(set->log, vnode) : cold->stored;
+    const uint64_t own =
+        MUTANT(unsynced_is_durable) ? log_last(set->log, vnode) : cold->own_durable;
     if (chain_is_head(chain) || MUTANT(predecessor_unsynced))
         return own;
     return cold->upstream_durable < own ? cold->upstream_durable : own;
@@ -46,43 +47,43 @@ uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t numb
     return written < number && !MUTANT(released_unwritten) ? written : number;
 }
 
-/* ---- STORED frames ---- */
+/* ---- DURABLE frames ---- */
 
-void chain_stored_due(struct chain_set *set, uint32_t vnode)
+void chain_durable_due(struct chain_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->cold[vnode];
     const uint32_t number = set->chain[vnode].link[CHAIN_DOWN];
     struct link *link = &set->link[number];
-    if (cold->stored_due)
+    if (cold->durable_due)
         return;
-    cold->stored_due = true;
-    cold->stored_due_next =
-        (link->pending_ranks & LINK_STORED_DUE) != 0 ? link->stored_due_first : CHAIN_NO_ITEM;
-    link->stored_due_first = vnode;
-    link->pending_ranks |= LINK_STORED_DUE;
+    cold->durable_due = true;
+    cold->durable_due_next =
+        (link->pending_ranks & LINK_DURABLE_DUE) != 0 ? link->durable_due_first : CHAIN_NO_ITEM;
+    link->durable_due_first = vnode;
+    link->pending_ranks |= LINK_DURABLE_DUE;
     chain_activate(set, number);
 }
 
-void chain_stored_cancel(struct chain_set *set, uint32_t vnode)
+void chain_durable_cancel(struct chain_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->cold[vnode];
-    if (!cold->stored_due)
+    if (!cold->durable_due)
         return;
     struct link *link = &set->link[set->chain[vnode].link[CHAIN_DOWN]];
-    uint32_t *place = &link->stored_due_first;
+    uint32_t *place = &link->durable_due_first;
     while (*place != vnode)
-        place = &set->cold[*place].stored_due_next;
-    *place = cold->stored_due_next;
-    cold->stored_due = false;
-    if (link->stored_due_first == CHAIN_NO_ITEM)
-        link->pending_ranks &= ~LINK_STORED_DUE;
+        place = &set->cold[*place].durable_due_next;
+    *place = cold->durable_due_next;
+    cold->durable_due = false;
+    if (link->durable_due_first == CHAIN_NO_ITEM)
+        link->pending_ranks &= ~LINK_DURABLE_DUE;
 }
 
-void chain_stored_cancel_link(struct chain_set *set, uint32_t number)
+void chain_durable_cancel_link(struct chain_set *set, uint32_t number)
 {
     struct link *link = &set->link[number];
-    while ((link->pending_ranks & LINK_STORED_DUE) != 0)
-        chain_stored_cancel(set, link->stored_due_first);
+    while ((link->pending_ranks & LINK_DURABLE_DUE) != 0)
+        chain_durable_cancel(set, link->durable_due_first);
 }
 
 /* The number that this member and all before it have synced may have grown. */
@@ -91,17 +92,17 @@ static void chain_durable_grew(struct chain_set *set, uint32_t vnode)
     const struct chain *chain = &set->chain[vnode];
     const uint8_t silent = CHAIN_UNSYNCED | CHAIN_JOINED | CHAIN_JOINER | CHAIN_CLOSED;
     if (chain->link[CHAIN_DOWN] != CHAIN_NO_LINK && (chain->special & silent) == 0)
-        chain_stored_due(set, vnode);
+        chain_durable_due(set, vnode);
     chain_commit(set, vnode);
 }
 
-void chain_is_stored(struct chain_set *set, uint32_t vnode, uint64_t number)
+void chain_mark_durable(struct chain_set *set, uint32_t vnode, uint64_t number)
 {
     struct chain *chain = &set->chain[vnode];
     struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT(number <= log_last(set->log, vnode));
     cold->durable = true;
-    cold->stored = number;
+    cold->own_durable = number;
     if ((chain->special & CHAIN_CLOSED) != 0)
         return;
     if ((chain->special & CHAIN_JOINER) != 0) {
@@ -112,22 +113,22 @@ void chain_is_stored(struct chain_set *set, uint32_t vnode, uint64_t number)
     chain_durable_grew(set, vnode);
 }
 
-void chain_is_not_stored(struct chain_set *set, uint32_t vnode)
+void chain_clear_durable(struct chain_set *set, uint32_t vnode)
 {
     set->cold[vnode].durable = false;
-    set->cold[vnode].stored = 0;
+    set->cold[vnode].own_durable = 0;
 }
 
-enum chain_result chain_stored(
-    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_stored *stored)
+enum chain_result chain_upstream_durable(
+    struct chain_set *set, uint32_t vnode, uint32_t from, const struct wire_durable *frame)
 {
     struct chain_cold *cold = &set->cold[vnode];
     if ((set->chain[vnode].special & CHAIN_JOINER) != 0 ||
         !chain_from(set, &set->chain[vnode], from, CHAIN_UP))
         return CHAIN_TAKEN;
-    if (stored->sequence <= cold->upstream_durable)
+    if (frame->sequence <= cold->upstream_durable)
         return CHAIN_TAKEN; /* a repetition */
-    cold->upstream_durable = stored->sequence;
+    cold->upstream_durable = frame->sequence;
     chain_durable_grew(set, vnode);
     return CHAIN_TAKEN;
 }

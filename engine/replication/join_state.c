@@ -21,7 +21,7 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
         const struct link *link = &set->chains.link[chain->link[CHAIN_UP]];
 
         out.progress += chain->applied;
-        if (state->durable && (!cold->durable || cold->stored < chain->log.last))
+        if (state->durable && (!cold->durable || cold->own_durable < chain->log.last))
             out.awaits = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
         else if (link->in_flight > 0 || link->backoff > 0)
             out.awaits = TRANSFER_NO_ANSWER;

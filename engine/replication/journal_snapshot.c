@@ -78,14 +78,14 @@ bool vnode_disk_renewed(const struct vnode_set *set)
 static bool save_begin(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_disk *disk = set->disk;
-    struct vnode_stored *stored = &disk->vnode[vnode];
+    struct vnode_on_disk *on_disk = &disk->vnode[vnode];
     struct chain_cold *cold = &set->chains.cold[vnode];
-    if (stored->whole != 0 || journal_room(disk->journal) < SAVE_PIECE_BYTES)
+    if (on_disk->whole != 0 || journal_room(disk->journal) < SAVE_PIECE_BYTES)
         return false;
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_DISK);
     if (frozen == NULL)
         return false;
-    if (!stored->has_snapshot) {
+    if (!on_disk->has_snapshot) {
         const bool is_added = vnode_disk_note(set, vnode, JOURNAL_ANEW, 0);
 
         TORC_ASSERT(is_added);
@@ -107,9 +107,9 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     begin->begun = cold->begun;
     disk->save = (struct vnode_save){.frozen = frozen, .part = WIRE_SNAPSHOT_HISTORY};
     cold->written = MUTANT(snapshot_without_suffix) ? cold->written : frozen->number;
-    stored->committed = frozen->number;
-    stored->based = true;
-    stored->suspect_written = 0;
+    on_disk->committed = frozen->number;
+    on_disk->based = true;
+    on_disk->suspect_written = 0;
     chain_unwritten(&set->chains, vnode);
     return true;
 }

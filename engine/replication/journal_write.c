@@ -23,7 +23,7 @@ struct vnode_disk *vnode_disk_create(
     struct arena *arena, const struct journal_config *config, uint32_t partitions)
 {
     struct vnode_disk *disk = ARENA_ARRAY(arena, struct vnode_disk, 1);
-    struct vnode_stored *vnode = ARENA_ARRAY(arena, struct vnode_stored, config->vnodes);
+    struct vnode_on_disk *vnode = ARENA_ARRAY(arena, struct vnode_on_disk, config->vnodes);
     uint32_t *kept = ARENA_ARRAY(arena, uint32_t, partitions);
     struct journal *journal = journal_create(arena, config);
     if (disk == NULL)
@@ -31,7 +31,7 @@ struct vnode_disk *vnode_disk_create(
     *disk = (struct vnode_disk){
         .journal = journal, .vnode = vnode, .kept = kept, .committed_first = VNODE_NONE};
     for (uint32_t i = 0; i < config->vnodes; i++)
-        vnode[i] = (struct vnode_stored){.cut = STORED_NO_CUT};
+        vnode[i] = (struct vnode_on_disk){.cut = VNODE_NO_CUT};
     for (uint32_t i = 0; i < partitions; i++)
         kept[i] = VNODE_NONE;
     return disk;
@@ -64,12 +64,12 @@ void vnode_disk_synced(struct vnode_set *set)
     uint32_t vnode;
     uint64_t number;
     while (journal_synced(disk->journal, &vnode, &number)) {
-        struct vnode_stored *stored = &disk->vnode[vnode];
-        if (stored->whole != 0 && stored->whole <= disk_writer_synced(disk->journal->writer)) {
-            stored->whole = 0;
+        struct vnode_on_disk *on_disk = &disk->vnode[vnode];
+        if (on_disk->whole != 0 && on_disk->whole <= disk_writer_synced(disk->journal->writer)) {
+            on_disk->whole = 0;
             journal_snapshot_whole(disk->journal, vnode);
         }
-        chain_is_stored(&set->chains, vnode, number);
+        chain_mark_durable(&set->chains, vnode, number);
         if (set->vnode[vnode].use == VNODE_IN_CHAIN)
             vnode_advance(set, vnode);
     }
@@ -80,23 +80,23 @@ void vnode_disk_synced(struct vnode_set *set)
 void vnode_disk_committed(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_disk *disk = set->disk;
-    struct vnode_stored *stored = &disk->vnode[vnode];
-    if (stored->listed || !stored->known)
+    struct vnode_on_disk *on_disk = &disk->vnode[vnode];
+    if (on_disk->listed || !on_disk->known)
         return;
-    stored->listed = true;
-    stored->next = disk->committed_first;
+    on_disk->listed = true;
+    on_disk->next = disk->committed_first;
     disk->committed_first = vnode;
 }
 
 static bool written_cut(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode_stored *stored = &set->disk->vnode[vnode];
-    if (stored->cut == STORED_NO_CUT || MUTANT(cut_unwritten))
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if (on_disk->cut == VNODE_NO_CUT || MUTANT(cut_unwritten))
         return true;
-    if (!vnode_disk_note(set, vnode, JOURNAL_CUT, stored->cut))
+    if (!vnode_disk_note(set, vnode, JOURNAL_CUT, on_disk->cut))
         return false;
-    stored->cut = STORED_NO_CUT;
-    if (stored->has_snapshot)
+    on_disk->cut = VNODE_NO_CUT;
+    if (on_disk->has_snapshot)
         journal_touch(set->disk->journal, vnode, set->chains.cold[vnode].written);
     return true;
 }
@@ -109,29 +109,29 @@ static bool written_all_committed(struct vnode_set *set)
     while (disk->committed_first != VNODE_NONE) {
         const uint32_t vnode = disk->committed_first;
         const uint64_t committed = set->chains.chain[vnode].committed;
-        struct vnode_stored *stored = &disk->vnode[vnode];
+        struct vnode_on_disk *on_disk = &disk->vnode[vnode];
 
-        if (stored->based && committed > stored->committed) {
+        if (on_disk->based && committed > on_disk->committed) {
             if (!written_cut(set, vnode) ||
                 !vnode_disk_note(set, vnode, JOURNAL_COMMITTED, committed))
                 return false;
-            stored->committed = committed;
+            on_disk->committed = committed;
         }
-        stored->listed = false;
-        disk->committed_first = stored->next;
+        on_disk->listed = false;
+        disk->committed_first = on_disk->next;
     }
     return true;
 }
 
 static bool written_suspect(struct vnode_set *set, uint32_t vnode)
 {
-    struct vnode_stored *stored = &set->disk->vnode[vnode];
-    if (TORC_LIKELY(stored->suspect == stored->suspect_written))
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if (TORC_LIKELY(on_disk->suspect == on_disk->suspect_written))
         return true;
-    if (!vnode_disk_note(set, vnode, JOURNAL_DOUBT, stored->suspect))
+    if (!vnode_disk_note(set, vnode, JOURNAL_DOUBT, on_disk->suspect))
         return false;
-    stored->suspect_written = stored->suspect;
-    stored->suspect_batch = disk_writer_batch(set->disk->journal->writer);
+    on_disk->suspect_written = on_disk->suspect;
+    on_disk->suspect_batch = disk_writer_batch(set->disk->journal->writer);
     return true;
 }
 
@@ -151,8 +151,8 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
     struct log_stream *log = set->chains.log;
-    struct vnode_stored *stored = &set->disk->vnode[vnode];
-    if (!stored->based)
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if (!on_disk->based)
         return true; /* its snapshot comes first */
     const uint32_t place = set->disk->journal->vnode[vnode].place;
     bool room = written_suspect(set, vnode) && written_cut(set, vnode);
@@ -160,7 +160,7 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
         room = written_entry(set, vnode, log_entry(log, vnode, cold->written + 1));
         cold->written += room;
     }
-    if (stored->has_snapshot && set->disk->journal->vnode[vnode].place != place)
+    if (on_disk->has_snapshot && set->disk->journal->vnode[vnode].place != place)
         journal_touch(set->disk->journal, vnode, cold->written);
     if (set->vnode[vnode].use == VNODE_IN_CHAIN)
         log_release(log, vnode, vnode_releases(set, vnode));
@@ -257,7 +257,7 @@ void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
         return; /* its records on disk are not continued */
     if (!MUTANT(journal_void_ignored))
         journal_void(set->disk->journal, vnode);
-    chain_is_not_stored(&set->chains, vnode);
+    chain_clear_durable(&set->chains, vnode);
     set->disk->vnode[vnode].cut = number;
     if (cold->written > number)
         cold->written = number;
@@ -273,9 +273,9 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     journal_void(disk->journal, vnode);
     journal_forget(disk->journal, vnode);
     disk->vnode[vnode].whole = 0;
-    chain_is_not_stored(&set->chains, vnode);
+    chain_clear_durable(&set->chains, vnode);
     disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
-    disk->vnode[vnode].cut = STORED_NO_CUT;
+    disk->vnode[vnode].cut = VNODE_NO_CUT;
     set->chains.cold[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
 }
 
@@ -291,9 +291,9 @@ bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode)
 {
     if (!set->vnode[vnode].durable || MUTANT(differing_unwritten) || MUTANT(differing_unsynced))
         return true;
-    const struct vnode_stored *stored = &set->disk->vnode[vnode];
-    return (stored->suspect_written & JOURNAL_DIFFERS) != 0 &&
-           stored->suspect_batch <= disk_writer_synced(set->disk->journal->writer);
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    return (on_disk->suspect_written & JOURNAL_DIFFERS) != 0 &&
+           on_disk->suspect_batch <= disk_writer_synced(set->disk->journal->writer);
 }
 
 bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)

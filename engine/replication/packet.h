@@ -142,8 +142,8 @@ enum chain_fill chain_put_number(
 enum chain_fill chain_put_up(struct chain_packet *packet, uint32_t vnode);
 /* Adds what is due downstream beside entries: SYNC, or the commit index for a joiner. */
 enum chain_fill chain_put_due(struct chain_packet *packet, uint32_t vnode);
-/* Adds the STORED frames that are due. They go first, since they may free the peer's memory. */
-enum chain_fill chain_put_stored_due(struct chain_packet *packet);
+/* Adds the DURABLE frames that are due. They go first, since they may free the peer's memory. */
+enum chain_fill chain_put_durable_due(struct chain_packet *packet);
 /* Adds the remaining fragments of an entry that fits no packet. */
 enum chain_fill chain_put_fragments(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry);

@@ -42,13 +42,13 @@ void chain_unpend(struct chain_set *set, uint32_t vnode)
     for (uint32_t direction = 0; direction < 2; direction++)
         if (set->chain[vnode].pending[direction])
             chain_unpend_item(set, vnode, (enum chain_direction)direction);
-    chain_stored_cancel(set, vnode);
+    chain_durable_cancel(set, vnode);
 }
 
 void chain_unpend_link(struct chain_set *set, uint32_t number)
 {
     struct link *link = &set->link[number];
-    chain_stored_cancel_link(set, number);
+    chain_durable_cancel_link(set, number);
     while (link->pending_ranks != 0) {
         const uint32_t rank = (uint32_t)__builtin_ctz(link->pending_ranks);
         const uint32_t item = link->pending_first[rank];

@@ -134,9 +134,9 @@ static int restore_entry(
 int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     const struct journal_head *head, uint32_t bytes)
 {
-    struct vnode_stored *stored = &set->disk->vnode[vnode];
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
     struct journal_vnode *journal = &set->disk->journal->vnode[vnode];
-    if (stored->gap || stored->ended)
+    if (on_disk->gap || on_disk->ended)
         return 0;
     if (head->place != ++journal->place) {
         restore_damaged(set, vnode);
@@ -155,11 +155,11 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
             chain_cut(&set->chains, vnode, head->number);
         return 0;
     case JOURNAL_DOUBT:
-        stored->suspect = stored->suspect_written =
+        on_disk->suspect = on_disk->suspect_written =
             (uint8_t)(head->number & (JOURNAL_TORN | JOURNAL_DAMAGED | JOURNAL_DIFFERS));
         return 0;
     case JOURNAL_ANEW: /* the snapshot that began here is incomplete */
-        stored->ended = !MUTANT(anew_goes_on);
+        on_disk->ended = !MUTANT(anew_goes_on);
         return 0;
     default:
         return 0; /* of snapshots */
@@ -182,15 +182,15 @@ void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode
     bool same_stream, uint8_t suspect)
 {
     struct vnode_disk *disk = set->disk;
-    struct vnode_stored *stored = &disk->vnode[vnode];
+    struct vnode_on_disk *on_disk = &disk->vnode[vnode];
     const uint64_t last = log_last(set->chains.log, vnode);
     vnode_limits_rest(set, vnode);
-    stored->suspect |= (uint8_t)(suspect | (stored->gap ? JOURNAL_DAMAGED : 0));
-    const bool damaged = (stored->suspect & JOURNAL_DAMAGED) != 0;
-    const bool anew = !same_stream || damaged || stored->ended;
-    set->vnode[vnode].differs = (stored->suspect & JOURNAL_DIFFERS) != 0;
-    stored->gap = stored->ended = false;
-    stored->known = same_stream;
+    on_disk->suspect |= (uint8_t)(suspect | (on_disk->gap ? JOURNAL_DAMAGED : 0));
+    const bool damaged = (on_disk->suspect & JOURNAL_DAMAGED) != 0;
+    const bool anew = !same_stream || damaged || on_disk->ended;
+    set->vnode[vnode].differs = (on_disk->suspect & JOURNAL_DIFFERS) != 0;
+    on_disk->gap = on_disk->ended = false;
+    on_disk->known = same_stream;
     if (anew)
         vnode_disk_void(set, vnode); /* it gets a snapshot, in the stream of this worker */
     if (same_stream)
@@ -207,10 +207,10 @@ void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode
         vnode_disk_wants(set, vnode);
         return;
     }
-    stored->based = stored->has_snapshot = true;
-    stored->committed = set->chains.chain[vnode].committed;
+    on_disk->based = on_disk->has_snapshot = true;
+    on_disk->committed = set->chains.chain[vnode].committed;
     set->chains.cold[vnode].written = last;
-    chain_is_stored(&set->chains, vnode, last);
-    if (stored->suspect != stored->suspect_written)
+    chain_mark_durable(&set->chains, vnode, last);
+    if (on_disk->suspect != on_disk->suspect_written)
         chain_unwritten(&set->chains, vnode); /* later batches would hide the reason */
 }

@@ -135,7 +135,7 @@ static __attribute__((noinline)) enum chain_fill chain_put_pending(
 static uint32_t chain_next_rank(const struct link *link, uint32_t from)
 {
     uint32_t lost = link_resend_rank(link);
-    uint32_t pending = (link->pending_ranks & ~LINK_STORED_DUE) >> from;
+    uint32_t pending = (link->pending_ranks & ~LINK_DURABLE_DUE) >> from;
     uint32_t first = pending != 0 ? from + (uint32_t)__builtin_ctz(pending) : LINK_RANKS;
     return lost >= from && lost < first ? lost : first;
 }
@@ -143,8 +143,8 @@ static uint32_t chain_next_rank(const struct link *link, uint32_t from)
 static void chain_fill_packet(struct chain_packet *packet)
 {
     struct link *link = packet->link;
-    if (TORC_UNLIKELY((link->pending_ranks & LINK_STORED_DUE) != 0) && link_may_note(link, 0) &&
-        chain_put_stored_due(packet) == CHAIN_PACKET_FULL)
+    if (TORC_UNLIKELY((link->pending_ranks & LINK_DURABLE_DUE) != 0) && link_may_note(link, 0) &&
+        chain_put_durable_due(packet) == CHAIN_PACKET_FULL)
         return;
     packet->rank = chain_next_rank(link, 0);
     while (packet->rank < LINK_RANKS) {
@@ -164,11 +164,11 @@ static bool chain_link_wants(const struct link *link)
     return link->pending_ranks != 0 || link_resend_any(link);
 }
 
-/* Returns the lowest pending rank. STORED frames count as rank 0. */
+/* Returns the lowest pending rank. DURABLE frames count as rank 0. */
 static uint32_t chain_first_rank(const struct link *link)
 {
-    return link->pending_ranks == LINK_STORED_DUE ? 0
-                                                  : (uint32_t)__builtin_ctz(link->pending_ranks);
+    return link->pending_ranks == LINK_DURABLE_DUE ? 0
+                                                   : (uint32_t)__builtin_ctz(link->pending_ranks);
 }
 
 /* True if chain_fill_packet would add anything. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Frames that few packets have: fragments of large entries, SYNC and SYNCED, JOINED, STORED, and
+ * Frames that few packets have: fragments of large entries, SYNC and SYNCED, JOINED, DURABLE, and
  * frames that were lost.
  */
 #include <string.h>
@@ -56,7 +56,7 @@ static enum chain_fill chain_put_joined(struct chain_packet *packet, uint32_t vn
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
     frame->serial = cold->serial;
-    frame->number = disk ? cold->stored : log_last(set->log, vnode);
+    frame->number = disk ? cold->own_durable : log_last(set->log, vnode);
     chain_note(packet->link, packet->rank, chain, LINK_FRAME_COMMITTED, 0, 0);
     return CHAIN_DONE;
 }
@@ -78,26 +78,26 @@ enum chain_fill chain_put_up(struct chain_packet *packet, uint32_t vnode)
     return chain_put_number(packet, vnode, LINK_FRAME_COMMITTED);
 }
 
-static enum chain_fill chain_put_stored(struct chain_packet *packet, uint32_t vnode)
+static enum chain_fill chain_put_durable(struct chain_packet *packet, uint32_t vnode)
 {
     const struct chain *chain = &packet->set->chain[vnode];
-    struct wire_stored *frame =
-        chain_add_frame(packet->link, chain, WIRE_FRAME_STORED, (uint32_t)sizeof *frame);
+    struct wire_durable *frame =
+        chain_add_frame(packet->link, chain, WIRE_FRAME_DURABLE, (uint32_t)sizeof *frame);
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
     frame->sequence = chain_durable_index(packet->set, vnode);
-    chain_note(packet->link, packet->rank, chain, LINK_FRAME_STORED, 0, 0);
+    chain_note(packet->link, packet->rank, chain, LINK_FRAME_DURABLE, 0, 0);
     return CHAIN_DONE;
 }
 
-enum chain_fill chain_put_stored_due(struct chain_packet *packet)
+enum chain_fill chain_put_durable_due(struct chain_packet *packet)
 {
     struct chain_set *set = packet->set;
     uint32_t vnode;
-    while ((vnode = packet->link->stored_due_first) != CHAIN_NO_ITEM) {
-        if (chain_put_stored(packet, vnode) == CHAIN_PACKET_FULL)
+    while ((vnode = packet->link->durable_due_first) != CHAIN_NO_ITEM) {
+        if (chain_put_durable(packet, vnode) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
-        chain_stored_cancel(set, vnode);
+        chain_durable_cancel(set, vnode);
     }
     return CHAIN_DONE;
 }
@@ -145,8 +145,8 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
         return chain_put_up(packet, frame->vnode);
     if (frame->kind == LINK_FRAME_ADVERTISED)
         return chain_put_number(packet, frame->vnode, LINK_FRAME_ADVERTISED);
-    if (frame->kind == LINK_FRAME_STORED)
-        return chain_put_stored(packet, frame->vnode);
+    if (frame->kind == LINK_FRAME_DURABLE)
+        return chain_put_durable(packet, frame->vnode);
     if (frame->sequence <= chain_passed(set, frame->vnode) && !MUTANT(resend_released))
         return CHAIN_DONE;
     if (!chain_sends(set, frame->vnode) ||

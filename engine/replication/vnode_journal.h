@@ -17,11 +17,11 @@
 #include "engine/replication/vnode.h"
 #include "engine/storage/journal.h"
 
-#define STORED_NO_CUT UINT64_MAX
+#define VNODE_NO_CUT UINT64_MAX
 
-struct vnode_stored {
+struct vnode_on_disk {
     uint64_t committed;     /* commit index that was written last */
-    uint64_t cut;           /* a truncation that is not written yet; STORED_NO_CUT: none */
+    uint64_t cut;           /* a truncation that is not written yet; VNODE_NO_CUT: none */
     uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
     uint64_t full_ns;       /* at a head: when the last DISK_FULL came */
     uint64_t suspect_batch; /* batch that has `suspect_written` */
@@ -48,7 +48,7 @@ struct vnode_save {
 /* The disk state of all vnodes of a worker. */
 struct vnode_disk {
     struct journal *journal;
-    struct vnode_stored *vnode; /* [vnodes] */
+    struct vnode_on_disk *vnode; /* [vnodes] */
     uint32_t *kept;    /* [places] recovered vnodes that are in no chain yet, or VNODE_NONE */
     uint32_t unplaced; /* recovered vnodes whose class is in no ring yet */
     struct vnode_save save;

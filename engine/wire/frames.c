@@ -255,7 +255,7 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_SYNCED:
     case WIRE_FRAME_JOINED:
     case WIRE_FRAME_READ_INDEX_REQUEST:
-    case WIRE_FRAME_STORED:
+    case WIRE_FRAME_DURABLE:
     case WIRE_FRAME_DISK_FULL:
     case WIRE_FRAME_KNOCK:
     case WIRE_FRAME_WELCOME:

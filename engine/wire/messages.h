@@ -128,7 +128,7 @@ enum wire_frame_type {
     WIRE_FRAME_PRESENT = 29,
     WIRE_FRAME_ADMIN = 30,
     WIRE_FRAME_ANSWER = 31,
-    WIRE_FRAME_STORED = 32,    /* down the chain: on disk up to a number, here and before */
+    WIRE_FRAME_DURABLE = 32,   /* down the chain: on disk up to a number, here and before */
     WIRE_FRAME_DISK_FULL = 33, /* up the chain: the sender's disk is full */
     WIRE_FRAME_PROBE = 34,     /* zeros; only its acknowledgement matters */
     /* Reserved for packets that prove their sender; refused until then. */
@@ -339,11 +339,11 @@ struct WIRE_PACKED wire_committed {
 static_assert(sizeof(struct wire_committed) == 24, "committed");
 
 /* Where durability is `disk`. */
-struct WIRE_PACKED wire_stored {
+struct WIRE_PACKED wire_durable {
     struct wire_frame frame;
     uint64_t sequence; /* entries up to it are synced on the sender and on all before it */
 };
-static_assert(sizeof(struct wire_stored) == 24, "stored");
+static_assert(sizeof(struct wire_durable) == 24, "durable");
 
 /* EPOCH: a wire_frame alone; its epoch is the answerer's. DISK_FULL: a wire_frame alone. */
 

@@ -61,9 +61,9 @@ __attribute__((format(printf, 2, 3))) static void broken(
 
 /* ---- limits on their number ---- */
 
-static uint32_t limit_of(uint16_t stored, const struct state *state)
+static uint32_t limit_of(uint16_t encoded, const struct state *state)
 {
-    return state_transfers_paused(state) ? 0 : stored != 0 ? stored - 1u : UINT32_MAX;
+    return state_transfers_paused(state) ? 0 : encoded != 0 ? encoded - 1u : UINT32_MAX;
 }
 
 static bool grew_beyond(uint32_t before, uint32_t now, uint32_t limit_before, uint32_t limit)

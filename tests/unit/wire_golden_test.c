@@ -188,7 +188,7 @@ static const struct golden goldens[] = {
         "e903000000000000 2a00000000000000 00000b0000000000"
         "0300000000000000 0b00000000000000 4041424344454647"
         "48494a0000000000"},
-    {SAMPLE_STORED,
+    {SAMPLE_DURABLE,
         "544f52431998d8b3 0202480001000000 0300000001000200"
         "0807060504030201 1817161514131211 2827262524232221"
         "2000180002000403 0900000000000000 4e00000000000000"},
@@ -265,7 +265,7 @@ static void every_frame_type_has_a_golden_packet(void **state)
 {
     (void)state;
     for (unsigned type = WIRE_FRAME_HELLO; type <= WIRE_FRAME_PROBE; type++) {
-        if (type > WIRE_FRAME_READ_DOWN && type < WIRE_FRAME_STORED)
+        if (type > WIRE_FRAME_READ_DOWN && type < WIRE_FRAME_DURABLE)
             continue; /* between controls: wire_control_test.c */
         bool found = false;
         for (size_t i = 0; i < GOLDENS && !found; i++) {

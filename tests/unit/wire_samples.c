@@ -307,9 +307,9 @@ static void add_joined(struct wire_builder *builder)
     frame->number = 77;
 }
 
-static void add_stored(struct wire_builder *builder)
+static void add_durable(struct wire_builder *builder)
 {
-    struct wire_stored *frame = add(builder, WIRE_FRAME_STORED, sizeof *frame);
+    struct wire_durable *frame = add(builder, WIRE_FRAME_DURABLE, sizeof *frame);
     frame->sequence = 78;
 }
 
@@ -392,7 +392,7 @@ static void add_reply_stale(struct wire_builder *builder)
     X(READ_DOWN, DATA, add_read_down(b))                                                           \
     X(READ_LOCAL, REQUEST, add_read_local(b))                                                      \
     X(REPLY_STALE, REPLY, add_reply_stale(b))                                                      \
-    X(STORED, DATA, add_stored(b))                                                                 \
+    X(DURABLE, DATA, add_durable(b))                                                               \
     X(DISK_FULL, DATA, add(b, WIRE_FRAME_DISK_FULL, sizeof(struct wire_frame)))                    \
     X(PROBE, DATA, add_probe(b))
 
