@@ -38,7 +38,7 @@ struct floor_client {
     struct floor_sent awaited[CORRECT_WINDOW];
 };
 
-static inline size_t correct_value_room(const struct floor *floor)
+static inline size_t correct_value_capacity(const struct floor *floor)
 {
     return (floor->config.value_bytes + 63u) & ~63u;
 }
@@ -49,7 +49,7 @@ void floor_correct_create(struct floor *floor)
     for (unsigned i = 0; i < FLOOR_REPLICAS; i++) {
         struct floor_member *member = bench_memory(sizeof *member);
         member->log = bench_memory((size_t)CORRECT_WINDOW * floor->entry_bytes);
-        member->value = bench_memory((floor->config.keys + 1) * correct_value_room(floor));
+        member->value = bench_memory((floor->config.keys + 1) * correct_value_capacity(floor));
         floor->replica[i].member = member;
     }
 }
@@ -77,7 +77,7 @@ static inline void correct_apply_one(struct floor *floor, const struct floor_rep
     member->answer[entry->request % CORRECT_WINDOW] =
         (struct floor_answer){.request = entry->request, .version = version};
     slot->version = (uint32_t)version;
-    memcpy(member->value + slot->key * correct_value_room(floor), entry->value,
+    memcpy(member->value + slot->key * correct_value_capacity(floor), entry->value,
         floor->config.value_bytes);
 }
 
@@ -94,7 +94,7 @@ static inline void correct_apply(
     for (uint64_t i = first; i <= until; i++) {
         slot[i - first] = floor_slot(floor, replica, correct_logged(floor, replica, i)->key);
         __builtin_prefetch(
-            replica->member->value + slot[i - first]->key * correct_value_room(floor), 1);
+            replica->member->value + slot[i - first]->key * correct_value_capacity(floor), 1);
     }
     for (uint64_t i = first; i <= until; i++)
         correct_apply_one(floor, replica, correct_logged(floor, replica, i), slot[i - first]);

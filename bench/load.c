@@ -51,10 +51,10 @@ struct load *load_create(struct cluster_core *core)
     load->value_bytes = config->value_bytes;
     load->keys = config->keys;
     struct load_call *call = bench_memory(config->window * sizeof *call);
-    uint32_t room = (config->value_bytes + LOAD_PIECE - 1) & ~(LOAD_PIECE - 1);
-    uint8_t *values = bench_memory((size_t)config->window * room);
+    uint32_t stride = (config->value_bytes + LOAD_PIECE - 1) & ~(LOAD_PIECE - 1);
+    uint8_t *values = bench_memory((size_t)config->window * stride);
     for (uint32_t i = config->window; i-- > 0;) {
-        call[i] = (struct load_call){.owner = load, .value = values + (size_t)i * room};
+        call[i] = (struct load_call){.owner = load, .value = values + (size_t)i * stride};
         load_window_give(&load->window, &call[i]);
     }
     return load;

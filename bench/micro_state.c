@@ -27,7 +27,7 @@ static void micro_log(struct gbench *bench, int64_t entry_bytes)
     while (gbench_next(bench, MICRO_BATCH))
         for (unsigned i = 0; i < MICRO_BATCH; i++) {
             vnode = (vnode + 1) % STATE_VNODES;
-            if (!log_room(log, (uint32_t)entry_bytes, 2)) {
+            if (!log_fits(log, (uint32_t)entry_bytes, 2)) {
                 gbench_skip(bench, "the log is full");
                 return;
             }

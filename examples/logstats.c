@@ -134,14 +134,14 @@ int main(int argc, char **argv)
         "last failure", "failures"};
     regex_t pattern;
     char error[256], *line = NULL;
-    size_t room = 0;
+    size_t capacity = 0;
     if (argc != 2)
         errx(2, "usage: logstats NODE[,NODE...] < access.log");
     if (torc_client_create(argv[1], NULL, &client, error, sizeof error) != 0)
         errx(1, "%s", error);
     if (regcomp(&pattern, LINE, REG_EXTENDED) != 0)
         errx(1, "the pattern is wrong");
-    while (getline(&line, &room, stdin) > 0)
+    while (getline(&line, &capacity, stdin) > 0)
         count_line(line, &pattern);
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
         print(keys[i], 128);

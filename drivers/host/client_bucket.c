@@ -6,7 +6,7 @@
 
 #include "drivers/host/client_host.h"
 #include "engine/ring/image.h"
-#include "engine/ring/room.h"
+#include "engine/ring/quota_fit.h"
 #include "engine/wire/control.h"
 
 #define BUCKET_LOOK_NS 500000000u /* for a ring that has a bucket which was just made */
@@ -99,7 +99,7 @@ int torc_client_bucket_info(
         .read = (enum torc_read_level)bucket->read,
         .ttl_ms = bucket->ttl_ms,
         .memory = bucket->class != 0
-                      ? (uint64_t) class->kv_blocks * ROOM_BLOCK_BYTES * class->partitions
+                      ? (uint64_t) class->kv_blocks * QUOTA_BLOCK_BYTES * class->partitions
                       : bucket->memory,
         .partitions = class->partitions,
         .replicas = class->replicas,
@@ -123,7 +123,7 @@ static struct ring_image_class class_of(
     const bool may_share = wanted->eviction == (enum torc_eviction)ring->bucket[0].eviction &&
                            (wanted->eviction == TORC_EVICTION_NONE || wanted->memory == 0);
     const uint32_t partitions = wanted->partitions != 0 ? wanted->partitions : first->partitions;
-    const uint64_t block = (uint64_t)ROOM_BLOCK_BYTES * partitions;
+    const uint64_t block = (uint64_t)QUOTA_BLOCK_BYTES * partitions;
     struct ring_image_class class = {.replicas = first->replicas,
         .hash = first->hash,
         .durability = first->durability,

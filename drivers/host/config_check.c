@@ -8,7 +8,7 @@
 #include <xxhash.h>
 
 #include "engine/replication/log.h"
-#include "engine/ring/room.h"
+#include "engine/ring/quota_fit.h"
 #include "engine/services/kv.h"
 
 #define PATH_BYTES             64u
@@ -198,17 +198,17 @@ uint32_t config_worker_vnodes(uint32_t vnodes, uint16_t workers)
  * are no more than that. */
 static void derive_slots(struct host_config *config)
 {
-    struct room_member member[TORC_NODES_MAX];
+    struct quota_fit_member member[TORC_NODES_MAX];
     for (uint32_t i = 0; i < config->members; i++)
-        member[i] = (struct room_member){
+        member[i] = (struct quota_fit_member){
             .workers = config->member[i].workers, .rack = config->member[i].rack};
     const bool is_small = config->members > 3 && config->members <= HOST_MEMBERS_FEW;
     const uint32_t away = is_small ? config->members / 2 : 1;
-    const struct room_input in = {.partitions = (uint32_t)config->cluster.partitions,
+    const struct quota_fit_input in = {.partitions = (uint32_t)config->cluster.partitions,
         .replicas = (uint16_t)config->cluster.replicas,
-        .members = (uint16_t)(config->members - away + 1), /* room_share lets one more go */
+        .members = (uint16_t)(config->members - away + 1), /* quota_fit_slots lets one more go */
         .member = member};
-    const uint32_t vnodes = room_share(&in) + (uint32_t)config->more_partitions;
+    const uint32_t vnodes = quota_fit_slots(&in) + (uint32_t)config->more_partitions;
     config->slots = config_worker_vnodes(vnodes, config->member[config->self].workers);
 }
 

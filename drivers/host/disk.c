@@ -57,7 +57,7 @@ void host_disk_tell(struct torc_node *node)
 {
     const struct host_disk *disk = &node->config.disk;
     const uint64_t most = node->workers * disk->log_bytes;
-    char log[32], segment[32], sum[32], room[32];
+    char log[32], segment[32], sum[32], free_text[32];
     struct statvfs there;
     host_bytes_text(disk->log_bytes, log, sizeof log);
     host_bytes_text(disk->segment_bytes, segment, sizeof segment);
@@ -74,10 +74,10 @@ void host_disk_tell(struct torc_node *node)
     if (statvfs(node->config.data_dir, &there) != 0)
         return;
     const uint64_t free_bytes = (uint64_t)there.f_bavail * there.f_frsize;
-    host_bytes_text(free_bytes, room, sizeof room);
+    host_bytes_text(free_bytes, free_text, sizeof free_text);
     if (free_bytes < most)
         host_trace(&node->trace,
             "disk: only %s are free, less than the logs may take: if keys and values need more, "
             "writes are refused; free some space, or use a larger disk",
-            room);
+            free_text);
 }

@@ -63,7 +63,7 @@ struct torc_node {
     struct node *engine;                /* in memory */
     struct host_memory memory;
     struct host_scrub scrub;
-    struct host_room room;
+    struct host_free_space free_space;
     struct steer steer;         /* made if `steered` */
     bool steered;               /* some packets arrive at another worker than their own */
     struct host_worker *worker; /* [workers], in memory */

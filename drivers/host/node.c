@@ -167,7 +167,7 @@ static void end_threads(struct torc_node *node)
         pthread_join(node->worker[i].thread, NULL);
     node->workers_running = 0;
     host_scrub_end(&node->scrub);
-    host_room_end(node);
+    host_free_space_end(node);
     __atomic_store_n(&node->stop_control, true, __ATOMIC_RELAXED);
     if (node->control_running)
         pthread_join(node->control, NULL);
@@ -188,7 +188,7 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
         node->control_running = cause == 0;
     }
     if (cause == 0)
-        cause = host_room_start(node);
+        cause = host_free_space_start(node);
     if (cause == 0)
         cause = host_scrub_start(&node->scrub, node);
     if (cause == 0)

@@ -34,13 +34,13 @@ static void scrub_sleep(const struct host_scrub *scrub, uint64_t ns)
 }
 
 /* Makes the buffer large enough. Older segments may be larger than new ones. */
-static bool scrub_room(struct host_scrub *scrub, uint64_t bytes)
+static bool scrub_grow_buffer(struct host_scrub *scrub, uint64_t bytes)
 {
-    if (bytes <= scrub->room)
+    if (bytes <= scrub->capacity)
         return true;
     free(scrub->data);
     scrub->data = aligned_alloc(TORC_DISK_BLOCK, disk_blocks(bytes));
-    scrub->room = scrub->data == NULL ? 0 : disk_blocks(bytes);
+    scrub->capacity = scrub->data == NULL ? 0 : disk_blocks(bytes);
     return scrub->data != NULL;
 }
 
@@ -99,7 +99,7 @@ static void scrub_segment(
 {
     struct torc_disk *disk = scrub->node->disk;
     const uint64_t rate = scrub->node->config.disk.scrub_bytes;
-    if (!scrub_room(scrub, segment->bytes))
+    if (!scrub_grow_buffer(scrub, segment->bytes))
         return;
     const int64_t bytes =
         disk->ops->read(disk, stream, segment, scrub->data, disk_blocks(segment->bytes));

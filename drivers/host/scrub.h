@@ -17,8 +17,8 @@ struct host_scrub {
     struct torc_node *node;
     pthread_t thread;
     bool running, stop;
-    uint8_t *data; /* a segment */
-    uint64_t room; /* bytes at data */
+    uint8_t *data;     /* a segment */
+    uint64_t capacity; /* bytes at data */
     struct torc_disk_segment *segment;
     uint32_t segments;                  /* places in it */
     uint64_t told[TORC_WORKERS_MAX];    /* the last segment that the trace told of */

@@ -27,7 +27,8 @@ static int merge_lists(struct host_stream *merged, const struct host_stream copy
     return 0;
 }
 
-/* Reads a copy's next segment, if that is the wanted one, into `room` bytes that end in zeros. */
+/* Reads a copy's next segment, if that is the wanted one, into `capacity` bytes that end in zeros.
+ */
 static int read_copy(struct host_stream *host, uint32_t *position,
     const struct disk_mirror_segment *wanted, struct disk_mirror_copy *copy)
 {
@@ -35,7 +36,7 @@ static int read_copy(struct host_stream *host, uint32_t *position,
         host->stream.segment[*position].segment != wanted->place.segment)
         return 0;
     const void *data = host_stream_read(&host->stream, (*position)++, &copy->bytes);
-    copy->data = calloc(1, wanted->room + 1);
+    copy->data = calloc(1, wanted->capacity + 1);
     if (copy->data == NULL)
         return -TORC_ENOMEM;
     memcpy(copy->data, data, copy->bytes);
@@ -86,7 +87,7 @@ int storage_read(struct storage_read *read, struct torc_disk *disk)
                                                .segment = listed->segment,
                                                .first_batch = listed->first_batch},
             .next_first = i + 1 < stream->segments ? listed[1].first_batch : 0,
-            .room = disk_blocks(listed->bytes)};
+            .capacity = disk_blocks(listed->bytes)};
         for (uint32_t k = 0; k < DISK_COPIES && error == 0; k++)
             error = read_copy(&copy[k], &position[k], &both, &both.half[k]);
         if (error == 0)

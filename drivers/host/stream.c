@@ -57,19 +57,19 @@ const void *host_stream_read(
 {
     struct host_stream *host = stream->context;
     struct host_segment *kept = &host->kept[position];
-    const uint64_t room = disk_blocks(stream->segment[position].bytes);
+    const uint64_t capacity = disk_blocks(stream->segment[position].bytes);
     if (kept->data != NULL) {
         *bytes = kept->bytes;
         return kept->data;
     }
-    if (room != 0 && room <= host->keep_bytes &&
-        (kept->data = aligned_alloc(TORC_DISK_BLOCK, room)) != NULL)
-        host->keep_bytes -= room;
+    if (capacity != 0 && capacity <= host->keep_bytes &&
+        (kept->data = aligned_alloc(TORC_DISK_BLOCK, capacity)) != NULL)
+        host->keep_bytes -= capacity;
     uint8_t *data = kept->data != NULL ? kept->data : host->scratch;
-    const int64_t read =
-        host->disk->ops->read(host->disk, stream->number, &stream->segment[position], data, room);
+    const int64_t read = host->disk->ops->read(
+        host->disk, stream->number, &stream->segment[position], data, capacity);
     if (read < 0)
-        memset(data, TORC_DISK_UNREADABLE, room);
-    *bytes = kept->bytes = read < 0 ? room : (uint64_t)read;
+        memset(data, TORC_DISK_UNREADABLE, capacity);
+    *bytes = kept->bytes = read < 0 ? capacity : (uint64_t)read;
     return data;
 }

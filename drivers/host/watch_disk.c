@@ -42,38 +42,39 @@ void host_disk_say(struct torc_node *node, uint32_t worker, const struct node_di
 
 /* ---- free space: asked for by a thread of its own, since a disk that hangs may not answer ---- */
 
-#define ROOM_LOOK_NS 50000000u
+#define FREE_SPACE_POLL_NS 50000000u
 
-static void *room_main(void *argument)
+static void *free_space_main(void *argument)
 {
     struct torc_node *node = argument;
     struct statvfs volume;
-    while (!__atomic_load_n(&node->room.stop, __ATOMIC_RELAXED)) {
+    while (!__atomic_load_n(&node->free_space.stop, __ATOMIC_RELAXED)) {
         const uint64_t free_bytes = statvfs(node->config.data_dir, &volume) == 0
                                         ? (uint64_t)volume.f_bavail * volume.f_frsize + 1
                                         : 0;
-        __atomic_store_n(&node->room.bytes, free_bytes, __ATOMIC_RELAXED);
-        os_sleep(ROOM_LOOK_NS);
+        __atomic_store_n(&node->free_space.bytes, free_bytes, __ATOMIC_RELAXED);
+        os_sleep(FREE_SPACE_POLL_NS);
     }
     return NULL;
 }
 
-int host_room_start(struct torc_node *node)
+int host_free_space_start(struct torc_node *node)
 {
     if (!host_keeps_logs(&node->config) || node->disk == NULL)
         return 0;
-    node->room = (struct host_room){0};
-    const int error = os_thread_start(&node->room.thread, NULL, "room", room_main, node);
-    node->room.running = error == 0;
+    node->free_space = (struct host_free_space){0};
+    const int error =
+        os_thread_start(&node->free_space.thread, NULL, "room", free_space_main, node);
+    node->free_space.running = error == 0;
     return error;
 }
 
-void host_room_end(struct torc_node *node)
+void host_free_space_end(struct torc_node *node)
 {
-    __atomic_store_n(&node->room.stop, true, __ATOMIC_RELAXED);
-    if (node->room.running)
-        pthread_join(node->room.thread, NULL);
-    node->room.running = false;
+    __atomic_store_n(&node->free_space.stop, true, __ATOMIC_RELAXED);
+    if (node->free_space.running)
+        pthread_join(node->free_space.thread, NULL);
+    node->free_space.running = false;
 }
 
 /* While there is space, drivers prepare each log's next segment, which counts in addition. */
@@ -82,10 +83,10 @@ void host_disk_watch(struct torc_node *node)
     struct node_disk_state now;
     if (!host_keeps_logs(&node->config) || node->disk == NULL)
         return;
-    const uint64_t free_bytes = __atomic_load_n(&node->room.bytes, __ATOMIC_RELAXED);
+    const uint64_t free_bytes = __atomic_load_n(&node->free_space.bytes, __ATOMIC_RELAXED);
     for (unsigned i = 0; i < node->workers; i++) {
         if (free_bytes != 0)
-            node_disk_room(node->engine, i,
+            node_set_disk_free(node->engine, i,
                 (free_bytes - 1) / node->workers + node->config.disk.segment_bytes);
         node_disk_state(node->engine, i, &now);
         host_disk_say(node, i, &now);

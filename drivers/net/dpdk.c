@@ -232,7 +232,7 @@ static int dpdk_trains(struct dpdk_net *net, char *error, size_t bytes)
  * (virtio, which has the ring that its host gave it), and says so nowhere: what it took out of the
  * pool at its start is what it has. Some ports copy into buffers, and take none.
  */
-static uint32_t dpdk_receive_room(const struct dpdk_net *net)
+static uint32_t dpdk_receive_capacity(const struct dpdk_net *net)
 {
     const uint32_t taken = rte_mempool_in_use_count(net->queue[0]->pool);
     if (net->device.receive_packets)
@@ -256,7 +256,7 @@ static int dpdk_start(struct dpdk_net *net, char *error, size_t bytes)
     net->net.steers = net->net.queues == 1;
     for (unsigned i = 0; i < net->net.queues; i++)
         net->queue[i]->interrupts = net->interrupts && dpdk_has_interrupts(net->port);
-    net->receive_packets = dpdk_receive_room(net);
+    net->receive_packets = dpdk_receive_capacity(net);
     net->was_up = true;
     dpdk_removal_watch(net);
     return 0;

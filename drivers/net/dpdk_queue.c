@@ -25,7 +25,7 @@ struct rte_mempool *dpdk_pool_create(uint32_t packets, int socket)
     snprintf(name, sizeof name, "torc_pool_%u", count++);
     if (packets < 2 * DPDK_CACHE)
         packets = 2 * DPDK_CACHE;
-    return rte_pktmbuf_pool_create(name, packets, DPDK_CACHE, 0, DPDK_ROOM_BYTES, socket);
+    return rte_pktmbuf_pool_create(name, packets, DPDK_CACHE, 0, DPDK_BUFFER_BYTES, socket);
 }
 
 /* The words of a buffer to send that tx_prepare writes in one go, as struct rte_mbuf has them. */

@@ -124,7 +124,7 @@ void train_expect(struct train *train, uint64_t now_ns)
 
 union train_control {
     struct cmsghdr head; /* aligns it */
-    uint8_t room[CMSG_SPACE(sizeof(struct tpacket_auxdata))];
+    uint8_t buffer[CMSG_SPACE(sizeof(struct tpacket_auxdata))];
 };
 
 /* Puts the VLAN tag, which the kernel took out, back in front of the type. False: no frame of ours.

@@ -148,7 +148,7 @@
     X(service_not_asked, "a bucket is made although a member lacks its service")                   \
     X(class_begins_beyond_memory,                                                                  \
         "vnodes of a new class are there before others have lower quotas")                         \
-    X(class_without_room, "a class is made for which members have no memory")                      \
+    X(class_without_memory, "a class is made for which members have no memory")                    \
     X(ring_pieces_overtaken, "a client's pieces of a ring are gone when the next ring is there")   \
     X(fetch_held_for_memory, "a joiner keeps others from joining while it waits for memory")       \
     X(failed_join_at_once, "a joiner that cannot restore a snapshot asks again at once")           \
@@ -263,9 +263,10 @@
     X(mates_unasked, "a chain is left to a member that was not asked whether it still runs")       \
     X(late_packet_revives, "what a dead member said counts for what it says now")                  \
     X(former_self_counts, "a leader that restarted takes itself for who it was")                   \
-    X(plan_room_ignored, "a plan gives a member what it has no room for")                          \
+    X(plan_capacity_ignored, "a plan gives a member what it has no room for")                      \
     X(plan_moves_more, "a plan moves more replicas than it must")                                  \
-    X(room_without_spare, "a member that holds all it can has no memory for a replica that moves") \
+    X(quota_without_spare,                                                                         \
+        "a member that holds all it can has no memory for a replica that moves")                   \
     X(quota_while_moving, "the quota is raised while members still hold more than fits under it")  \
     X(quota_below_used, "the quota is lowered below what a vnode holds")                           \
     X(quota_flutters, "the quota follows each small change")                                       \

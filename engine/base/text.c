@@ -8,13 +8,13 @@
 void text_init(struct text *text, char *buffer, size_t bytes)
 {
     TORC_ASSERT(bytes > 0);
-    *text = (struct text){.at = buffer, .room = bytes};
+    *text = (struct text){.at = buffer, .capacity = bytes};
     buffer[0] = 0;
 }
 
 static void text_add_char(struct text *text, char c)
 {
-    if (text->bytes + 1 >= text->room)
+    if (text->bytes + 1 >= text->capacity)
         return;
     text->at[text->bytes++] = c;
     text->at[text->bytes] = 0;
@@ -22,7 +22,7 @@ static void text_add_char(struct text *text, char c)
 
 void text_add(struct text *text, const char *string)
 {
-    const size_t free_bytes = text->room - 1 - text->bytes, length = strlen(string);
+    const size_t free_bytes = text->capacity - 1 - text->bytes, length = strlen(string);
     const size_t bytes = length < free_bytes ? length : free_bytes;
     memcpy(text->at + text->bytes, string, bytes);
     text->bytes += bytes;

@@ -11,8 +11,8 @@
 
 struct text {
     char *at;
-    size_t room;  /* bytes, the final 0 included */
-    size_t bytes; /* written, without the final 0 */
+    size_t capacity; /* bytes, the final 0 included */
+    size_t bytes;    /* written, without the final 0 */
 };
 
 /* An empty text in `buffer` of at least 1 byte; always ends in 0. */

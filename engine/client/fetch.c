@@ -35,7 +35,7 @@ bool client_ask_control(struct client_core *core, const struct wire_packet *head
         return false;
     struct wire_builder builder;
     wire_start(&builder, tx->data, packet_bytes, header);
-    const uint32_t bytes = wire_room(&builder);
+    const uint32_t bytes = wire_free_bytes(&builder);
     struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_INFO, bytes);
     memset(frame + 1, 0, bytes - sizeof *frame);
     memcpy(frame + 1, &info->frame + 1, sizeof *info - sizeof *frame);
@@ -444,8 +444,8 @@ static bool is_news(struct client_core *core, const struct wire_chunk *chunk)
 void client_take_reason(struct client_core *core, uint32_t from, const struct wire_chunk *chunk)
 {
     const char *text = (const char *)(chunk + 1);
-    const size_t room = sizeof core->reason - 1 - from;
-    const size_t bytes = chunk->bytes < room ? chunk->bytes : room;
+    const size_t free_bytes = sizeof core->reason - 1 - from;
+    const size_t bytes = chunk->bytes < free_bytes ? chunk->bytes : free_bytes;
     for (size_t i = 0; i < bytes; i++)
         core->reason[from + i] = (char)(text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
     core->reason[from + bytes] = 0;

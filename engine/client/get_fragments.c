@@ -17,7 +17,7 @@ static bool add_read(struct client_core *core, const struct client_large *large,
     const struct client_request *request = &core->requests[large->request];
     const uint32_t bytes =
         (uint32_t)sizeof(struct wire_request) + request->key_bytes + request->value_bytes;
-    if (wire_room(builder) < wire_pad((uint32_t)sizeof(struct wire_frame) + bytes))
+    if (wire_free_bytes(builder) < wire_pad((uint32_t)sizeof(struct wire_frame) + bytes))
         return false;
     struct wire_frame *frame = wire_add(builder, WIRE_FRAME_READ, (uint32_t)sizeof *frame + bytes);
     client_name_partition(core, request->partition, frame);

@@ -39,9 +39,9 @@ static void spans_of(
 /* Returns the length of a fragment that fills a packet. */
 static uint32_t fragment_bytes(const struct client_core *core)
 {
-    const uint32_t room = core->packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN -
-                          (uint32_t)sizeof(struct wire_write_fragment);
-    return room < WIRE_FRAGMENT_BYTES ? room : WIRE_FRAGMENT_BYTES;
+    const uint32_t capacity = core->packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN -
+                              (uint32_t)sizeof(struct wire_write_fragment);
+    return capacity < WIRE_FRAGMENT_BYTES ? capacity : WIRE_FRAGMENT_BYTES;
 }
 
 void client_put_fragments_start(struct client_core *core, struct client_large *large)

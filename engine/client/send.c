@@ -89,12 +89,12 @@ void client_seal_all(struct client_core *core)
 }
 
 /* Room for a request in the packet being filled, or else in a new one; false: neither. */
-static bool make_room(
+static bool ensure_frame_fits(
     struct client_core *core, struct client_destination *destination, uint32_t bytes)
 {
-    const uint32_t room = wire_pad((uint32_t)sizeof(struct wire_frame) + bytes);
+    const uint32_t frame_bytes = wire_pad((uint32_t)sizeof(struct wire_frame) + bytes);
     if (destination->tx != NULL) {
-        if (wire_room(&destination->builder) >= room &&
+        if (wire_free_bytes(&destination->builder) >= frame_bytes &&
             destination->builder.frames < core->config.packet_requests)
             return true;
         seal(core, destination);
@@ -172,7 +172,7 @@ static inline struct wire_request *add_frame(const struct client_core *core,
 static __attribute__((noinline)) bool add_session_request(struct client_core *core,
     struct client_destination *destination, uint32_t partition, const struct wire_request *request)
 {
-    if (!make_room(core, destination, (uint32_t)sizeof *request))
+    if (!ensure_frame_fits(core, destination, (uint32_t)sizeof *request))
         return false;
     struct wire_request *wire = add_frame(
         core, &destination->builder, WIRE_FRAME_WRITE, partition, (uint32_t)sizeof *request);
@@ -201,7 +201,7 @@ static inline __attribute__((always_inline)) bool add_request(struct client_core
     const uint32_t key_bytes = request->key_bytes, value_bytes = request->value_bytes;
     const uint32_t bytes =
         (uint32_t)sizeof(struct wire_request) + expiry_bytes + key_bytes + value_bytes;
-    if (TORC_UNLIKELY(!make_room(core, destination, bytes)))
+    if (TORC_UNLIKELY(!ensure_frame_fits(core, destination, bytes)))
         return false;
     struct wire_request *wire =
         add_frame(core, &destination->builder, type, request->partition, bytes);

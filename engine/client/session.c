@@ -57,7 +57,8 @@ static bool is_stale(const struct client_core *core, const struct client_session
 }
 
 /* True if the session is open, and takes one more request now. */
-static inline bool has_room(const struct client_core *core, const struct client_session *session)
+static inline bool session_accepts(
+    const struct client_core *core, const struct client_session *session)
 {
     return session->state == CLIENT_SESSION_OPEN && !is_stale(core, session) &&
            session->next - session->lowest <= core->session_mask + MUTANT(window_one_more);
@@ -76,7 +77,7 @@ static void renew_if_stale(struct client_core *core, struct client_session *sess
 bool client_session_number(struct client_core *core, struct client_request *request)
 {
     struct client_session *session = client_session_of(core, request);
-    if (TORC_UNLIKELY(!has_room(core, session)))
+    if (TORC_UNLIKELY(!session_accepts(core, session)))
         return false;
     const uint64_t number = session->next;
     uint32_t *place = &session->numbers[number & core->session_mask];
@@ -113,7 +114,7 @@ void client_dispatch_sessions(struct client_core *core)
         while (request != last && !client_list_empty(&session->waiting)) {
             const bool was_open = session->state == CLIENT_SESSION_OPEN;
             renew_if_stale(core, session);
-            if (was_open ? session->state == CLIENT_SESSION_OPEN && !has_room(core, session)
+            if (was_open ? session->state == CLIENT_SESSION_OPEN && !session_accepts(core, session)
                          : session->carrier != CLIENT_NONE)
                 break;
             request = client_pop(core, &session->waiting);

@@ -9,7 +9,7 @@ static void add_formatted(struct text *text, const char *format, va_list argumen
 {
     for (const char *at = format; *at != 0; at++) {
         if (*at != '%') {
-            if (text->bytes + 1 < text->room)
+            if (text->bytes + 1 < text->capacity)
                 text->at[text->bytes++] = *at;
             continue;
         }

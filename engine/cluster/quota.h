@@ -18,7 +18,7 @@
 /* All quotas in blocks. */
 struct quota_facts {
     uint32_t current;
-    uint32_t fits;    /* the largest under which all replicas find a member: room_quota */
+    uint32_t fits;    /* the largest under which all replicas find a member: quota_fit_largest */
     uint32_t held;    /* the largest under which every worker can hold its vnodes, and one more */
     uint32_t fullest; /* blocks of the fullest vnode */
     bool rests;       /* no replica moves or is to move, and no member is down */

@@ -157,7 +157,7 @@ static inline void link_packet_note(struct link *link, const struct link_frame *
 /* True if another frame of so many bytes fits the packet that is being filled. */
 static inline bool link_packet_takes(const struct link *link, uint32_t bytes)
 {
-    return wire_room(&link->packet) >= bytes && link->building < LINK_PACKET_FRAMES;
+    return wire_free_bytes(&link->packet) >= bytes && link->building < LINK_PACKET_FRAMES;
 }
 
 /* The packet is sealed and goes out. */

@@ -38,7 +38,7 @@ static enum class_answer memory_choose(
     if (blocks / class->partitions == class->kv_blocks)
         return CLASS_EXISTS;
     if (state_bucket_in(&m->state, number, NULL) == NULL)
-        return class_resize(m, number, blocks * ROOM_BLOCK_BYTES, why);
+        return class_resize(m, number, blocks * QUOTA_BLOCK_BYTES, why);
     *why =
         "other buckets with these settings have partitions already, and share their memory: leave "
         "--memory out, or change it with torc bucket change";

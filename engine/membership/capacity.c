@@ -35,7 +35,7 @@ struct member_memory capacity_own(const struct membership *m)
         for (uint32_t i = 0; i < shared->worker[w].report_count; i++) {
             const struct shared_report *report = &shared->worker[w].report[i];
             const uint64_t blocks =
-                __atomic_load_n(&report->bytes, __ATOMIC_RELAXED) / ROOM_BLOCK_BYTES;
+                __atomic_load_n(&report->bytes, __ATOMIC_RELAXED) / QUOTA_BLOCK_BYTES;
             const uint64_t place = __atomic_load_n(&report->place, __ATOMIC_RELAXED);
             if (place == SHARED_NO_PLACE)
                 continue;
@@ -95,11 +95,11 @@ static uint32_t worker_share(const struct membership *m, uint16_t slot)
 /* Takes memory for a class beside class 0 off what members have. share[] is the most vnodes of it
  * that each may hold; there is memory for one more, which may be on its way to another member.
  * False: not all of its replicas find memory. */
-static bool take_off(struct membership *m, struct room_member *member,
+static bool take_off(struct membership *m, struct quota_fit_member *member,
     const struct ring_class *class, uint32_t *share)
 {
-    struct room_member able[TORC_NODES_MAX];
-    const struct room_input in = {.partitions = class->partitions,
+    struct quota_fit_member able[TORC_NODES_MAX];
+    const struct quota_fit_input in = {.partitions = class->partitions,
         .replicas = class->replicas,
         .members = m->state.slots,
         .member = able};
@@ -108,7 +108,7 @@ static bool take_off(struct membership *m, struct room_member *member,
         if (member[i].workers != 0 && !services_suffice(m, i, class))
             able[i].workers = 0;
     }
-    const bool fits = room_divide(&in, class->kv_blocks > 0 ? class->kv_blocks : 1, share);
+    const bool fits = quota_fit_divide(&in, class->kv_blocks > 0 ? class->kv_blocks : 1, share);
     for (uint16_t i = 0; i < in.members; i++) {
         if (share[i] == 0)
             continue;
@@ -154,9 +154,9 @@ static bool is_being_emptied(const struct state *state)
 }
 
 /* The largest quota of class 0 that fits. */
-static uint32_t quota_that_fits(const struct membership *m, const struct room_member *member)
+static uint32_t quota_that_fits(const struct membership *m, const struct quota_fit_member *member)
 {
-    return room_quota(&(struct room_input){.partitions = m->state.shape.partitions,
+    return quota_fit_largest(&(struct quota_fit_input){.partitions = m->state.shape.partitions,
         .replicas = m->state.shape.replicas,
         .members = m->state.slots,
         .member = member});
@@ -180,10 +180,10 @@ static void look_at_quotas(struct membership *m, uint16_t slot, const struct mem
             memory->kv_fullest > capacity->fullest ? memory->kv_fullest : capacity->fullest;
 }
 
-static struct room_member room_of(
+static struct quota_fit_member fit_member_of(
     const struct state_member *member, const struct member_memory *memory)
 {
-    return (struct room_member){.workers = member->workers,
+    return (struct quota_fit_member){.workers = member->workers,
         .rack = member->rack,
         .slots = memory->slots,
         .blocks = memory->kv_blocks,
@@ -204,7 +204,7 @@ static bool look_at_members(struct membership *m)
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         struct member_memory memory;
-        capacity->member[i] = (struct room_member){0};
+        capacity->member[i] = (struct quota_fit_member){0};
         capacity->complete &= member->state != STATE_DOWN;
         if (member->state != STATE_UP)
             continue;
@@ -212,7 +212,7 @@ static bool look_at_members(struct membership *m)
             return false;
         look_at_quotas(m, i, &memory);
         if (member_is_usable(m, i))
-            capacity->member[i] = room_of(member, &memory);
+            capacity->member[i] = fit_member_of(member, &memory);
     }
     for (uint16_t c = 1; c <= m->state.more; c++)
         (void)take_off(m, capacity->member, state_class(&m->state, c), shares_of(m, c));
@@ -235,7 +235,7 @@ uint32_t capacity_vnodes(
     struct membership *m, uint16_t slot, const struct ring_class *class, enum capacity_purpose what)
 {
     const struct capacity *capacity = &m->capacity;
-    const struct room_member *member = &capacity->member[slot];
+    const struct quota_fit_member *member = &capacity->member[slot];
     const uint32_t current = class->kv_blocks;
     if (!services_suffice(m, slot, class))
         return 0;
@@ -248,7 +248,7 @@ uint32_t capacity_vnodes(
     if (class->number != 0)
         return shares_of(m, class->number)[slot] + spare;
     const uint32_t quota = what == CAPACITY_STEPS ? current : quota_aim(current, capacity->fits);
-    return room_capacity(member, class->partitions, quota) + spare;
+    return quota_fit_capacity(member, class->partitions, quota) + spare;
 }
 
 bool capacity_is_known(struct membership *m)
@@ -260,12 +260,12 @@ bool capacity_takes_class(struct membership *m, const struct ring_class *class)
 {
     if (!capacity_is_configured(m))
         return true;
-    struct room_member left[TORC_NODES_MAX];
+    struct quota_fit_member left[TORC_NODES_MAX];
     uint32_t share[TORC_NODES_MAX];
     memcpy(left, m->capacity.member, sizeof left[0] * m->state.slots);
     return (take_off(m, left, class, share) &&
                quota_that_fits(m, left) >= quota_floor(m->capacity.fullest)) ||
-           MUTANT(class_without_room);
+           MUTANT(class_without_memory);
 }
 
 int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t worker)
@@ -284,14 +284,14 @@ int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t wor
  */
 static uint32_t quota_if(struct membership *m, uint16_t slot, const struct ring_class *other)
 {
-    struct room_member left[TORC_NODES_MAX];
+    struct quota_fit_member left[TORC_NODES_MAX];
     uint32_t share[TORC_NODES_MAX];
     bool fits = true;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         struct member_memory memory;
-        left[i] = (struct room_member){0};
+        left[i] = (struct quota_fit_member){0};
         if (i != slot && m->capacity.member[i].workers != 0 && capacity_of_member(m, i, &memory))
-            left[i] = room_of(&m->state.member[i], &memory);
+            left[i] = fit_member_of(&m->state.member[i], &memory);
     }
     for (uint16_t c = 1; c <= m->state.more; c++) {
         const bool is_other = other != NULL && other->number == c;

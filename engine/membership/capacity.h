@@ -8,7 +8,7 @@
 #define MEMBERSHIP_CAPACITY_H
 
 #include "engine/membership/peers.h"
-#include "engine/ring/room.h"
+#include "engine/ring/quota_fit.h"
 
 /* What one worker of a member holds by the cluster state, joins included. */
 struct worker_load {
@@ -19,7 +19,7 @@ struct worker_load {
 
 /* What follows from the memory of all members. The leader's. Quotas are in blocks. */
 struct capacity {
-    struct room_member
+    struct quota_fit_member
         *member;       /* [members_max] memory for class 0; no workers: it gets no replicas */
     uint32_t *share;   /* [RING_CLASSES_MAX - 1][members_max] vnodes of class 1 and so on that each
                           member may hold */

@@ -101,7 +101,7 @@ enum class_answer class_resize(
     struct membership *m, uint16_t number, uint64_t bytes, const char **why)
 {
     const struct ring_class *class = state_class(&m->state, number);
-    const uint64_t blocks = bytes / ROOM_BLOCK_BYTES / class->partitions;
+    const uint64_t blocks = bytes / QUOTA_BLOCK_BYTES / class->partitions;
     *why = NULL;
     if (blocks == class->kv_blocks)
         return CLASS_EXISTS;

@@ -41,10 +41,10 @@ struct control *control_create(
         largest.members, largest.partitions, (uint8_t)largest.replicas);
     control->image[0].bytes = arena_take(arena, control->image_capacity);
     control->image[1].bytes = arena_take(arena, control->image_capacity);
-    control->stats_room = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
-                          CONTROL_STATS_CLASS * RING_CLASSES_MAX +
-                          CONTROL_STATS_WORKER * plan->member[control->self].workers;
-    control->stats = arena_take(arena, control->stats_room);
+    control->stats_capacity = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
+                              CONTROL_STATS_CLASS * RING_CLASSES_MAX +
+                              CONTROL_STATS_WORKER * plan->member[control->self].workers;
+    control->stats = arena_take(arena, control->stats_capacity);
     if (taken != NULL) {
         memcpy(control->member, config->spec.member, sizeof *control->member * plan->members);
         control->config.spec.member = control->member;

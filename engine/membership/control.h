@@ -135,7 +135,7 @@ struct control {
     uint32_t image_capacity;
     char *stats; /* text, as of stats_ns */
     uint32_t stats_bytes;
-    uint32_t stats_room;
+    uint32_t stats_capacity;
     uint64_t stats_ns;
     uint64_t stats_generation;
     char renewal[24]; /* text: the number of the last request for snapshots */

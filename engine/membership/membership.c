@@ -87,7 +87,7 @@ static void take(struct membership *m, struct arena *arena)
     m->plan.member = ARENA_ARRAY(arena, struct plan_member, members);
     m->plan.chain = ARENA_ARRAY(arena, struct plan_chain, places);
     m->plan.target = ARENA_ARRAY(arena, struct plan_chain, places);
-    m->capacity.member = ARENA_ARRAY(arena, struct room_member, members);
+    m->capacity.member = ARENA_ARRAY(arena, struct quota_fit_member, members);
     m->capacity.share = ARENA_ARRAY(arena, uint32_t, (RING_CLASSES_MAX - 1) * (size_t)members);
     m->plan.load = ARENA_ARRAY(arena, struct worker_load, (size_t)members * TORC_WORKERS_MAX);
     m->leader.cleared = ARENA_ARRAY(arena, uint16_t, places);

@@ -20,7 +20,7 @@ uint64_t pace_vnode_bytes(struct membership *m, uint16_t slot)
         vnodes += worker_load(m, slot, w)->vnodes;
     if (vnodes == 0 || !capacity_of_member(m, slot, &memory))
         return 0;
-    return memory.kv_used * ROOM_BLOCK_BYTES / vnodes;
+    return memory.kv_used * QUOTA_BLOCK_BYTES / vnodes;
 }
 
 void pace_update(struct membership *m)

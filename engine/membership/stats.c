@@ -99,7 +99,7 @@ void control_stats_write(struct control *control)
     static const char *const states[] = {"starting", "serving", "degraded", "refused"};
     struct text text;
     char trouble[CONTROL_TROUBLE_BYTES];
-    text_init(&text, control->stats, control->stats_room);
+    text_init(&text, control->stats, control->stats_capacity);
     stats_line(&text, "node.", "id", control->config.self);
     text_format(&text, "node.name %s\n", control->member[control->self].name);
     text_format(&text, "node.state %s\n", states[control_state(control) - TORC_NODE_STARTING]);

@@ -252,9 +252,9 @@ static void status_chains(struct membership *m, struct text *text)
 /* True if a member in a lower slot has the same capacity, so its loss leaves as much. */
 static bool has_earlier_equal(struct membership *m, uint16_t slot)
 {
-    const struct room_member *one = &m->capacity.member[slot];
+    const struct quota_fit_member *one = &m->capacity.member[slot];
     for (uint16_t i = 0; i < slot; i++) {
-        const struct room_member *other = &m->capacity.member[i];
+        const struct quota_fit_member *other = &m->capacity.member[i];
         if (other->workers == one->workers && other->rack == one->rack &&
             other->slots == one->slots && other->blocks == one->blocks && other->max == one->max &&
             services_lacked(m, i) == services_lacked(m, slot))
@@ -274,8 +274,8 @@ static void status_memory(struct membership *m, struct text *text)
         spare = m->capacity.member[i].workers == 0 || has_earlier_equal(m, i) ||
                 capacity_suffices_without(m, i);
     text_add_line(
-        text, "memory.partition ", (uint64_t)m->state.shape.class.kv_blocks * ROOM_BLOCK_BYTES);
-    text_add_line(text, "memory.partition_max ", (uint64_t)m->capacity.fits * ROOM_BLOCK_BYTES);
+        text, "memory.partition ", (uint64_t)m->state.shape.class.kv_blocks * QUOTA_BLOCK_BYTES);
+    text_add_line(text, "memory.partition_max ", (uint64_t)m->capacity.fits * QUOTA_BLOCK_BYTES);
     text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
 }
 

@@ -40,9 +40,9 @@ void node_disk_state(const struct node *node, unsigned worker, struct node_disk_
         .live = __atomic_load_n(&side->disk_live, __ATOMIC_RELAXED)};
 }
 
-void node_disk_room(struct node *node, unsigned worker, uint64_t bytes)
+void node_set_disk_free(struct node *node, unsigned worker, uint64_t bytes)
 {
-    __atomic_store_n(&node->shared.worker[worker].disk_room, bytes + 1, __ATOMIC_RELAXED);
+    __atomic_store_n(&node->shared.worker[worker].disk_free_bytes, bytes + 1, __ATOMIC_RELAXED);
 }
 
 void node_disk_renew(struct node *node, unsigned worker, uint64_t segment)

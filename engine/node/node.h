@@ -173,7 +173,7 @@ void node_disk_state(const struct node *node, unsigned worker, struct node_disk_
  * One thread calls it now and then. The log then stops taking entries while it still has space for
  * the snapshots that free segments.
  */
-void node_disk_room(struct node *node, unsigned worker, uint64_t bytes);
+void node_set_disk_free(struct node *node, unsigned worker, uint64_t bytes);
 
 /* Replaces the worker's segments up to this one by new snapshots, in the background. Call it for a
  * damaged segment, or for an operator's request. */

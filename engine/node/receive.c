@@ -213,7 +213,8 @@ static void receive_add_epochs(
         uint16_t partition = receive_newest(worker, frame);
         uint64_t epoch = receive_epoch(worker, frame->class, partition);
         if (frame->type == WIRE_FRAME_LINK_ACK || frame->type == WIRE_FRAME_EPOCH ||
-            epoch == UINT64_MAX || frame->epoch >= epoch || wire_room(builder) < sizeof *frame)
+            epoch == UINT64_MAX || frame->epoch >= epoch ||
+            wire_free_bytes(builder) < sizeof *frame)
             continue;
         struct wire_frame *answer = wire_add(builder, WIRE_FRAME_EPOCH, sizeof *answer);
         answer->class = frame->class;

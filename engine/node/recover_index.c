@@ -9,15 +9,15 @@
 
 struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_t places)
 {
-    uint32_t room = 2;
-    while (room < 2 * places)
-        room *= 2;
+    uint32_t capacity = 2;
+    while (capacity < 2 * places)
+        capacity *= 2;
     struct restore *restore = ARENA_ARRAY(arena, struct restore, 1);
     struct restore_vnode *vnode = ARENA_ARRAY(arena, struct restore_vnode, places);
     uint32_t *name = ARENA_ARRAY(arena, uint32_t, places);
     uint32_t *order = ARENA_ARRAY(arena, uint32_t, places);
     uint32_t *sorted = ARENA_ARRAY(arena, uint32_t, places);
-    uint32_t *found = ARENA_ARRAY(arena, uint32_t, room);
+    uint32_t *found = ARENA_ARRAY(arena, uint32_t, capacity);
     if (restore == NULL)
         return NULL;
     *restore = (struct restore){.vnode = vnode,
@@ -25,7 +25,7 @@ struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_
         .order = order,
         .sorted = sorted,
         .found = found,
-        .found_last = room - 1,
+        .found_last = capacity - 1,
         .partitions = partitions,
         .places = places,
         .life = 1};

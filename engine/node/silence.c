@@ -19,7 +19,7 @@ static void silence_probe(struct worker *worker, uint32_t link)
     struct vnode_datagram datagram;
     if (!vnode_datagram_open(&worker->vnodes, link, &datagram))
         return;
-    const uint32_t bytes = wire_room(&datagram.builder) / 8 * 8;
+    const uint32_t bytes = wire_free_bytes(&datagram.builder) / 8 * 8;
     struct wire_frame *probe = wire_add(&datagram.builder, WIRE_FRAME_PROBE, bytes);
     memset(probe + 1, 0, bytes - sizeof *probe);
     vnode_datagram_send(&worker->vnodes, &datagram);

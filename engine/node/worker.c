@@ -80,19 +80,21 @@ static struct torc_service *worker_service(
 {
     const uint32_t quotas = worker_quotas(config, vnodes);
     const uint32_t quota = (uint32_t)(worker_blocks(config, vnodes) / quotas);
-    static_assert(KV_BLOCK_BYTES == ROOM_BLOCK_BYTES, "what members say counts in the same blocks");
+    static_assert(
+        KV_BLOCK_BYTES == QUOTA_BLOCK_BYTES, "what members say counts in the same blocks");
     /*
      * For the old values that snapshots keep: one vnode's quota, so that a single snapshot never
      * fails, but at most an eighth of the store. With less, a joiner may have to begin again.
      */
     const uint64_t eighth = (uint64_t)quotas * quota / 8;
-    const struct torc_service_config room = {.vnodes = quotas,
+    const struct torc_service_config service_config = {.vnodes = quotas,
         .blocks = quota,
         .frozen_blocks = eighth < quota ? (uint32_t)eighth : quota};
     const struct torc_service_type *first = node_service(config);
     if (config->service_count > 0 && (first == &kv_type || service_shares(first)))
-        return service_create_several(arena, config->services, config->service_count, &room);
-    return service_create(arena, first, &room);
+        return service_create_several(
+            arena, config->services, config->service_count, &service_config);
+    return service_create(arena, first, &service_config);
 }
 
 /* Takes all of a worker's memory from the arena, and adds the bytes of each kind to *size. */
@@ -275,7 +277,7 @@ static void worker_share_disk(struct worker *worker)
     __atomic_store_n(&side->disk_sync_ms,
         journal_latency(journal, worker->vnodes.chains.now_ns) / 1000000, __ATOMIC_RELAXED);
     __atomic_store_n(&side->elsewhere, journal->elsewhere, __ATOMIC_RELAXED);
-    journal->room = __atomic_load_n(&side->disk_room, __ATOMIC_RELAXED) - 1;
+    journal->free_bytes = __atomic_load_n(&side->disk_free_bytes, __ATOMIC_RELAXED) - 1;
 
     const uint64_t wanted = __atomic_load_n(&worker->shared->renew, __ATOMIC_RELAXED);
     if (worker->renewing != wanted) {

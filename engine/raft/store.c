@@ -124,16 +124,16 @@ static bool store_open(struct raft_store *store, uint32_t bytes)
 {
     struct disk_writer *writer = store->writer;
     const uint32_t head = sizeof(struct disk_record);
-    if (disk_writer_is_open(writer) && disk_writer_room(writer) + head < bytes)
+    if (disk_writer_is_open(writer) && disk_writer_free_bytes(writer) + head < bytes)
         (void)disk_writer_close(writer);
     if (disk_writer_is_open(writer))
         return true;
-    if (disk_writer_room(writer) == 0)
+    if (disk_writer_free_bytes(writer) == 0)
         return false;
     *store_batch(store, disk_writer_batch(writer)) = (struct store_batch){.first = store->first};
     if (!MUTANT(store_state_once))
         store_add_state(store);
-    TORC_ASSERT(disk_writer_room(writer) + head >= bytes);
+    TORC_ASSERT(disk_writer_free_bytes(writer) + head >= bytes);
     return true;
 }
 
@@ -148,7 +148,7 @@ static void store_put_piece(struct raft_store *store, struct store_job *job)
     const struct raft_store_piece head = {
         .image = store_image_head(&job->image), .offset = job->image_offset};
     const uint64_t left = job->image.bytes - job->image_offset;
-    uint32_t bytes = disk_writer_room(store->writer) - (uint32_t)sizeof head;
+    uint32_t bytes = disk_writer_free_bytes(store->writer) - (uint32_t)sizeof head;
     if (bytes > left)
         bytes = (uint32_t)left;
     if (job->image_offset == 0)

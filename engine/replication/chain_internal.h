@@ -16,10 +16,10 @@ void chain_appended_special(struct chain_set *set, uint32_t vnode);
 void chain_note_epoch(struct chain_set *set, uint32_t vnode, uint64_t epoch);
 
 /* True if an entry of so many bytes fits the log's memory and the vnode's window. */
-static inline __attribute__((always_inline)) bool chain_has_room(
+static inline __attribute__((always_inline)) bool chain_log_accepts(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
-    return !log_window_full(set->log, &chain->log) && log_room(set->log, bytes, chain->steps);
+    return !log_window_full(set->log, &chain->log) && log_fits(set->log, bytes, chain->steps);
 }
 
 /* Commits the last entry, as a tail does with each one that it has (rule 4, durability memory). */
@@ -47,7 +47,7 @@ static inline __attribute__((always_inline)) void chain_appended(
         chain_commit_last(set, chain);
 }
 
-/* Appends the predecessor's next entry. chain_has_room has just returned true. */
+/* Appends the predecessor's next entry. chain_log_accepts has just returned true. */
 static inline __attribute__((always_inline)) void chain_append(
     struct chain_set *set, struct chain *chain, const struct wire_entry *entry, uint32_t bytes)
 {

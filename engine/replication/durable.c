@@ -42,7 +42,7 @@ uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t numb
     const struct log_stream *log = set->log;
     const uint64_t kept = (log->mask + 1) / CHAIN_KEPT;
     const uint64_t written = set->cold[vnode].written;
-    if (log_roomy(log) && !set->cold[vnode].agreed) /* a joiner needs the whole window */
+    if (log_mostly_free(log) && !set->cold[vnode].agreed) /* a joiner needs the whole window */
         number = number > kept ? number - kept : 0;
     return written < number && !MUTANT(released_unwritten) ? written : number;
 }
@@ -139,7 +139,7 @@ int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire
 {
     const uint32_t bytes = wire_entry_bytes(entry);
     struct chain *chain = &set->chain[vnode];
-    if (log_window_full(set->log, &chain->log) || !log_room(set->log, bytes, 0))
+    if (log_window_full(set->log, &chain->log) || !log_fits(set->log, bytes, 0))
         return -TORC_ENOMEM;
     memcpy(log_append(set->log, &chain->log, chain->vnode, bytes), entry, bytes);
     if (entry->epoch != chain->last_epoch)

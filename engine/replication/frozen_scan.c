@@ -73,19 +73,19 @@ static struct vnode_frozen *scan_named(
 static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     const struct vnode_caller *caller, const struct wire_request *request)
 {
-    const uint32_t room = wire_read_value_max(request);
+    const uint32_t capacity = wire_read_value_max(request);
     struct torc_command command =
         vnode_command(request, 0, 0, MUTANT(due_by_clock) ? set->time_ms : frozen->time_ms);
     struct torc_answer answer = {0};
     struct torc_scan_frozen_head head;
     struct wire_builder *builder = outbox_open(
-        &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + room));
+        &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + capacity));
     if (builder == NULL)
         return false; /* the client repeats its request */
     struct wire_reply *reply =
-        vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, room);
+        vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, capacity);
     set->service->ops->read(
-        set->service, frozen->vnode, &command, (uint8_t *)(reply + 1), room, &answer);
+        set->service, frozen->vnode, &command, (uint8_t *)(reply + 1), capacity, &answer);
     reply->status = answer.status;
     reply->version = frozen->id;
     reply->total = answer.total;

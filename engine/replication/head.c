@@ -38,7 +38,7 @@ static inline bool head_write(
     /* Can it be executed and stored, and is it new (rule 11)? */
     if (TORC_UNLIKELY(
             !head_service_accepts(set, vnode, request) ||
-            !chain_has_room(&set->chains, chain, head_entry_bytes(request)) ||
+            !chain_log_accepts(&set->chains, chain, head_entry_bytes(request)) ||
             !session_take(set->sessions, vnode, request, client->life, set->chains.now_ns)))
         return false;
 

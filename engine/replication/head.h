@@ -18,7 +18,7 @@ static inline uint32_t head_entry_bytes(const struct wire_request *request)
 static inline uint64_t *chain_refuses(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
-    if (TORC_LIKELY(chain_has_room(set, chain, bytes)))
+    if (TORC_LIKELY(chain_log_accepts(set, chain, bytes)))
         return NULL;
     return log_window_full(set->log, &chain->log) ? &set->counters->busy_window
                                                   : &set->counters->busy_log;
@@ -26,7 +26,7 @@ static inline uint64_t *chain_refuses(
 
 /*
  * Appends the next entry (rule 1), signs it and sends it on. A chain of one commits it at once.
- * chain_has_room has just returned true. `hash` and `stamp` are the entry's.
+ * chain_log_accepts has just returned true. `hash` and `stamp` are the entry's.
  */
 static inline __attribute__((always_inline)) const struct wire_entry *chain_create(
     struct chain_set *set, struct chain *chain, const struct wire_request *request,

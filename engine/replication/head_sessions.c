@@ -88,7 +88,7 @@ static bool vnode_account_may_open(struct vnode_set *set, uint32_t vnode, uint16
  * True if there is a session for the request, perhaps after an entry that ends the idlest one. That
  * entry goes first, so that the new client need not repeat its request.
  */
-static bool make_room(struct vnode_set *set, uint32_t vnode, uint16_t account)
+static bool ensure_session_fits(struct vnode_set *set, uint32_t vnode, uint16_t account)
 {
     const struct ring_class *class = &set->ring->class[0];
 
@@ -118,7 +118,8 @@ void head_open_session(struct vnode_set *set, uint32_t vnode, const struct wire_
         COUNT(set->counters->retry_in_flight);
         return;
     }
-    if (head_takes_entries(set, vnode) && !make_room(set, vnode, session_opener(request).account)) {
+    if (head_takes_entries(set, vnode) &&
+        !ensure_session_fits(set, vnode, session_opener(request).account)) {
         COUNT(set->counters->refused_sessions_full);
         vnode_reply(
             set, &caller, TORC_STATUS_SESSIONS_FULL, request->argument, 100 * VNODE_BUSY_DELAY_US);

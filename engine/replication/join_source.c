@@ -352,7 +352,7 @@ enum chain_result vnode_snapshot_ask(
     const struct torc_burst *burst = set->outbox.burst;
     const struct chain *chain = &set->chains.chain[vnode];
     uint8_t bytes[WIRE_SNAPSHOT_BYTES_MAX];
-    struct vnode_piece piece = {.part = ask->part, .out = bytes, .room = sizeof bytes};
+    struct vnode_piece piece = {.part = ask->part, .out = bytes, .capacity = sizeof bytes};
     if ((chain->special & CHAIN_JOINED) == 0 || chain->link[CHAIN_DOWN] != from) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;

@@ -80,7 +80,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     struct vnode_disk *disk = set->disk;
     struct vnode_on_disk *on_disk = &disk->vnode[vnode];
     struct chain_cold *cold = &set->chains.cold[vnode];
-    if (on_disk->whole != 0 || journal_room(disk->journal) < SAVE_PIECE_BYTES)
+    if (on_disk->whole != 0 || journal_free_bytes(disk->journal) < SAVE_PIECE_BYTES)
         return false;
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_DISK);
     if (frozen == NULL)
@@ -120,9 +120,9 @@ static uint32_t save_piece(struct vnode_set *set)
     struct vnode_save *save = &set->disk->save;
     uint8_t bytes[SAVE_PIECE_BYTES];
     struct vnode_piece piece = {
-        .part = save->part, .cursor = save->cursor, .out = bytes, .room = sizeof bytes};
+        .part = save->part, .cursor = save->cursor, .out = bytes, .capacity = sizeof bytes};
     const uint32_t vnode = save->frozen->vnode;
-    if (journal_room(set->disk->journal) < sizeof(struct journal_piece) + SAVE_PIECE_BYTES)
+    if (journal_free_bytes(set->disk->journal) < sizeof(struct journal_piece) + SAVE_PIECE_BYTES)
         return 0;
     if (vnode_piece_read(set, save->frozen, &piece) != 0) {
         vnode_save_end(set, vnode); /* too much has changed meanwhile: begin again */

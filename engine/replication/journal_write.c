@@ -155,16 +155,16 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
     if (!on_disk->based)
         return true; /* its snapshot comes first */
     const uint32_t place = set->disk->journal->vnode[vnode].place;
-    bool room = written_suspect(set, vnode) && written_cut(set, vnode);
-    while (room && cold->written < log_last(log, vnode)) {
-        room = written_entry(set, vnode, log_entry(log, vnode, cold->written + 1));
-        cold->written += room;
+    bool fits = written_suspect(set, vnode) && written_cut(set, vnode);
+    while (fits && cold->written < log_last(log, vnode)) {
+        fits = written_entry(set, vnode, log_entry(log, vnode, cold->written + 1));
+        cold->written += fits;
     }
     if (on_disk->has_snapshot && set->disk->journal->vnode[vnode].place != place)
         journal_touch(set->disk->journal, vnode, cold->written);
     if (set->vnode[vnode].use == VNODE_IN_CHAIN)
         log_release(log, vnode, vnode_releases(set, vnode));
-    return room;
+    return fits;
 }
 
 static void written_entries(struct vnode_set *set)

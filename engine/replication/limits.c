@@ -11,7 +11,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
-#include "engine/ring/room.h"
+#include "engine/ring/quota_fit.h"
 
 #define LIMITS_STEP 1024u /* blocks that one entry evicts at most, but for the last key: 0.5 ms */
 
@@ -57,7 +57,7 @@ static uint64_t limits_used(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->service->ops->usage == NULL)
         return limits_blocks(set, vnode);
-    return (vnode_usage(set, vnode).bytes + ROOM_BLOCK_BYTES - 1) / ROOM_BLOCK_BYTES;
+    return (vnode_usage(set, vnode).bytes + QUOTA_BLOCK_BYTES - 1) / QUOTA_BLOCK_BYTES;
 }
 
 void vnode_limits_rest(struct vnode_set *set, uint32_t vnode)
@@ -76,8 +76,8 @@ void vnode_limits_wake(struct vnode_set *set, uint32_t vnode)
 
 bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes)
 {
-    const uint64_t blocks = bytes / ROOM_BLOCK_BYTES + 2;
-    if (set->replay_room < blocks) {
+    const uint64_t blocks = bytes / QUOTA_BLOCK_BYTES + 2;
+    if (set->replay_free_blocks < blocks) {
         uint64_t reserved = 0, used = 0;
         for (uint32_t i = 0; i < set->chains.vnodes; i++) {
             if (set->vnode[i].use == VNODE_FREE)
@@ -85,13 +85,13 @@ bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes)
             reserved += limits_blocks(set, i);
             used += limits_used(set, i);
         }
-        set->replay_room = used < set->service_blocks ? set->service_blocks - used : 0;
+        set->replay_free_blocks = used < set->service_blocks ? set->service_blocks - used : 0;
         if (reserved <= set->service_blocks)
-            set->replay_room += blocks; /* the service refuses as FULL what does not fit */
+            set->replay_free_blocks += blocks; /* the service refuses as FULL what does not fit */
     }
-    if (set->replay_room < blocks)
+    if (set->replay_free_blocks < blocks)
         return false;
-    set->replay_room -= blocks;
+    set->replay_free_blocks -= blocks;
     return true;
 }
 

@@ -90,7 +90,7 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
 
 /* ---- large entries ---- */
 
-bool log_room_large(const struct log_stream *log, uint32_t bytes, uint32_t steps)
+bool log_fits_large(const struct log_stream *log, uint32_t bytes, uint32_t steps)
 {
     TORC_ASSERT(bytes <= WIRE_ENTRY_BYTES_MAX);
     return log->large_slots - log->large_free_count < log->large_limit[steps];
@@ -213,7 +213,7 @@ static void log_compact(struct log_stream *log)
     }
 }
 
-__attribute__((noinline)) void log_room_make(struct log_stream *log, uint32_t bytes)
+__attribute__((noinline)) void log_ensure_free(struct log_stream *log, uint32_t bytes)
 {
     if (log->free_count < 2)
         log_compact(log);

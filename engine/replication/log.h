@@ -63,7 +63,7 @@ static inline struct log_index *log_index(const struct log_stream *log, uint32_t
  * waits only for memory of entries that are at least as near their tails, and a tail waits for
  * nothing. Small and large entries have separate limits. May move the entries of one segment.
  */
-static inline bool log_room(struct log_stream *log, uint32_t bytes, uint32_t steps);
+static inline bool log_fits(struct log_stream *log, uint32_t bytes, uint32_t steps);
 
 /* Counts the next entry of a vnode as appended and released, without storing it. False, and nothing
  * changed: `sequence` is not the next, or some entries are not released. */
@@ -71,7 +71,7 @@ static inline bool log_pass(struct log_index *index, uint64_t sequence);
 
 /*
  * Returns memory for the next entry (number log_last + 1) of a vnode: `bytes` unpadded, 8-aligned,
- * padding zeroed. Requires log_room(..) just before and a window that is not full. The entry counts
+ * padding zeroed. Requires log_fits(..) just before and a window that is not full. The entry counts
  * as appended at once; the caller fills it in before it calls anything else of the log.
  */
 static inline struct wire_entry *log_append(
@@ -82,7 +82,7 @@ static inline uint64_t log_last(const struct log_stream *log, uint32_t vnode);
 static inline uint64_t log_released(const struct log_stream *log, uint32_t vnode);
 static inline bool log_window_full(const struct log_stream *log, const struct log_index *index);
 
-/* The entry of a number in (released, last]. Valid until the next log_append or log_room of the
+/* The entry of a number in (released, last]. Valid until the next log_append or log_fits of the
  * stream. */
 static inline const struct wire_entry *log_entry(
     const struct log_stream *log, uint32_t vnode, uint64_t sequence);
@@ -91,12 +91,12 @@ static inline const struct wire_entry *log_entry(
 void log_release(struct log_stream *log, uint32_t vnode, uint64_t sequence);
 
 /* Releases the next entry, of which there must be one. It stays where it is until the next
- * log_append or log_room of the stream. */
+ * log_append or log_fits of the stream. */
 static inline const struct wire_entry *log_release_next(
     struct log_stream *log, struct log_index *index);
 
 /* True if so little memory is in use that committed entries may stay for a while. */
-static inline bool log_roomy(const struct log_stream *log);
+static inline bool log_mostly_free(const struct log_stream *log);
 
 /* Forgets all entries above `sequence`, which is in [released, last]. */
 void log_cut(struct log_stream *log, uint32_t vnode, uint64_t sequence);
@@ -143,10 +143,10 @@ struct log_stream {
     uint32_t large_limit[LOG_CLASSES]; /* large slots, likewise */
 };
 
-bool log_room_large(const struct log_stream *log, uint32_t bytes, uint32_t steps);
+bool log_fits_large(const struct log_stream *log, uint32_t bytes, uint32_t steps);
 uint64_t log_take_large(struct log_stream *log);
 /* Makes sure that the current segment has `bytes` left. The limit allows them. */
-void log_room_make(struct log_stream *log, uint32_t bytes);
+void log_ensure_free(struct log_stream *log, uint32_t bytes);
 
 static inline struct log_index *log_index(const struct log_stream *log, uint32_t vnode)
 {
@@ -181,7 +181,7 @@ static inline bool log_window_full(const struct log_stream *log, const struct lo
     return index->last - index->released > log->mask;
 }
 
-static inline bool log_roomy(const struct log_stream *log)
+static inline bool log_mostly_free(const struct log_stream *log)
 {
     return log->large_free_count == log->large_slots && log->used < log->limit[0] / 4;
 }
@@ -230,16 +230,16 @@ static inline const struct wire_entry *log_release_next(
     return log_give(log, index->handle[++index->released & log->mask]);
 }
 
-static inline bool log_room(struct log_stream *log, uint32_t bytes, uint32_t steps)
+static inline bool log_fits(struct log_stream *log, uint32_t bytes, uint32_t steps)
 {
     const uint32_t wanted = log_record_bytes(bytes);
     TORC_ASSERT(steps < LOG_CLASSES);
     if (TORC_UNLIKELY(wanted > LOG_SMALL_BYTES))
-        return log_room_large(log, bytes, steps);
+        return log_fits_large(log, bytes, steps);
     if (TORC_UNLIKELY(log->used + wanted > log->limit[steps]))
         return false;
     if (TORC_UNLIKELY(log->next + wanted > log->end))
-        log_room_make(log, wanted);
+        log_ensure_free(log, wanted);
     return true;
 }
 

@@ -29,7 +29,7 @@ enum chain_result chain_forward(
             return MUTANT(park_forgets) ? CHAIN_TAKEN : chain_park(set, chain, entry);
     }
     const uint32_t bytes = wire_entry_bytes(entry);
-    if (TORC_UNLIKELY(!chain_has_room(set, chain, bytes))) {
+    if (TORC_UNLIKELY(!chain_log_accepts(set, chain, bytes))) {
         COUNT(set->counters->drop_withheld);
         return CHAIN_WITHHELD;
     }

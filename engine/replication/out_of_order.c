@@ -25,7 +25,7 @@ static bool chain_append_assembled(struct chain_set *set, uint32_t vnode)
     struct assembly *assembly = assembly_find(&set->fragments, &name);
     if (assembly == NULL || !assembly_whole(assembly))
         return false;
-    if (!chain_has_room(set, &set->chain[vnode], assembly->total)) {
+    if (!chain_log_accepts(set, &set->chain[vnode], assembly->total)) {
         chain_stall(set, vnode);
         return false;
     }
@@ -44,7 +44,7 @@ static bool chain_append_parked(struct chain_set *set, uint32_t vnode)
     if (slot == NULL)
         return false;
     if (slot->sequence == next && !MUTANT(park_drops_first)) {
-        if (!chain_has_room(set, chain, slot->bytes)) {
+        if (!chain_log_accepts(set, chain, slot->bytes)) {
             chain_stall(set, vnode);
             return false;
         }

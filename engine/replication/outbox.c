@@ -20,12 +20,12 @@ static void outbox_close(struct outbox *outbox, uint32_t number)
     packet->to = (struct torc_addr){0};
 }
 
-/* Limits an empty packet to what every path carries, or to what `room` needs. */
+/* Limits an empty packet to what every path carries, or to what `frame_bytes` needs. */
 static struct wire_builder *outbox_limit(
-    const struct outbox *outbox, struct wire_builder *builder, uint32_t room)
+    const struct outbox *outbox, struct wire_builder *builder, uint32_t frame_bytes)
 {
     const uint32_t every = (WIRE_MTU_MIN - WIRE_IP_UDP_BYTES) & ~(WIRE_ALIGN - 1);
-    const uint32_t needed = WIRE_PACKET_MIN + room;
+    const uint32_t needed = WIRE_PACKET_MIN + frame_bytes;
     const uint32_t max = outbox->packet_bytes < WIRE_PACKET_BYTES
                              ? outbox->packet_bytes - WIRE_AUTH_BYTES
                              : WIRE_LENGTH_MAX;
@@ -36,7 +36,7 @@ static struct wire_builder *outbox_limit(
 
 /* Begins a packet in that slot. */
 static struct wire_builder *outbox_start(
-    struct outbox *outbox, uint32_t number, struct torc_addr to, uint32_t room)
+    struct outbox *outbox, uint32_t number, struct torc_addr to, uint32_t frame_bytes)
 {
     struct torc_burst *burst = outbox->burst;
     if (burst->tx_used == burst->tx_count) {
@@ -50,7 +50,7 @@ static struct wire_builder *outbox_start(
     packet->to = to;
     outbox->last = packet;
     wire_start(&packet->builder, tx->data, outbox->packet_bytes, &outbox->header);
-    return outbox_limit(outbox, &packet->builder, room);
+    return outbox_limit(outbox, &packet->builder, frame_bytes);
 }
 
 /* Returns the slot of the client's packet, or a free one. */
@@ -70,21 +70,21 @@ static uint32_t outbox_place(struct outbox *outbox, struct torc_addr to, bool *f
 }
 
 __attribute__((noinline)) struct wire_builder *outbox_open_other(
-    struct outbox *outbox, uint32_t ip, uint16_t port, uint32_t room)
+    struct outbox *outbox, uint32_t ip, uint16_t port, uint32_t frame_bytes)
 {
     const struct torc_addr to = {.ip = ip, .port = port};
     bool found;
     uint32_t number = outbox_place(outbox, to, &found);
     if (!found)
-        return outbox_start(outbox, number, to, room);
+        return outbox_start(outbox, number, to, frame_bytes);
     struct wire_builder *builder = &outbox->packet[number].builder;
     outbox->last = &outbox->packet[number];
-    if (wire_room(builder) >= room)
+    if (wire_free_bytes(builder) >= frame_bytes)
         return builder;
     if (builder->frames == 0)
-        return outbox_limit(outbox, builder, room);
+        return outbox_limit(outbox, builder, frame_bytes);
     outbox_close(outbox, number);
-    return outbox_start(outbox, number, to, room);
+    return outbox_start(outbox, number, to, frame_bytes);
 }
 
 void outbox_trim(struct wire_builder *builder, struct wire_frame *frame, uint32_t bytes)

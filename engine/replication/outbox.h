@@ -37,17 +37,17 @@ struct outbox {
 void outbox_begin(struct outbox *outbox, struct torc_burst *burst);
 
 /*
- * Returns the packet to a client (whose port is not 0), with at least `room` free bytes. NULL,
- * counted: there is no send buffer, so the client will repeat its request. The client's MTU is not
- * known here. So a packet fits WIRE_MTU_MIN, unless one frame of `room` bytes needs more: its
- * client has asked for that much.
+ * Returns the packet to a client (whose port is not 0), with at least `frame_bytes` free bytes.
+ * NULL, counted: there is no send buffer, so the client will repeat its request. The client's MTU
+ * is not known here. So a packet fits WIRE_MTU_MIN, unless one frame of `frame_bytes` bytes needs
+ * more: its client has asked for that much.
  */
 static inline struct wire_builder *outbox_open(
-    struct outbox *outbox, struct torc_addr to, uint32_t room);
+    struct outbox *outbox, struct torc_addr to, uint32_t frame_bytes);
 
 /* The slow path of outbox_open. */
 struct wire_builder *outbox_open_other(
-    struct outbox *outbox, uint32_t ip, uint16_t port, uint32_t room);
+    struct outbox *outbox, uint32_t ip, uint16_t port, uint32_t frame_bytes);
 
 /* Shortens the frame that was added last to `bytes` (padded here). */
 void outbox_trim(struct wire_builder *builder, struct wire_frame *frame, uint32_t bytes);
@@ -65,13 +65,13 @@ static inline bool outbox_is(const struct outbox_packet *packet, struct torc_add
 }
 
 static inline struct wire_builder *outbox_open(
-    struct outbox *outbox, struct torc_addr to, uint32_t room)
+    struct outbox *outbox, struct torc_addr to, uint32_t frame_bytes)
 {
     struct outbox_packet *last = outbox->last;
     TORC_ASSERT(to.port != 0);
-    if (TORC_LIKELY(outbox_is(last, to) && wire_room(&last->builder) >= room))
+    if (TORC_LIKELY(outbox_is(last, to) && wire_free_bytes(&last->builder) >= frame_bytes))
         return &last->builder;
-    return outbox_open_other(outbox, to.ip, to.port, room);
+    return outbox_open_other(outbox, to.ip, to.port, frame_bytes);
 }
 
 #endif

@@ -69,12 +69,13 @@ static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder
     const struct vnode_caller *caller, const struct torc_command *command, uint8_t flags,
     uint32_t max)
 {
-    const uint32_t left = wire_room(builder) - (uint32_t)sizeof(struct wire_reply);
-    const uint32_t room = left < max ? left : max;
+    const uint32_t left = wire_free_bytes(builder) - (uint32_t)sizeof(struct wire_reply);
+    const uint32_t value_max = left < max ? left : max;
     struct wire_reply *reply =
-        vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, room);
+        vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, value_max);
     struct torc_answer answer = {0};
-    set->service->ops->read(set->service, vnode, command, (uint8_t *)(reply + 1), room, &answer);
+    set->service->ops->read(
+        set->service, vnode, command, (uint8_t *)(reply + 1), value_max, &answer);
     uint32_t offset = (uint32_t)command->argument;
     if (left < max && answer.total > offset && answer.bytes < answer.total - offset) {
         outbox_take_back(builder, &reply->frame);

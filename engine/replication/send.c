@@ -6,7 +6,7 @@
  *
  * Rank 0 has commit indexes, and the others have entries by their steps to the tail. If the peer
  * lacks memory, commit indexes free some, and it has reserved some for entries that are nearer
- * their tail (log_room).
+ * their tail (log_fits).
  */
 #include <string.h>
 

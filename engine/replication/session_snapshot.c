@@ -122,7 +122,7 @@ struct session_reader {
     const struct session_frozen *frozen;
     struct session_cursor cursor; /* what comes next */
     uint8_t *out;
-    uint32_t room;
+    uint32_t free_bytes;
     uint32_t looks;
 };
 
@@ -147,12 +147,12 @@ static void session_count_answers(struct session_reader *reader, uint64_t from,
         const uint32_t results = (slot.answer & SESSION_HAS_RESULT) != 0;
         const uint32_t bytes = (1 + results) * (uint32_t)sizeof(uint64_t);
         reader->looks++;
-        if (reader->room < bytes) {
+        if (reader->free_bytes < bytes) {
             record->more = 1;
             reader->cursor.number = number;
             return;
         }
-        reader->room -= bytes;
+        reader->free_bytes -= bytes;
         record->answers++;
         record->results = (uint16_t)(record->results + results);
     }
@@ -192,10 +192,10 @@ static int session_read_record(struct session_reader *reader, uint64_t from,
         .applied = session->applied,
         .first = (uint16_t)(session_span_highest(session->applied) - from)};
     uint8_t *head = reader->out;
-    if (reader->room < sizeof record + 2 * sizeof(uint64_t))
+    if (reader->free_bytes < sizeof record + 2 * sizeof(uint64_t))
         return 0;
     reader->out += sizeof record;
-    reader->room -= (uint32_t)sizeof record;
+    reader->free_bytes -= (uint32_t)sizeof record;
     session_count_answers(reader, from, session, answer, &record);
     session_read_answers(reader, from, session, answer, &record);
     memcpy(head, &record, sizeof record);
@@ -238,7 +238,7 @@ int session_frozen_read(struct session_table *table, uint32_t vnode, const struc
         cursor.index < frozen->done)
         return -TORC_EINVAL;
     struct session_reader reader = {
-        .table = table, .frozen = frozen, .cursor = cursor, .out = out, .room = out_bytes};
+        .table = table, .frozen = frozen, .cursor = cursor, .out = out, .free_bytes = out_bytes};
     int result = 1;
     while (
         result == 1 && reader.cursor.index < table->sessions && reader.looks < SESSION_READ_LOOKS)
@@ -246,7 +246,7 @@ int session_frozen_read(struct session_table *table, uint32_t vnode, const struc
     if (result < 0)
         return result;
     memcpy(&piece->next, &reader.cursor, sizeof piece->next);
-    piece->bytes = out_bytes - reader.room;
+    piece->bytes = out_bytes - reader.free_bytes;
     piece->ended = reader.cursor.index == table->sessions;
     return 0;
 }

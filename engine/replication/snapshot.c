@@ -19,8 +19,8 @@ int vnode_piece_read(
         piece->read.ended = true;
         memcpy(piece->out, frozen->history.start, piece->read.bytes);
     } else if (piece->part == WIRE_SNAPSHOT_SESSIONS) {
-        result = session_frozen_read(
-            set->sessions, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
+        result = session_frozen_read(set->sessions, frozen->vnode, &piece->cursor, piece->out,
+            piece->capacity, &piece->read);
     } else if (piece->part == WIRE_SNAPSHOT_VNODE) {
         const uint64_t limits =
             MUTANT(limit_of_later) ? set->limits[frozen->vnode] : frozen->limits;
@@ -35,7 +35,7 @@ int vnode_piece_read(
         memcpy(piece->out, &record, sizeof record);
     } else {
         result = set->service->ops->frozen_read(
-            set->service, frozen->vnode, &piece->cursor, piece->out, piece->room, &piece->read);
+            set->service, frozen->vnode, &piece->cursor, piece->out, piece->capacity, &piece->read);
     }
     piece->next_part = piece->part;
     if (piece->read.ended) {

@@ -205,7 +205,7 @@ struct vnode_set {
     uint8_t served_by[RING_CLASSES_MAX];     /* by class: service_number */
     uint64_t former_blocks;        /* quota of class 0 for logs of disk format 1; 0: not known */
     uint64_t service_blocks;       /* memory for all vnodes together */
-    uint64_t replay_room;          /* free blocks during recovery, as last counted */
+    uint64_t replay_free_blocks;   /* free blocks during recovery, as last counted */
     struct vnode_disk *disk;       /* vnode_journal.h; NULL: no class is on disk */
     struct assembly_pool requests; /* large requests from clients */
     struct outbox outbox;

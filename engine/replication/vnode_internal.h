@@ -183,10 +183,11 @@ void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_
 /* Ends a scan's snapshot if its client no longer reads it. */
 void vnode_frozen_scan_tidy(struct vnode_set *set, struct vnode_frozen *frozen);
 
-/* snapshot.c: a piece of a snapshot, read from `part` and `cursor` into `room` bytes at `out`. */
+/* snapshot.c: a piece of a snapshot, read from `part` and `cursor` into `capacity` bytes at `out`.
+ */
 struct vnode_piece {
     uint16_t part, next_part; /* enum wire_snapshot_part */
-    uint32_t room;
+    uint32_t capacity;
     struct torc_cursor cursor;
     struct torc_frozen_piece read;
     uint8_t *out;

@@ -79,7 +79,7 @@ static bool path_member(struct path *path, uint16_t taker)
         if (plan_row_position(row, taker) >= 0)
             continue;
         /* A position that is still free for PATH_BACK stays free: no member has capacity for it. */
-        if ((path->ends != PATH_BACK || MUTANT(plan_room_ignored)) &&
+        if ((path->ends != PATH_BACK || MUTANT(plan_capacity_ignored)) &&
             row->length < work->replicas && plan_row_admits(work, row, -1, taker)) {
             path->end = taker;
             path->free = partition;

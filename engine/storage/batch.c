@@ -50,7 +50,7 @@ void disk_batch_begin(struct disk_builder *builder, void *memory, uint32_t capac
         .memory = memory, .capacity = capacity, .used = sizeof(struct disk_batch)};
 }
 
-bool disk_batch_room(const struct disk_builder *builder, uint32_t bytes)
+bool disk_batch_fits(const struct disk_builder *builder, uint32_t bytes)
 {
     return bytes <= builder->capacity &&
            (uint64_t)builder->used + disk_record_bytes(bytes) + sizeof(struct disk_trailer) <=
@@ -59,7 +59,7 @@ bool disk_batch_room(const struct disk_builder *builder, uint32_t bytes)
 
 void *disk_batch_add(struct disk_builder *builder, uint16_t kind, uint32_t bytes)
 {
-    TORC_ASSERT(disk_batch_room(builder, bytes));
+    TORC_ASSERT(disk_batch_fits(builder, bytes));
     uint8_t *at = builder->memory + builder->used;
     const struct disk_record head = {.bytes = bytes, .kind = kind, .place = builder->records};
     memcpy(at, &head, sizeof head);

@@ -21,11 +21,11 @@ struct disk_builder {
 void disk_batch_begin(struct disk_builder *builder, void *memory, uint32_t capacity);
 
 /* True if a record with a body of `bytes` fits. */
-bool disk_batch_room(const struct disk_builder *builder, uint32_t bytes);
+bool disk_batch_fits(const struct disk_builder *builder, uint32_t bytes);
 
 /*
  * Returns memory for the body of the next record, 8-aligned, with its padding set to 0. Set it
- * before you seal the batch. Requires disk_batch_room.
+ * before you seal the batch. Requires disk_batch_fits.
  */
 void *disk_batch_add(struct disk_builder *builder, uint16_t kind, uint32_t bytes);
 

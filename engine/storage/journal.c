@@ -40,7 +40,7 @@ struct journal *journal_create(struct arena *arena, const struct journal_config 
         .touches = touches,
         .saving = saving,
         .fresh = JOURNAL_LONG_AGO,
-        .room = UINT64_MAX,
+        .free_bytes = UINT64_MAX,
         .segment = segment,
         .life = 1};
     for (uint32_t i = 0; i < config->vnodes; i++)
@@ -72,11 +72,11 @@ static struct journal_head *journal_record(
     struct journal *journal, enum journal_kind kind, uint32_t bytes)
 {
     struct disk_writer *writer = journal->writer;
-    if (disk_writer_room(writer) < bytes) {
+    if (disk_writer_free_bytes(writer) < bytes) {
         if (!disk_writer_is_open(writer))
             return NULL;
         (void)disk_writer_close(writer);
-        if (disk_writer_room(writer) < bytes)
+        if (disk_writer_free_bytes(writer) < bytes)
             return NULL;
     }
     return disk_writer_add(writer, (uint16_t)kind, bytes);
@@ -111,9 +111,10 @@ struct journal_head *journal_add(struct journal *journal, uint32_t vnode, enum j
     return head;
 }
 
-uint32_t journal_room(const struct journal *journal)
+uint32_t journal_free_bytes(const struct journal *journal)
 {
-    return journal->segments + 2 < JOURNAL_SEGMENTS_MAX ? disk_writer_room(journal->writer) : 0;
+    return journal->segments + 2 < JOURNAL_SEGMENTS_MAX ? disk_writer_free_bytes(journal->writer)
+                                                        : 0;
 }
 
 void journal_touch(struct journal *journal, uint32_t vnode, uint64_t number)
@@ -223,8 +224,9 @@ static void journal_started(struct journal *journal, const struct torc_disk_requ
         journal->segment[journal->segments - 1].first_batch == start->batch)
         (void)disk_writer_remove(journal->writer, journal->segment[--journal->segments].segment);
     TORC_ASSERT(journal->segments < JOURNAL_SEGMENTS_MAX);
-    if (journal->room != UINT64_MAX) /* an estimate, until the host measures again */
-        journal->room -= journal->room < start->reserve ? journal->room : start->reserve;
+    if (journal->free_bytes != UINT64_MAX) /* an estimate, until the host measures again */
+        journal->free_bytes -=
+            journal->free_bytes < start->reserve ? journal->free_bytes : start->reserve;
     journal->segment[journal->segments++] =
         (struct journal_segment){.segment = start->segment, .first_batch = start->batch};
 }

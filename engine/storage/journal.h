@@ -191,13 +191,13 @@ struct journal {
     uint32_t segments;
     uint32_t pinned_at, pinned; /* index of the first pinned segment, and number of them */
     /* space: see journal_clean.c */
-    uint64_t live;    /* total size of the newest snapshots */
-    uint64_t largest; /* size of the largest one */
-    uint64_t fresh;   /* bytes of other records written; at start a high number */
-    uint64_t room;    /* free bytes of the disk for more segments; UINT64_MAX: enough */
-    uint32_t stuck;   /* checks for which space was missing and no snapshot could free any */
-    bool cleans;      /* a vnode gets a new snapshot so that segments can be removed */
-    uint64_t renew;   /* vnodes with data in batches before this one get new snapshots */
+    uint64_t live;       /* total size of the newest snapshots */
+    uint64_t largest;    /* size of the largest one */
+    uint64_t fresh;      /* bytes of other records written; at start a high number */
+    uint64_t free_bytes; /* free bytes of the disk for more segments; UINT64_MAX: enough */
+    uint32_t stuck;      /* checks for which space was missing and no snapshot could free any */
+    bool cleans;         /* a vnode gets a new snapshot so that segments can be removed */
+    uint64_t renew;      /* vnodes with data in batches before this one get new snapshots */
     /* group commit: see journal_group_commit */
     uint64_t records;                 /* of vnodes, since the start */
     uint32_t entries, entries_before; /* in the open batch, and in the last one */
@@ -234,7 +234,7 @@ void journal_touch(struct journal *journal, uint32_t vnode, uint64_t number);
 
 /* Returns the size of the largest record that a snapshot may add now; 0: none, also if the maximum
  * number of segments is reached. */
-uint32_t journal_room(const struct journal *journal);
+uint32_t journal_free_bytes(const struct journal *journal);
 
 /* Voids what earlier batches would report of the vnode: its log was truncated or began again. */
 void journal_void(struct journal *journal, uint32_t vnode);

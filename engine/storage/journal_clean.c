@@ -90,7 +90,8 @@ uint64_t journal_bytes(const struct journal *journal)
 static uint64_t journal_max(const struct journal *journal)
 {
     const uint64_t bytes = journal_bytes(journal), budget = journal->config.stream_bytes;
-    return bytes >= budget || journal->room >= budget - bytes ? budget : bytes + journal->room;
+    return bytes >= budget || journal->free_bytes >= budget - bytes ? budget
+                                                                    : bytes + journal->free_bytes;
 }
 
 /*
@@ -102,7 +103,7 @@ static bool journal_short(const struct journal *journal)
 {
     const uint64_t reserve =
         JOURNAL_RESERVE * journal->config.writer.segment_bytes + 2 * journal->largest;
-    return journal->room < reserve && journal->segments - journal->pinned > 2 &&
+    return journal->free_bytes < reserve && journal->segments - journal->pinned > 2 &&
            !MUTANT(reserve_written);
 }
 
@@ -185,7 +186,7 @@ uint32_t journal_oldest(struct journal *journal)
 {
     const uint32_t second = journal_first(journal) + 1;
     const bool pressed = journal_pressed(journal) && second < journal->segments;
-    const uint64_t room = pressed ? journal->segment[second].first_batch : 0;
+    const uint64_t second_begins = pressed ? journal->segment[second].first_batch : 0;
     const uint32_t kept = journal_kept(journal);
     const uint64_t apart = journal_apart(journal, kept);
     uint64_t oldest = JOURNAL_NOTHING;
@@ -197,7 +198,7 @@ uint32_t journal_oldest(struct journal *journal)
         const uint64_t needs = renew ? state->base[0] : journal_needs(state, kept);
         begun |= state->begins != JOURNAL_NOTHING;
         if (needs >= oldest || state->begins != JOURNAL_NOTHING || state->pinned ||
-            (!renew && (needs >= room || journal->fresh - state->since < apart)))
+            (!renew && (needs >= second_begins || journal->fresh - state->since < apart)))
             continue;
         oldest = needs;
         found = i;

@@ -107,7 +107,7 @@ static const struct disk_batch *mirror_batch(
     const struct disk_mirror_segment *segment, uint32_t which, uint64_t offset, uint64_t number)
 {
     const struct disk_view view = {.data = segment->half[which].data,
-        .bytes = segment->room,
+        .bytes = segment->capacity,
         .seed = disk_seed(&segment->place)};
     const struct disk_batch *batch = disk_batch_whole(&view, offset);
     return batch != NULL && batch->number == number ? batch : NULL;
@@ -119,7 +119,7 @@ static void mirror_mend(
 {
     struct disk_mirror_copy *half = &segment->half[from ^ 1];
     const struct disk_view view = {
-        .data = half->data, .bytes = segment->room, .seed = disk_seed(&segment->place)};
+        .data = half->data, .bytes = segment->capacity, .seed = disk_seed(&segment->place)};
     half->damaged += disk_batch_written(&view, offset);
     memcpy(half->data + offset, segment->half[from].data + offset, bytes);
     if (half->bytes < offset + bytes)
@@ -169,7 +169,7 @@ static bool mirror_damaged(const struct disk_mirror_segment *segment, uint32_t w
 /* True if anything follows the head. Otherwise a failed START may have left the segment. */
 static bool mirror_used(const struct disk_mirror_segment *segment, uint32_t which)
 {
-    return segment->room > TORC_DISK_BLOCK &&
+    return segment->capacity > TORC_DISK_BLOCK &&
            !disk_zeros(segment->half[which].data + TORC_DISK_BLOCK, DISK_SECTOR);
 }
 
@@ -193,7 +193,7 @@ const struct disk_mirror_copy *disk_mirror_merge(struct disk_mirror_segment *seg
     struct disk_mirror_copy *half = segment->half;
     if (half[0].data == NULL || half[1].data == NULL)
         return &half[half[0].data == NULL];
-    if (memcmp(half[0].data, half[1].data, segment->room) == 0)
+    if (memcmp(half[0].data, half[1].data, segment->capacity) == 0)
         return &half[half[1].bytes > half[0].bytes];
     const bool used[DISK_COPIES] = {mirror_used(segment, 0), mirror_used(segment, 1)};
     mirror_mend_all(segment);

@@ -53,7 +53,7 @@ static inline bool disk_mirror_alone(const struct disk_mirror *mirror)
 
 /* ---- reading ---- */
 
-/* A segment in one copy: `room` bytes, 0 from `bytes` on. NULL: the copy does not have it. */
+/* A segment in one copy: `capacity` bytes, 0 from `bytes` on. NULL: the copy does not have it. */
 struct disk_mirror_copy {
     uint8_t *data;
     uint64_t bytes;
@@ -64,7 +64,7 @@ struct disk_mirror_copy {
 struct disk_mirror_segment {
     struct disk_place place; /* in the first stream, whose number both copies have */
     uint64_t next_first;     /* as for disk_scan_feed */
-    uint64_t room;           /* a multiple of TORC_DISK_BLOCK */
+    uint64_t capacity;       /* a multiple of TORC_DISK_BLOCK */
     struct disk_mirror_copy half[DISK_COPIES];
 };
 

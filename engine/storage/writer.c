@@ -70,7 +70,7 @@ static uint32_t writer_body_max(uint32_t left)
     return left <= taken ? 0 : (left - taken) & ~(WIRE_ALIGN - 1);
 }
 
-uint32_t disk_writer_room(const struct disk_writer *writer)
+uint32_t disk_writer_free_bytes(const struct disk_writer *writer)
 {
     if (writer->state == DISK_WRITER_DEAD)
         return 0;
@@ -88,7 +88,7 @@ void *disk_writer_add(struct disk_writer *writer, uint16_t kind, uint32_t bytes)
 {
     struct disk_builder *builder = writer_builder(writer, writer->closed + 1);
     if (!writer->open) {
-        TORC_ASSERT(disk_writer_room(writer) >= bytes);
+        TORC_ASSERT(disk_writer_free_bytes(writer) >= bytes);
         disk_batch_begin(builder, builder->memory, writer->config.batch_bytes);
         writer->open = true;
     }

@@ -86,7 +86,7 @@ void disk_writer_begin(struct disk_writer *writer, uint64_t next_batch, uint64_t
  * Returns the size of the largest body that a record may have now. 0: no buffer is free, call again
  * after a completion; or the writer has failed.
  */
-uint32_t disk_writer_room(const struct disk_writer *writer);
+uint32_t disk_writer_free_bytes(const struct disk_writer *writer);
 
 /* True if the open batch has records. */
 static inline bool disk_writer_is_open(const struct disk_writer *writer)

@@ -191,8 +191,8 @@ static inline __attribute__((always_inline)) enum wire_drop check_forward(
     const struct wire_frame *frame)
 {
     const struct wire_entry *entry = (const struct wire_entry *)(frame + 1);
-    const uint32_t room = frame->length - (uint32_t)sizeof *frame;
-    if (wire_pad(wire_entry_bytes(entry)) != room)
+    const uint32_t body_bytes = frame->length - (uint32_t)sizeof *frame;
+    if (wire_pad(wire_entry_bytes(entry)) != body_bytes)
         return WIRE_DROP_bad_request;
     const enum wire_drop drop = check_entry(entry, wire_entry_bytes(entry));
     if (TORC_UNLIKELY(drop != WIRE_TAKEN))
@@ -211,8 +211,8 @@ static inline __attribute__((always_inline)) enum wire_drop check_write(
     const struct wire_frame *frame, bool read)
 {
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
-    const uint32_t room = frame->length - (uint32_t)sizeof *frame;
-    if (wire_pad(request->length) != room)
+    const uint32_t body_bytes = frame->length - (uint32_t)sizeof *frame;
+    if (wire_pad(request->length) != body_bytes)
         return WIRE_DROP_bad_request;
     const enum wire_drop drop = check_request(request, request->length);
     if (TORC_UNLIKELY(drop != WIRE_TAKEN))

@@ -118,7 +118,7 @@ void wire_start(struct wire_builder *builder, void *buffer, uint32_t packet_byte
     const struct wire_packet *header);
 
 /* Room left for frames, in bytes. */
-static inline uint32_t wire_room(const struct wire_builder *builder)
+static inline uint32_t wire_free_bytes(const struct wire_builder *builder)
 {
     return builder->limit - builder->used;
 }
@@ -133,14 +133,14 @@ static inline uint32_t wire_partition_word(const void *class)
 
 /*
  * Adds a frame of `bytes`, its head included, and returns it. Fills in the head, without flags, and
- * the padding. `partition` is a wire_partition_word. The caller has checked wire_room against
+ * the padding. `partition` is a wire_partition_word. The caller has checked wire_free_bytes against
  * wire_pad(bytes).
  */
 static inline void *wire_add_for(struct wire_builder *builder, enum wire_frame_type type,
     uint32_t bytes, uint32_t partition, uint64_t epoch)
 {
     const uint32_t padded = wire_pad(bytes);
-    TORC_ASSERT(padded <= wire_room(builder));
+    TORC_ASSERT(padded <= wire_free_bytes(builder));
     uint8_t *place = builder->packet + builder->used;
     const uint64_t zero = 0;
     const uint32_t first = type | padded << 16;
@@ -172,7 +172,7 @@ static inline uint8_t *wire_extend(
     struct wire_builder *builder, struct wire_frame *last, uint32_t bytes)
 {
     uint8_t *place = builder->packet + builder->used;
-    TORC_ASSERT(bytes <= wire_room(builder) && wire_is_last(builder, last));
+    TORC_ASSERT(bytes <= wire_free_bytes(builder) && wire_is_last(builder, last));
     builder->used += bytes;
     last->length = (uint16_t)(last->length + bytes);
     return place;

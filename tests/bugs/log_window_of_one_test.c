@@ -30,7 +30,7 @@ static void vnodes_with_a_window_of_one_keep_apart(void **state)
                 assert_true(log_window_full(log, log_index(log, vnode)));
                 log_release(log, vnode, number - 1);
             }
-            assert_true(log_room(log, 100, 0));
+            assert_true(log_fits(log, 100, 0));
             fixture_fill(
                 log_append(log, log_index(log, vnode), (uint16_t)vnode, 100), vnode, number, 100);
         }

@@ -25,9 +25,9 @@ static void all_pieces_of_a_ring_can_be_fetched(void **state)
 {
     (void)state;
     struct ring *ring = fixture_ring(PARTITIONS, 5, 3, 1);
-    const size_t room = ring_image_bytes(ring);
-    struct control control = {.image_capacity = (uint32_t)room,
-        .image = {{.bytes = fixture_memory(room)}, {.bytes = fixture_memory(room)}}};
+    const size_t capacity = ring_image_bytes(ring);
+    struct control control = {.image_capacity = (uint32_t)capacity,
+        .image = {{.bytes = fixture_memory(capacity)}, {.bytes = fixture_memory(capacity)}}};
     assert_int_equal(ring_image_of(&control, 0)->generation, 0); /* there is none yet */
     uint64_t begun[RINGS + 1] = {0};                             /* fetches, by the millisecond */
     for (uint64_t now = 1; now <= RINGS; now++) {
@@ -50,9 +50,9 @@ static void a_short_ring_is_never_old(void **state)
 {
     (void)state;
     struct ring *ring = fixture_ring(8, 3, 3, 1);
-    const size_t room = ring_image_bytes(ring);
-    struct control control = {.image_capacity = (uint32_t)room,
-        .image = {{.bytes = fixture_memory(room)}, {.bytes = fixture_memory(room)}}};
+    const size_t capacity = ring_image_bytes(ring);
+    struct control control = {.image_capacity = (uint32_t)capacity,
+        .image = {{.bytes = fixture_memory(capacity)}, {.bytes = fixture_memory(capacity)}}};
     for (uint64_t revision = 1; revision < RINGS; revision++) {
         publish(&control, ring, revision);
         control.now_ns = 0;

@@ -337,11 +337,11 @@ static void a_full_table_refuses_more_and_survives_in_an_image(void **state)
             i < ACCOUNTS_MAX ? TORC_STATUS_OK : TORC_STATUS_FULL);
     }
     const struct state *whole = world_newest(world);
-    const size_t bytes = state_image_bytes(whole), room = 1u << 20;
-    uint8_t *image = malloc(bytes), *memory = aligned_alloc(64, room);
+    const size_t bytes = state_image_bytes(whole), capacity = 1u << 20;
+    uint8_t *image = malloc(bytes), *memory = aligned_alloc(64, capacity);
     struct arena arena;
     struct state read;
-    arena_init(&arena, memset(memory, 0, room), room);
+    arena_init(&arena, memset(memory, 0, capacity), capacity);
     state_create(&read, &arena, whole->places_max, whole->replicas_max, whole->slots_max);
     assert_true(bytes <= state_image_bytes_max(whole));
     state_image_write(whole, image);

@@ -75,16 +75,17 @@ static void liar_change(struct world *world, uint8_t *packet, uint32_t bytes)
 
 static void liar_sign_frame(struct wire_frame *frame)
 {
-    uint32_t room = frame->length - (uint32_t)sizeof *frame;
-    if (frame->type == WIRE_FRAME_FORWARD && room >= sizeof(struct wire_entry)) {
+    uint32_t body_bytes = frame->length - (uint32_t)sizeof *frame;
+    if (frame->type == WIRE_FRAME_FORWARD && body_bytes >= sizeof(struct wire_entry)) {
         struct wire_entry *entry = (struct wire_entry *)(frame + 1);
-        if (entry->request.length >= sizeof entry->request && entry->request.length <= room - 32)
+        if (entry->request.length >= sizeof entry->request &&
+            entry->request.length <= body_bytes - 32)
             forge_sign(entry);
     }
     if ((frame->type == WIRE_FRAME_WRITE || frame->type == WIRE_FRAME_READ) &&
-        room >= sizeof(struct wire_request)) {
+        body_bytes >= sizeof(struct wire_request)) {
         struct wire_request *request = (struct wire_request *)(frame + 1);
-        if (request->length >= sizeof *request && request->length <= room)
+        if (request->length >= sizeof *request && request->length <= body_bytes)
             wire_request_sign(request);
     }
 }

@@ -216,7 +216,7 @@ static void a_snapshot_gives_the_quota_that_was(void **state)
     assert_int_equal(set->limits[vnode], 130);
     struct wire_vnode_record record;
     struct vnode_piece piece = {
-        .part = WIRE_SNAPSHOT_VNODE, .out = (uint8_t *)&record, .room = sizeof record};
+        .part = WIRE_SNAPSHOT_VNODE, .out = (uint8_t *)&record, .capacity = sizeof record};
     assert_int_equal(vnode_piece_read(set, frozen, &piece), 0);
     assert_int_equal(piece.read.bytes, sizeof record);
     assert_int_equal(record.limits, 120);

@@ -125,7 +125,7 @@ static void a_snapshot_gives_the_time_that_was(void **state)
     assert_true(time_of_put(&hand, key, 1, 3) > time);
     struct wire_vnode_record record;
     struct vnode_piece piece = {
-        .part = WIRE_SNAPSHOT_VNODE, .out = (uint8_t *)&record, .room = sizeof record};
+        .part = WIRE_SNAPSHOT_VNODE, .out = (uint8_t *)&record, .capacity = sizeof record};
     assert_int_equal(vnode_piece_read(set, frozen, &piece), 0);
     assert_true(record.time == time);
     vnode_frozen_give(set, frozen);

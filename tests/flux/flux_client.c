@@ -40,9 +40,9 @@ static uint64_t client_life(const struct flux *flux, const struct flux_client *c
     return 1 + (uint64_t)(client - flux->client);
 }
 
-static uint32_t request_fill(struct flux *flux, const struct flux_client *client, uint8_t *room)
+static uint32_t request_fill(struct flux *flux, const struct flux_client *client, uint8_t *buffer)
 {
-    struct wire_request *request = (struct wire_request *)room;
+    struct wire_request *request = (struct wire_request *)buffer;
     const char *key = flux->key[client->partition][client->key];
     *request = (struct wire_request){.length = sizeof *request};
     if (client->opening) {

@@ -13,8 +13,8 @@
 #include "engine/storage/scan.h"
 #include "engine/wire/wire.h"
 
-#define BLOCKS 8u
-#define ROOM   (BLOCKS * TORC_DISK_BLOCK)
+#define BLOCKS   8u
+#define CAPACITY (BLOCKS * TORC_DISK_BLOCK)
 
 enum { SIGN_HEADS = 1, SIGN_TRAILERS = 2, SIGN_RECORDS = 4, SIGN_SEGMENT = 8, SALVAGE = 16 };
 
@@ -34,8 +34,8 @@ static void build(uint8_t *image)
 {
     struct disk_builder builder;
     uint64_t offset = TORC_DISK_BLOCK;
-    memset(image, 0, ROOM);
-    disk_segment_write(image, &place, ROOM);
+    memset(image, 0, CAPACITY);
+    disk_segment_write(image, &place, CAPACITY);
     for (uint64_t number = 1; number <= 3; number++) {
         disk_batch_begin(&builder, image + offset, number == 2 ? 8192 : 4096);
         for (uint32_t i = 0; i < 3; i++)
@@ -91,7 +91,7 @@ static void sign(uint8_t *image, uint8_t flags)
         struct disk_batch head;
         memcpy(&head, at, sizeof head);
         if (head.magic == DISK_BATCH_MAGIC && (flags & SIGN_RECORDS) != 0)
-            sign_records(at + sizeof head, image + ROOM, disk_record_seed(seed, head.number));
+            sign_records(at + sizeof head, image + CAPACITY, disk_record_seed(seed, head.number));
         if (head.magic == DISK_BATCH_MAGIC && (flags & SIGN_HEADS) != 0)
             sign_head(at, seed);
     }
@@ -109,14 +109,14 @@ static void sign(uint8_t *image, uint8_t flags)
 static void patch(uint8_t *image, const uint8_t *data, size_t size)
 {
     while (size >= 3) {
-        const size_t offset = ((size_t)data[0] | (size_t)data[1] << 8) * 4 % ROOM;
+        const size_t offset = ((size_t)data[0] | (size_t)data[1] << 8) * 4 % CAPACITY;
         size_t count = data[2];
         data += 3;
         size -= 3;
         if (count > size)
             count = size;
-        if (count > ROOM - offset)
-            count = ROOM - offset;
+        if (count > CAPACITY - offset)
+            count = CAPACITY - offset;
         memcpy(image + offset, data, count);
         data += count;
         size -= count;
@@ -161,11 +161,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 3)
         return 0;
-    uint8_t *image = aligned_alloc(8, ROOM);
+    uint8_t *image = aligned_alloc(8, CAPACITY);
     build(image);
     patch(image, data + 3, size - 3);
     sign(image, data[0]);
-    const uint64_t bytes = data[2] == 0 ? ROOM : (uint64_t)(data[2] % (ROOM / 512)) * 512;
+    const uint64_t bytes = data[2] == 0 ? CAPACITY : (uint64_t)(data[2] % (CAPACITY / 512)) * 512;
     uint8_t *exact = malloc(bytes > 0 ? bytes : 1);
     memcpy(exact, image, bytes);
     const bool salvages = (data[0] & SALVAGE) != 0;

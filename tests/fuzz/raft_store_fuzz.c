@@ -12,7 +12,7 @@
 #include "engine/raft/store.h"
 #include "engine/raft/store_format.h"
 
-#define ROOM 32768u
+#define CAPACITY 32768u
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -25,7 +25,7 @@ static uint64_t seal(
     const struct disk_seal seal = {
         .seed = disk_seed(&place), .number = *number, .offset = offset, .synced = *number - 1};
     const uint32_t bytes = disk_batch_bytes(builder);
-    if (offset + bytes > ROOM)
+    if (offset + bytes > CAPACITY)
         return offset;
     (void)disk_batch_seal(builder, &seal);
     memcpy(image + offset, builder->memory, bytes);
@@ -38,11 +38,11 @@ static void build(uint8_t *image, const uint8_t *data, size_t size)
     static uint8_t memory[16384] __attribute__((aligned(8)));
     struct disk_builder builder;
     uint64_t offset = TORC_DISK_BLOCK, number = place.first_batch;
-    disk_segment_write(image, &place, ROOM);
+    disk_segment_write(image, &place, CAPACITY);
     disk_batch_begin(&builder, memory, sizeof memory);
     while (size >= 2) {
         const size_t bytes = data[1] < size - 2 ? data[1] : size - 2;
-        if ((data[0] & 0x80) != 0 || !disk_batch_room(&builder, (uint32_t)bytes)) {
+        if ((data[0] & 0x80) != 0 || !disk_batch_fits(&builder, (uint32_t)bytes)) {
             offset = seal(&builder, image, offset, &number);
             disk_batch_begin(&builder, memory, sizeof memory);
         }
@@ -87,7 +87,7 @@ static const void *read_image(
 static void recover(uint8_t *image)
 {
     const struct torc_disk_segment segment = {
-        .segment = 1, .first_batch = place.first_batch, .bytes = ROOM};
+        .segment = 1, .first_batch = place.first_batch, .bytes = CAPACITY};
     static uint8_t scratch[8192];
     struct raft *raft = make_raft();
     struct raft_store *store = make_store();
@@ -105,7 +105,7 @@ static void recover(uint8_t *image)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static uint8_t image[ROOM] __attribute__((aligned(8)));
+    static uint8_t image[CAPACITY] __attribute__((aligned(8)));
     if (size < 1)
         return 0;
     memset(image, 0, sizeof image);

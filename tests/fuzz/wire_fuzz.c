@@ -30,28 +30,29 @@ static void touch(const uint8_t *bytes, size_t count)
 
 /* ---- making CRCs right, so that the fuzzer gets past them ---- */
 
-static void sign_request(struct wire_request *request, size_t room)
+static void sign_request(struct wire_request *request, size_t available)
 {
-    if (room >= sizeof *request && request->length >= sizeof *request && request->length <= room)
+    if (available >= sizeof *request && request->length >= sizeof *request &&
+        request->length <= available)
         wire_request_sign(request);
 }
 
-static void sign_entry(struct wire_entry *entry, size_t room)
+static void sign_entry(struct wire_entry *entry, size_t available)
 {
     const size_t head = sizeof *entry - sizeof entry->request;
-    if (room < sizeof *entry)
+    if (available < sizeof *entry)
         return;
-    sign_request(&entry->request, room - head);
+    sign_request(&entry->request, available - head);
     wire_entry_sign(entry);
 }
 
 static void sign_frame(struct wire_frame *frame)
 {
-    const size_t room = frame->length - sizeof *frame;
+    const size_t available = frame->length - sizeof *frame;
     if (frame->type == WIRE_FRAME_FORWARD)
-        sign_entry((struct wire_entry *)(frame + 1), room);
+        sign_entry((struct wire_entry *)(frame + 1), available);
     if (frame->type == WIRE_FRAME_WRITE || frame->type == WIRE_FRAME_READ)
-        sign_request((struct wire_request *)(frame + 1), room);
+        sign_request((struct wire_request *)(frame + 1), available);
 }
 
 static void seal(uint8_t *packet, size_t bytes, bool sign)
@@ -79,9 +80,9 @@ static void seal(uint8_t *packet, size_t bytes, bool sign)
 
 /* ---- reading what was taken ---- */
 
-static void read_request(const struct wire_request *request, size_t room)
+static void read_request(const struct wire_request *request, size_t available)
 {
-    promise(request->length >= sizeof *request && request->length <= room);
+    promise(request->length >= sizeof *request && request->length <= available);
     promise(request->length <= WIRE_REQUEST_BYTES_MAX);
     promise(request->key_bytes <= TORC_KEY_BYTES_MAX);
     if (request->operation < WIRE_OP_PUT) {
@@ -98,14 +99,14 @@ static void read_request(const struct wire_request *request, size_t room)
     touch(wire_request_value(request), wire_request_value_bytes(request));
 }
 
-static void read_entry(const struct wire_entry *entry, size_t room)
+static void read_entry(const struct wire_entry *entry, size_t available)
 {
-    promise(wire_entry_bytes(entry) <= room);
+    promise(wire_entry_bytes(entry) <= available);
     promise(entry->kind == WIRE_ENTRY_REQUEST && entry->flags == 0);
     promise(entry->request.flags <= (WIRE_EXPIRES | WIRE_KEEPS_EXPIRY) ||
             wire_restores_soundly(&entry->request));
     promise(!WIRE_OP_IS_READ(entry->request.operation));
-    read_request(&entry->request, room - (sizeof *entry - sizeof entry->request));
+    read_request(&entry->request, available - (sizeof *entry - sizeof entry->request));
 }
 
 /* A part of `total`, behind `head` bytes of its frame. */
@@ -158,7 +159,7 @@ static void read_answers(const struct wire_frame *frame)
 
 static void read_frame(const struct wire_frame *frame, uint8_t packet_type)
 {
-    const size_t room = frame->length - sizeof *frame;
+    const size_t available = frame->length - sizeof *frame;
     promise(frame->type >= WIRE_FRAME_HELLO && frame->type < WIRE_FRAME_TYPES);
     promise(frame->flags <= wire_frame_rules[frame->type].flags);
     promise(frame->length >= wire_frame_rules[frame->type].min);
@@ -166,12 +167,12 @@ static void read_frame(const struct wire_frame *frame, uint8_t packet_type)
     if (frame->type == WIRE_FRAME_FORWARD) {
         const struct wire_entry *entry = (const struct wire_entry *)(frame + 1);
         promise(entry->class == frame->class && entry->partition == frame->partition);
-        read_entry(entry, room);
+        read_entry(entry, available);
     }
     if (frame->type == WIRE_FRAME_WRITE || frame->type == WIRE_FRAME_READ) {
         const struct wire_request *request = (const struct wire_request *)(frame + 1);
         promise(WIRE_OP_IS_READ(request->operation) == (frame->type == WIRE_FRAME_READ));
-        read_request(request, room);
+        read_request(request, available);
     }
     read_parts(frame);
     read_answers(frame);

@@ -219,7 +219,7 @@ void fake_open_sessions(struct fake *fake)
 /* ---- packets from the core ---- */
 
 static void answer_info(
-    struct fake *fake, const struct wire_view *view, uint32_t room, uint32_t member)
+    struct fake *fake, const struct wire_view *view, uint32_t capacity, uint32_t member)
 {
     const struct wire_info *info = (const struct wire_info *)view->frames;
     fake->infos++;
@@ -245,7 +245,7 @@ static void answer_info(
         return;
     }
     const uint32_t rest = fake->image_bytes - info->offset;
-    uint32_t bytes = room - (uint32_t)sizeof chunk;
+    uint32_t bytes = capacity - (uint32_t)sizeof chunk;
     if (bytes > rest)
         bytes = rest;
     chunk.bytes = (uint16_t)bytes;

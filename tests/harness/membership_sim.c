@@ -274,7 +274,7 @@ static void fake_vnode(struct sim *sim, struct sim_node *node, uint32_t partitio
         report->place = place >= 0 ? partition : SHARED_NO_PLACE;
         report->chain_epoch = epoch;
     }
-    report->bytes = (uint64_t)sim->filled * ROOM_BLOCK_BYTES;
+    report->bytes = (uint64_t)sim->filled * QUOTA_BLOCK_BYTES;
     if (sim->now_ns < vnode->since_ns + sim->join_ns)
         return;
     uint64_t caught_up = 0, gave_up = 0;

@@ -13,7 +13,7 @@ struct story {
     bool links;
     FILE *file;
     char *text;
-    size_t bytes, room;
+    size_t bytes, capacity;
 };
 
 const char *story_partition(uint16_t class, uint16_t partition, char name[STORY_NAME_BYTES])
@@ -30,8 +30,8 @@ struct story *story_create(uint64_t start_ns, bool links)
     struct story *story = calloc(1, sizeof *story);
     story->start_ns = start_ns;
     story->links = links;
-    story->room = 65536;
-    story->text = calloc(1, story->room);
+    story->capacity = 65536;
+    story->text = calloc(1, story->capacity);
     return story;
 }
 
@@ -65,9 +65,9 @@ __attribute__((format(printf, 2, 3))) static void story_add(
         fputs(line, story->file);
         return;
     }
-    if (story->bytes + (size_t)bytes + 1 > story->room) {
-        story->room = story->room * 2 + (size_t)bytes;
-        story->text = realloc(story->text, story->room);
+    if (story->bytes + (size_t)bytes + 1 > story->capacity) {
+        story->capacity = story->capacity * 2 + (size_t)bytes;
+        story->text = realloc(story->text, story->capacity);
     }
     memcpy(story->text + story->bytes, line, (size_t)bytes + 1);
     story->bytes += (size_t)bytes;

@@ -78,19 +78,19 @@ void world_live_restore(struct world *world, struct world_node *node)
         host_stream_close(&host[i]);
 }
 
-static void live_room(const struct world *world, const struct world_end *end)
+static void live_report_disk_free(const struct world *world, const struct world_end *end)
 {
     const struct world_node *node = &world->node[end->id];
     const uint64_t used = disk_sim_bytes(node->disk);
     if (node->disk_bytes != 0)
-        node_disk_room(end->node, end->worker,
+        node_set_disk_free(end->node, end->worker,
             used < node->disk_bytes ? (node->disk_bytes - used) / world->config.workers : 0);
 }
 
 void world_live_complete(struct world *world, const struct world_end *end)
 {
     struct torc_disk *disk = world->node[end->id].disk;
-    live_room(world, end);
+    live_report_disk_free(world, end);
     struct torc_disk_completion done[LIVE_DISK_REQUESTS];
     uint32_t count;
     disk_sim_now(disk, world->now_ns);

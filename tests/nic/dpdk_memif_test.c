@@ -50,8 +50,8 @@ static int echo(bool hugepages, unsigned pair)
     const struct torc_net_ops *ops = port.net->ops;
     while (nic_now() < end) {
         uint64_t now = nic_now();
-        uint32_t room = ops->buffers(port.net, 0, port.tx[0], TORC_RX_BURST);
-        uint32_t got = ops->receive(port.net, 0, port.rx, room, now);
+        uint32_t available = ops->buffers(port.net, 0, port.tx[0], TORC_RX_BURST);
+        uint32_t got = ops->receive(port.net, 0, port.rx, available, now);
         for (uint32_t i = 0; i < got; i++) {
             memcpy(port.tx[0][i].data, port.rx[i].data, port.rx[i].bytes);
             port.tx[0][i].bytes = port.rx[i].bytes;
@@ -108,8 +108,8 @@ static int ask(void)
     uint32_t sent = 0;
     uint32_t back = 0;
     while (back < PACKETS && nic_now() < end) {
-        uint32_t room = WINDOW - (sent - back);
-        uint32_t count = PACKETS - sent < room ? PACKETS - sent : room;
+        uint32_t available = WINDOW - (sent - back);
+        uint32_t count = PACKETS - sent < available ? PACKETS - sent : available;
         if (ops->buffers(port.net, 0, port.tx[0], WINDOW) < WINDOW)
             return 2;
         for (uint32_t i = 0; i < count; i++)

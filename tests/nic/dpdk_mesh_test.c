@@ -170,14 +170,14 @@ static void a_full_ring_drops_and_counts_and_recovers(void **state)
             put(0, i, ips[1], 0, "x");
         net[0]->ops->send(net[0], 0, tx[0], TORC_TX_BURST, 1);
     }
-    uint32_t room = torc_dpdk_receive_packets(net[1]);
-    assert_int_equal(room, 1023);
-    assert_int_equal(stats(0).tx_packets, room);
-    assert_int_equal(stats(0).tx_dropped, 5 * TORC_TX_BURST - room);
+    uint32_t capacity = torc_dpdk_receive_packets(net[1]);
+    assert_int_equal(capacity, 1023);
+    assert_int_equal(stats(0).tx_packets, capacity);
+    assert_int_equal(stats(0).tx_dropped, 5 * TORC_TX_BURST - capacity);
     uint32_t sum = 0;
     for (uint32_t got; (got = receive(1)) != 0; sum += got)
         release(1);
-    assert_int_equal(sum, room);
+    assert_int_equal(sum, capacity);
     buffers(0);
     put(0, 0, ips[1], 0, "x");
     net[0]->ops->send(net[0], 0, tx[0], 1, 1);

@@ -138,10 +138,10 @@ static size_t lines_keep_shared(struct lines_touch *all, size_t count)
 
 struct lines_touch *lines_shared(size_t *count)
 {
-    size_t room = 1;
+    size_t capacity = 1;
     for (uint32_t i = 0; i < books; i++)
-        room += book[i]->used;
-    struct lines_touch *all = malloc(room * sizeof *all);
+        capacity += book[i]->used;
+    struct lines_touch *all = malloc(capacity * sizeof *all);
     *count = 0;
     for (uint32_t i = 0; all != NULL && i < books; i++)
         for (uint32_t k = 0; k < LINES_PLACES; k++)

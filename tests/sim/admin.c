@@ -162,7 +162,7 @@ static bool word_resize(struct admin *admin, struct wire_admin *word)
     if (most == 0)
         return false;
     struct ring_bucket bucket = {
-        .memory = (1 + prng_below(&admin->sizes, most)) * (uint64_t)ROOM_BLOCK_BYTES * partitions,
+        .memory = (1 + prng_below(&admin->sizes, most)) * (uint64_t)QUOTA_BLOCK_BYTES * partitions,
         .eviction = prng_below(&admin->sizes, 3) > 0 ? RING_EVICTION_OLDEST : RING_EVICTION_NONE};
     memcpy(bucket.name, now->name, sizeof bucket.name);
     *word = (struct wire_admin){.verb = WIRE_VERB_BUCKET,

@@ -19,29 +19,29 @@ static uint64_t asked_hash(const struct asked_name *name)
 /* Its place, or the free one where it belongs. */
 static struct asked_place *asked_at(const struct asked *asked, uint64_t hash)
 {
-    size_t at = (size_t)(hash >> 8) & (asked->room - 1);
+    size_t at = (size_t)(hash >> 8) & (asked->capacity - 1);
     while (asked->place[at].name != 0 && asked->place[at].name != hash)
-        at = (at + 1) & (asked->room - 1);
+        at = (at + 1) & (asked->capacity - 1);
     return &asked->place[at];
 }
 
 static void asked_grow(struct asked *asked)
 {
-    struct asked grown = {.room = asked->room > 0 ? asked->room * 2 : 1024};
-    grown.place = calloc(grown.room, sizeof *grown.place);
+    struct asked grown = {.capacity = asked->capacity > 0 ? asked->capacity * 2 : 1024};
+    grown.place = calloc(grown.capacity, sizeof *grown.place);
     if (grown.place == NULL)
         abort();
-    for (size_t i = 0; i < asked->room; i++)
+    for (size_t i = 0; i < asked->capacity; i++)
         if (asked->place[i].name != 0)
             *asked_at(&grown, asked->place[i].name) = asked->place[i];
     free(asked->place);
     asked->place = grown.place;
-    asked->room = grown.room;
+    asked->capacity = grown.capacity;
 }
 
 struct asked_place *asked_add(struct asked *asked, const struct asked_name *name)
 {
-    if (asked->count * 2 >= asked->room)
+    if (asked->count * 2 >= asked->capacity)
         asked_grow(asked);
     uint64_t hash = asked_hash(name);
     struct asked_place *place = asked_at(asked, hash);
@@ -52,7 +52,7 @@ struct asked_place *asked_add(struct asked *asked, const struct asked_name *name
 
 struct asked_place *asked_find(const struct asked *asked, const struct asked_name *name)
 {
-    if (asked->room == 0)
+    if (asked->capacity == 0)
         return NULL;
     struct asked_place *place = asked_at(asked, asked_hash(name));
     return place->name != 0 ? place : NULL;

@@ -28,7 +28,7 @@ struct asked_place {
 
 struct asked {
     struct asked_place *place;
-    size_t room, count;
+    size_t capacity, count;
 };
 
 /* The place of a request that came. */

@@ -56,9 +56,10 @@ struct crew {
     struct load_sizes sizes;
     struct crew_client client[WORLD_CLIENTS_MAX];
     struct crew_key *key;
-    uint64_t values;   /* last number given to a value */
-    uint64_t *over_ns; /* [values_room] when its key is gone at the latest; 0: it does not end */
-    uint64_t values_room;
+    uint64_t values; /* last number given to a value */
+    uint64_t
+        *over_ns; /* [values_capacity] when its key is gone at the latest; 0: it does not end */
+    uint64_t values_capacity;
     unsigned pending, unread;
     uint32_t final_next;   /* keys of crew_read_all still to be begun: from here, */
     uint64_t final_ns;     /* from then on */
@@ -194,12 +195,12 @@ static uint64_t draw_expiry(struct crew *crew, struct history_op *op)
 
 static uint64_t next_value(struct crew *crew)
 {
-    if (++crew->values >= crew->values_room) {
-        const uint64_t room = crew->values * 2 + 1024;
-        crew->over_ns = realloc(crew->over_ns, room * sizeof *crew->over_ns);
-        memset(crew->over_ns + crew->values_room, 0,
-            (room - crew->values_room) * sizeof *crew->over_ns);
-        crew->values_room = room;
+    if (++crew->values >= crew->values_capacity) {
+        const uint64_t capacity = crew->values * 2 + 1024;
+        crew->over_ns = realloc(crew->over_ns, capacity * sizeof *crew->over_ns);
+        memset(crew->over_ns + crew->values_capacity, 0,
+            (capacity - crew->values_capacity) * sizeof *crew->over_ns);
+        crew->values_capacity = capacity;
     }
     return crew->values;
 }

@@ -27,7 +27,7 @@ struct fate {
     uint64_t applied;           /* index */
     uint64_t changed_ns;        /* when a command last changed the ring */
     struct fate_loss *loss;
-    unsigned losses, room;
+    unsigned losses, capacity;
     char broken[256];
 };
 
@@ -96,9 +96,9 @@ static void began_anew(struct fate *fate, uint32_t place)
     if (state_class_of(&fate->state, place)->durability == RING_DURABILITY_DISK)
         broken(fate, "partition %s: the chain begins anew although disks have all of it",
             fate_partition(fate, place, name));
-    if (fate->losses == fate->room) {
-        fate->room = fate->room * 2 + 16;
-        fate->loss = realloc(fate->loss, fate->room * sizeof *fate->loss);
+    if (fate->losses == fate->capacity) {
+        fate->capacity = fate->capacity * 2 + 16;
+        fate->loss = realloc(fate->loss, fate->capacity * sizeof *fate->loss);
     }
     fate->loss[fate->losses++] =
         (struct fate_loss){.place = place, .at_ns = world_now_ns(fate->world)};

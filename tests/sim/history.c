@@ -15,9 +15,9 @@ void history_free(struct history *history)
 
 size_t history_add(struct history *history, const struct history_op *op)
 {
-    if (history->count == history->room) {
-        history->room = history->room * 2 + 4096;
-        struct history_op *grown = realloc(history->op, history->room * sizeof *grown);
+    if (history->count == history->capacity) {
+        history->capacity = history->capacity * 2 + 4096;
+        struct history_op *grown = realloc(history->op, history->capacity * sizeof *grown);
         if (grown == NULL)
             abort();
         history->op = grown;

@@ -38,7 +38,7 @@ struct history_op {
 
 struct history {
     struct history_op *op;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 void history_init(struct history *history);

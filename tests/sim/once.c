@@ -22,11 +22,11 @@ uint64_t once_name(const struct wire_entry *entry)
 
 static bool once_put(struct once *once, uint64_t name)
 {
-    size_t at = (size_t)(name >> 8) & (once->room - 1);
+    size_t at = (size_t)(name >> 8) & (once->capacity - 1);
     while (once->place[at] != 0) {
         if (once->place[at] == name)
             return false;
-        at = (at + 1) & (once->room - 1);
+        at = (at + 1) & (once->capacity - 1);
     }
     once->place[at] = name;
     return true;
@@ -34,21 +34,21 @@ static bool once_put(struct once *once, uint64_t name)
 
 static void once_grow(struct once *once)
 {
-    struct once grown = {.room = once->room > 0 ? once->room * 2 : 1024};
-    grown.place = calloc(grown.room, sizeof *grown.place);
+    struct once grown = {.capacity = once->capacity > 0 ? once->capacity * 2 : 1024};
+    grown.place = calloc(grown.capacity, sizeof *grown.place);
     if (grown.place == NULL)
         abort();
-    for (size_t i = 0; i < once->room; i++)
+    for (size_t i = 0; i < once->capacity; i++)
         if (once->place[i] != 0)
             once_put(&grown, once->place[i]);
     free(once->place);
     once->place = grown.place;
-    once->room = grown.room;
+    once->capacity = grown.capacity;
 }
 
 bool once_add(struct once *once, uint64_t name)
 {
-    if (once->count * 2 >= once->room)
+    if (once->count * 2 >= once->capacity)
         once_grow(once);
     bool added = once_put(once, name);
     once->count += added;

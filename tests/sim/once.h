@@ -12,7 +12,7 @@
 
 struct once {
     uint64_t *place; /* 0: free */
-    size_t count, room;
+    size_t count, capacity;
 };
 
 /* A number for an entry's request; 0: the engine's own. Two requests of a run have the same by

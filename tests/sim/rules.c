@@ -37,7 +37,7 @@ struct rules_seen {
 struct rules_ghost {
     uint64_t begun;
     uint64_t *entry; /* [room] digest by number; 0: not known */
-    uint64_t room;
+    uint64_t capacity;
 };
 
 struct rules_ring {
@@ -168,11 +168,12 @@ static void commit_entry(
     struct rules_ghost *ghost = &rules->ghost[place];
     if (entry.digest == 0)
         return; /* came and went within a step */
-    if (s >= ghost->room) {
-        uint64_t room = s * 2 + 64;
-        ghost->entry = realloc(ghost->entry, room * sizeof *ghost->entry);
-        memset(ghost->entry + ghost->room, 0, (room - ghost->room) * sizeof *ghost->entry);
-        ghost->room = room;
+    if (s >= ghost->capacity) {
+        uint64_t capacity = s * 2 + 64;
+        ghost->entry = realloc(ghost->entry, capacity * sizeof *ghost->entry);
+        memset(
+            ghost->entry + ghost->capacity, 0, (capacity - ghost->capacity) * sizeof *ghost->entry);
+        ghost->capacity = capacity;
     }
     if (ghost->entry[s] == 0 && entry.request != 0 && !once_add(&rules->once, entry.request))
         broken(rules, id, place, "committed a second entry, %llu, of one request (rule 11)",
@@ -251,8 +252,8 @@ static void forget_entries(struct rules_seen *seen, uint64_t epoch)
 /* The chain begins anew: another log. Whether it may is fate's to judge. */
 static void ghost_anew(struct rules_ghost *ghost, uint64_t begun)
 {
-    if (ghost->room > 0)
-        memset(ghost->entry, 0, ghost->room * sizeof *ghost->entry);
+    if (ghost->capacity > 0)
+        memset(ghost->entry, 0, ghost->capacity * sizeof *ghost->entry);
     ghost->begun = begun;
 }
 

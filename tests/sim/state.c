@@ -23,15 +23,16 @@ static uint64_t digest_of(const uint8_t *bytes, uint32_t count)
 }
 
 static struct held held_by(const struct node *node, unsigned worker, uint32_t place,
-    const struct torc_command *command, uint8_t *room)
+    const struct torc_command *command, uint8_t *buffer)
 {
     const struct vnode_set *set = &node->worker[worker]->vnodes;
     const uint32_t vnode = set->by_place[place];
     struct held held = {0};
     if (vnode == VNODE_NONE)
         return held;
-    set->service->ops->read(set->service, vnode, command, room, TORC_VALUE_BYTES_MAX, &held.answer);
-    held.digest = digest_of(room, held.answer.bytes);
+    set->service->ops->read(
+        set->service, vnode, command, buffer, TORC_VALUE_BYTES_MAX, &held.answer);
+    held.digest = digest_of(buffer, held.answer.bytes);
     return held;
 }
 
@@ -69,13 +70,13 @@ bool state_same(struct world *world, const struct state_key *key, char *why, siz
         .key_bytes = (uint16_t)strlen(key->name),
         .bucket = key->bucket,
         .hash = ring_hash_in(key->bucket, key->name, strlen(key->name))};
-    uint8_t *room = malloc(TORC_VALUE_BYTES_MAX);
+    uint8_t *buffer = malloc(TORC_VALUE_BYTES_MAX);
     char name[STORY_NAME_BYTES];
     struct held head = {0};
     bool same = true;
     for (unsigned i = 0; same && i < ring->chain_length[place]; i++) {
         unsigned id = ring->member[chain[i].member].id;
-        struct held held = held_by(world_node(world, id), chain[i].worker, place, &command, room);
+        struct held held = held_by(world_node(world, id), chain[i].worker, place, &command, buffer);
         if (i == 0)
             head = held;
         same = held_same(&head, &held);
@@ -87,7 +88,7 @@ bool state_same(struct world *world, const struct state_key *key, char *why, siz
                 (unsigned long long)head.answer.version, id, held.answer.status,
                 (unsigned long long)held.answer.version);
     }
-    free(room);
+    free(buffer);
     return same;
 }
 

@@ -6,11 +6,11 @@
 
 #include "drivers/disk/sim.h"
 
-#define MS             1000000ull
-#define AILS_SEGMENTS  64u
-#define AILS_BYTES     200000u /* from the beginning of a segment: most of them were written */
-#define AILS_RAFT_ROOM (1u << 20)
-#define AILS_SPACE     (1ull << 40) /* as good as no limit */
+#define MS              1000000ull
+#define AILS_SEGMENTS   64u
+#define AILS_BYTES      200000u /* from the beginning of a segment: most of them were written */
+#define AILS_RAFT_SPACE (1u << 20)
+#define AILS_SPACE      (1ull << 40) /* as good as no limit */
 
 static bool ails_pick(
     struct torc_disk *disk, uint32_t stream, struct prng *prng, struct torc_disk_segment *one)
@@ -45,10 +45,10 @@ void weather_ails_log(struct weather_disk *disk, struct world *world, const stru
 /* Bytes that are written in both copies; 0: they differ, so one of them may be all there is. */
 static uint64_t ails_alike(struct torc_disk *of, const struct torc_disk_segment *one)
 {
-    uint8_t *data[2] = {calloc(1, AILS_RAFT_ROOM), calloc(1, AILS_RAFT_ROOM)};
-    const int64_t bytes = of->ops->read(of, TORC_DISK_STREAM_RAFT, one, data[0], AILS_RAFT_ROOM);
-    const int64_t copied = of->ops->read(of, TORC_DISK_STREAM_COPY, one, data[1], AILS_RAFT_ROOM);
-    const bool alike = bytes > 0 && copied > 0 && memcmp(data[0], data[1], AILS_RAFT_ROOM) == 0;
+    uint8_t *data[2] = {calloc(1, AILS_RAFT_SPACE), calloc(1, AILS_RAFT_SPACE)};
+    const int64_t bytes = of->ops->read(of, TORC_DISK_STREAM_RAFT, one, data[0], AILS_RAFT_SPACE);
+    const int64_t copied = of->ops->read(of, TORC_DISK_STREAM_COPY, one, data[1], AILS_RAFT_SPACE);
+    const bool alike = bytes > 0 && copied > 0 && memcmp(data[0], data[1], AILS_RAFT_SPACE) == 0;
     free(data[0]);
     free(data[1]);
     /* A torn write may have made one of them longer, by zeros. */
@@ -78,7 +78,7 @@ static void ails_full(
     struct weather_disk *disk, struct world *world, const struct plan *plan, struct prng *prng)
 {
     const unsigned id = 1 + prng_below(prng, plan->world.nodes);
-    const uint64_t left = (uint64_t)prng_below(prng, 4) * AILS_RAFT_ROOM;
+    const uint64_t left = (uint64_t)prng_below(prng, 4) * AILS_RAFT_SPACE;
     if (disk->full_ns != 0)
         return;
     disk->full = id;

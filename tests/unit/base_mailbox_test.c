@@ -61,9 +61,9 @@ static void packets_come_out_as_they_went_in(void **state)
     uint32_t taken = 0;
     for (int i = 0; i < 20000; i++) {
         if (prng_below(&prng, 2) == 0) {
-            bool room = put_count - taken < 8;
-            assert_int_equal(put(box, put_count), room);
-            put_count += room;
+            bool fits = put_count - taken < 8;
+            assert_int_equal(put(box, put_count), fits);
+            put_count += fits;
             continue;
         }
         uint32_t waiting = put_count - taken;

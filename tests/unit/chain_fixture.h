@@ -101,8 +101,8 @@ static inline void fixture_chains(struct chain_fixture *fixture, uint32_t vnodes
 static inline struct wire_entry *fixture_entry(
     uint32_t vnode, uint64_t sequence, uint32_t value_bytes)
 {
-    static uint64_t room[WIRE_ENTRY_BYTES_MAX / 8 + 1];
-    struct wire_entry *entry = (struct wire_entry *)room;
+    static uint64_t buffer[WIRE_ENTRY_BYTES_MAX / 8 + 1];
+    struct wire_entry *entry = (struct wire_entry *)buffer;
     uint8_t *payload = (uint8_t *)(entry + 1);
     *entry = (struct wire_entry){.kind = WIRE_ENTRY_REQUEST,
         .partition = (uint16_t)(100 + vnode),
@@ -141,8 +141,8 @@ static inline enum chain_result fixture_forward(
 static inline enum chain_result fixture_forward_cut(struct chain_fixture *fixture, uint32_t vnode,
     const struct wire_entry *entry, uint32_t part, uint32_t fragment_bytes)
 {
-    uint64_t room[(sizeof(struct wire_forward_fragment) + WIRE_FRAGMENT_BYTES) / 8] = {0};
-    struct wire_forward_fragment *frame = (struct wire_forward_fragment *)room;
+    uint64_t buffer[(sizeof(struct wire_forward_fragment) + WIRE_FRAGMENT_BYTES) / 8] = {0};
+    struct wire_forward_fragment *frame = (struct wire_forward_fragment *)buffer;
     uint32_t total = wire_entry_bytes(entry), offset = part * fragment_bytes;
     uint32_t bytes = total - offset < fragment_bytes ? total - offset : fragment_bytes;
     *frame = (struct wire_forward_fragment){.frame = {.flags = wire_fragment_flags(fragment_bytes)},

@@ -384,10 +384,10 @@ static void an_entry_that_is_not_what_its_parts_said_is_given_up(void **state)
         fixture_chains(&fixture, 1, 1, 3, CHAINS_WINDOW);
         for (uint32_t part = 0; part < 4; part++) {
             struct wire_forward_fragment *frame;
-            uint64_t room[(sizeof *frame + WIRE_FRAGMENT_BYTES) / 8] = {0};
+            uint64_t buffer[(sizeof *frame + WIRE_FRAGMENT_BYTES) / 8] = {0};
             struct wire_entry *entry = wrong_entry(how);
             uint32_t total = wire_entry_bytes(entry), offset = part * WIRE_FRAGMENT_BYTES;
-            frame = (struct wire_forward_fragment *)room;
+            frame = (struct wire_forward_fragment *)buffer;
             *frame =
                 (struct wire_forward_fragment){.sequence = 1, .total = total, .offset = offset};
             memcpy(frame + 1, (uint8_t *)entry + offset,
@@ -412,7 +412,7 @@ static void an_entry_that_is_not_what_its_parts_said_is_given_up(void **state)
 static uint64_t fill_large(struct chain_fixture *fixture, uint32_t vnode)
 {
     uint64_t sequence = 1;
-    for (; log_room(fixture->set.log, WIRE_ENTRY_BYTES_MAX, 1); sequence++) {
+    for (; log_fits(fixture->set.log, WIRE_ENTRY_BYTES_MAX, 1); sequence++) {
         const struct wire_entry *entry = fixture_entry(vnode, sequence, TORC_VALUE_BYTES_MAX);
         for (uint32_t part = 0; part < fixture_fragments(entry); part++)
             assert_int_equal(fixture_forward_fragment(fixture, vnode, entry, part), CHAIN_TAKEN);

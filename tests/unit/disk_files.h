@@ -192,7 +192,7 @@ static inline void files_settle(struct files *files)
 static inline bool files_batch(struct files *files, uint32_t bytes)
 {
     const uint64_t batch = disk_writer_batch(files->writer);
-    if (disk_writer_room(files->writer) < bytes)
+    if (disk_writer_free_bytes(files->writer) < bytes)
         return false;
     image_body(disk_writer_add(files->writer, 1, bytes), batch, 0, bytes);
     (void)disk_writer_close(files->writer);

@@ -68,7 +68,7 @@ static inline bool life_add(struct life *life, uint32_t bytes)
     struct disk_writer *writer = life->writer;
     if (bytes < 8)
         bytes = 8;
-    if (disk_writer_room(writer) < bytes)
+    if (disk_writer_free_bytes(writer) < bytes)
         return false;
     const uint64_t batch = disk_writer_batch(writer);
     assert_true(batch < LIFE_BATCHES);

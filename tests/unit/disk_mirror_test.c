@@ -7,9 +7,9 @@
 #include "tests/harness/group.h"
 #include "tests/unit/disk_fixture.h"
 
-#define ROOM    32768u
-#define BATCHES 4u /* a block each, one of two */
-#define WRITTEN (TORC_DISK_BLOCK * 6)
+#define CAPACITY 32768u
+#define BATCHES  4u /* a block each, one of two */
+#define WRITTEN  (TORC_DISK_BLOCK * 6)
 
 /* ---- reading ---- */
 
@@ -17,7 +17,7 @@
 struct halves {
     struct image image;
     struct disk_mirror_segment segment;
-    uint8_t data[DISK_COPIES][ROOM];
+    uint8_t data[DISK_COPIES][CAPACITY];
 };
 
 static struct halves halves;
@@ -25,7 +25,7 @@ static struct halves halves;
 static void halves_again(void)
 {
     for (uint32_t i = 0; i < DISK_COPIES; i++) {
-        memcpy(halves.data[i], halves.image.data, ROOM);
+        memcpy(halves.data[i], halves.image.data, CAPACITY);
         halves.segment.half[i] =
             (struct disk_mirror_copy){.data = halves.data[i], .bytes = halves.image.bytes};
     }
@@ -33,10 +33,11 @@ static void halves_again(void)
 
 static void halves_begin(uint32_t batches)
 {
-    image_start(&halves.image, 3, 7, ROOM);
+    image_start(&halves.image, 3, 7, CAPACITY);
     for (uint32_t i = 0; i < batches; i++)
         (void)image_batch(&halves.image, 2, i == 1 ? 2500 : 40, 6 + i);
-    halves.segment = (struct disk_mirror_segment){.place = halves.image.place, .room = ROOM};
+    halves.segment =
+        (struct disk_mirror_segment){.place = halves.image.place, .capacity = CAPACITY};
     halves_again();
 }
 
@@ -49,7 +50,7 @@ static void halves_end(void)
 static struct said halves_read(void)
 {
     const struct disk_mirror_copy *half = disk_mirror_merge(&halves.segment);
-    const struct torc_disk_segment listed = {.segment = 3, .first_batch = 7, .bytes = ROOM};
+    const struct torc_disk_segment listed = {.segment = 3, .first_batch = 7, .bytes = CAPACITY};
     struct disk_scan scan;
     disk_scan_begin(&scan, &FIXTURE_IDENTITY, FIXTURE_STREAM);
     assert_true(disk_scan_feed(&scan, &listed, half->data, half->bytes,
@@ -86,12 +87,12 @@ static void blocks_that_cannot_be_read_are_made_up_for(void **state)
 {
     (void)state;
     halves_begin(BATCHES);
-    for (uint32_t at = 0; at < 2 * ROOM;
+    for (uint32_t at = 0; at < 2 * CAPACITY;
          at += TORC_DISK_BLOCK) { /* also where nothing was written */
         halves_again();
-        struct disk_mirror_copy *half = &halves.segment.half[at >= ROOM];
-        memset(half->data + at % ROOM, TORC_DISK_UNREADABLE, TORC_DISK_BLOCK);
-        half->bytes = ROOM;
+        struct disk_mirror_copy *half = &halves.segment.half[at >= CAPACITY];
+        memset(half->data + at % CAPACITY, TORC_DISK_UNREADABLE, TORC_DISK_BLOCK);
+        half->bytes = CAPACITY;
         const struct said said = halves_read();
         assert_true(said.records == 2 * BATCHES && said.damaged == 0 && said.damaged_heads == 0);
     }
@@ -147,7 +148,7 @@ static void one_that_was_never_used_says_nothing(void **state)
     (void)state;
     for (uint32_t i = 0; i < DISK_COPIES; i++) {
         halves_begin(1);
-        memset(halves.data[i] + TORC_DISK_BLOCK, 0, ROOM - TORC_DISK_BLOCK);
+        memset(halves.data[i] + TORC_DISK_BLOCK, 0, CAPACITY - TORC_DISK_BLOCK);
         halves.data[i ^ 1][TORC_DISK_BLOCK + 100] ^= 1;
         assert_true(halves_read().damaged == 1);
         halves_end();

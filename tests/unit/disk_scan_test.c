@@ -5,12 +5,12 @@
 #include "tests/harness/group.h"
 #include "tests/unit/disk_fixture.h"
 
-#define ROOM (1u << 18)
+#define CAPACITY (1u << 18)
 
 /* Three batches of two records, synced one after the other: 4, 8 and 4 KiB. */
 static void three_batches(struct image *image, uint64_t offset[4])
 {
-    image_start(image, 1, 1, ROOM);
+    image_start(image, 1, 1, CAPACITY);
     offset[0] = image_batch(image, 2, 700, 0);
     offset[1] = image_batch(image, 2, 3000, 1);
     offset[2] = image_batch(image, 2, 700, 2);
@@ -44,7 +44,7 @@ static void a_last_batch_torn_at_any_sector_is_cut(void **state)
 {
     (void)state;
     struct image image;
-    image_start(&image, 1, 1, ROOM);
+    image_start(&image, 1, 1, CAPACITY);
     (void)image_batch(&image, 2, 700, 0);
     const uint64_t offset = image_batch(&image, 2, 3000, 1);
     uint8_t whole[8192];
@@ -149,7 +149,7 @@ static void of_a_damaged_batch_the_sound_records_are_salvaged(void **state)
 {
     (void)state;
     struct image image;
-    image_start(&image, 1, 1, ROOM);
+    image_start(&image, 1, 1, CAPACITY);
     (void)image_batch(&image, 2, 700, 0);
     const uint64_t offset = image_batch(&image, 5, 700, 1);
     const uint64_t end = image_batch(&image, 2, 700, 2);
@@ -171,7 +171,7 @@ static void what_nobody_vouches_for_is_torn_though_a_later_batch_is_whole(void *
 {
     (void)state;
     struct image image;
-    image_start(&image, 1, 1, ROOM);
+    image_start(&image, 1, 1, CAPACITY);
     (void)image_batch(&image, 2, 700, 0);
     const uint64_t second = image_batch(&image, 2, 700, 1);
     (void)image_batch(&image, 2, 700, 1);
@@ -199,7 +199,7 @@ static void damage_and_a_tear_are_told_apart(void **state)
 {
     (void)state;
     struct image image;
-    image_start(&image, 1, 1, ROOM);
+    image_start(&image, 1, 1, CAPACITY);
     (void)image_batch(&image, 1, 700, 0);
     const uint64_t second = image_batch(&image, 1, 700, 1);
     const uint64_t third = image_batch(&image, 1, 700, 2);
@@ -231,11 +231,11 @@ static void a_stream_goes_on_from_segment_to_segment(void **state)
     struct image image[3];
     struct disk_scan scan;
     disk_scan_begin(&scan, &FIXTURE_IDENTITY, FIXTURE_STREAM);
-    image_start(&image[0], 4, 50, ROOM);
+    image_start(&image[0], 4, 50, CAPACITY);
     (void)image_batch(&image[0], 1, 10, 49);
     (void)image_batch(&image[0], 1, 10, 50);
-    image_start(&image[1], 5, 52, ROOM); /* nothing in it */
-    image_start(&image[2], 9, 52, ROOM);
+    image_start(&image[1], 5, 52, CAPACITY); /* nothing in it */
+    image_start(&image[2], 9, 52, CAPACITY);
     (void)image_batch(&image[2], 1, 10, 51);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(image_feed(&scan, &image[i], i == 2 ? 0 : 52), DISK_HEAD_FINE);
@@ -254,12 +254,12 @@ static void what_was_cut_stays_cut_and_a_later_segment_says_so(void **state)
     struct image image[2];
     struct disk_scan scan;
     disk_scan_begin(&scan, &FIXTURE_IDENTITY, FIXTURE_STREAM);
-    image_start(&image[0], 1, 1, ROOM);
+    image_start(&image[0], 1, 1, CAPACITY);
     (void)image_batch(&image[0], 1, 10, 0);
     const uint64_t torn = image_batch(&image[0], 1, 10, 1);
     (void)image_batch(&image[0], 1, 10, 1);
     image[0].data[torn + 600] ^= 1;
-    image_start(&image[1], 2, 2, ROOM);
+    image_start(&image[1], 2, 2, CAPACITY);
     (void)image_batch(&image[1], 1, 10, 1);
     assert_int_equal(image_feed(&scan, &image[0], 2), DISK_HEAD_FINE);
     struct said said = image_drain(&scan);
@@ -305,7 +305,7 @@ static void a_segment_whose_head_was_not_yet_synced_holds_nothing(void **state)
 {
     (void)state;
     struct image image;
-    image_start(&image, 1, 1, ROOM);
+    image_start(&image, 1, 1, CAPACITY);
     memset(image.data, 0, TORC_DISK_BLOCK);
     const struct said said = image_scan_alone(&image);
     assert_true(said.records == 0 && said.damaged_heads == 0 && said.torn_batch == 0);
@@ -330,18 +330,18 @@ static void a_strangers_segment_is_not_read(void **state)
     struct image image;
     uint64_t offset[4];
     three_batches(&image, offset);
-    const struct torc_disk_segment segment = {.segment = 1, .first_batch = 1, .bytes = ROOM};
+    const struct torc_disk_segment segment = {.segment = 1, .first_batch = 1, .bytes = CAPACITY};
     struct torc_disk_identity other = FIXTURE_IDENTITY;
     struct disk_scan scan;
     struct disk_scan_item item;
     other.cluster++;
     disk_scan_begin(&scan, &other, FIXTURE_STREAM);
     assert_int_equal(
-        disk_scan_feed(&scan, &segment, image.data, ROOM, 0), DISK_HEAD_FOREIGN_CLUSTER);
+        disk_scan_feed(&scan, &segment, image.data, CAPACITY, 0), DISK_HEAD_FOREIGN_CLUSTER);
     assert_int_equal(disk_scan_next(&scan, &item), DISK_SCAN_END);
     disk_scan_begin(&scan, &FIXTURE_IDENTITY, FIXTURE_STREAM + 1);
     assert_int_equal(
-        disk_scan_feed(&scan, &segment, image.data, ROOM, 0), DISK_HEAD_FOREIGN_STREAM);
+        disk_scan_feed(&scan, &segment, image.data, CAPACITY, 0), DISK_HEAD_FOREIGN_STREAM);
     free(image.data);
 }
 
@@ -350,8 +350,8 @@ static void segments_out_of_order_are_refused(void **state)
     (void)state;
     struct image image[2];
     struct disk_scan scan;
-    image_start(&image[0], 2, 5, ROOM);
-    image_start(&image[1], 1, 1, ROOM);
+    image_start(&image[0], 2, 5, CAPACITY);
+    image_start(&image[1], 1, 1, CAPACITY);
     disk_scan_begin(&scan, &FIXTURE_IDENTITY, FIXTURE_STREAM);
     assert_int_equal(image_feed(&scan, &image[0], 1), DISK_HEAD_MISPLACED);
     assert_int_equal(image_feed(&scan, &image[0], 0), DISK_HEAD_FINE);

@@ -73,11 +73,11 @@ static void all_buffers_taken_means_no_room_until_one_is_synced(void **state)
         assert_true(life_add(&life, 10));
         (void)disk_writer_close(life.writer);
     }
-    assert_int_equal(disk_writer_room(life.writer), 0);
+    assert_int_equal(disk_writer_free_bytes(life.writer), 0);
     life_settle(&life);
-    assert_true(disk_writer_room(life.writer) > 16000);
-    assert_true(life_add(&life, disk_writer_room(life.writer)));
-    assert_int_equal(disk_writer_room(life.writer), 0);
+    assert_true(disk_writer_free_bytes(life.writer) > 16000);
+    assert_true(life_add(&life, disk_writer_free_bytes(life.writer)));
+    assert_int_equal(disk_writer_free_bytes(life.writer), 0);
     life_end(&life);
 }
 
@@ -174,7 +174,7 @@ static void two_failures_in_a_row_are_the_end(void **state)
     assert_int_equal(disk_writer_state(life.writer), DISK_WRITER_DEAD);
     assert_int_equal(life.writer->error, 5);
     assert_true(disk_writer_synced(life.writer) == 1);
-    assert_int_equal(disk_writer_room(life.writer), 0);
+    assert_int_equal(disk_writer_free_bytes(life.writer), 0);
     assert_false(disk_writer_remove(life.writer, 1));
     disk_writer_retry(life.writer);
     assert_int_equal(disk_writer_requests(life.writer, &request, 1), 0);
@@ -277,7 +277,7 @@ static void a_power_cut_at_any_point_leaves_what_was_synced(void **state)
         for (int i = 0; i < 20; i++) {
             (void)life_add(&life, 900);
             (void)disk_writer_close(life.writer);
-            for (uint64_t next; disk_writer_room(life.writer) < 900;) {
+            for (uint64_t next; disk_writer_free_bytes(life.writer) < 900;) {
                 next = disk_sim_next_ns(life.disk);
                 if (next > at_ns)
                     break;

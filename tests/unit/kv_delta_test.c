@@ -91,14 +91,14 @@ static void go_on(struct model *model, uint32_t store)
 }
 
 /* Reads a piece, perhaps twice, while the store that has it goes on. */
-static void read_piece(struct model *model, uint32_t from, uint32_t room, uint8_t *out,
+static void read_piece(struct model *model, uint32_t from, uint32_t capacity, uint8_t *out,
     struct torc_frozen_piece *piece)
 {
     const struct torc_cursor at = piece->next;
     for (uint32_t reads = 1 + prng_below(&model->prng, 2); reads > 0; reads--) {
         for (uint32_t n = prng_below(&model->prng, 8); n > 0; n--)
             go_on(model, from);
-        assert_int_equal(fixture_frozen_read(&model->store[from], 0, &at, out, room, piece), 0);
+        assert_int_equal(fixture_frozen_read(&model->store[from], 0, &at, out, capacity, piece), 0);
     }
     if (prng_below(&model->prng, 2) == 0)
         assert_int_equal(fixture_frozen_done(&model->store[from], 0, &piece->next), 0);
@@ -109,13 +109,13 @@ static int take_pieces(
     struct model *model, uint32_t from, uint32_t to, uint64_t sequence, uint32_t pieces)
 {
     struct torc_frozen_piece piece = {.next = fixture_start};
-    const uint32_t room = TORC_FROZEN_BYTES_MIN + prng_below(&model->prng, 200);
+    const uint32_t capacity = TORC_FROZEN_BYTES_MIN + prng_below(&model->prng, 200);
     uint8_t out[TORC_FROZEN_BYTES_MIN + 200];
     int result = 0;
     while (!piece.ended && result == 0) {
         if (pieces-- == 0)
             return 1;
-        read_piece(model, from, room, out, &piece);
+        read_piece(model, from, capacity, out, &piece);
         result = fixture_restore(&model->store[to], 0, sequence, out, piece.bytes);
     }
     return result != 0 ? result : fixture_restore_end(&model->store[to], 0);

@@ -8,7 +8,7 @@
 #include "tests/harness/group.h"
 #include "tests/unit/kv_frozen_fixture.h"
 
-enum { KEYS = 500, ROOM = sizeof(struct torc_scan_frozen_head) + TORC_FROZEN_BYTES_MIN };
+enum { KEYS = 500, CAPACITY = sizeof(struct torc_scan_frozen_head) + TORC_FROZEN_BYTES_MIN };
 
 struct known {
     bool is_there;
@@ -54,7 +54,7 @@ static void write_key(
 
 /* One piece; *question moves on. */
 static struct torc_scan_frozen_head ask(struct kv_fixture *store, struct torc_scan_frozen *question,
-    uint16_t bucket, uint64_t time_ms, uint8_t out[ROOM], uint32_t *bytes)
+    uint16_t bucket, uint64_t time_ms, uint8_t out[CAPACITY], uint32_t *bytes)
 {
     struct torc_scan_frozen_head head;
     struct torc_answer answer = {0};
@@ -63,7 +63,7 @@ static struct torc_scan_frozen_head ask(struct kv_fixture *store, struct torc_sc
         .key_bytes = sizeof *question,
         .bucket = bucket,
         .time_ms = time_ms};
-    store->service->ops->read(store->service, 0, &command, out, ROOM, &answer);
+    store->service->ops->read(store->service, 0, &command, out, CAPACITY, &answer);
     assert_int_equal(answer.status, TORC_STATUS_OK);
     assert_true(answer.bytes == answer.total && answer.bytes >= sizeof head);
     memcpy(&head, out, sizeof head);
@@ -109,7 +109,7 @@ static void a_scan_shows_one_moment(void **state)
         struct kv_fixture store = fixture_kv_frozen(1, 30000, 30000);
         struct prng prng = {.state = seed};
         struct moment now = {0};
-        uint8_t out[ROOM];
+        uint8_t out[CAPACITY];
         uint32_t last = 0, bytes, counted = 0;
         for (uint32_t i = 0; i < KEYS; i++)
             write_key(&store, &now, i, 1 + (uint32_t)prng_below(&prng, i % 10 == 0 ? 5000 : 60));
@@ -141,7 +141,7 @@ static uint32_t count(struct kv_fixture *store, uint8_t wanted, uint16_t bucket,
 {
     struct torc_scan_frozen question = {.wanted = wanted};
     struct torc_scan_frozen_head head = {0};
-    uint8_t out[ROOM];
+    uint8_t out[CAPACITY];
     uint32_t bytes, keys = 0;
     while (head.ended == 0) {
         head = ask(store, &question, bucket, time_ms, out, &bytes);
@@ -177,15 +177,15 @@ static void put_plain(struct kv_fixture *store, uint32_t vnode, uint32_t key)
 }
 
 static uint16_t status_of(struct kv_fixture *store, const struct torc_scan_frozen *question,
-    uint64_t argument, uint32_t room)
+    uint64_t argument, uint32_t capacity)
 {
     struct torc_answer answer = {0};
-    uint8_t out[ROOM];
+    uint8_t out[CAPACITY];
     const struct torc_command command = {.operation = TORC_OPERATION_SCAN,
         .argument = argument,
         .key = (const uint8_t *)question,
         .key_bytes = sizeof *question};
-    store->service->ops->read(store->service, 0, &command, out, room, &answer);
+    store->service->ops->read(store->service, 0, &command, out, capacity, &answer);
     return answer.status;
 }
 
@@ -197,18 +197,19 @@ static void other_questions_are_refused(void **state)
     struct moment now = {0};
     write_key(&store, &now, 1, 1);
     write_key(&store, &now, 2, 1);
-    assert_int_equal(status_of(&store, &question, 0, ROOM), TORC_STATUS_INVALID); /* not frozen */
+    assert_int_equal(
+        status_of(&store, &question, 0, CAPACITY), TORC_STATUS_INVALID); /* not frozen */
     assert_int_equal(fixture_freeze(&store, 0), 0);
-    assert_int_equal(status_of(&store, &question, 0, ROOM), TORC_STATUS_OK);
-    assert_int_equal(status_of(&store, &question, 1, ROOM), TORC_STATUS_INVALID);
-    assert_int_equal(status_of(&store, &question, 0, ROOM - 1), TORC_STATUS_INVALID);
+    assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_OK);
+    assert_int_equal(status_of(&store, &question, 1, CAPACITY), TORC_STATUS_INVALID);
+    assert_int_equal(status_of(&store, &question, 0, CAPACITY - 1), TORC_STATUS_INVALID);
     question.wanted = TORC_SCAN_RECORDS + 1;
-    assert_int_equal(status_of(&store, &question, 0, ROOM), TORC_STATUS_INVALID);
+    assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_INVALID);
     question.wanted = TORC_SCAN_KEYS;
     write_key(&store, &now, 1, 0);
-    assert_int_equal(status_of(&store, &question, 0, ROOM), TORC_STATUS_OK);
+    assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_OK);
     write_key(&store, &now, 2, 0); /* there is memory for one key alone */
-    assert_int_equal(status_of(&store, &question, 0, ROOM), TORC_STATUS_MISMATCH);
+    assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_MISMATCH);
     fixture_kv_free(&store);
 }
 
@@ -220,7 +221,7 @@ static void a_scan_gives_its_memory_to_a_joiner(void **state)
         struct kv_fixture store = fixture_kv_frozen(2, 3000, KEYS);
         const struct torc_service_ops *ops = store.service->ops;
         struct torc_frozen_piece piece;
-        uint8_t out[ROOM];
+        uint8_t out[CAPACITY];
         for (uint32_t key = 0; key < 2 * KEYS; key++)
             put_plain(&store, key % 2, key / 2);
         assert_int_equal(fixture_freeze(&store, scan), 0); /* the older one */

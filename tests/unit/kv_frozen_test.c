@@ -31,7 +31,7 @@ struct reader {
     bool on;
     uint32_t vnode;
     uint32_t since; /* commands before the freeze */
-    uint32_t room;
+    uint32_t capacity;
     uint64_t digest, keys, blocks; /* at the freeze */
     uint32_t count;                /* pieces */
     uint32_t done;                 /* of these, left behind */
@@ -111,7 +111,7 @@ static void reader_start(struct model *model, struct reader *reader)
 {
     struct piece *piece = reader->piece;
     *reader = (struct reader){.vnode = prng_below(&model->prng, VNODES),
-        .room = TORC_FROZEN_BYTES_MIN + prng_below(&model->prng, 200),
+        .capacity = TORC_FROZEN_BYTES_MIN + prng_below(&model->prng, 200),
         .since = model->commands,
         .piece = piece};
     int result = fixture_freeze(&model->live, reader->vnode);
@@ -165,7 +165,7 @@ static void reader_check(struct model *model, struct reader *reader)
 static bool reader_read(struct model *model, struct reader *reader, struct piece *piece)
 {
     int result = fixture_frozen_read(
-        &model->live, reader->vnode, &piece->from, piece->out, reader->room, &piece->piece);
+        &model->live, reader->vnode, &piece->from, piece->out, reader->capacity, &piece->piece);
     if (result == 0)
         return true;
     assert_int_equal(result, -TORC_ENOMEM);
@@ -205,7 +205,7 @@ static void reader_next(struct model *model, struct reader *reader)
     piece->from = reader->count == 0 ? fixture_start : piece[-1].piece.next;
     if (!reader_read(model, reader, piece))
         return;
-    assert_true(piece->piece.bytes <= reader->room);
+    assert_true(piece->piece.bytes <= reader->capacity);
     assert_true(++reader->count < PIECES);
     reader_done(model, reader);
 }

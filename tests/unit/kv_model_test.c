@@ -32,7 +32,7 @@ struct model {
 static uint64_t model_blocks(uint32_t key_bytes, uint32_t value_bytes)
 {
     uint64_t blocks = 1;
-    for (uint64_t room = 104; room < (uint64_t)key_bytes + value_bytes; room += 120)
+    for (uint64_t capacity = 104; capacity < (uint64_t)key_bytes + value_bytes; capacity += 120)
         blocks++;
     return blocks;
 }
@@ -218,9 +218,9 @@ static void step_read(struct model *model, uint32_t vnode, uint32_t key, bool wh
 {
     const struct model_item *item = &model->item[vnode][key];
     uint32_t from = whole ? 0 : prng_below(&model->prng, item->bytes + 2);
-    uint32_t room = whole ? TORC_VALUE_BYTES_MAX : prng_below(&model->prng, 1337);
-    struct torc_answer answer = fixture_get(
-        &model->store, vnode, model->key[key], model->key_bytes[key], model->hash[key], from, room);
+    uint32_t capacity = whole ? TORC_VALUE_BYTES_MAX : prng_below(&model->prng, 1337);
+    struct torc_answer answer = fixture_get(&model->store, vnode, model->key[key],
+        model->key_bytes[key], model->hash[key], from, capacity);
     if (item->version == 0) {
         assert_int_equal(answer.status, TORC_STATUS_NOT_FOUND);
         assert_int_equal(answer.bytes + answer.total + answer.version, 0);
@@ -230,7 +230,7 @@ static void step_read(struct model *model, uint32_t vnode, uint32_t key, bool wh
     assert_int_equal(answer.status, TORC_STATUS_OK);
     assert_true(answer.version == item->version);
     assert_int_equal(answer.total, item->bytes);
-    assert_int_equal(answer.bytes, rest < room ? rest : room);
+    assert_int_equal(answer.bytes, rest < capacity ? rest : capacity);
     if (item->number[0] != 0)
         assert_memory_equal(model->store.out, item->number + from, answer.bytes);
     else

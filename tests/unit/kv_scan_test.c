@@ -123,7 +123,7 @@ static void change(struct stores *stores)
 /* ---- the scan ---- */
 
 static struct torc_answer ask(struct stores *stores, struct kv_fixture *member, uint32_t place,
-    uint32_t offset, const char *prefix, uint8_t *out, uint32_t room)
+    uint32_t offset, const char *prefix, uint8_t *out, uint32_t capacity)
 {
     static const uint8_t wanted = TORC_SCAN_KEYS;
     struct torc_answer answer = {0};
@@ -134,10 +134,10 @@ static struct torc_answer ask(struct stores *stores, struct kv_fixture *member, 
         .value_bytes = (uint32_t)strlen(prefix),
         .argument = (uint64_t)place << 32 | offset,
         .time_ms = stores->time_ms};
-    uint8_t *exact = malloc(room); /* no byte behind it is written */
-    member->service->ops->read(member->service, 0, &command, exact, room, &answer);
+    uint8_t *exact = malloc(capacity); /* no byte behind it is written */
+    member->service->ops->read(member->service, 0, &command, exact, capacity, &answer);
     assert_int_equal(answer.status, TORC_STATUS_OK);
-    assert_true(answer.bytes <= room);
+    assert_true(answer.bytes <= capacity);
     memcpy(out, exact, answer.bytes);
     free(exact);
     return answer;
@@ -146,10 +146,10 @@ static struct torc_answer ask(struct stores *stores, struct kv_fixture *member, 
 /* A piece, in parts if it must be; anew if it changed between two of them. */
 static uint32_t read_piece(struct stores *stores, uint32_t place, const char *prefix, uint8_t *out)
 {
-    const uint32_t room = 1050 + prng_below(&stores->prng, 300);
+    const uint32_t capacity = 1050 + prng_below(&stores->prng, 300);
     for (;;) {
         struct kv_fixture *member = &stores->member[prng_below(&stores->prng, MEMBERS)];
-        const struct torc_answer first = ask(stores, member, place, 0, prefix, out, room);
+        const struct torc_answer first = ask(stores, member, place, 0, prefix, out, capacity);
         uint32_t bytes = first.bytes;
         stores->long_answers += bytes < first.total;
         while (bytes < first.total) {
@@ -157,7 +157,7 @@ static uint32_t read_piece(struct stores *stores, uint32_t place, const char *pr
                 write_key(stores, &stores->key[prng_below(&stores->prng, KEYS)]);
             const struct torc_answer next =
                 ask(stores, &stores->member[prng_below(&stores->prng, MEMBERS)], place, bytes,
-                    prefix, out + bytes, room);
+                    prefix, out + bytes, capacity);
             if (next.version != first.version || next.total != first.total)
                 break;
             assert_true(next.bytes > 0);

@@ -71,7 +71,7 @@ static void clean_sync(struct clean *clean)
     if (bytes > clean->most)
         clean->most = bytes;
     if (clean->disk != 0)
-        clean->journal->room = clean->disk > bytes ? clean->disk - bytes : 0;
+        clean->journal->free_bytes = clean->disk > bytes ? clean->disk - bytes : 0;
 }
 
 static void clean_add(struct clean *clean, uint32_t vnode, enum journal_kind kind, uint32_t bytes)

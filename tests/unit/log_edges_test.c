@@ -7,7 +7,7 @@
 
 static void append(struct log_stream *log, uint32_t vnode, uint32_t bytes)
 {
-    assert_true(log_room(log, bytes, 0));
+    assert_true(log_fits(log, bytes, 0));
     uint64_t number = log_last(log, vnode) + 1;
     fixture_fill(
         log_append(log, log_index(log, vnode), (uint16_t)vnode, bytes), vnode, number, bytes);
@@ -148,15 +148,15 @@ static void a_member_nearer_the_tail_may_use_more(void **state)
     for (uint32_t position = 0; position < TORC_REPLICAS_MAX + 1; position++) {
         uint32_t length = TORC_REPLICAS_MAX + 1;
         uint32_t more = 0;
-        for (; log_room(log, LOG_SMALL_BYTES - 16, length - 1 - position); more++)
+        for (; log_fits(log, LOG_SMALL_BYTES - 16, length - 1 - position); more++)
             (void)log_append(log, log_index(log, 0), 0, LOG_SMALL_BYTES - 16);
         assert_true(more >= 1);
-        for (more = 0; log_room(log, WIRE_ENTRY_BYTES_MAX, length - 1 - position); more++)
+        for (more = 0; log_fits(log, WIRE_ENTRY_BYTES_MAX, length - 1 - position); more++)
             (void)log_append(log, log_index(log, 0), 0, WIRE_ENTRY_BYTES_MAX);
         assert_true(more >= 1);
     }
-    assert_false(log_room(log, LOG_SMALL_BYTES - 16, 0));
-    assert_true(log_room(log, 96, 0) || log_used_bytes(log) + 104 > log_capacity_bytes(log));
+    assert_false(log_fits(log, LOG_SMALL_BYTES - 16, 0));
+    assert_true(log_fits(log, 96, 0) || log_used_bytes(log) + 104 > log_capacity_bytes(log));
     free(memory);
 }
 

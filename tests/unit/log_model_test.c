@@ -36,7 +36,7 @@ static bool append(struct log_stream *log, struct model *model, uint32_t vnode, 
 {
     bool full = model->last[vnode] - model->released[vnode] == WINDOW;
     assert_int_equal(log_window_full(log, log_index(log, vnode)), full);
-    if (full || !log_room(log, bytes, 0))
+    if (full || !log_fits(log, bytes, 0))
         return false;
     uint64_t number = ++model->last[vnode];
     model->bytes[vnode][number % WINDOW] = bytes;
@@ -142,13 +142,13 @@ static void one_straggling_entry_in_each_segment_blocks_nobody(void **state)
     uint32_t bytes = 1008;
     uint64_t straggler = 0;
     for (uint64_t n = 1; n <= 40000; n++) {
-        assert_true(log_room(log, bytes, 2));
+        assert_true(log_fits(log, bytes, 2));
         fixture_fill(log_append(log, log_index(log, 1), 1, bytes), 1, n, bytes);
         if (n % 50 == 0)
             log_release(log, 1, n);
         if (n % 100 != 0)
             continue;
-        assert_true(log_room(log, 96, 2));
+        assert_true(log_fits(log, 96, 2));
         fixture_fill(log_append(log, log_index(log, 0), 0, 96), 0, ++straggler, 96);
     }
     assert_true(straggler == 400);

@@ -59,7 +59,7 @@ static bool advance(struct cluster *cluster, uint32_t number, uint32_t position)
     if (next > before || log_window_full(log, log_index(log, number)))
         return false;
     uint32_t bytes = chain->bytes[next % WINDOW];
-    if (!log_room(log, bytes, cluster->positions ? chain->length - 1 - position : 0))
+    if (!log_fits(log, bytes, cluster->positions ? chain->length - 1 - position : 0))
         return false;
     (void)log_append(log, log_index(log, number), (uint16_t)number, bytes);
     return true;

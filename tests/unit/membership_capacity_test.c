@@ -30,7 +30,7 @@ static void check_memory(const struct sim *sim)
     }
 }
 
-#define ROOM_UNTIL(sim, condition, limit_ns)                                                       \
+#define CAPACITY_UNTIL(sim, condition, limit_ns)                                                   \
     SIM_UNTIL(sim, (check_memory(sim), (condition)), limit_ns)
 
 static struct sim *begin(uint32_t members, const uint32_t *blocks)
@@ -39,7 +39,7 @@ static struct sim *begin(uint32_t members, const uint32_t *blocks)
     for (uint32_t i = 0; i < 7; i++)
         sim->node[i].blocks = blocks[i];
     sim_boot(sim);
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
     return sim;
 }
 
@@ -59,8 +59,8 @@ static void six_members_hold_nearly_twice_what_three_hold(void **state)
     sim->filled = 900;
     for (uint32_t i = 3; i < 6; i++)
         add(sim, i);
-    (void)ROOM_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 5000 * MS); /* 8 each, and one more */
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 5000 * MS); /* 8 each, and one more */
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
     sim_end(sim);
 }
 
@@ -69,18 +69,18 @@ static void the_quota_makes_way_for_lost_replicas(void **state)
 {
     (void)state;
     struct sim *sim = begin(6, alike);
-    (void)ROOM_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
     sim->filled = 1000;
     sim_run(sim, 300 * MS);
     sim_kill(sim, 5);
-    (void)ROOM_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
     sim_run(sim, 100 * MS);
     assert_int_equal(quota_of(sim), BLOCKS / 9); /* it may return soon */
-    (void)ROOM_UNTIL(sim, quota_of(sim) < BLOCKS / 9, 1000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) < BLOCKS / 9, 1000 * MS);
     assert_int_equal(quota_of(sim), BLOCKS / 11); /* 48 replicas on 5 */
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
     sim_start(sim, 5);
-    (void)ROOM_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 2000 * MS);
     sim_end(sim);
 }
 
@@ -89,7 +89,7 @@ static void the_quota_never_goes_below_what_partitions_hold(void **state)
 {
     (void)state;
     struct sim *sim = begin(6, alike);
-    (void)ROOM_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
     sim->filled = 1700;
     sim_run(sim, 300 * MS);
     assert_true(story_says(sim, "memory.survives_loss", "no"));
@@ -97,14 +97,14 @@ static void the_quota_never_goes_below_what_partitions_hold(void **state)
     assert_non_null(strstr(sim->answer.text, "add a node"));
     assert_int_equal(sim_ask(sim, WIRE_VERB_REMOVE, 6, 0), TORC_STATUS_FULL);
     sim_kill(sim, 5);
-    (void)ROOM_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
     for (unsigned i = 0; i < 500; i++) {
         sim_run(sim, MS);
         assert_true(quota_of(sim) > 1700);
     }
     assert_true(story_says(sim, "chain.", "why=no_memory"));
     sim->filled = 1000; /* keys were deleted */
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
     sim_end(sim);
 }
 
@@ -118,11 +118,11 @@ static void lost_partitions_find_room_at_once(void **state)
     for (uint32_t i = 0; i < 5; i++)
         sim->node[i].blocks = BLOCKS;
     sim_boot(sim);
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 1), 2000 * MS);
-    (void)ROOM_UNTIL(sim, quota_of(sim) == BLOCKS / 5, 1000 * MS); /* 4 on one, and one more */
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 1), 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 5, 1000 * MS); /* 4 on one, and one more */
     sim_kill(sim, 4);
-    (void)ROOM_UNTIL(sim, sim_is_down(sim, 4), 100 * MS);
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 1), 100 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 4), 100 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 1), 100 * MS);
     sim_end(sim);
 }
 
@@ -134,13 +134,13 @@ static void the_quota_waits_for_a_small_member(void **state)
     for (uint32_t i = 0; i < 3; i++)
         sim->node[i].blocks = i == 2 ? BLOCKS : 2 * BLOCKS;
     sim_boot(sim);
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
     sim_kill(sim, 2);
-    (void)ROOM_UNTIL(sim, sim_is_down(sim, 2), 100 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 2), 100 * MS);
     sim_run(sim, 1500 * MS);
     assert_int_equal(quota_of(sim), BLOCKS / 17);
     sim_start(sim, 2);
-    (void)ROOM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
     sim_end(sim);
 }
 
@@ -148,11 +148,11 @@ static void a_drained_member_is_emptied_under_a_lower_quota(void **state)
 {
     (void)state;
     struct sim *sim = begin(6, alike);
-    (void)ROOM_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
     sim->filled = 1000;
     sim_run(sim, 300 * MS);
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, 6, 1), TORC_STATUS_OK);
-    (void)ROOM_UNTIL(sim, !sim_holds(sim, 5), 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, !sim_holds(sim, 5), 2000 * MS);
     assert_int_equal(quota_of(sim), BLOCKS / 11);
     sim_end(sim);
 }
@@ -166,7 +166,7 @@ static void members_may_have_different_memory(void **state)
     for (uint32_t i = 0; i < 7; i++)
         sim->node[i].blocks = blocks[i];
     sim_boot(sim);
-    (void)ROOM_UNTIL(sim, quota_of(sim) > BLOCKS / 10, 3000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) > BLOCKS / 10, 3000 * MS);
     sim_run(sim, 300 * MS);
     check_memory(sim);
     const struct state *newest = sim_newest(sim);
@@ -177,7 +177,7 @@ static void members_may_have_different_memory(void **state)
     sim_kill(sim, 3);
     sim->node[3].blocks = 2 * BLOCKS;
     sim_start(sim, 3);
-    (void)ROOM_UNTIL(sim, quota_of(sim) > before, 3000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) > before, 3000 * MS);
     sim_end(sim);
 }
 
@@ -193,7 +193,7 @@ static void a_class_needs_memory_on_the_members(void **state)
         .kv_blocks = BLOCKS};
     uint16_t number;
     const char *why;
-    (void)ROOM_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
     sim->filled = 1000;
     sim_run(sim, 300 * MS);
     struct membership *live = sim->node[sim_leader(sim)].control->membership;

@@ -257,7 +257,7 @@ static inline bool fixture_chunk(struct control_fixture *fixture, struct wire_ch
 
 /* Reads all of it, piece by piece, with questions of `bytes`. Returns its length. */
 static inline uint32_t fixture_read_all(
-    struct control_fixture *fixture, uint32_t kind, uint32_t bytes, uint8_t *all, uint32_t room)
+    struct control_fixture *fixture, uint32_t kind, uint32_t bytes, uint8_t *all, uint32_t capacity)
 {
     uint32_t at = 0;
     uint64_t generation = 0;
@@ -272,7 +272,7 @@ static inline uint32_t fixture_read_all(
         assert_int_equal(chunk.status, TORC_STATUS_OK);
         assert_int_equal(chunk.kind, kind);
         assert_int_equal(chunk.offset, at);
-        assert_true(chunk.total <= room && at + chunk.bytes <= chunk.total);
+        assert_true(chunk.total <= capacity && at + chunk.bytes <= chunk.total);
         assert_true(chunk.generation != 0);
         assert_true(generation == 0 || chunk.generation == generation);
         generation = chunk.generation;

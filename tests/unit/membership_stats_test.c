@@ -39,7 +39,7 @@ static void every_counter_of_64_workers_fits_at_its_largest(void **state)
 
     const char *text = control->stats;
     assert_int_equal(strlen(text), control->stats_bytes);
-    assert_true(control->stats_bytes + 1 < control->stats_room); /* nothing was cut */
+    assert_true(control->stats_bytes + 1 < control->stats_capacity); /* nothing was cut */
     for (uint32_t w = 0; w < TORC_WORKERS_MAX; w++) {
         char prefix[32];
         (void)snprintf(prefix, sizeof prefix, "worker.%u.", w);

@@ -11,7 +11,7 @@ unit_groups = [
   'log_record', 'service_type', 'session_edges', 'session_model', 'session_snapshot',
   # The ring. Big integers and digests to compare with come from libcrypto.
   'ring_bucket', 'ring_chains', 'ring_claim', 'ring_cover', 'ring_hash', 'ring_image', 'ring_partition', 'ring_plan_flow',
-  'ring_plan_seconds', 'ring_plan_reference', 'ring_plan_walk', 'ring_reference', 'ring_room', 'ring_table',
+  'ring_plan_seconds', 'ring_plan_reference', 'ring_plan_walk', 'ring_reference', 'ring_quota_fit', 'ring_table',
   # Packets, links between workers, and a worker's pieces fed by hand.
   'chain_append', 'chain_assembly', 'chain_park', 'chain_receive', 'chain_send', 'link_model', 'link_receive',
   'link_send', 'vnode_outbox', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames',

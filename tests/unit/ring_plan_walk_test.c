@@ -100,11 +100,11 @@ static void walk_check_limits(const struct walk *walk)
 static uint32_t walk_ask(struct walk *walk, struct plan_progress *progress)
 {
     struct planned *planned = &walk->planned;
-    uint32_t room = planned->in.partitions;
-    uint32_t count = plan_next(
-        &planned->in, planned->target, &walk->limits, planned->scratch, walk->step, room, progress);
-    uint32_t again = plan_next(
-        &planned->in, planned->target, &walk->limits, planned->scratch, walk->again, room, NULL);
+    uint32_t capacity = planned->in.partitions;
+    uint32_t count = plan_next(&planned->in, planned->target, &walk->limits, planned->scratch,
+        walk->step, capacity, progress);
+    uint32_t again = plan_next(&planned->in, planned->target, &walk->limits, planned->scratch,
+        walk->again, capacity, NULL);
     assert_int_equal(count, again);
     for (uint32_t i = 0; i < count; i++) {
         assert_int_equal(walk->step[i].partition, walk->again[i].partition);
@@ -346,16 +346,16 @@ static uint32_t walk_usable(const struct walk *walk, const struct plan_chain *ch
 }
 
 /* As full as can be, and no fuller. One that is to go keeps what nobody else has room for. */
-static void walk_check_room(const struct walk *walk)
+static void walk_check_capacity(const struct walk *walk)
 {
     const struct planned *planned = &walk->planned;
-    uint64_t room = 0, held = 0;
+    uint64_t capacity = 0, held = 0;
     uint32_t shortest = UINT32_MAX, longest = 0;
     for (uint16_t i = 0; i < planned->in.members; i++) {
         if (planned->member[i].state != PLAN_USABLE)
             continue;
         assert_true(walk_load(walk, i) <= planned->member[i].capacity);
-        room += planned->member[i].capacity;
+        capacity += planned->member[i].capacity;
     }
     uint64_t wanted = (uint64_t)planned->in.partitions * planned->report.replicas;
     for (uint32_t i = 0; i < planned->in.partitions; i++) {
@@ -365,10 +365,10 @@ static void walk_check_room(const struct walk *walk)
         shortest = usable < shortest ? usable : shortest;
         longest = usable > longest ? usable : longest;
     }
-    if (held != (room < wanted ? room : wanted) || longest > shortest + 1)
+    if (held != (capacity < wanted ? capacity : wanted) || longest > shortest + 1)
         fail_msg("seed %lu: %lu held, of %lu wanted, room for %lu; chains of %u to %u",
             (unsigned long)walk->seed, (unsigned long)held, (unsigned long)wanted,
-            (unsigned long)room, shortest, longest);
+            (unsigned long)capacity, shortest, longest);
 }
 
 /*
@@ -393,7 +393,7 @@ static void little_room_is_shared_and_never_exceeded(void **state)
             walk_event(&walk);
             walk_revive(&walk);
             walk_settle(&walk);
-            walk_check_room(&walk);
+            walk_check_capacity(&walk);
         }
         walk_free(&walk);
     }

@@ -134,8 +134,8 @@ static void a_call_of_a_users_code_has_a_name(void **state)
 static void numbers_are_decimal_text(void **state)
 {
     (void)state;
-    uint8_t room[64];
-    struct torc_record record = {.value = room};
+    uint8_t buffer[64];
+    struct torc_record record = {.value = buffer};
     static const int64_t numbers[] = {0, 1, -1, 9, 10, -100, INT64_MAX, INT64_MIN};
     assert_int_equal(torc_record_number(&record), 0);
     for (unsigned i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
@@ -143,7 +143,7 @@ static void numbers_are_decimal_text(void **state)
         torc_record_set_number(&record, numbers[i]);
         snprintf(text, sizeof text, "%lld", (long long)numbers[i]);
         assert_int_equal(record.bytes, strlen(text));
-        assert_memory_equal(room, text, record.bytes);
+        assert_memory_equal(buffer, text, record.bytes);
         assert_true(torc_record_number(&record) == numbers[i]);
     }
     static const char *const none[] = {"", "-", "x", "1x", "+1", "111111111111111111111"};

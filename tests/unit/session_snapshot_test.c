@@ -30,7 +30,7 @@ struct reader {
     bool on;
     uint32_t vnode;
     uint32_t since; /* steps before the freeze */
-    uint32_t room;
+    uint32_t capacity;
     uint32_t count, done;
     struct piece piece[PIECES];
 };
@@ -183,9 +183,9 @@ static void reader_check(struct model *model, struct reader *reader)
 static void reader_read(struct model *model, struct reader *reader, struct piece *piece)
 {
     assert_int_equal(session_frozen_read(model->live, reader->vnode, &piece->from, piece->out,
-                         reader->room, &piece->piece),
+                         reader->capacity, &piece->piece),
         0);
-    assert_true(piece->piece.bytes <= reader->room);
+    assert_true(piece->piece.bytes <= reader->capacity);
 }
 
 static void reader_again(struct model *model, struct reader *reader)
@@ -220,7 +220,7 @@ static void reader_start(struct model *model, struct reader *reader)
 {
     reader->vnode = prng_below(&model->prng, VNODES);
     reader->since = model->steps;
-    reader->room = TORC_FROZEN_BYTES_MIN + prng_below(&model->prng, 200);
+    reader->capacity = TORC_FROZEN_BYTES_MIN + prng_below(&model->prng, 200);
     reader->count = 0;
     reader->done = 0;
     int result = session_freeze(model->live, reader->vnode);
@@ -282,7 +282,7 @@ static struct session_table *table_full(uint32_t count, void **memory)
 }
 
 /* All of vnode 0, as one run of records. */
-static uint32_t records_of(struct session_table *table, uint8_t *out, uint32_t room)
+static uint32_t records_of(struct session_table *table, uint8_t *out, uint32_t capacity)
 {
     struct torc_frozen_piece piece = {.bytes = 0};
     uint32_t bytes = 0;
@@ -290,7 +290,7 @@ static uint32_t records_of(struct session_table *table, uint8_t *out, uint32_t r
     while (!piece.ended) {
         struct torc_cursor from = piece.next;
         assert_int_equal(
-            session_frozen_read(table, 0, &from, out + bytes, room - bytes, &piece), 0);
+            session_frozen_read(table, 0, &from, out + bytes, capacity - bytes, &piece), 0);
         bytes += piece.bytes;
     }
     session_thaw(table, 0);

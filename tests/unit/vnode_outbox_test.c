@@ -56,7 +56,7 @@ static bool answer(
     struct wire_builder *builder = outbox_open(&fixture->outbox, to, REPLY + wire_pad(bytes));
     if (builder == NULL)
         return false;
-    assert_true(wire_room(builder) >= REPLY + wire_pad(bytes));
+    assert_true(wire_free_bytes(builder) >= REPLY + wire_pad(bytes));
     struct wire_reply *reply =
         (struct wire_reply *)wire_add(builder, WIRE_FRAME_REPLY, REPLY + bytes);
     memset((uint8_t *)reply + sizeof reply->frame, 0, REPLY - sizeof reply->frame);
@@ -178,10 +178,10 @@ static void an_answer_that_turns_out_long_gets_a_longer_packet(void **state)
     (void)state;
     struct outbox_fixture *fixture = fixture_outbox();
     struct wire_builder *builder = outbox_open(&fixture->outbox, client(0), REPLY);
-    assert_int_equal(wire_room(builder), SHARED_BYTES);
+    assert_int_equal(wire_free_bytes(builder), SHARED_BYTES);
     outbox_take_back(builder, wire_add(builder, WIRE_FRAME_REPLY, SHARED_BYTES));
     assert_ptr_equal(outbox_open(&fixture->outbox, client(0), REPLY + 1200), builder);
-    assert_int_equal(wire_room(builder), REPLY + 1200);
+    assert_int_equal(wire_free_bytes(builder), REPLY + 1200);
     assert_true(answer(fixture, client(0), 1, 1200));
     end(fixture, 1, 1);
     free(fixture);
@@ -202,8 +202,8 @@ static void an_answer_can_be_shortened(void **state)
         reply->total = bytes;
         outbox_trim(builder, &reply->frame, REPLY + bytes);
         assert_int_equal(reply->frame.length, wire_pad(REPLY + bytes));
-        assert_int_equal(wire_room(builder), WIRE_FRAMES_BYTES - wire_pad(REPLY + bytes));
-        bool more = wire_room(builder) >= REPLY;
+        assert_int_equal(wire_free_bytes(builder), WIRE_FRAMES_BYTES - wire_pad(REPLY + bytes));
+        bool more = wire_free_bytes(builder) >= REPLY;
         assert_true(answer(fixture, client(0), 7, 0));
         end(fixture, more ? 1 : 2, 2);
         free(fixture);
@@ -226,11 +226,11 @@ static void an_answer_can_be_taken_back(void **state)
     struct outbox_fixture *fixture = fixture_outbox();
     assert_true(answer(fixture, client(0), 1, 16));
     struct wire_builder *builder = outbox_open(&fixture->outbox, client(0), REPLY);
-    uint32_t room = wire_room(builder);
-    struct wire_frame *frame = wire_add(builder, WIRE_FRAME_REPLY, room);
-    memset(frame + 1, 0xff, room - sizeof *frame);
+    uint32_t free_bytes = wire_free_bytes(builder);
+    struct wire_frame *frame = wire_add(builder, WIRE_FRAME_REPLY, free_bytes);
+    memset(frame + 1, 0xff, free_bytes - sizeof *frame);
     outbox_take_back(builder, frame);
-    assert_int_equal(wire_room(builder), room);
+    assert_int_equal(wire_free_bytes(builder), free_bytes);
     assert_true(answer(fixture, client(0), 2, 1000)); /* another takes its place */
     end(fixture, 1, 2);
     free(fixture);

@@ -35,15 +35,15 @@ static void room_leaves_space_for_the_tag(void **state)
 {
     (void)state;
     struct wire_builder builder = start(WIRE_PACKET_BYTES);
-    assert_int_equal(wire_room(&builder), WIRE_FRAMES_BYTES);
+    assert_int_equal(wire_free_bytes(&builder), WIRE_FRAMES_BYTES);
     assert_int_equal(WIRE_FRAMES_BYTES, 1400);
     builder = start(576);
-    assert_int_equal(wire_room(&builder), 576 - 48 - 24);
+    assert_int_equal(wire_free_bytes(&builder), 576 - 48 - 24);
     builder = start(9000); /* a peer with jumbo frames: ours are as long as ever */
-    assert_int_equal(wire_room(&builder), WIRE_FRAMES_BYTES);
+    assert_int_equal(wire_free_bytes(&builder), WIRE_FRAMES_BYTES);
     for (uint32_t bytes = 0; bytes <= 72; bytes++) {
         builder = start(bytes);
-        assert_int_equal(wire_room(&builder), 0);
+        assert_int_equal(wire_free_bytes(&builder), 0);
     }
 }
 
@@ -67,7 +67,7 @@ static void frames_follow_each_other_until_the_room_is_gone(void **state)
     (void)state;
     struct wire_builder builder = start(WIRE_PACKET_BYTES);
     uint32_t added = 0;
-    while (wire_room(&builder) >= sizeof(struct wire_committed)) {
+    while (wire_free_bytes(&builder) >= sizeof(struct wire_committed)) {
         struct wire_committed *frame = (struct wire_committed *)wire_add(
             &builder, WIRE_FRAME_COMMITTED, sizeof(struct wire_committed));
         frame->sequence = ++added;
@@ -92,7 +92,7 @@ static void a_frame_beyond_the_room_is_our_own_fault(void **state)
     base_assert_handler_set(note_assert);
     if (setjmp(broken) == 0) {
         wire_add(&builder, WIRE_FRAME_COMMITTED, 32);
-        fail_msg("took a frame of 32 bytes into a room of %u", wire_room(&builder));
+        fail_msg("took a frame of 32 bytes into a room of %u", wire_free_bytes(&builder));
     }
     assert_int_equal(builder.used, WIRE_PACKET_MIN);
 }

@@ -206,14 +206,14 @@ static const struct golden goldens[] = {
 #define GOLDENS (sizeof goldens / sizeof goldens[0])
 
 /* Bytes of a golden line; blanks do not count. */
-static size_t from_hex(const char *hex, uint8_t *bytes, size_t room)
+static size_t from_hex(const char *hex, uint8_t *bytes, size_t capacity)
 {
     size_t digits = 0;
     for (; *hex != 0; hex++) {
         if (*hex == ' ')
             continue;
         const uint8_t digit = (uint8_t)(*hex <= '9' ? *hex - '0' : *hex - 'a' + 10);
-        assert_true(digits / 2 < room);
+        assert_true(digits / 2 < capacity);
         bytes[digits / 2] = (uint8_t)(digits % 2 == 0 ? digit << 4 : bytes[digits / 2] | digit);
         digits++;
     }

@@ -218,7 +218,8 @@ static void add_data_many(struct wire_builder *builder)
 static void add_data_full(struct wire_builder *builder)
 {
     const uint32_t entry = sizeof(struct wire_frame) + sizeof(struct wire_entry);
-    const struct request_plan plan = {WIRE_OP_PUT, 16, wire_room(builder) - entry - 16, 0, true};
+    const struct request_plan plan = {
+        WIRE_OP_PUT, 16, wire_free_bytes(builder) - entry - 16, 0, true};
     add_forward(builder, &plan);
 }
 

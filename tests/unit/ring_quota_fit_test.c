@@ -6,28 +6,28 @@
 #include <time.h>
 
 #include "engine/base/prng.h"
-#include "engine/ring/room.h"
+#include "engine/ring/quota_fit.h"
 #include "tests/harness/group.h"
 #include "tests/harness/ring_fixture.h"
 
 #define CASES 4000u
 
-static struct room_member one_worker(uint32_t blocks)
+static struct quota_fit_member one_worker(uint32_t blocks)
 {
-    return (struct room_member){
+    return (struct quota_fit_member){
         .workers = 1, .slots = UINT32_MAX, .blocks = blocks, .max = UINT32_MAX};
 }
 
 /* ---- all ways to place the replicas ---- */
 
 struct search {
-    const struct room_input *in;
+    const struct quota_fit_input *in;
     unsigned length; /* of each chain */
     unsigned racks;  /* in which it must stand; 0: in any */
     uint32_t left[8];
 };
 
-static unsigned racks_in(const struct room_input *in, unsigned set)
+static unsigned racks_in(const struct quota_fit_input *in, unsigned set)
 {
     unsigned racks = 0;
     for (unsigned i = 0; i < in->members; i++)
@@ -58,12 +58,12 @@ static bool places(struct search *search, uint32_t partition)
 }
 
 /* Each worker holds whole vnodes; one place of a member stays free. */
-static bool fits(const struct room_input *in, uint32_t quota, bool by_rack)
+static bool fits(const struct quota_fit_input *in, uint32_t quota, bool by_rack)
 {
     struct search search = {.in = in};
     unsigned usable = 0;
     for (unsigned i = 0; i < in->members; i++) {
-        const struct room_member *member = &in->member[i];
+        const struct quota_fit_member *member = &in->member[i];
         for (unsigned w = 0; w < member->workers; w++)
             for (uint32_t n = 0; n < member->slots && (n + 1) * quota <= member->blocks; n++)
                 search.left[i]++;
@@ -84,13 +84,13 @@ static void the_quota_is_the_largest_that_can_be_placed(void **state)
     struct prng prng = {.state = 20261221};
     unsigned found = 0;
     for (unsigned n = 0; n < CASES; n++) {
-        struct room_member member[4];
-        struct room_input in = {.partitions = 1 + (uint32_t)prng_below(&prng, 4),
+        struct quota_fit_member member[4];
+        struct quota_fit_input in = {.partitions = 1 + (uint32_t)prng_below(&prng, 4),
             .replicas = (uint16_t)(1 + prng_below(&prng, 3)),
             .members = (uint16_t)(1 + prng_below(&prng, 4)),
             .member = member};
         for (unsigned i = 0; i < in.members; i++)
-            member[i] = (struct room_member){.workers = (uint16_t)prng_below(&prng, 3),
+            member[i] = (struct quota_fit_member){.workers = (uint16_t)prng_below(&prng, 3),
                 .rack = (uint16_t)prng_below(&prng, 3),
                 .slots = 1 + (uint32_t)prng_below(&prng, 6),
                 .blocks = (uint32_t)prng_below(&prng, 16),
@@ -100,7 +100,7 @@ static void the_quota_is_the_largest_that_can_be_placed(void **state)
             for (uint32_t quota = 1; quota < 16; quota++)
                 if (fits(&in, quota, by_rack != 0))
                     best = quota;
-        const uint32_t quota = room_quota(&in);
+        const uint32_t quota = quota_fit_largest(&in);
         if (quota != best)
             fail_msg("case %u: quota %u, not %u", n, quota, best);
         found += quota > 0;
@@ -109,7 +109,7 @@ static void the_quota_is_the_largest_that_can_be_placed(void **state)
 }
 
 /* Can all replicas be placed if the members hold no more than that? */
-static bool all_placed(const struct room_input *in, const uint32_t *vnodes, bool by_rack)
+static bool all_placed(const struct quota_fit_input *in, const uint32_t *vnodes, bool by_rack)
 {
     struct search search = {.in = in};
     unsigned usable = 0;
@@ -130,8 +130,8 @@ static void a_class_is_divided_by_what_members_can_hold(void **state)
     struct prng prng = {.state = 20261222};
     unsigned divided = 0;
     for (unsigned n = 0; n < CASES; n++) {
-        struct room_member member[4];
-        const struct room_input in = {.partitions = 1 + (uint32_t)prng_below(&prng, 4),
+        struct quota_fit_member member[4];
+        const struct quota_fit_input in = {.partitions = 1 + (uint32_t)prng_below(&prng, 4),
             .replicas = (uint16_t)(1 + prng_below(&prng, 3)),
             .members = (uint16_t)(1 + prng_below(&prng, 4)),
             .member = member};
@@ -141,9 +141,10 @@ static void a_class_is_divided_by_what_members_can_hold(void **state)
             member[i] = one_worker((uint32_t)prng_below(&prng, 30));
             member[i].workers = (uint16_t)prng_below(&prng, 3);
             member[i].rack = (uint16_t)prng_below(&prng, 3);
-            most[i] = member[i].workers > 0 ? room_capacity(&member[i], in.partitions, blocks) : 0;
+            most[i] =
+                member[i].workers > 0 ? quota_fit_capacity(&member[i], in.partitions, blocks) : 0;
         }
-        const bool fits = room_divide(&in, blocks, vnodes);
+        const bool fits = quota_fit_divide(&in, blocks, vnodes);
         for (unsigned i = 0; i < in.members; i++)
             if (vnodes[i] > most[i])
                 fail_msg(
@@ -159,15 +160,16 @@ static void a_class_is_divided_by_what_members_can_hold(void **state)
 static void a_class_leaves_memory_to_others(void **state)
 {
     (void)state;
-    struct room_member member[] = {one_worker(1000), one_worker(1000), one_worker(100)};
-    const struct room_input in = {.partitions = 30, .replicas = 1, .members = 3, .member = member};
+    struct quota_fit_member member[] = {one_worker(1000), one_worker(1000), one_worker(100)};
+    const struct quota_fit_input in = {
+        .partitions = 30, .replicas = 1, .members = 3, .member = member};
     uint32_t vnodes[3];
-    assert_true(room_divide(&in, 10, vnodes));
+    assert_true(quota_fit_divide(&in, 10, vnodes));
     assert_int_equal(vnodes[2], 4); /* 50 blocks, less one vnode that may be on its way */
     assert_int_equal(vnodes[0], 13);
     assert_int_equal(vnodes[1], 13);
     member[0].blocks = member[1].blocks = 120;
-    assert_true(room_divide(&in, 10, vnodes)); /* takes all that there is */
+    assert_true(quota_fit_divide(&in, 10, vnodes)); /* takes all that there is */
     assert_int_equal(vnodes[0] + vnodes[1] + vnodes[2], 31);
 }
 
@@ -175,10 +177,10 @@ static void a_class_leaves_memory_to_others(void **state)
 
 static uint32_t quota_of(uint16_t members, uint32_t partitions, uint16_t replicas, uint32_t blocks)
 {
-    struct room_member member[TORC_NODES_MAX];
+    struct quota_fit_member member[TORC_NODES_MAX];
     for (unsigned i = 0; i < members; i++)
         member[i] = one_worker(blocks);
-    return room_quota(&(struct room_input){
+    return quota_fit_largest(&(struct quota_fit_input){
         .partitions = partitions, .replicas = replicas, .members = members, .member = member});
 }
 
@@ -196,20 +198,23 @@ static void twice_the_nodes_hold_nearly_twice_as_much(void **state)
 static void members_of_different_sizes_hold_what_they_can(void **state)
 {
     (void)state;
-    struct room_member member[] = {
+    struct quota_fit_member member[] = {
         one_worker(1000), one_worker(1000), one_worker(1000), one_worker(500)};
-    const struct room_input in = {.partitions = 64, .replicas = 3, .members = 4, .member = member};
-    const uint32_t quota = room_quota(&in);
+    const struct quota_fit_input in = {
+        .partitions = 64, .replicas = 3, .members = 4, .member = member};
+    const uint32_t quota = quota_fit_largest(&in);
     uint32_t held = 0;
     for (unsigned i = 0; i < 4; i++)
-        held += room_capacity(&member[i], 64, quota);
+        held += quota_fit_capacity(&member[i], 64, quota);
     assert_true(held >= 192 && quota > quota_of(3, 64, 3, 1000));
-    assert_true(room_capacity(&member[3], 64, quota) < room_capacity(&member[0], 64, quota));
+    assert_true(
+        quota_fit_capacity(&member[3], 64, quota) < quota_fit_capacity(&member[0], 64, quota));
 }
 
-static struct room_input racks_of(struct room_member *member, const unsigned *size, unsigned racks)
+static struct quota_fit_input racks_of(
+    struct quota_fit_member *member, const unsigned *size, unsigned racks)
 {
-    struct room_input in = {.partitions = 60, .replicas = 3, .member = member};
+    struct quota_fit_input in = {.partitions = 60, .replicas = 3, .member = member};
     for (unsigned rack = 0; rack < racks; rack++)
         for (unsigned i = 0; i < size[rack]; i++) {
             member[in.members] = one_worker(10000);
@@ -222,25 +227,25 @@ static struct room_input racks_of(struct room_member *member, const unsigned *si
 static void racks_stay_apart_even_if_that_costs_memory(void **state)
 {
     (void)state;
-    struct room_member member[8];
-    struct room_input in = racks_of(member, (unsigned[]){2, 2, 1}, 3);
-    assert_int_equal(room_quota(&in), 10000 / 61);
+    struct quota_fit_member member[8];
+    struct quota_fit_input in = racks_of(member, (unsigned[]){2, 2, 1}, 3);
+    assert_int_equal(quota_fit_largest(&in), 10000 / 61);
     member[4].slots = 20; /* it cannot */
-    assert_true(room_quota(&in) > 10000 / 61);
+    assert_true(quota_fit_largest(&in) > 10000 / 61);
 }
 
 static void slots_suffice_after_the_loss_of_one_member(void **state)
 {
     (void)state;
-    struct room_member member[8];
-    struct room_input in = racks_of(member, (unsigned[]){3}, 1);
-    assert_int_equal(room_share(&in), 60);
+    struct quota_fit_member member[8];
+    struct quota_fit_input in = racks_of(member, (unsigned[]){3}, 1);
+    assert_int_equal(quota_fit_slots(&in), 60);
     in = racks_of(member, (unsigned[]){6}, 1);
-    assert_int_equal(room_share(&in), 36); /* 180 replicas on 5 */
+    assert_int_equal(quota_fit_slots(&in), 36); /* 180 replicas on 5 */
     in = racks_of(member, (unsigned[]){2, 2, 2}, 3);
-    assert_int_equal(room_share(&in), 60); /* alone in its rack */
+    assert_int_equal(quota_fit_slots(&in), 60); /* alone in its rack */
     in = racks_of(member, (unsigned[]){1}, 1);
-    assert_int_equal(room_share(&in), 60);
+    assert_int_equal(quota_fit_slots(&in), 60);
 }
 
 /* Twice as much is more than a number of blocks can say. */
@@ -248,35 +253,36 @@ static void more_memory_than_there_is_fits_nowhere(void **state)
 {
     (void)state;
     const uint32_t half = UINT32_C(1) << 31; /* 256 GiB */
-    struct room_member member[] = {one_worker(1000), one_worker(1000), one_worker(1000)};
-    const struct room_input in = {.partitions = 4, .replicas = 3, .members = 3, .member = member};
+    struct quota_fit_member member[] = {one_worker(1000), one_worker(1000), one_worker(1000)};
+    const struct quota_fit_input in = {
+        .partitions = 4, .replicas = 3, .members = 3, .member = member};
     uint32_t vnodes[3];
-    assert_false(room_divide(&in, half, vnodes));
-    assert_false(room_divide(&in, half + 1, vnodes));
-    assert_false(room_divide(&in, UINT32_MAX, vnodes));
+    assert_false(quota_fit_divide(&in, half, vnodes));
+    assert_false(quota_fit_divide(&in, half + 1, vnodes));
+    assert_false(quota_fit_divide(&in, UINT32_MAX, vnodes));
     assert_int_equal(vnodes[0], 0);
 }
 
 static void the_largest_cluster_takes_milliseconds(void **state)
 {
     (void)state;
-    struct room_member member[1000];
+    struct quota_fit_member member[1000];
     struct timespec from, to;
     for (unsigned i = 0; i < 1000; i++) {
         member[i] = one_worker(8000000 + 1000 * (i % 7));
         member[i].rack = (uint16_t)(i % 40);
     }
-    const struct room_input in = {
+    const struct quota_fit_input in = {
         .partitions = 65536, .replicas = 3, .members = 1000, .member = member};
     (void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &from);
-    const uint32_t quota = room_quota(&in);
+    const uint32_t quota = quota_fit_largest(&in);
     (void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &to);
     print_message("quota %u, %.2f ms of processor time\n", quota,
         (double)(to.tv_sec - from.tv_sec) * 1e3 + (double)(to.tv_nsec - from.tv_nsec) / 1e6);
     assert_true(quota >= 8000000 / 198 && quota <= 8006000 / 197);
 }
 
-TEST_GROUP(ring_room)
+TEST_GROUP(ring_quota_fit)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_quota_is_the_largest_that_can_be_placed),
