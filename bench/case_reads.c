@@ -16,16 +16,16 @@ static bool reads_measure(
     struct load *load, struct cluster_core *core, double seconds, struct reads_round *round)
 {
     struct load_result result;
-    double all = 0, most = 0;
+    double all = 0, max = 0;
     memset(core->busy, 0, sizeof core->busy);
     if (!load_run(load, seconds, 0, &result))
         return false;
     for (uint32_t i = 0; i < core->cluster->config.nodes; i++) {
         const double ns = (double)core->busy[i].ns;
         all += ns;
-        most = ns > most ? ns : most;
+        max = ns > max ? ns : max;
     }
-    *round = (struct reads_round){.busiest_ns = most / (double)result.calls, .share = most / all};
+    *round = (struct reads_round){.busiest_ns = max / (double)result.calls, .share = max / all};
     return true;
 }
 

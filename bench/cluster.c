@@ -78,11 +78,10 @@ static uint32_t cluster_blocks(const struct cluster_config *config)
  * What a vnode has to keep for the load, a power of 2: `times` its share of the calls at once. No
  * more, since all of it is gone through in turn, and is best in the cache.
  */
-static uint16_t cluster_window(const struct cluster_config *config, uint32_t times, uint32_t most)
+static uint16_t cluster_window(const struct cluster_config *config, uint32_t times, uint32_t max)
 {
     uint32_t window = CLUSTER_WINDOW_MIN;
-    while (
-        window < most && (uint64_t)window * config->partitions < (uint64_t)times * config->window)
+    while (window < max && (uint64_t)window * config->partitions < (uint64_t)times * config->window)
         window *= 2;
     return (uint16_t)window;
 }

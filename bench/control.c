@@ -156,11 +156,11 @@ static void drain_tenth(struct cluster *cluster)
     time_text(cluster, "torc status", status_write);
 }
 
-static uint64_t argument(const char *text, uint64_t least, uint64_t most)
+static uint64_t argument(const char *text, uint64_t min, uint64_t max)
 {
     char *end = NULL;
     const uint64_t value = strtoull(text, &end, 10);
-    if (*text == 0 || *end != 0 || value < least || value > most)
+    if (*text == 0 || *end != 0 || value < min || value > max)
         die("--nodes 6 to 1000, --partitions 16 to 65536, --heartbeat in ms, 1 to 1000");
     return value;
 }

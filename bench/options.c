@@ -143,12 +143,12 @@ static bool options_set(struct options *options, int option, const char *text)
 
 static bool options_agree(struct options *options)
 {
-    uint32_t most = floor_batch_max(options->value_bytes);
-    if (options->batch > most) {
+    uint32_t max = floor_batch_max(options->value_bytes);
+    if (options->batch > max) {
         (void)fprintf(stderr,
             "bench-chain: --batch: %u entries of %u bytes do not fit into a packet; use at most "
             "%u\n",
-            options->batch, options->value_bytes, most);
+            options->batch, options->value_bytes, max);
         return false;
     }
     if (options->window == 0)

@@ -119,7 +119,7 @@ static int count_running(const struct cache *cache)
 static bool is_even(struct cache *cache, uint32_t owner[PARTITIONS])
 {
     const int running = count_running(cache);
-    int held[NODES + 1] = {0};
+    int heads[NODES + 1] = {0};
     connect_anew(cache);
     for (uint32_t p = 0; p < PARTITIONS; p++) {
         struct torc_partition_info info;
@@ -127,10 +127,10 @@ static bool is_even(struct cache *cache, uint32_t owner[PARTITIONS])
             info.chain[0] > NODES || cache->process[info.chain[0]] == 0)
             return false;
         owner[p] = info.chain[0];
-        held[owner[p]]++;
+        heads[owner[p]]++;
     }
     for (int id = 1; id <= NODES; id++)
-        if (cache->process[id] != 0 && abs(held[id] * running - PARTITIONS) >= running)
+        if (cache->process[id] != 0 && abs(heads[id] * running - PARTITIONS) >= running)
             return false;
     return true;
 }

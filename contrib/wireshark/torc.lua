@@ -80,7 +80,7 @@ local structs = {
     silent = { bytes = 8, {0, 4, "id"}, {4, 4, "for_ms"} },
     grant = { bytes = 48, {16, 8, "serial"}, {24, 8, "epoch"}, {32, 8, "length_ns"}, {40, 8, "clock"} },
     report = { bytes = 16 },
-    fact = { bytes = 16, {0, 4, "partition"}, {4, 1, "what"}, {5, 1, "doubt"}, {6, 2, "worker"},
+    fact = { bytes = 16, {0, 4, "partition"}, {4, 1, "what"}, {5, 1, "suspect"}, {6, 2, "worker"},
         {8, 8, "chain_epoch"} },
     digest = { bytes = 56, {16, 8, "comparison"}, {24, 8, "number"}, {32, 8, "sum"}, {40, 8, "keys"},
         {48, 2, "worker"}, {50, 2, "what"} },
@@ -124,7 +124,7 @@ local words = {
 }
 
 -- Filters keep their names when docs/PROTOCOL.md renames a struct or a field.
-local filter_names = { ["durable.sequence"] = "stored.sequence" }
+local filter_names = { ["durable.sequence"] = "stored.sequence", ["fact.suspect"] = "fact.doubt" }
 
 local function make_field(struct, bytes, name)
     local path = struct .. "." .. name

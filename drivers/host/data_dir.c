@@ -121,7 +121,7 @@ void host_data_dir_tick(struct torc_node *node, uint64_t now_ns)
     if (__atomic_exchange_n(&node->scrub.renew_raft, false, __ATOMIC_RELAXED))
         host_storage_renew(node->storage);
     const struct host_scrub *scrub = &node->scrub;
-    struct control_disk stats = {.there = true,
+    struct control_disk stats = {.is_present = true,
         .driver = node->disk->ops->name,
         .scrubbed_segments = COUNT_READ(scrub->looked_at),
         .damaged_segments = COUNT_READ(scrub->damaged),

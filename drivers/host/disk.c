@@ -56,12 +56,12 @@ void host_disk_lend(struct torc_node *node)
 void host_disk_tell(struct torc_node *node)
 {
     const struct host_disk *disk = &node->config.disk;
-    const uint64_t most = node->workers * disk->log_bytes;
+    const uint64_t max_bytes = node->workers * disk->log_bytes;
     char log[32], segment[32], sum[32], free_text[32];
-    struct statvfs there;
+    struct statvfs file_system;
     host_bytes_text(disk->log_bytes, log, sizeof log);
     host_bytes_text(disk->segment_bytes, segment, sizeof segment);
-    host_bytes_text(most, sum, sizeof sum);
+    host_bytes_text(max_bytes, sum, sizeof sum);
     host_trace(&node->trace, "disk: %u workers x %s of log = %s at most, in segments of %s",
         node->workers, log, sum, segment);
     if (node->config.kv_bytes / node->workers > disk->log_bytes / 2) {
@@ -71,11 +71,11 @@ void host_disk_tell(struct torc_node *node)
             "beyond disk.log; set disk.log to %s",
             sum);
     }
-    if (statvfs(node->config.data_dir, &there) != 0)
+    if (statvfs(node->config.data_dir, &file_system) != 0)
         return;
-    const uint64_t free_bytes = (uint64_t)there.f_bavail * there.f_frsize;
+    const uint64_t free_bytes = (uint64_t)file_system.f_bavail * file_system.f_frsize;
     host_bytes_text(free_bytes, free_text, sizeof free_text);
-    if (free_bytes < most)
+    if (free_bytes < max_bytes)
         host_trace(&node->trace,
             "disk: only %s are free, less than the logs may take: if keys and values need more, "
             "writes are refused; free some space, or use a larger disk",

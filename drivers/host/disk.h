@@ -30,11 +30,11 @@ void host_free_space_end(struct torc_node *node);
 struct host_disk_end {
     struct torc_disk *disk;
     uint32_t worker;
-    int wake_fd;       /* read once it has ended a sleep; -1: none */
-    uint64_t renew;    /* set by the scrubber: up to this segment; 0: none */
-    uint32_t told;     /* control: errors that the trace told of, */
-    bool told_small;   /* and whether it said that the log is small */
-    uint32_t requests; /* asked for, and not yet taken by the driver */
+    int wake_fd;         /* read once it has ended a sleep; -1: none */
+    uint64_t renew;      /* set by the scrubber: up to this segment; 0: none */
+    uint32_t reported;   /* control: errors that the trace told of, */
+    bool reported_small; /* and whether it said that the log is small */
+    uint32_t requests;   /* asked for, and not yet taken by the driver */
     struct torc_disk_request request[HOST_DISK_REQUESTS];
 };
 

@@ -16,7 +16,7 @@ struct restore {
     struct host_stream host[TORC_DISK_STREAMS_MAX];
     struct host_stream *reading; /* the only one whose scratch takes memory */
     uint64_t keep_bytes; /* memory for segments of all streams: most are needed three times */
-    uint64_t read_bytes, read_ns, began_ns, told_ns;
+    uint64_t read_bytes, read_ns, began_ns, reported_ns;
     char *error;
     size_t error_bytes;
 };
@@ -62,9 +62,9 @@ static void restore_tell(struct restore *restore, uint32_t stream, uint64_t segm
         stream - TORC_DISK_STREAM_WORKER);
     if (node->progress != NULL)
         node->progress(node->progress_context, line);
-    if (now_ns < restore->told_ns + TELL_NS)
+    if (now_ns < restore->reported_ns + TELL_NS)
         return;
-    restore->told_ns = now_ns;
+    restore->reported_ns = now_ns;
     host_trace(&restore->node->trace, "%s", line);
 }
 
@@ -120,7 +120,7 @@ int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes)
     struct restore restore = {.node = node,
         .keep_bytes = host_memory_available("") / 2,
         .began_ns = host_now_ns(),
-        .told_ns = host_now_ns(),
+        .reported_ns = host_now_ns(),
         .error = error,
         .error_bytes = error_bytes};
     struct recovery_stream stream[TORC_DISK_STREAMS_MAX] = {0};

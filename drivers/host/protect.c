@@ -200,7 +200,7 @@ static void read_again(struct torc_node *node, struct host_protect *protect)
 
 static void report_stats(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
 {
-    struct control_protect stats = {.there = true,
+    struct control_protect stats = {.is_present = true,
         .refused = protect->recent,
         .mode = seal_mode_name((enum seal_mode)protect->running.mode),
         .key = newest_secret(&protect->running)->number};

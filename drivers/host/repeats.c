@@ -26,8 +26,9 @@ static struct repeats_kind *kind_find(struct repeats *repeats, uint64_t hash)
     for (struct repeats_kind *i = repeats->kind; i < repeats->kind + REPEATS_KINDS; i++) {
         if (i->hash == hash)
             return i;
-        const bool rather = (i->held == 0) > (oldest->held == 0) ||
-                            ((i->held == 0) == (oldest->held == 0) && i->came_ns < oldest->came_ns);
+        const bool rather =
+            (i->suppressed == 0) > (oldest->suppressed == 0) ||
+            ((i->suppressed == 0) == (oldest->suppressed == 0) && i->came_ns < oldest->came_ns);
         oldest = rather ? i : oldest;
     }
     return oldest;
@@ -37,17 +38,17 @@ bool repeats_take(struct repeats *repeats, const char *line, uint64_t now_ns)
 {
     const uint64_t hash = kind_hash(line);
     struct repeats_kind *kind = kind_find(repeats, hash);
-    const bool is_new =
-        kind->hash != hash || (kind->held == 0 && now_ns >= kind->came_ns + kind->interval_ns);
+    const bool is_new = kind->hash != hash ||
+                        (kind->suppressed == 0 && now_ns >= kind->came_ns + kind->interval_ns);
     if (is_new) {
-        repeats->forgotten += kind->held;
+        repeats->forgotten += kind->suppressed;
         *kind = (struct repeats_kind){
             .hash = hash, .written_ns = now_ns, .interval_ns = REPEATS_SHORTEST_NS};
     }
     const bool differs = !is_new && strncmp(kind->text, line, sizeof kind->text - 1) != 0;
     const bool written = is_new || (differs && kind->numbers < REPEATS_NUMBERS);
     kind->numbers += differs && written;
-    kind->held += !written;
+    kind->suppressed += !written;
     kind->came_ns = now_ns;
     (void)snprintf(kind->text, sizeof kind->text, "%s", line);
     return written;
@@ -57,7 +58,7 @@ uint64_t repeats_due_ns(const struct repeats *repeats)
 {
     uint64_t due_ns = UINT64_MAX;
     for (const struct repeats_kind *i = repeats->kind; i < repeats->kind + REPEATS_KINDS; i++) {
-        if (i->held > 0 && i->written_ns + i->interval_ns < due_ns)
+        if (i->suppressed > 0 && i->written_ns + i->interval_ns < due_ns)
             due_ns = i->written_ns + i->interval_ns;
     }
     return due_ns;
@@ -67,15 +68,15 @@ bool repeats_text(struct repeats *repeats, uint64_t now_ns, char *text, size_t b
 {
     struct repeats_kind *first = NULL;
     for (struct repeats_kind *i = repeats->kind; i < repeats->kind + REPEATS_KINDS; i++) {
-        if (i->held > 0 && (first == NULL || i->came_ns < first->came_ns))
+        if (i->suppressed > 0 && (first == NULL || i->came_ns < first->came_ns))
             first = i;
     }
     if (first == NULL)
         return false;
     const uint64_t seconds = (now_ns - first->written_ns + 999999999) / 1000000000;
     (void)snprintf(text, bytes, "%s (repeated %" PRIu64 " time%s in %" PRIu64 " s)", first->text,
-        first->held, first->held == 1 ? "" : "s", seconds);
-    first->held = 0;
+        first->suppressed, first->suppressed == 1 ? "" : "s", seconds);
+    first->suppressed = 0;
     first->written_ns = now_ns;
     first->interval_ns *= 2;
     if (first->interval_ns > REPEATS_LONGEST_NS)

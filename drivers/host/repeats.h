@@ -28,7 +28,7 @@ struct repeats_kind {
     uint64_t hash; /* of the line without its numbers; 0: unused */
     uint64_t came_ns, written_ns;
     uint64_t interval_ns;
-    uint64_t held;           /* lines since written_ns that were not written */
+    uint64_t suppressed;     /* lines since written_ns that were not written */
     uint32_t numbers;        /* lines that were written since they had other numbers */
     char text[REPEATS_LINE]; /* the newest line */
 };

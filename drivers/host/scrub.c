@@ -60,7 +60,7 @@ static uint64_t scrub_damage(const struct host_scrub *scrub, uint32_t stream,
     return UINT64_MAX;
 }
 
-static bool scrub_is_there(const struct host_scrub *scrub, uint32_t stream, uint64_t segment)
+static bool scrub_segment_exists(const struct host_scrub *scrub, uint32_t stream, uint64_t segment)
 {
     struct torc_disk *disk = scrub->node->disk;
     struct torc_disk_segment first;
@@ -73,16 +73,16 @@ static void scrub_tell(
 {
     const bool raft = stream == TORC_DISK_STREAM_RAFT || stream == TORC_DISK_STREAM_COPY;
     const uint32_t worker = raft ? 0 : stream - TORC_DISK_STREAM_WORKER;
-    uint64_t *told =
-        raft ? &scrub->told_raft[stream != TORC_DISK_STREAM_RAFT] : &scrub->told[worker];
+    uint64_t *reported =
+        raft ? &scrub->reported_raft[stream != TORC_DISK_STREAM_RAFT] : &scrub->reported[worker];
     char whose[32] = "Raft", where[48] = "cannot be read";
     if (!raft) {
         __atomic_store_n(&scrub->node->worker[worker].disk.renew, segment, __ATOMIC_RELAXED);
         (void)snprintf(whose, sizeof whose, "worker %" PRIu32, worker);
     }
-    if (*told >= segment)
+    if (*reported >= segment)
         return;
-    *told = segment;
+    *reported = segment;
     if (raft)
         __atomic_store_n(&scrub->renew_raft, true, __ATOMIC_RELAXED);
     COUNT(scrub->damaged);
@@ -106,7 +106,7 @@ static void scrub_segment(
     const uint64_t at =
         bytes < 0 ? 0
                   : scrub_damage(scrub, stream, segment, (uint64_t)bytes, segment[1].first_batch);
-    if (at != UINT64_MAX && scrub_is_there(scrub, stream, segment->segment))
+    if (at != UINT64_MAX && scrub_segment_exists(scrub, stream, segment->segment))
         scrub_tell(scrub, stream, segment->segment, bytes, at);
     COUNT(scrub->looked_at);
     COUNT_ADD(scrub->bytes, bytes < 0 ? 0 : (uint64_t)bytes);

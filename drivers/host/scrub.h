@@ -20,11 +20,11 @@ struct host_scrub {
     uint8_t *data;     /* a segment */
     uint64_t capacity; /* bytes at data */
     struct torc_disk_segment *segment;
-    uint32_t segments;                  /* places in it */
-    uint64_t told[TORC_WORKERS_MAX];    /* the last segment that the trace told of */
-    uint64_t told_raft[2];              /* the same of Raft's log and of its copy */
-    bool renew_raft;                    /* for control: Raft's log is to begin anew */
-    uint64_t looked_at, bytes, damaged; /* counted: segments, bytes read, damaged ones */
+    uint32_t segments;                   /* places in it */
+    uint64_t reported[TORC_WORKERS_MAX]; /* the last segment that the trace told of */
+    uint64_t reported_raft[2];           /* the same of Raft's log and of its copy */
+    bool renew_raft;                     /* for control: Raft's log is to begin anew */
+    uint64_t looked_at, bytes, damaged;  /* counted: segments, bytes read, damaged ones */
 };
 
 /* 0 or an errno. Does nothing where nothing is to be scrubbed. */

@@ -26,8 +26,8 @@ struct host_storage {
     /* requests that the driver has not taken yet */
     struct torc_disk_request request[STORAGE_REQUESTS];
     uint32_t requests;
-    enum disk_writer_state told; /* `why` is about this state */
-    bool told_alone;
+    enum disk_writer_state reported; /* `why` is about this state */
+    bool reported_alone;
     char why[256];
 };
 
@@ -216,10 +216,10 @@ static void storage_tell(struct host_storage *storage)
 {
     const enum disk_writer_state state = raft_store_state(storage->store);
     const bool alone = disk_mirror_alone(&storage->mirror);
-    if (state == storage->told && alone == storage->told_alone)
+    if (state == storage->reported && alone == storage->reported_alone)
         return;
-    storage->told = state;
-    storage->told_alone = alone;
+    storage->reported = state;
+    storage->reported_alone = alone;
     storage->why[0] = '\0';
     if (state == DISK_WRITER_NO_SPACE)
         (void)snprintf(storage->why, sizeof storage->why,

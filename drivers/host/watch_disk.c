@@ -24,10 +24,10 @@ void host_disk_say(struct torc_node *node, uint32_t worker, const struct node_di
     struct host_disk_end *end = &node->worker[worker].disk;
     const uint64_t log_bytes = node->config.disk.log_bytes;
     char live[32], log[32], better[32];
-    if (now->failed != end->told)
+    if (now->failed != end->reported)
         log_error(node, worker, now);
-    end->told = now->failed;
-    if (now->live > log_bytes / 2 && !end->told_small) {
+    end->reported = now->failed;
+    if (now->live > log_bytes / 2 && !end->reported_small) {
         host_bytes_text(now->live, live, sizeof live);
         host_bytes_text(log_bytes, log, sizeof log);
         host_bytes_text(3 * now->live, better, sizeof better);
@@ -36,8 +36,8 @@ void host_disk_say(struct torc_node *node, uint32_t worker, const struct node_di
             "log may outgrow disk.log, and rewrites data more often; set disk.log to %s",
             worker, live, log, better);
     }
-    end->told_small = now->live > log_bytes / 2 - log_bytes / 16 &&
-                      (end->told_small || now->live > log_bytes / 2);
+    end->reported_small = now->live > log_bytes / 2 - log_bytes / 16 &&
+                          (end->reported_small || now->live > log_bytes / 2);
 }
 
 /* ---- free space: asked for by a thread of its own, since a disk that hangs may not answer ---- */

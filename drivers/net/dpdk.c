@@ -76,7 +76,7 @@ static int dpdk_find(struct dpdk_net *net, char *error, size_t bytes)
     return 0;
 }
 
-static uint16_t dpdk_least(uint16_t a, uint16_t b)
+static uint16_t dpdk_min(uint16_t a, uint16_t b)
 {
     return a < b ? a : b;
 }
@@ -117,7 +117,7 @@ static int dpdk_configure(struct dpdk_net *net, char *error, size_t bytes)
     const struct rte_eth_dev_info *info = &net->info;
     uint64_t checksums = RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
     uint16_t queues =
-        dpdk_least(net->config.queues, dpdk_least(info->max_rx_queues, info->max_tx_queues));
+        dpdk_min(net->config.queues, dpdk_min(info->max_rx_queues, info->max_tx_queues));
     if ((info->rx_offload_capa & checksums) == checksums)
         conf.rxmode.offloads |= checksums;
     if (net->config.udp_checksum)

@@ -89,7 +89,7 @@ struct dpdk_queue {
     uint16_t announcements; /* still to make */
     uint16_t lanes;
     uint32_t lanes_used;  /* a bit for each that holds packets */
-    uint32_t held;        /* received and not released */
+    uint32_t unreleased;  /* received and not released */
     uint32_t hole;        /* the first `hole` of the step's buffers are gone; */
     uint32_t ready;       /* those from there up to `ready` are there */
     uint64_t announce_ns; /* when to announce next */
@@ -137,7 +137,7 @@ struct dpdk_slot *dpdk_route(struct dpdk_queue *queue, uint32_t ip, uint64_t now
 /* A packet came from an address whose slot does not name that station. */
 void dpdk_heard(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now_ns);
 /* ARP told us where an address is. */
-void dpdk_told(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now_ns,
+void dpdk_learn_neighbour(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now_ns,
     enum neighbour_source source);
 /* Tells everybody where we are, if it is time to. */
 void dpdk_announce(struct dpdk_queue *queue, uint64_t now_ns);

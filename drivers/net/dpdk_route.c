@@ -88,7 +88,7 @@ void dpdk_heard(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t no
     route_expire(queue, ip, mac);
 }
 
-void dpdk_told(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now_ns,
+void dpdk_learn_neighbour(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now_ns,
     enum neighbour_source source)
 {
     if (!queue->arp)

@@ -33,15 +33,15 @@ static bool rx_other(struct dpdk_queue *queue, struct rte_mbuf *packet, enum fra
     switch (kind) {
     case FRAME_ARP_REQUEST:
         if (frame_is_neighbour(&queue->self, view->from.ip))
-            dpdk_told(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_ARP);
+            dpdk_learn_neighbour(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_ARP);
         DPDK_COUNT(stats->arp_replies, 1);
         rx_answer(queue, packet, frame_arp_reply(&queue->self, frame));
         return true;
     case FRAME_ARP_REPLY:
-        dpdk_told(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_ARP);
+        dpdk_learn_neighbour(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_ARP);
         return false;
     case FRAME_ARP_NEWS:
-        dpdk_told(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_NEWS);
+        dpdk_learn_neighbour(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_NEWS);
         return false;
     case FRAME_ECHO:
         DPDK_COUNT(stats->icmp_echoes, 1);
@@ -120,10 +120,10 @@ static __attribute__((noinline)) bool rx_slow(
 static void rx_close_gaps(struct dpdk_queue *queue)
 {
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < queue->held; i++)
+    for (uint32_t i = 0; i < queue->unreleased; i++)
         if (queue->packet[i])
             queue->packet[kept++] = queue->packet[i];
-    queue->held = kept;
+    queue->unreleased = kept;
     queue->gaps = false;
 }
 
@@ -198,7 +198,7 @@ uint32_t dpdk_receive(
     struct torc_net *net, unsigned number, struct torc_rx *rx, uint32_t max, uint64_t now_ns)
 {
     struct dpdk_queue *queue = dpdk_queue_of(net, number);
-    if (TORC_UNLIKELY(queue->held))
+    if (TORC_UNLIKELY(queue->unreleased))
         dpdk_release(net, number);
     if (TORC_UNLIKELY(now_ns >= queue->announce_ns ||
                       __atomic_load_n(&queue->announce_now, __ATOMIC_RELAXED)))
@@ -208,10 +208,11 @@ uint32_t dpdk_receive(
     const bool trains = queue->train != NULL;
     /* Half of the places are for the packets of trains, while there are any. */
     const uint32_t burst = trains && train_is_busy(queue->train) ? (max + 1) / 2 : max;
-    queue->held = rte_eth_rx_burst(queue->port, queue->number, queue->packet, (uint16_t)burst);
-    if (queue->held == 0 && !trains)
+    queue->unreleased =
+        rte_eth_rx_burst(queue->port, queue->number, queue->packet, (uint16_t)burst);
+    if (queue->unreleased == 0 && !trains)
         return 0;
-    uint32_t count = rx_all(queue, rx, queue->held, now_ns);
+    uint32_t count = rx_all(queue, rx, queue->unreleased, now_ns);
     if (TORC_UNLIKELY(queue->gaps))
         rx_close_gaps(queue);
     return trains ? rx_trains(queue, rx, count, max, now_ns) : count;
@@ -224,12 +225,12 @@ uint32_t dpdk_receive(
 void dpdk_release(struct torc_net *net, unsigned number)
 {
     struct dpdk_queue *queue = dpdk_queue_of(net, number);
-    if (queue->held == 0)
+    if (queue->unreleased == 0)
         return;
     if (TORC_LIKELY(queue->own_pool && !queue->mixed))
-        rte_mempool_put_bulk(queue->pool, (void *const *)queue->packet, queue->held);
+        rte_mempool_put_bulk(queue->pool, (void *const *)queue->packet, queue->unreleased);
     else
-        rte_pktmbuf_free_bulk(queue->packet, queue->held);
+        rte_pktmbuf_free_bulk(queue->packet, queue->unreleased);
     queue->mixed = false;
-    queue->held = 0;
+    queue->unreleased = 0;
 }

@@ -25,11 +25,11 @@ static struct timespec wait_time(uint64_t ns, uint64_t max_ns)
  */
 static void wait_sleep(uint64_t timeout_ns, struct pollfd *wake)
 {
-    static __thread bool told;
+    static __thread bool reported;
     struct timespec time = wait_time(timeout_ns, WAIT_POLL_NS);
-    if (!told) {
+    if (!reported) {
         prctl(PR_SET_TIMERSLACK, 1ul, 0ul, 0ul, 0ul);
-        told = true;
+        reported = true;
     }
     ppoll(wake, 1, &time, NULL);
 }

@@ -99,28 +99,28 @@ static bool wants_requests(const struct connection *connection)
 bool connection_wants_bytes(const struct connection *connection)
 {
     /* How long a request may be depends on how the login ends. */
-    const bool is_logging_in = connection->login == NULL && connection->is_held;
+    const bool is_logging_in = connection->login == NULL && connection->is_exclusive;
     return !connection->has_finished && !is_logging_in && wants_requests(connection);
 }
 
 /* Moves the request under way to an input that has `more` bytes more. False: no memory. */
 static bool enlarge(struct connection *connection, size_t more)
 {
-    const size_t held = connection->end - connection->begin;
+    const size_t buffered = connection->end - connection->begin;
     /* Requests whose length is not known yet grow in ever larger steps. */
-    const size_t wanted = held + (more > held ? more : held);
+    const size_t wanted = buffered + (more > buffered ? more : buffered);
     struct input *input = input_create(&connection->door->budget, wanted);
     if (input == NULL)
-        input = input_create(&connection->door->budget, held + more);
+        input = input_create(&connection->door->budget, buffered + more);
     if (input == NULL)
         return false;
-    if (connection->input != NULL && held != 0)
-        memcpy(input->bytes, connection->input->bytes + connection->begin, held);
+    if (connection->input != NULL && buffered != 0)
+        memcpy(input->bytes, connection->input->bytes + connection->begin, buffered);
     if (connection->input != NULL)
         input_release(connection->input);
     connection->input = input;
     connection->begin = 0;
-    connection->end = held;
+    connection->end = buffered;
     return true;
 }
 
@@ -318,7 +318,7 @@ static bool is_allowed(struct command *command)
 
 static void begin_commands(struct connection *connection)
 {
-    while (connection->waiting != NULL && !connection->is_held) {
+    while (connection->waiting != NULL && !connection->is_exclusive) {
         struct command *command = connection->waiting;
         const struct command_kind *kind = command->kind;
         command->reply.is_resp3 = connection->is_resp3;
@@ -336,7 +336,7 @@ static void begin_commands(struct connection *connection)
             command->state = COMMAND_RUNNING;
             connection->running++;
             connection->writing += is_write(command);
-            connection->is_held = (kind->flags & COMMAND_ALONE) != 0;
+            connection->is_exclusive = (kind->flags & COMMAND_ALONE) != 0;
         } else {
             return;
         }
@@ -369,7 +369,7 @@ void connection_answered(struct command *command)
     command->state = COMMAND_DONE;
     connection->running--;
     connection->writing -= is_write(command);
-    connection->is_held = false;
+    connection->is_exclusive = false;
     work(connection);
 }
 

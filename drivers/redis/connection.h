@@ -73,7 +73,7 @@ struct connection {
     uint16_t bucket;
     uint8_t database;
     bool is_resp3;
-    bool is_held;      /* a command runs that must be alone */
+    bool is_exclusive; /* a command runs that must be alone */
     bool is_ending;    /* takes no more requests; ends once all is answered */
     bool has_finished; /* the client sends no more; ends once all that came is answered */
     bool is_lost;      /* the client takes no answers any more */

@@ -117,11 +117,11 @@ static enum request_state read_string(
 {
     const size_t whole = (size_t)parser->string + 2, rest = count - parser->at;
     if (parser->dropping && parser->string != 0) { /* what is here need not be kept */
-        const size_t here = rest < parser->string ? rest : parser->string;
-        parser->at += here;
-        parser->string -= (uint32_t)here;
+        const size_t available = rest < parser->string ? rest : parser->string;
+        parser->at += available;
+        parser->string -= (uint32_t)available;
         parser->wanted = 1;
-        return here == rest ? REQUEST_PARTIAL : REQUEST_WHOLE;
+        return available == rest ? REQUEST_PARTIAL : REQUEST_WHOLE;
     }
     if (rest < whole) {
         parser->wanted = whole - rest;

@@ -31,10 +31,10 @@ void histogram_init(struct histogram *histogram);
 static inline uint32_t histogram_bucket(uint64_t ns)
 {
     uint64_t longest = (UINT64_C(1) << HISTOGRAM_BITS) - 1;
-    uint64_t held = ns < longest ? ns : longest;
-    uint64_t linear = held | UINT64_C(1) << HISTOGRAM_STEPS; /* below: one bucket a value */
+    uint64_t clamped = ns < longest ? ns : longest;
+    uint64_t linear = clamped | UINT64_C(1) << HISTOGRAM_STEPS; /* below: one bucket a value */
     uint32_t shift = 63 - (uint32_t)__builtin_clzll(linear) - HISTOGRAM_STEPS;
-    return (shift << HISTOGRAM_STEPS) + (uint32_t)(held >> shift);
+    return (shift << HISTOGRAM_STEPS) + (uint32_t)(clamped >> shift);
 }
 
 static inline void histogram_record(struct histogram *histogram, uint64_t ns)

@@ -39,7 +39,7 @@ uint32_t quota_decide(const struct quota_facts *facts)
         const bool waits = !facts->urgent && facts->lacks_ns < facts->wait_ns;
         return waits ? facts->current : quota_lowered(facts);
     }
-    uint32_t higher = facts->fits < facts->held ? facts->fits : facts->held;
+    uint32_t higher = facts->fits < facts->with_spare ? facts->fits : facts->with_spare;
     bool rests = facts->rests;
     if (MUTANT(quota_while_moving)) {
         higher = facts->fits;
@@ -50,7 +50,7 @@ uint32_t quota_decide(const struct quota_facts *facts)
 
 uint32_t quota_begin(const struct quota_facts *facts)
 {
-    const uint32_t first = facts->fits < facts->held ? facts->fits : facts->held;
+    const uint32_t first = facts->fits < facts->with_spare ? facts->fits : facts->with_spare;
     if (first == 0)
         return facts->current;
     return first < facts->current || is_worth_raising(facts->current, first) ? first

@@ -18,8 +18,9 @@
 /* All quotas in blocks. */
 struct quota_facts {
     uint32_t current;
-    uint32_t fits;    /* the largest under which all replicas find a member: quota_fit_largest */
-    uint32_t held;    /* the largest under which every worker can hold its vnodes, and one more */
+    uint32_t fits; /* the largest under which all replicas find a member: quota_fit_largest */
+    uint32_t
+        with_spare;   /* the largest under which every worker can hold its vnodes, and one more */
     uint32_t fullest; /* blocks of the fullest vnode */
     bool rests;       /* no replica moves or is to move, and no member is down */
     bool urgent; /* it cannot wait: no member is down, one is to be emptied, or a partition has no
@@ -35,7 +36,7 @@ uint32_t quota_decide(const struct quota_facts *facts);
  * lower. Uses `current`, `fits` and `fullest`. */
 uint32_t quota_lowered(const struct quota_facts *facts);
 
-/* quota_decide before there are chains. `held` is for the chains as they will be created. */
+/* quota_decide before there are chains. `with_spare` is for the chains as they will be created. */
 uint32_t quota_begin(const struct quota_facts *facts);
 
 /* Returns the lowest quota: what the fullest vnode uses, and an eighth more. */

@@ -162,18 +162,18 @@ static uint32_t quota_that_fits(const struct membership *m, const struct quota_f
         .member = member});
 }
 
-/* Lowers `held` and `now`, and raises `fullest`, to what this member allows. */
+/* Lowers `with_spare` and `now`, and raises `fullest`, to what this member allows. */
 static void look_at_quotas(struct membership *m, uint16_t slot, const struct member_memory *memory)
 {
     struct capacity *capacity = &m->capacity;
-    uint32_t held = memory->kv_blocks, now = UINT32_MAX;
+    uint32_t with_spare = memory->kv_blocks, now = UINT32_MAX;
     if (m->state.claimed) {
-        held = worker_holds(m, slot, memory, 1);
+        with_spare = worker_holds(m, slot, memory, 1);
         now = worker_holds(m, slot, memory, 0);
     } else if (member_is_usable(m, slot)) {
-        held /= worker_share(m, slot) + 1;
+        with_spare /= worker_share(m, slot) + 1;
     }
-    capacity->held = held < capacity->held ? held : capacity->held;
+    capacity->with_spare = with_spare < capacity->with_spare ? with_spare : capacity->with_spare;
     capacity->now = now < capacity->now ? now : capacity->now;
     if (!ring_bucket_evicts(&m->state.bucket[0])) /* else a lower quota evicts keys */
         capacity->fullest =
@@ -194,7 +194,7 @@ static struct quota_fit_member fit_member_of(
 static bool look_at_members(struct membership *m)
 {
     struct capacity *capacity = &m->capacity;
-    capacity->held = capacity->now = UINT32_MAX;
+    capacity->with_spare = capacity->now = UINT32_MAX;
     capacity->fullest = 0;
     capacity->empties = m->state.claimed && (is_unserved(m) || is_being_emptied(&m->state));
     capacity->complete = true;
@@ -358,7 +358,7 @@ static struct quota_facts facts_of(struct membership *m)
     note_since(m, &capacity->lacks_ns, fits < current);
     return (struct quota_facts){.current = current,
         .fits = fits,
-        .held = capacity->held,
+        .with_spare = capacity->with_spare,
         .fullest = capacity->fullest,
         /* A member that is down may return with less memory than the others. */
         .rests = (capacity->complete || MUTANT(quota_without_the_dead)) && leader_plan_is_done(m) &&

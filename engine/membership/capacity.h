@@ -20,20 +20,20 @@ struct worker_load {
 /* What follows from the memory of all members. The leader's. Quotas are in blocks. */
 struct capacity {
     struct quota_fit_member
-        *member;       /* [members_max] memory for class 0; no workers: it gets no replicas */
-    uint32_t *share;   /* [RING_CLASSES_MAX - 1][members_max] vnodes of class 1 and so on that each
-                          member may hold */
-    uint64_t news;     /* changes of the state and answers of peers when this was computed */
-    bool known;        /* every member that is up has reported its memory */
-    bool empties;      /* a drained member still has a replica, or a chain waits for memory */
-    bool complete;     /* no member is down, so none will bring more memory */
-    uint32_t usable;   /* members that may hold replicas */
-    uint32_t fits;     /* the largest quota under which all replicas find memory */
-    uint32_t now;      /* the largest under which every worker can hold its vnodes */
-    uint32_t held;     /* the largest under which it can hold one vnode more */
-    uint32_t fullest;  /* blocks of the fullest vnode */
-    uint64_t lacks_ns; /* since when the quota in force does not fit; 0: it does */
-    uint64_t asked_ns; /* since when members are asked how full they are; 0: they are not */
+        *member;     /* [members_max] memory for class 0; no workers: it gets no replicas */
+    uint32_t *share; /* [RING_CLASSES_MAX - 1][members_max] vnodes of class 1 and so on that each
+                        member may hold */
+    uint64_t news;   /* changes of the state and answers of peers when this was computed */
+    bool known;      /* every member that is up has reported its memory */
+    bool empties;    /* a drained member still has a replica, or a chain waits for memory */
+    bool complete;   /* no member is down, so none will bring more memory */
+    uint32_t usable; /* members that may hold replicas */
+    uint32_t fits;   /* the largest quota under which all replicas find memory */
+    uint32_t now;    /* the largest under which every worker can hold its vnodes */
+    uint32_t with_spare; /* the largest under which it can hold one vnode more */
+    uint32_t fullest;    /* blocks of the fullest vnode */
+    uint64_t lacks_ns;   /* since when the quota in force does not fit; 0: it does */
+    uint64_t asked_ns;   /* since when members are asked how full they are; 0: they are not */
 };
 
 /* ---- capacity.c ---- */

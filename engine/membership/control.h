@@ -43,7 +43,7 @@
     X(raft_failures)
 
 struct control_disk {
-    bool there;         /* the node has a disk */
+    bool is_present;    /* the node has a disk */
     const char *driver; /* of the disk: its name; not copied */
 #define CONTROL_DISK_FIELD(name) uint64_t name;
     CONTROL_DISK(CONTROL_DISK_FIELD)
@@ -52,7 +52,7 @@ struct control_disk {
 
 /* What the host's seals do (engine/seal/seal.h), all workers together. */
 struct control_protect {
-    bool there;       /* the node has seals */
+    bool is_present;  /* the node has seals */
     const char *mode; /* not copied */
     uint64_t key;     /* number of the newest */
     uint64_t refused; /* as seal.refused, if that happened in the last seconds; else 0 */

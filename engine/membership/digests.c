@@ -242,9 +242,9 @@ static void comparison_end(
     for (unsigned i = 0; i < comparison->members; i++)
         digests->summing[comparison->member[i].slot] &=
             ~(UINT64_C(1) << comparison->member[i].worker);
-    if (digests->chain[comparison->place].is_held)
+    if (digests->chain[comparison->place].is_pinned)
         m->plan.planned_changes = 0; /* the plan may have a step for this chain */
-    digests->chain[comparison->place].is_held = false;
+    digests->chain[comparison->place].is_pinned = false;
     note_outcome(m, comparison->place, outcome);
     *comparison = digests->running[--digests->count];
     digests->look_ns = 0;
@@ -410,7 +410,7 @@ static enum digest_outcome judge(struct membership *m, struct digest_comparison 
         comparison->members - differing < state_class_of(&m->state, comparison->place)->min_members;
     note_finding(m, comparison, comparison->is_kept ? DIGEST_NEEDED : DIGEST_REPAIRED);
     m->digests.differed += differing;
-    m->digests.chain[comparison->place].is_held = true;
+    m->digests.chain[comparison->place].is_pinned = true;
     comparison->phase = DIGEST_VERDICT;
     comparison->begun_ns = comparison->ask_ns = membership_now(m);
     return DIGEST_NONE;
@@ -464,7 +464,7 @@ bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot)
     }
     if (m->state.chain[place].length > state_class_of(&m->state, place)->min_members)
         return is_next && state_full_up(&m->state, place) > 1;
-    if (chain->epoch != m->state.chain[place].epoch && !chain->is_held) {
+    if (chain->epoch != m->state.chain[place].epoch && !chain->is_pinned) {
         /* The verdict was that of another leader, or the chain has lost a member since. */
         const struct digest_comparison known = {.place = place,
             .members = 1,
@@ -478,7 +478,7 @@ bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot)
 
 bool digests_hold(const struct membership *m, uint32_t place)
 {
-    return m->digests.chain[place].is_held && !MUTANT(differing_overtaken);
+    return m->digests.chain[place].is_pinned && !MUTANT(differing_overtaken);
 }
 
 uint64_t digests_step(struct membership *m)

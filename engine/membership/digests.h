@@ -42,7 +42,7 @@ struct digest_chain {
     uint8_t tries;    /* attempts that are left; 0: no comparison is due */
     uint8_t outcome;  /* enum digest_outcome, of the last comparison */
     uint8_t request;  /* enum digest_request */
-    bool is_held;     /* a member is being told that it differs */
+    bool is_pinned;   /* a member is being told that it differs */
 };
 
 struct digest_member {

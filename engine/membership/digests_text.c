@@ -32,7 +32,7 @@ static enum digest_outcome outcome_now(
     const struct membership *m, const struct digest_finding *finding)
 {
     const enum digest_outcome now = outcome_of(m, finding->place);
-    if (now == finding->outcome || m->digests.chain[finding->place].is_held)
+    if (now == finding->outcome || m->digests.chain[finding->place].is_pinned)
         return (enum digest_outcome)finding->outcome;
     return finding->outcome == DIGEST_UNDECIDED ? now : DIGEST_REPAIRED;
 }

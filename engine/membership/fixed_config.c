@@ -11,17 +11,18 @@
 #include "engine/membership/internal.h"
 
 struct shape_key {
-    const char *key;          /* in the configuration */
-    uint32_t here, formed;    /* its value there, and that of the cluster */
-    const char *const *names; /* of the values 0 to 2; NULL: they are numbers */
+    const char *key;             /* in the configuration */
+    uint32_t configured, formed; /* its value in the configuration, and that of the cluster */
+    const char *const *names;    /* of the values 0 to 2; NULL: they are numbers */
 };
 
-static void misfit(struct membership *m, const char *key, const char *here, const char *formed)
+static void misfit(
+    struct membership *m, const char *key, const char *configured, const char *formed)
 {
     text_print(m->consensus.misfit, sizeof m->consensus.misfit,
         "cluster.%s is %s, but the cluster was created with %s, which cannot be changed: set it "
         "back in this node's configuration",
-        key, here, formed);
+        key, configured, formed);
 }
 
 #define DIGITS_BYTES 11u
@@ -47,20 +48,21 @@ bool fixed_config_fits(struct membership *m, const struct state_shape *shape)
         {"session_window", spec->class.session_window, class->session_window, NULL},
         {"durability", spec->class.durability, class->durability, durabilities},
     };
-    char here[DIGITS_BYTES], formed[DIGITS_BYTES];
+    char configured[DIGITS_BYTES], formed[DIGITS_BYTES];
     for (size_t i = 0; i < sizeof keys / sizeof *keys && m->consensus.misfit[0] == 0; i++)
-        if (keys[i].here != keys[i].formed && !MUTANT(misfit_taken))
-            misfit(m, keys[i].key, value_text(&keys[i], keys[i].here, here),
+        if (keys[i].configured != keys[i].formed && !MUTANT(misfit_taken))
+            misfit(m, keys[i].key, value_text(&keys[i], keys[i].configured, configured),
                 value_text(&keys[i], keys[i].formed, formed));
     return m->consensus.misfit[0] == 0;
 }
 
 bool fixed_config_service_fits(struct membership *m)
 {
-    const char *here = m->control->config.first_service, *formed = m->state.shape.class.service;
-    if (here != NULL && strcmp(here, formed) != 0 && m->consensus.misfit[0] == 0 &&
+    const char *configured = m->control->config.first_service,
+               *formed = m->state.shape.class.service;
+    if (configured != NULL && strcmp(configured, formed) != 0 && m->consensus.misfit[0] == 0 &&
         !MUTANT(misfit_taken))
-        misfit(m, "service", here, formed);
+        misfit(m, "service", configured, formed);
     return m->consensus.misfit[0] == 0;
 }
 

@@ -23,12 +23,12 @@ static bool is_awaited(const struct state *state, uint32_t partition, uint16_t s
 static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
 {
     struct wire_fact fact = {
-        .partition = name, .what = WIRE_FACT_KEPT, .doubt = (uint8_t)kept->suspect};
-    if (__atomic_load_n(&kept->here, __ATOMIC_ACQUIRE) != 0) {
+        .partition = name, .what = WIRE_FACT_KEPT, .suspect = (uint8_t)kept->suspect};
+    if (__atomic_load_n(&kept->is_present, __ATOMIC_ACQUIRE) != 0) {
         fact.worker = kept->worker;
         fact.chain_epoch = kept->last;
     } else {
-        fact.doubt |= WIRE_KEPT_NOTHING;
+        fact.suspect |= WIRE_KEPT_NOTHING;
     }
     return fact;
 }
@@ -59,8 +59,8 @@ bool recovered_next(const struct membership *m, uint32_t *partition, struct wire
     const uint16_t self = own_slot(m);
     for (; self != STATE_NO_SLOT && *partition < state->places; (*partition)++) {
         *fact = kept_here(m, *partition);
-        if (is_awaited(state, *partition, self) ||
-            ((fact->doubt & WIRE_KEPT_NOTHING) == 0 && state_position(state, *partition, self) < 0))
+        if (is_awaited(state, *partition, self) || ((fact->suspect & WIRE_KEPT_NOTHING) == 0 &&
+                                                       state_position(state, *partition, self) < 0))
             return true;
     }
     return false;
@@ -114,7 +114,7 @@ void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *f
         .last = fact->chain_epoch,
         .slot = slot,
         .worker = fact->worker,
-        .suspect = fact->doubt};
+        .suspect = fact->suspect};
     m->leader.recovered_news |= is_awaited(&m->state, partition, slot);
 }
 

@@ -116,14 +116,14 @@ void control_stats_write(struct control *control)
     stats_control(&text, control);
     stats_net(&text, &control->net, control->link);
 #define STATS_DISK(field) stats_line(&text, "disk.", #field, control->disk.field);
-    if (control->disk.there) {
+    if (control->disk.is_present) {
         text_format(&text, "disk.driver %s\n", control->disk.driver);
         CONTROL_DISK(STATS_DISK)
     }
 #undef STATS_DISK
 #define STATS_PROTECT(field, what)                                                                 \
     stats_line(&text, "protect.", #field, control->protect.counters.field);
-    if (control->protect.there) {
+    if (control->protect.is_present) {
         text_format(&text, "protect.mode %s\n", control->protect.mode);
         stats_line(&text, "protect.", "key", control->protect.key);
         SEAL_COUNTERS(STATS_PROTECT)

@@ -315,7 +315,7 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     if (vnode != VNODE_NONE && set->vnode[vnode].use == VNODE_KEPT) {
         TORC_ASSERT(set->disk != NULL);
         const uint32_t kept = set->disk->vnode[vnode].kept;
-        __atomic_store_n(&worker->shared->kept[kept].here, 0, __ATOMIC_RELEASE);
+        __atomic_store_n(&worker->shared->kept[kept].is_present, 0, __ATOMIC_RELEASE);
         vnode_restore_adopt(set, vnode);
     }
     if (vnode != VNODE_NONE && (!is_present || !same)) {

@@ -339,7 +339,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
     vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect);
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
-        .here = 1,
+        .is_present = 1,
         .worker = vnode->worker,
         .suspect = set->disk->vnode[vnode->slot].suspect & (JOURNAL_TORN | JOURNAL_DAMAGED)};
     set->disk->vnode[vnode->slot].kept = kept;

@@ -33,9 +33,9 @@ struct plan_tally {
     uint32_t quota;               /* replicas that it is to have */
     uint32_t base;                /* its rack's level: the quota is at most one more */
     uint32_t natural[PLAN_ROLES]; /* rows in which it is first, and last */
-    uint32_t held[PLAN_ROLES];    /* rows in which it is head, and tail */
-    uint32_t low[PLAN_ROLES];     /* the minimum of `held` */
-    uint32_t high[PLAN_ROLES];    /* the maximum of `held` */
+    uint32_t in_role[PLAN_ROLES]; /* rows in which it is head, and tail */
+    uint32_t low[PLAN_ROLES];     /* the minimum of `in_role` */
+    uint32_t high[PLAN_ROLES];    /* the maximum of `in_role` */
     uint32_t share;               /* of roles, in PLAN_SHARE'ths of a chain */
     uint16_t rack;                /* 0..racks-1 */
     bool usable;

@@ -26,25 +26,25 @@ struct roles {
 static bool roles_may_give(const struct roles *roles, uint16_t member)
 {
     const struct plan_tally *tally = &roles->work->tally[member];
-    return tally->held[roles->role] > tally->low[roles->role];
+    return tally->in_role[roles->role] > tally->low[roles->role];
 }
 
 static bool roles_may_take(const struct roles *roles, uint16_t member)
 {
     const struct plan_tally *tally = &roles->work->tally[member];
-    return tally->held[roles->role] < tally->high[roles->role];
+    return tally->in_role[roles->role] < tally->high[roles->role];
 }
 
 static bool roles_over(const struct roles *roles, uint16_t member)
 {
     const struct plan_tally *tally = &roles->work->tally[member];
-    return tally->held[roles->role] > tally->high[roles->role];
+    return tally->in_role[roles->role] > tally->high[roles->role];
 }
 
 static bool roles_under(const struct roles *roles, uint16_t member)
 {
     const struct plan_tally *tally = &roles->work->tally[member];
-    return tally->held[roles->role] < tally->low[roles->role];
+    return tally->in_role[roles->role] < tally->low[roles->role];
 }
 
 /*
@@ -75,9 +75,9 @@ static bool roles_open(const struct plan_row *row, int role, int position)
 static void roles_move(const struct roles *roles, struct plan_row *row, int position)
 {
     struct plan_tally *tally = roles->work->tally;
-    tally[plan_row_holder(row, roles->role)].held[roles->role]--;
+    tally[plan_row_holder(row, roles->role)].in_role[roles->role]--;
     row->role[roles->role] = (uint8_t)position;
-    tally[row->member[position]].held[roles->role]++;
+    tally[row->member[position]].in_role[roles->role]++;
 }
 
 /* One move in the row that helps, if there is one that costs at most `cost`. */
@@ -235,13 +235,13 @@ static bool roles_run(struct plan_work *work, int role)
 {
     struct roles roles = {.work = work, .role = role};
     for (uint16_t member = 0; member < work->members; member++)
-        work->tally[member].held[role] = 0;
+        work->tally[member].in_role[role] = 0;
     for (uint32_t i = 0; i < work->partitions; i++) {
         struct plan_row *row = &work->row[i];
         if (row->length == 0)
             continue;
         row->role[role] = roles_natural(row, role);
-        work->tally[plan_row_holder(row, role)].held[role]++;
+        work->tally[plan_row_holder(row, role)].in_role[role]++;
     }
     for (int cost = 0; cost <= work->replicas && !roles_even(&roles); cost++) {
         for (uint32_t i = 0; i < work->partitions; i++) {
@@ -291,10 +291,10 @@ void plan_roles_count(struct plan_work *work)
 {
     roles_bounds(work, PLAN_HEAD);
     for (uint16_t member = 0; member < work->members; member++)
-        work->tally[member].held[PLAN_HEAD] = work->tally[member].held[PLAN_TAIL] = 0;
+        work->tally[member].in_role[PLAN_HEAD] = work->tally[member].in_role[PLAN_TAIL] = 0;
     for (uint32_t i = 0; i < work->partitions; i++) {
         const struct plan_row *row = &work->row[i];
         for (int role = 0; role < PLAN_ROLES && row->length > 0; role++)
-            work->tally[plan_row_holder(row, role)].held[role]++;
+            work->tally[plan_row_holder(row, role)].in_role[role]++;
     }
 }

@@ -124,7 +124,7 @@ static void path_add(struct seconds_path *path, uint32_t partition, uint16_t mar
 static void path_end(struct seconds_path *path, uint16_t member, bool last)
 {
     const struct plan_tally *tally = &path->seconds->work->tally[member];
-    const uint32_t half = (tally->count - tally->held[PLAN_HEAD]) / 2;
+    const uint32_t half = (tally->count - tally->in_role[PLAN_HEAD]) / 2;
     path->faults[!last] += half + 1 > tally->high[PLAN_TAIL];
     path->faults[last] += half < tally->low[PLAN_TAIL];
 }
@@ -146,8 +146,8 @@ static void path_follow(struct seconds_path *path, uint32_t end)
 
 static void row_set_tail(struct plan_work *work, struct plan_row *row, uint8_t last)
 {
-    work->tally[plan_row_holder(row, PLAN_TAIL)].held[PLAN_TAIL]--;
-    work->tally[row->member[last]].held[PLAN_TAIL]++;
+    work->tally[plan_row_holder(row, PLAN_TAIL)].in_role[PLAN_TAIL]--;
+    work->tally[row->member[last]].in_role[PLAN_TAIL]++;
     row->role[PLAN_TAIL] = last;
 }
 

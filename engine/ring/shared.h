@@ -83,13 +83,14 @@ struct shared_transfer {
 
 /*
  * What came back from the disk of a partition, and is in no chain yet. Written before the first
- * step; later its worker alone sets `here` to 0, once it takes part in a chain or is dropped.
+ * step; later its worker alone sets `is_present` to 0, once it takes part in a chain or is dropped.
  */
 struct shared_kept {
-    uint64_t last;    /* number of the last entry */
-    uint32_t here;    /* 1: there is something */
-    uint16_t worker;  /* that has it */
-    uint16_t suspect; /* enum wire_kept_suspect; DAMAGED without `here`: a snapshot may be lost */
+    uint64_t last;       /* number of the last entry */
+    uint32_t is_present; /* 1: there is something */
+    uint16_t worker;     /* that has it */
+    uint16_t
+        suspect; /* enum wire_kept_suspect; DAMAGED without `is_present`: a snapshot may be lost */
 };
 
 /*

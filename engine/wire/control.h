@@ -101,7 +101,7 @@ enum wire_kept_suspect {
 struct WIRE_PACKED wire_fact {
     uint32_t partition;   /* its class << 16, and its number */
     uint8_t what;         /* enum wire_fact_what */
-    uint8_t doubt;        /* KEPT: enum wire_kept_suspect; else 0 */
+    uint8_t suspect;      /* KEPT: enum wire_kept_suspect; else 0 */
     uint16_t worker;      /* KEPT: that has it; CLEARED: the bucket; else 0 */
     uint64_t chain_epoch; /* in which the fact holds; KEPT: the last number of the log */
 };

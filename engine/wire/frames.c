@@ -146,14 +146,14 @@ static enum wire_drop check_read_down(const struct wire_frame *frame)
 static bool fact_sound(const struct wire_fact *fact)
 {
     if (fact->what == WIRE_FACT_KEPT)
-        return fact->doubt <= 7 && fact->worker < TORC_WORKERS_MAX;
+        return fact->suspect <= 7 && fact->worker < TORC_WORKERS_MAX;
     if (fact->what == WIRE_FACT_CLEARED)
-        return fact->doubt == 0 && fact->worker != 0;
+        return fact->suspect == 0 && fact->worker != 0;
     if (fact->what == WIRE_FACT_STOPPING && (fact->partition != 0 || fact->chain_epoch != 0))
         return false;
     return (fact->what == WIRE_FACT_STOPPING || fact->what == WIRE_FACT_CAUGHT_UP ||
                fact->what == WIRE_FACT_GAVE_UP || fact->what == WIRE_FACT_DIFFERS) &&
-           fact->doubt == 0 && fact->worker == 0;
+           fact->suspect == 0 && fact->worker == 0;
 }
 
 static enum wire_drop check_report(const struct wire_frame *frame)

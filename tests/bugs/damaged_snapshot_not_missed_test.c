@@ -28,7 +28,7 @@ static void who_may_have_had_one_says_so(void **state)
     assert_true(scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_WHOLE, 0) > 0);
     world_start(world, 1);
     const struct shared_kept *kept = &((const struct shared *)world_node(world, 1))->kept[0];
-    assert_false(kept->here);
+    assert_false(kept->is_present);
     assert_true((kept->suspect & WIRE_KEPT_DAMAGED) != 0);
     for (unsigned id = 2; id <= 3; id++)
         world_start(world, id);

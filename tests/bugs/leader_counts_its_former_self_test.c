@@ -46,10 +46,10 @@ static bool tell_the_other_to_leave(uint64_t seed)
 static void it_does_not_take_itself_for_who_it_was(void **unused)
 {
     (void)unused;
-    unsigned told = 0;
+    unsigned notified = 0;
     for (uint64_t seed = 1; seed <= 20; seed++)
-        told += tell_the_other_to_leave(seed);
-    assert_true(told >= 3);
+        notified += tell_the_other_to_leave(seed);
+    assert_true(notified >= 3);
 }
 
 TEST_GROUP(leader_counts_its_former_self)

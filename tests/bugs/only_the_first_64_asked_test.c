@@ -71,7 +71,7 @@ static void every_member_is_asked(void **state)
     (void)state;
     static struct large large;
     static uint8_t buffer[16][WIRE_PACKET_BYTES];
-    unsigned told[MEMBERS] = {0}, reached = 0;
+    unsigned notified[MEMBERS] = {0}, reached = 0;
     struct torc_tx tx[16];
     large_start(&large);
     for (uint64_t now_ns = 1000 * MS; now_ns < 2000 * MS; now_ns += MS) {
@@ -81,10 +81,10 @@ static void every_member_is_asked(void **state)
         struct torc_burst burst = {.tx = tx, .tx_count = 16, .now_ns = now_ns};
         node_worker_step(large.node, 0, &burst);
         for (unsigned i = 0; i < burst.tx_used; i++)
-            told[tx[i].to.ip & 255]++;
+            notified[tx[i].to.ip & 255]++;
     }
     for (unsigned i = 1; i < MEMBERS; i++)
-        reached += told[i] > 0;
+        reached += notified[i] > 0;
     assert_int_equal(reached, MEMBERS - 1);
     free(large.memory);
     free(large.plan);

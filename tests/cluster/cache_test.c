@@ -124,7 +124,7 @@ static void without_redundancy(void **unused)
 {
     (void)unused;
     struct cache cache = begin(1, RING_ON_LOSS_EMPTY);
-    bool there[KEYS], lost[KEYS];
+    bool is_present[KEYS], lost[KEYS];
     unsigned share = held_by(&cache, 3), of_three = 0;
     for (uint32_t key = 0; key < KEYS; key++) {
         lost[key] = cache.holder[load_partition(cache.load, key)][0] == 3;
@@ -134,9 +134,9 @@ static void without_redundancy(void **unused)
     assert_in_range(of_three, 700, 1300);
 
     world_kill(cache.world, 3);
-    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, there), KEYS - of_three);
+    assert_int_equal(load_all(cache.load, LOAD_GET, NULL, is_present), KEYS - of_three);
     for (uint32_t key = 0; key < KEYS; key++)
-        assert_int_equal(there[key], !lost[key]);
+        assert_int_equal(is_present[key], !lost[key]);
     assert_int_equal(moved(&cache), share);
     /* What went out in a session of the chain that is gone ends as unknown (rule 12): once more. */
     (void)load_all(cache.load, LOAD_PUT, lost, NULL);

@@ -88,7 +88,7 @@ static void every_flipped_byte_is_seen(void **state)
         const struct shared_kept *log = kept(world, 2, 0);
         assert_true(report->damaged + report->torn > 0);
         assert_true(log->last <= entries);
-        assert_true(log->here == 0 || log->last == entries || log->suspect != 0);
+        assert_true(log->is_present == 0 || log->last == entries || log->suspect != 0);
         world_kill(world, 2);
         flip(world, 2, &extent, at, (uint8_t)(1u << at % 8));
     }

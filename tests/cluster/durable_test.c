@@ -63,14 +63,14 @@ static void the_log_on_disk_stays_bounded(void **state)
     (void)state;
     struct hand hand[2];
     struct world *world = durable_world(2, 3, 1, 2);
-    uint64_t most = 0;
+    uint64_t max = 0;
     durable_open(hand, world, 2);
     for (unsigned i = 0; i < 12000; i++) {
         durable_put(&hand[i & 1], i & 1, i / 2 % 50, i);
         const uint64_t bytes = log_bytes(world, 1 + i % 3);
-        most = bytes > most ? bytes : most;
+        max = bytes > max ? bytes : max;
     }
-    print_message("most %llu, deleted %llu, snapshots %llu\n", (unsigned long long)most,
+    print_message("most %llu, deleted %llu, snapshots %llu\n", (unsigned long long)max,
         (unsigned long long)disk_sim_counters(world_disk(world, 1))->deleted,
         (unsigned long long)WORLD_COUNTER(world, 1, disk_snapshots));
     durable_down_and_up(world, 3);
@@ -148,7 +148,7 @@ static void start_with_all_partitions(struct world *world, unsigned id, uint32_t
 {
     world_start(world, id);
     for (uint32_t p = 0; p < partitions; p++)
-        assert_true(((const struct shared *)world_node(world, id))->kept[p].here);
+        assert_true(((const struct shared *)world_node(world, id))->kept[p].is_present);
 }
 
 /* Half of the workers are gone for good, and the power again and again while their logs move. */

@@ -80,13 +80,13 @@ static void the_head_tells_what_came(void **state)
     static const struct {
         uint32_t gapless;
         uint64_t bitmap;
-    } told[] = {{0, 4}, {1, 2}, {1, 0x82}, {2, 0x41}};
+    } expected[] = {{0, 4}, {1, 2}, {1, 0x82}, {2, 0x41}};
     for (unsigned i = 0; i < 4; i++) {
         parts_send(&parts, order[i]);
         world_run(world, 20000);
         parts_listen(&parts);
-        assert_int_equal(parts.gapless, told[i].gapless);
-        assert_int_equal(parts.bitmap, told[i].bitmap);
+        assert_int_equal(parts.gapless, expected[i].gapless);
+        assert_int_equal(parts.bitmap, expected[i].bitmap);
     }
     assert_true(parts_persist(&parts, 100 * MS));
     assert_int_equal(parts.reply.status, TORC_STATUS_OK);

@@ -31,14 +31,14 @@ struct wish {
 static void wish_told(void *context, unsigned id, unsigned worker)
 {
     const struct wish *wish = context;
-    struct worker *here = world_node(wish->world, id)->worker[worker];
-    if (here->ring == NULL || (here->ring->class[0].kv_blocks == wish->blocks &&
-                                  here->ring->class[0].evicts == wish->evicts))
+    struct worker *target = world_node(wish->world, id)->worker[worker];
+    if (target->ring == NULL || (target->ring->class[0].kv_blocks == wish->blocks &&
+                                    target->ring->class[0].evicts == wish->evicts))
         return;
-    struct ring_class *class = &((struct ring *)(uintptr_t)here->ring)->class[0];
+    struct ring_class *class = &((struct ring *)(uintptr_t)target->ring)->class[0];
     class->kv_blocks = wish->blocks;
     class->evicts = wish->evicts;
-    here->vnodes.scan_revision = 0; /* as with a new ring */
+    target->vnodes.scan_revision = 0; /* as with a new ring */
 }
 
 static void wish_make(struct wish *wish, struct world *world)

@@ -127,15 +127,15 @@ static void service_goes_on_soon(void **unused)
     (void)unused;
     uint64_t worst = 0;
     for (enum who who = 0; who < WHOS; who++) {
-        uint64_t most = 0;
+        uint64_t max = 0;
         double dirty = 0;
         for (uint64_t seed = 1; seed <= WORLDS; seed++) {
             uint64_t gap = gap_ns(seed, who, &dirty);
-            most = gap > most ? gap : most;
+            max = gap > max ? gap : max;
         }
         printf("%s killed: service went on after %llu us at most; %.1f of 1000 reads were dirty\n",
-            names[who], (unsigned long long)most / 1000, dirty);
-        worst = most > worst ? most : worst;
+            names[who], (unsigned long long)max / 1000, dirty);
+        worst = max > worst ? max : worst;
     }
     assert_true(worst <= AGAIN_NS);
 }

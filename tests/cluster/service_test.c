@@ -165,25 +165,25 @@ static void what_is_refused_changes_nothing(void **state)
 static void hear_services(void *context, const struct world_heard *heard)
 {
     struct wire_view view;
-    unsigned *told = context;
+    unsigned *advertised = context;
     if (!heard->sent ||
         wire_open(heard->packet, heard->bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN ||
         view.header.type != WIRE_PRESENT)
         return;
     const struct wire_present *present = (const struct wire_present *)view.frames;
     assert_true(present->service[0] == service_mark(&tally) && present->service[1] == 0);
-    *told |= 1u << heard->id;
+    *advertised |= 1u << heard->id;
 }
 
 static void members_tell_which_services_they_have(void **state)
 {
     (void)state;
-    unsigned told = 0;
+    unsigned advertised = 0;
     struct world *world =
         world_create(&(struct world_config){.seed = 4, .nodes = 3, .service = &tally});
-    world_overhear(world, hear_services, &told);
+    world_overhear(world, hear_services, &advertised);
     assert_true(world_serving(world, 5000 * MS));
-    assert_int_equal(told, 2 | 4 | 8);
+    assert_int_equal(advertised, 2 | 4 | 8);
     world_destroy(world);
 }
 

@@ -149,12 +149,12 @@ static void drawn(uint64_t seed)
 {
     uint64_t x = seed * 0x9e3779b97f4a7c15u;
     unsigned nodes = 1 + (unsigned)(x >> 8) % 6;
-    unsigned most = nodes < 5 ? nodes : 5;
+    unsigned max = nodes < 5 ? nodes : 5;
     struct world_config config = {.seed = seed,
         .nodes = nodes,
         .workers = 1 + (unsigned)(x >> 16) % 3,
         .partitions = 1 + (unsigned)(x >> 24) % 40,
-        .replicas = 1 + (unsigned)(x >> 32) % most,
+        .replicas = 1 + (unsigned)(x >> 32) % max,
         .claim = 1 + (unsigned)(x >> 12) % 2,
         .loss = (unsigned)(x >> 40) % 301,
         .duplication = (unsigned)(x >> 20) % 501,

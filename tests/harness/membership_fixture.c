@@ -28,14 +28,14 @@ bool sim_balanced(const struct sim *sim, uint32_t replicas)
             return false;
     for (uint16_t i = 0; i < newest->slots; i++) {
         const struct state_member *member = &newest->member[i];
-        uint32_t held = member->state != STATE_FREE ? state_replicas_of(newest, i) : 0;
+        uint32_t count = member->state != STATE_FREE ? state_replicas_of(newest, i) : 0;
         if (member->state != STATE_UP || member->flags != 0) {
-            if (held > 0)
+            if (count > 0)
                 return false;
             continue;
         }
-        low = held < low ? held : low;
-        high = held > high ? held : high;
+        low = count < low ? count : low;
+        high = count > high ? count : high;
     }
     for (uint32_t i = 0; i < sim->nodes; i++)
         if (sim->node[i].alive &&

@@ -102,16 +102,16 @@ void tale_is(const struct world *world, const char *expected)
 
 unsigned tale_told(const struct world *world, const char *words)
 {
-    unsigned told = 0;
+    unsigned matches = 0;
     const char *line = world_story_text(world);
     while (*line != 0) {
         size_t bytes = strcspn(line, "\n");
         char text[256];
         snprintf(text, sizeof text, "%.*s", (int)bytes, line);
-        told += strstr(text, words) != NULL && strstr(text, "(lost)") == NULL;
+        matches += strstr(text, words) != NULL && strstr(text, "(lost)") == NULL;
         line += bytes + (line[bytes] == '\n');
     }
-    return told;
+    return matches;
 }
 
 static bool tale_all_drained(struct world *world, void *context)

@@ -122,12 +122,12 @@ void world_live_memory(struct world *world, struct world_node *node)
         return;
     struct prng prng = {node->incarnation};
     const uint32_t places = world->config.places;
-    const uint32_t least =
+    const uint32_t min =
         (places > world->config.partitions ? places : world->config.partitions) + 1;
-    const uint32_t quotas = least + prng_below(&prng, world->config.memory);
+    const uint32_t quotas = min + prng_below(&prng, world->config.memory);
     if (quotas > node->config.kv_vnodes)
         node->config.kv_vnodes = quotas;
-    node->config.vnodes_max = node->config.membership.slots = least;
+    node->config.vnodes_max = node->config.membership.slots = min;
     node->config.membership.kv_blocks = node->config.kv_vnodes * world->config.class.kv_blocks;
 }
 
@@ -306,13 +306,13 @@ static bool live_balanced(const struct world *world, const struct state *state)
             state->chain[p].leaver != 0 || state_halted(state, p))
             return false;
     for (uint16_t i = 0; i < state->slots; i++) {
-        uint32_t held = state_replicas_of(state, i);
+        uint32_t replicas = state_replicas_of(state, i);
         if (state->member[i].state == STATE_FREE)
             continue;
         if (state->member[i].state != STATE_UP)
             return false;
-        low = held < low ? held : low;
-        high = held > high ? held : high;
+        low = replicas < low ? replicas : low;
+        high = replicas > high ? replicas : high;
     }
     uint32_t apart = 0;
     for (uint16_t i = 0; i <= state->more; i++) /* each class is even by itself */

@@ -286,7 +286,7 @@ static void end_step(struct world *world, struct world_end *end)
 {
     struct torc_rx rx[WORLD_RX];
     const unsigned count = end->count < WORLD_RX ? end->count : WORLD_RX;
-    const bool told = world->hear != NULL || world->rewrite != NULL;
+    const bool is_observed = world->hear != NULL || world->rewrite != NULL;
     for (unsigned i = 0; i < count; i++) {
         const struct net_sim_packet *packet = end->inbox[i];
         rx[i] =
@@ -297,10 +297,10 @@ static void end_step(struct world *world, struct world_end *end)
     burst.now_ns = end->home != NULL ? clock_at(end->home, world->now_ns) : world->now_ns;
     if (world->seals != NULL)
         world_seals_receive(world->seals, end, &burst);
-    for (unsigned i = 0; told && i < burst.rx_count; i++)
+    for (unsigned i = 0; is_observed && i < burst.rx_count; i++)
         end_hear(world, end, false, burst.rx[i].from, burst.rx[i].data, burst.rx[i].bytes);
     const uint64_t wake_ns = end_call(world, end, &burst), now_ns = world->now_ns;
-    for (unsigned i = 0; told && i < burst.tx_used; i++)
+    for (unsigned i = 0; is_observed && i < burst.tx_used; i++)
         end_tell(world, end, &world->tx[i]);
     if (world->seals != NULL)
         world_seals_send(world->seals, end, &burst);

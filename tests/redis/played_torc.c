@@ -67,9 +67,9 @@ void played_limit(uint32_t calls)
     played.limit = calls;
 }
 
-void played_ring(bool is_there)
+void played_ring(bool is_present)
 {
-    played.has_no_ring = !is_there;
+    played.has_no_ring = !is_present;
 }
 
 const struct torc_client *played_last_client(void)

@@ -26,7 +26,7 @@ void played_trouble(enum torc_outcome outcome, enum torc_status status, uint32_t
 void played_limit(uint32_t calls);
 
 /* Without a ring torc_client_scan returns -TORC_EAGAIN. At first there is one. */
-void played_ring(bool is_there);
+void played_ring(bool is_present);
 
 /* Milliseconds since 1970, for keys that expire. */
 void played_time(uint64_t now_ms);

@@ -107,7 +107,7 @@ static void test_samples(void **state)
 struct feed {
     struct request_parser parser;
     uint8_t bytes[4096];
-    size_t held, most;
+    size_t buffered, max;
 };
 
 /* Feeds bytes as a connection does, which keeps nothing that it need not keep. */
@@ -115,12 +115,12 @@ static enum request_state feed(struct feed *feed, const void *from, size_t count
 {
     enum request_state state = REQUEST_PARTIAL;
     for (size_t at = 0; at < count && state == REQUEST_PARTIAL; at++) {
-        assert_true(feed->held < sizeof feed->bytes);
-        feed->bytes[feed->held++] = ((const uint8_t *)from)[at];
-        state = request_parse(&feed->parser, feed->bytes, feed->held);
+        assert_true(feed->buffered < sizeof feed->bytes);
+        feed->bytes[feed->buffered++] = ((const uint8_t *)from)[at];
+        state = request_parse(&feed->parser, feed->bytes, feed->buffered);
         if (feed->parser.dropping && state == REQUEST_PARTIAL) {
-            feed->held -= feed->parser.at;
-            memmove(feed->bytes, feed->bytes + feed->parser.at, feed->held);
+            feed->buffered -= feed->parser.at;
+            memmove(feed->bytes, feed->bytes + feed->parser.at, feed->buffered);
             feed->parser.at = 0;
         }
     }
@@ -139,7 +139,7 @@ static void test_too_long(void **state)
     assert_int_equal(feed(&in, tail, sizeof tail - 1), REQUEST_REFUSED);
     assert_string_equal(in.parser.refusal, "ERR the value has 1048577 bytes; torc takes 1048576");
     request_next(&in.parser);
-    in.held = 0;
+    in.buffered = 0;
     assert_int_equal(feed(&in, "PING\r\n", 6), REQUEST_WHOLE);
     buffer_free(&in.parser.word);
 }
@@ -181,7 +181,7 @@ static void test_no_memory(void **state)
     assert_int_equal(feed(&in, "$1\r\nx\r\n", 7), REQUEST_REFUSED);
     assert_int_equal(strncmp(in.parser.refusal, "OOM ", 4), 0);
     request_next(&in.parser);
-    in.held = 0;
+    in.buffered = 0;
     assert_int_equal(feed(&in, "*1\r\n$4\r\nPING\r\n", 14), REQUEST_WHOLE);
     buffer_free(&in.parser.word);
 }

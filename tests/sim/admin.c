@@ -158,11 +158,11 @@ static bool word_resize(struct admin *admin, struct wire_admin *word)
     const unsigned number = prng_below(&admin->sizes, state->buckets - 1u);
     const struct ring_bucket *now = &state->bucket[number + 1];
     const uint32_t partitions = state_class(state, now->class)->partitions;
-    const uint32_t most = admin->plan->bucket[number].evicts; /* so all buckets find memory */
-    if (most == 0)
+    const uint32_t max = admin->plan->bucket[number].evicts; /* so all buckets find memory */
+    if (max == 0)
         return false;
     struct ring_bucket bucket = {
-        .memory = (1 + prng_below(&admin->sizes, most)) * (uint64_t)QUOTA_BLOCK_BYTES * partitions,
+        .memory = (1 + prng_below(&admin->sizes, max)) * (uint64_t)QUOTA_BLOCK_BYTES * partitions,
         .eviction = prng_below(&admin->sizes, 3) > 0 ? RING_EVICTION_OLDEST : RING_EVICTION_NONE};
     memcpy(bucket.name, now->name, sizeof bucket.name);
     *word = (struct wire_admin){.verb = WIRE_VERB_BUCKET,

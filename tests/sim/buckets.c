@@ -41,9 +41,9 @@ struct wire_admin buckets_word(const struct plan *plan, unsigned number)
 static struct plan_bucket draw_bucket(struct prng *prng, const struct plan *plan)
 {
     const struct world_config *world = &plan->world;
-    const uint32_t most = world->nodes < 5 ? world->nodes : 5;
+    const uint32_t max = world->nodes < 5 ? world->nodes : 5;
     struct plan_bucket bucket = {.partitions = 1 + prng_below(prng, 12),
-        .replicas = (uint8_t)(1 + prng_below(prng, most)),
+        .replicas = (uint8_t)(1 + prng_below(prng, max)),
         .hash = prng_below(prng, 2) == 0 ? TORC_HASH_XXH3 : TORC_HASH_SHA1,
         .durability = world->class.durability};
     const bool ails = world->class.durability == RING_DURABILITY_DISK && world->replicas > 1;

@@ -225,16 +225,16 @@ static const struct ranked *write_at(const struct checked *key, uint64_t rank, s
     return low > 0 ? key->by_version[low - 1] : NULL;
 }
 
-/* The lowest rank at which the key was absent, not below `least`. */
-static uint64_t absent_rank(const struct checked *key, uint64_t least, const struct history_op *op)
+/* The lowest rank at which the key was absent, not below `min`. */
+static uint64_t absent_rank(const struct checked *key, uint64_t min, const struct history_op *op)
 {
     size_t next;
-    const struct ranked *now = write_at(key, least, &next);
+    const struct ranked *now = write_at(key, min, &next);
     uint64_t base = now == NULL ? 0 : now->rank;
     if (now == NULL || now->op->kind == HISTORY_DELETE)
-        return least > base + 1 ? least : base + 1;
+        return min > base + 1 ? min : base + 1;
     if (key->unknown_delete_ns <= op->end_ns)
-        return least > base + 3 ? least : base + 3;
+        return min > base + 3 ? min : base + 3;
     while (next < key->writes && key->by_version[next]->op->kind != HISTORY_DELETE)
         next++;
     return next < key->writes ? key->by_version[next]->rank + 1 : NOWHERE;
@@ -244,7 +244,7 @@ static uint64_t absent_rank(const struct checked *key, uint64_t least, const str
 struct ended {
     struct ranked **heap; /* by end */
     size_t count;
-    uint64_t most;
+    uint64_t max;
     const struct ranked *who;
 };
 
@@ -285,8 +285,8 @@ static void ended_until(struct ended *ended, uint64_t start_ns)
 {
     while (ended->count > 0 && end_of(ended->heap[0]->op) < start_ns) {
         const struct ranked *call = ended_take(ended);
-        if (call->rank > ended->most || ended->who == NULL) {
-            ended->most = call->rank;
+        if (call->rank > ended->max || ended->who == NULL) {
+            ended->max = call->rank;
             ended->who = call;
         }
     }
@@ -296,14 +296,14 @@ static void sweep_call(struct checked *key, struct ended *ended, struct ranked *
 {
     ended_until(ended, call->op->start_ns);
     if (call->absent) {
-        call->rank = absent_rank(key, ended->most, call->op);
+        call->rank = absent_rank(key, ended->max, call->op);
         if (call->rank == NOWHERE)
             violation(key, call, ended->who,
                 "a call found no such key although it was there all the time");
     }
     if (call->rank == NOWHERE)
         return;
-    if (call->rank < ended->most)
+    if (call->rank < ended->max)
         violation(key, call, ended->who,
             "a call that began after another had ended belongs before it: it was stale, or an "
             "answered "

@@ -176,20 +176,20 @@ static void reg_take(struct reg *reg, struct history_op *op)
 {
     op->outcome = TORC_DONE;
     op->status = TORC_STATUS_OK;
-    bool there = reg->value != HISTORY_NOTHING;
-    bool writes = op->kind == HISTORY_PUT || (op->kind == HISTORY_DELETE && there) ||
-                  (op->kind == HISTORY_CAS && (there ? reg->version : 0) == op->expected);
+    bool is_present = reg->value != HISTORY_NOTHING;
+    bool writes = op->kind == HISTORY_PUT || (op->kind == HISTORY_DELETE && is_present) ||
+                  (op->kind == HISTORY_CAS && (is_present ? reg->version : 0) == op->expected);
     if (writes) {
         op->version = reg->version = ++reg->versions;
         reg->value = op->kind == HISTORY_DELETE ? HISTORY_NOTHING : op->value;
     } else if (op->kind == HISTORY_CAS) {
         op->outcome = TORC_REFUSED;
         op->status = TORC_STATUS_MISMATCH;
-        op->version = there ? reg->version : 0;
+        op->version = is_present ? reg->version : 0;
     } else {
-        op->status = there ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND;
+        op->status = is_present ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND;
         op->value = reg->value;
-        op->version = there ? reg->version : 0;
+        op->version = is_present ? reg->version : 0;
     }
 }
 

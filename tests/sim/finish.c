@@ -26,7 +26,7 @@ static void run_check_busy(struct run *run)
         meant +=
             WORLD_COUNTER(run->world, id, busy_window) + WORLD_COUNTER(run->world, id, busy_log) +
             WORLD_COUNTER(run->world, id, busy_draining) - WORLD_COUNTER(run->world, id, tx_short);
-    if ((int64_t)(meant - run->busy_told) > 0)
+    if ((int64_t)(meant - run->busy_sent) > 0)
         run_fail(run, "silence", "requests that met a full window or log were not answered BUSY");
 }
 
@@ -244,7 +244,7 @@ void run_finish(struct run *run)
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
     run_look(run);
-    if (run->result.held && sim_digests_damage(&run->digests, run->world, &run->plan))
+    if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
         run_settle(run);
     const uint64_t over_ns = crew_over_ns(run->crew);
     if (over_ns > world_now_ns(run->world))

@@ -109,7 +109,7 @@ _Noreturn static void hunt_run(enum mutant mutant)
     for (; hunt->seed <= hunt->last; hunt->seed++) {
         hunt_limit();
         struct run_result result = run_seed(hunt->seed, &options);
-        if (result.held)
+        if (result.passed)
             continue;
         hunt->caught = true;
         snprintf(hunt->invariant, sizeof hunt->invariant, "%s", result.invariant);

@@ -80,8 +80,8 @@ static void draw_clients(struct prng *prng, struct plan *plan)
     plan->cas = draw(prng, 0, 15);
     plan->value_bytes = draw_low(prng, 8, 1200);
     plan->large_bytes = draw_low(prng, 2000, 200000);
-    uint64_t most = PLAN_LARGE_BYTES_S * 1000 / (plan->calls_per_s * plan->large_bytes);
-    plan->large = draw_some(prng, 4, most < 400 ? (uint32_t)most : 400);
+    uint64_t max = PLAN_LARGE_BYTES_S * 1000 / (plan->calls_per_s * plan->large_bytes);
+    plan->large = draw_some(prng, 4, max < 400 ? (uint32_t)max : 400);
     plan->deadline_ns = draw(prng, 200, 10000) * MS;
 }
 

@@ -44,7 +44,7 @@ static void tell_kept(struct world *world, const struct state *state, uint32_t p
         if (state->member[i].state == STATE_FREE || node == NULL)
             continue;
         const struct shared_kept *kept = kept_of(&node->shared, state, place);
-        if (kept == NULL || kept->here == 0)
+        if (kept == NULL || kept->is_present == 0)
             continue;
         fprintf(out, "    node %u kept up to %llu, doubt %u\n", state->member[i].id,
             (unsigned long long)kept->last, kept->suspect);

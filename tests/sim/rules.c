@@ -316,8 +316,8 @@ static void forget_gone(
 {
     for (uint32_t p = 0; p < rules->places; p++) {
         struct rules_seen *seen = seen_of(rules, p, id);
-        bool here = set->by_place[p] != VNODE_NONE;
-        if (!here && seen->epoch != 0 && rules->workers == 1)
+        bool is_present = set->by_place[p] != VNODE_NONE;
+        if (!is_present && seen->epoch != 0 && rules->workers == 1)
             forget_entries(seen, 0);
     }
     (void)worker;

@@ -17,9 +17,9 @@
 
 void run_fail(struct run *run, const char *invariant, const char *why)
 {
-    if (!run->result.held)
+    if (!run->result.passed)
         return;
-    run->result.held = false;
+    run->result.passed = false;
     run->result.failed_ns = world_now_ns(run->world);
     snprintf(run->result.invariant, sizeof run->result.invariant, "%s", invariant);
     snprintf(run->result.why, sizeof run->result.why, "%s", why);
@@ -104,7 +104,7 @@ static bool run_over(struct world *world, void *context)
     struct run *run = context;
     if (run->moments++ % 16 == 0 && net_sim_under_way(world_net(world)) > RUN_UNDER_WAY_MAX)
         run_fail(run, "storm", "more packets are under way than any load explains");
-    return !run->result.held;
+    return !run->result.passed;
 }
 
 static bool is_busy(const struct wire_frame *frame)
@@ -123,7 +123,7 @@ static uint32_t run_sent(void *context, uint8_t *packet, uint32_t bytes)
     const uint8_t *cursor = view.frames;
     const struct wire_frame *frame;
     while ((frame = wire_next(&view, &cursor)) != NULL)
-        run->busy_told += is_busy(frame);
+        run->busy_sent += is_busy(frame);
     return bytes;
 }
 
@@ -131,7 +131,7 @@ static uint32_t run_sent(void *context, uint8_t *packet, uint32_t bytes)
 static void run_weather(struct run *run, uint64_t ns)
 {
     uint64_t end_ns = world_now_ns(run->world) + ns;
-    while (run->result.held && world_now_ns(run->world) < end_ns) {
+    while (run->result.passed && world_now_ns(run->world) < end_ns) {
         uint64_t next = weather_next_ns(run->weather);
         uint64_t until = next < end_ns ? next : end_ns;
         if (until > world_now_ns(run->world))
@@ -161,7 +161,7 @@ static void run_tell_verdict(
                                         : (unsigned long long)(op->end_ns - RUN_BEGIN_NS) / 1000,
             op->outcome == 0 ? "never ended" : torc_status_name(op->status));
     }
-    bool first = run->result.held;
+    bool first = run->result.passed;
     run_fail(run, "linearizability", why);
     for (unsigned i = 0; first && i < verdict->ops; i++) {
         uint64_t end_ns = history->op[verdict->op[i]].end_ns;
@@ -263,7 +263,7 @@ static void run_set_days(struct world *world, const struct world_config *config)
 struct run_result run_seed(uint64_t seed, const struct run_options *options)
 {
     struct run run = {.options = options, .plan = plan_draw(seed, &options->plan)};
-    run.result.held = true;
+    run.result.passed = true;
     history_init(&run.history);
     run.world = world_create(&run.plan.world);
     run_set_days(run.world, &run.plan.world);
@@ -285,7 +285,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
     run_weather(&run, run.plan.length_ns);
-    if (run.result.held)
+    if (run.result.passed)
         run_finish(&run);
     if (!options->no_checks)
         run_check_history(&run);

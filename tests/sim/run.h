@@ -20,7 +20,7 @@ struct run_options {
 };
 
 struct run_result {
-    bool held;
+    bool passed;
     char invariant[32]; /* name of what did not hold */
     char why[512];      /* and how, in a sentence */
     uint64_t hash;      /* of all packets and outcomes: the same seed gives the same, everywhere */

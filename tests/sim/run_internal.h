@@ -42,7 +42,7 @@ struct run {
     uint64_t few_ns;   /* from then on the planner had left too few members to survive a crash */
     uint64_t moments;
     uint64_t healed_ns; /* everything healed then, and all nodes served */
-    uint64_t busy_told; /* answers BUSY that were sent */
+    uint64_t busy_sent; /* answers BUSY that were sent */
     uint64_t stuck;     /* chains found stuck until everything had healed */
     struct run_result result;
 };

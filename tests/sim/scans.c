@@ -171,9 +171,9 @@ static void note_moment(struct scans *scans)
 {
     const struct frozen *frozen = &scans->frozen;
     for (unsigned key = 0; key < scans->plan->keys; key++) {
-        const bool is_there = frozen->version[key] != 0;
+        const bool is_present = frozen->version[key] != 0;
         if (!is_asked(scans, key, 0, TORC_SCAN_PLACES)) {
-            if (is_there)
+            if (is_present)
                 break_off(scans, "its moment has a key of another partition");
             continue;
         }
@@ -183,11 +183,11 @@ static void note_moment(struct scans *scans)
             .start_ns = frozen->begun_ns,
             .end_ns = frozen->answered_ns,
             .outcome = TORC_DONE,
-            .value = is_there ? frozen->value[key] : HISTORY_NOTHING,
+            .value = is_present ? frozen->value[key] : HISTORY_NOTHING,
             .version = frozen->version[key],
             .expected = frozen->highest, /* for scans_check */
             .crowded = true, /* a scan waits while the vnode is frozen for a joiner or its disk */
-            .status = is_there ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND};
+            .status = is_present ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND};
         history_add(scans->history, &got);
     }
     scans->moments++;

@@ -9,7 +9,7 @@
 #include "tests/harness/story.h"
 
 /* What one member's service holds of a key. */
-struct held {
+struct copy {
     struct torc_answer answer;
     uint64_t digest; /* of the value's bytes */
 };
@@ -22,21 +22,21 @@ static uint64_t digest_of(const uint8_t *bytes, uint32_t count)
     return digest;
 }
 
-static struct held held_by(const struct node *node, unsigned worker, uint32_t place,
+static struct copy copy_of(const struct node *node, unsigned worker, uint32_t place,
     const struct torc_command *command, uint8_t *buffer)
 {
     const struct vnode_set *set = &node->worker[worker]->vnodes;
     const uint32_t vnode = set->by_place[place];
-    struct held held = {0};
+    struct copy copy = {0};
     if (vnode == VNODE_NONE)
-        return held;
+        return copy;
     set->service->ops->read(
-        set->service, vnode, command, buffer, TORC_VALUE_BYTES_MAX, &held.answer);
-    held.digest = digest_of(buffer, held.answer.bytes);
-    return held;
+        set->service, vnode, command, buffer, TORC_VALUE_BYTES_MAX, &copy.answer);
+    copy.digest = digest_of(buffer, copy.answer.bytes);
+    return copy;
 }
 
-static bool held_same(const struct held *a, const struct held *b)
+static bool copy_same(const struct copy *a, const struct copy *b)
 {
     return a->answer.status == b->answer.status && a->answer.version == b->answer.version &&
            a->answer.total == b->answer.total && a->digest == b->digest;
@@ -72,21 +72,21 @@ bool state_same(struct world *world, const struct state_key *key, char *why, siz
         .hash = ring_hash_in(key->bucket, key->name, strlen(key->name))};
     uint8_t *buffer = malloc(TORC_VALUE_BYTES_MAX);
     char name[STORY_NAME_BYTES];
-    struct held head = {0};
+    struct copy head = {0};
     bool same = true;
     for (unsigned i = 0; same && i < ring->chain_length[place]; i++) {
         unsigned id = ring->member[chain[i].member].id;
-        struct held held = held_by(world_node(world, id), chain[i].worker, place, &command, buffer);
+        struct copy copy = copy_of(world_node(world, id), chain[i].worker, place, &command, buffer);
         if (i == 0)
-            head = held;
-        same = held_same(&head, &held);
+            head = copy;
+        same = copy_same(&head, &copy);
         if (!same)
             snprintf(why, bytes,
                 "partition %s, %s: the head holds status %u version %llu, member %u status %u "
                 "version %llu, after the same entries (rule 11)",
                 story_partition(known.class, known.partition, name), key->name, head.answer.status,
-                (unsigned long long)head.answer.version, id, held.answer.status,
-                (unsigned long long)held.answer.version);
+                (unsigned long long)head.answer.version, id, copy.answer.status,
+                (unsigned long long)copy.answer.version);
     }
     free(buffer);
     return same;
@@ -98,8 +98,8 @@ bool state_over_credit(const struct node *node, unsigned worker)
     for (uint32_t i = 0; i < chains->links; i++) {
         const struct link *link = &chains->link[i];
         /* the peer's word may have been less than what was in flight when it came */
-        uint32_t most = link->credit > link->credit_now ? link->credit : link->credit_now;
-        if (link->in_flight > most)
+        uint32_t max = link->credit > link->credit_now ? link->credit : link->credit_now;
+        if (link->in_flight > max)
             return true;
     }
     return false;

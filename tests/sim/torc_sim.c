@@ -96,7 +96,7 @@ static void print_json(uint64_t seed, const struct run_result *r)
            ", \"done\": %" PRIu64 ", \"refused\": %" PRIu64 ", \"unknown\": %" PRIu64
            ", \"never\": %" PRIu64 ", \"packets\": %" PRIu64 ", \"virtual_ns\": %" PRIu64
            ", \"invariant\": \"%s\", \"why\": \"",
-        seed, r->held ? "true" : "false", r->hash, r->calls, r->done, r->refused, r->unknown,
+        seed, r->passed ? "true" : "false", r->hash, r->calls, r->done, r->refused, r->unknown,
         r->never, r->packets, r->virtual_ns, r->invariant);
     print_json_text(r->why);
     fputs("\"}\n", stdout);
@@ -188,7 +188,7 @@ static int run_all(const struct options *options)
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
         struct run_result r = run_seed(options->seed + i, &options->run);
-        failures += !r.held;
+        failures += !r.passed;
         calls += r.calls;
         virtual_ns += r.virtual_ns;
         hash = hash * 31 + r.hash;
@@ -200,7 +200,7 @@ static int run_all(const struct options *options)
         stalls += r.stalls;
         if (options->json)
             print_json(options->seed + i, &r);
-        else if (!r.held)
+        else if (!r.passed)
             print_failure(options->seed + i, options, &r);
     }
     double s = clock_s(CLOCK_MONOTONIC) - begin_s;
@@ -326,16 +326,16 @@ static int take_option(struct options *options, int option, const char *text)
 static int run_mutant(const struct options *options)
 {
     const char *name = options->mutant;
-    uint64_t most = options->seeds > 1 ? options->seeds : MUTANTS_SEEDS_MAX;
+    uint64_t max = options->seeds > 1 ? options->seeds : MUTANTS_SEEDS_MAX;
     if (strcmp(name, "list") == 0)
         return mutants_list();
     if (strcmp(name, "all") == 0)
-        return mutants_all(NULL, options->search ? most : 0, options->run.plan.minutes_ns);
+        return mutants_all(NULL, options->search ? max : 0, options->run.plan.minutes_ns);
     if (!mutants_choose(name))
         return bad(name, "no such mutant in this build: --mutant list names them; "
                          "meson setup -Dmutants=true builds them in");
     if (options->search)
-        return mutants_all(name, most, options->run.plan.minutes_ns);
+        return mutants_all(name, max, options->run.plan.minutes_ns);
     return run_all(options);
 }
 

@@ -325,9 +325,9 @@ static void weather_crash(struct weather *weather)
 
 static void weather_live_tell(struct weather *weather)
 {
-    const char *told = weather->on_disk ? weather->disk.told : weather->live.told;
-    if (told[0] != 0)
-        weather_tell(weather, "%s", told);
+    const char *event = weather->on_disk ? weather->disk.event : weather->live.event;
+    if (event[0] != 0)
+        weather_tell(weather, "%s", event);
 }
 
 static void weather_return(struct weather *weather, bool now)
@@ -352,8 +352,8 @@ static void weather_restart(struct weather *weather)
 
 static void weather_sick_tell(struct weather *weather)
 {
-    if (weather->sick.told[0] != 0)
-        weather_tell(weather, "%s", weather->sick.told);
+    if (weather->sick.event[0] != 0)
+        weather_tell(weather, "%s", weather->sick.event);
 }
 
 static void weather_hang(struct weather *weather)

@@ -27,9 +27,9 @@ void weather_disk_begin(struct world *world, const struct plan *plan, struct prn
 
 void weather_disk_tell(struct weather_disk *disk, unsigned id, const char *what)
 {
-    const size_t used = strlen(disk->told);
-    snprintf(disk->told + used, sizeof disk->told - used, "%snode %u %s", used > 0 ? ", " : "", id,
-        what);
+    const size_t used = strlen(disk->event);
+    snprintf(disk->event + used, sizeof disk->event - used, "%snode %u %s", used > 0 ? ", " : "",
+        id, what);
 }
 
 static void disk_kill(struct weather_disk *disk, struct world *world, unsigned id,
@@ -70,7 +70,7 @@ void weather_disk_crash(
     const unsigned id = 1 + prng_below(prng, plan->world.nodes);
     const uint32_t how = prng_below(prng, 10);
     const bool wipes = prng_below(prng, 100) < plan->wipes;
-    disk->told[0] = 0;
+    disk->event[0] = 0;
     if (disk->settled_ns != 0 && (world_now_ns(world) < disk->settled_ns || !world_whole(world)))
         return;
     disk->settled_ns = 0;
@@ -96,7 +96,7 @@ void weather_disk_crash(
 void weather_disk_return(
     struct weather_disk *disk, struct world *world, const struct plan *plan, bool now)
 {
-    disk->told[0] = 0;
+    disk->event[0] = 0;
     weather_ails_end(disk, world, now);
     for (unsigned id = 1; id <= plan->world.nodes; id++) {
         const bool due =

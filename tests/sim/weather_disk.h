@@ -17,7 +17,7 @@ struct weather_disk {
     uint64_t settled_ns;
     uint64_t full_ns; /* until then the disk of `full` has no space; 0: all have */
     unsigned full;
-    char told[160]; /* what happened, for the story; "": nothing */
+    char event[160]; /* what happened, for the story; "": nothing */
 };
 
 /* Disks that are as slow, and fail as often, as the seed says. */

@@ -22,12 +22,12 @@ uint64_t weather_live_next_ns(const struct weather_live *live)
 __attribute__((format(printf, 2, 3))) static void tell(
     struct weather_live *live, const char *format, ...)
 {
-    size_t used = strlen(live->told);
+    size_t used = strlen(live->event);
     va_list arguments;
-    if (used > 0 && used + 2 < sizeof live->told)
-        used += (size_t)snprintf(live->told + used, sizeof live->told - used, ", ");
+    if (used > 0 && used + 2 < sizeof live->event)
+        used += (size_t)snprintf(live->event + used, sizeof live->event - used, ", ");
     va_start(arguments, format);
-    vsnprintf(live->told + used, sizeof live->told - used, format, arguments);
+    vsnprintf(live->event + used, sizeof live->event - used, format, arguments);
     va_end(arguments);
 }
 
@@ -76,7 +76,7 @@ void weather_live_crash(
     unsigned nodes = plan->world.nodes;
     bool together = prng_below(prng, 100) < plan->together;
     unsigned count = together ? 2 + prng_below(prng, nodes - 1) : 1;
-    live->told[0] = 0;
+    live->event[0] = 0;
     if (!may_crash(live, world, plan))
         return;
     for (unsigned i = 0; i < count; i++) {
@@ -107,7 +107,7 @@ static void come_back(struct weather_live *live, struct world *world, unsigned i
 
 void weather_live_return(struct weather_live *live, struct world *world, bool now)
 {
-    live->told[0] = 0;
+    live->event[0] = 0;
     for (unsigned id = 1; id <= WORLD_NODES_MAX; id++)
         if (live->away[id].return_ns != 0 &&
             (now || world_now_ns(world) >= live->away[id].return_ns))

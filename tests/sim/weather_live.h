@@ -20,7 +20,7 @@ struct weather_live {
     struct weather_away away[WORLD_NODES_MAX + 1]; /* by id */
     uint64_t *quiet_ns; /* no member of a careful world crashes before then: pauses and cuts are
                            over */
-    char told[160];     /* what happened, for the story; "": nothing */
+    char event[160];    /* what happened, for the story; "": nothing */
 };
 
 /* Members crash, as many as the plan likes. */

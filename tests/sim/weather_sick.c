@@ -20,7 +20,7 @@ void weather_sick_disk(
     const bool hangs = prng_below(prng, 2) == 0;
     const uint64_t for_ns = 1 + prng_next(prng) % (2 * plan->hang_for_ns);
     const uint64_t more_ns = (210 + prng_below(prng, 300)) * MS;
-    sick->told[0] = 0;
+    sick->event[0] = 0;
     const bool alone = world_now_ns(world) >= sick->rest_ns && world_whole(world);
     if (sick->disk_ns != 0 || (plan->sick_alone && !alone))
         return;
@@ -28,19 +28,19 @@ void weather_sick_disk(
     sick->disk = id;
     sick->disk_ns = world_now_ns(world) + for_ns;
     disk_sim_sick(world_disk(world, id), hangs ? sick->disk_ns : 0, hangs ? 0 : more_ns);
-    snprintf(sick->told, sizeof sick->told, "the disk of node %u %s for %llu us", id,
+    snprintf(sick->event, sizeof sick->event, "the disk of node %u %s for %llu us", id,
         hangs ? "hangs" : "is slow", (unsigned long long)for_ns / 1000);
 }
 
 void weather_sick_end(struct weather_sick *sick, struct world *world, bool now)
 {
-    sick->told[0] = 0;
+    sick->event[0] = 0;
     if (sick->disk_ns == 0 || (sick->disk_ns > world_now_ns(world) && !now))
         return;
     sick->disk_ns = 0;
     sick->rest_ns = world_now_ns(world) + sick->more_ns + SICK_BACKLOG_NS;
     disk_sim_sick(world_disk(world, sick->disk), world_now_ns(world), 0);
-    snprintf(sick->told, sizeof sick->told, "the disk of node %u is well again", sick->disk);
+    snprintf(sick->event, sizeof sick->event, "the disk of node %u is well again", sick->disk);
 }
 
 static bool is_full_member(const struct world *world, unsigned id)
@@ -56,7 +56,7 @@ static bool is_full_member(const struct world *world, unsigned id)
 void weather_sick_loop(
     struct weather_sick *sick, struct world *world, const struct plan *plan, struct prng *prng)
 {
-    sick->told[0] = 0;
+    sick->event[0] = 0;
     if (sick->loops == 0) {
         if (!world_whole(world))
             return;
@@ -69,7 +69,7 @@ void weather_sick_loop(
         world_kill(world, sick->loops);
     }
     sick->down = !sick->down;
-    snprintf(sick->told, sizeof sick->told, "node %u %s", sick->loops,
+    snprintf(sick->event, sizeof sick->event, "node %u %s", sick->loops,
         sick->down ? "goes down again" : "starts again");
 }
 

@@ -17,7 +17,7 @@ struct weather_sick {
     unsigned loops;   /* id of the node that goes down again and again; 0: none has yet */
     unsigned served;  /* times that it had chains when it went down */
     bool down;
-    char told[160]; /* what happened, for the story; "": nothing */
+    char event[160]; /* what happened, for the story; "": nothing */
 };
 
 /* The disk of some node begins to hang, or to be slow. */

@@ -56,10 +56,10 @@ static void packets_cross_threads_whole_and_in_order(void **state)
     assert_int_equal(pthread_create(&producer, NULL, produce, &mailbox), 0);
     uint32_t wrong = 0;
     for (uint32_t number = 0; number < PACKETS;) {
-        uint32_t most = 1 + prng_below(&prng, SLOTS);
+        uint32_t max = 1 + prng_below(&prng, SLOTS);
         uint32_t count = 0;
         const struct mailbox_packet *packet;
-        while (count < most && (packet = mailbox_peek_at(&mailbox, count)) != NULL)
+        while (count < max && (packet = mailbox_peek_at(&mailbox, count)) != NULL)
             wrong += !whole(packet, number + count++);
         mailbox_pop(&mailbox, count);
         number += count;

@@ -18,7 +18,7 @@
 
 #define READERS       3u
 #define RINGS_MAX     20000u
-#define RINGS_LEAST   10u
+#define RINGS_MIN     10u
 #define PENDING_MAX   512u /* retired and not yet released: bounds the memory */
 #define SECONDS_MAX   1.0
 #define PATIENCE_S    10.0 /* on a machine that is busy with other things */
@@ -41,13 +41,13 @@ static void pause_ns(long ns)
     nanosleep(&pause, NULL);
 }
 
-/* Waits until *value is at least `least`; false if that takes too long. */
-static bool wait_until(atomic_ulong *value, unsigned long least)
+/* Waits until *value is at least `min`; false if that takes too long. */
+static bool wait_until(atomic_ulong *value, unsigned long min)
 {
-    for (unsigned i = 0; i < YIELDS && atomic_load(value) < least; i++)
+    for (unsigned i = 0; i < YIELDS && atomic_load(value) < min; i++)
         (void)sched_yield();
     double end = now_s() + PATIENCE_S;
-    while (atomic_load(value) < least) {
+    while (atomic_load(value) < min) {
         if (now_s() > end)
             return false;
         pause_ns(PAUSE_NS);
@@ -98,11 +98,11 @@ static void release(struct ring *ring, void *context)
 
 /* ---- one reader that does what it is told ---- */
 
-enum told { TOLD_READ = 1, TOLD_GO_ON, TOLD_END };
+enum order { ORDER_READ = 1, ORDER_GO_ON, ORDER_END };
 
 struct obedient {
     struct ring_slot slot;
-    atomic_ulong told;
+    atomic_ulong order;
     atomic_ulong done;
     atomic_ulong released;
     bool whole; /* read by the test after `done` says so */
@@ -114,15 +114,15 @@ static void *obedient_run(void *argument)
 {
     struct obedient *reader = argument;
     ring_reader_register();
-    (void)wait_until(&reader->told, TOLD_READ);
+    (void)wait_until(&reader->order, ORDER_READ);
     const struct ring *ring = ring_read(&reader->slot);
     reader->whole = ring_is_whole(ring);
-    atomic_store(&reader->done, TOLD_READ);
-    (void)wait_until(&reader->told, TOLD_GO_ON);
+    atomic_store(&reader->done, ORDER_READ);
+    (void)wait_until(&reader->order, ORDER_GO_ON);
     reader->whole = reader->whole && ring_is_whole(ring);
     reader->go_on();
-    atomic_store(&reader->done, TOLD_GO_ON);
-    (void)wait_until(&reader->told, TOLD_END);
+    atomic_store(&reader->done, ORDER_GO_ON);
+    (void)wait_until(&reader->order, ORDER_END);
     ring_online(); /* harmless if it never went offline */
     ring_reader_unregister();
     return NULL;
@@ -139,17 +139,17 @@ static void check_held_until(void (*go_on)(void))
     reader.go_on = go_on;
     assert_null(ring_publish(&reader.slot, make_ring(1)));
     assert_int_equal(pthread_create(&reader.thread, NULL, obedient_run, &reader), 0);
-    atomic_store(&reader.told, TOLD_READ);
-    assert_true(wait_until(&reader.done, TOLD_READ));
+    atomic_store(&reader.order, ORDER_READ);
+    assert_true(wait_until(&reader.done, ORDER_READ));
 
     struct ring *old = ring_publish(&reader.slot, make_ring(2));
     ring_retire(old, release, &reader.released);
     pause_ns(GRACE_LOOK_NS);
     unsigned long early = atomic_load(&reader.released);
 
-    atomic_store(&reader.told, TOLD_GO_ON);
-    bool done = wait_until(&reader.done, TOLD_GO_ON) && wait_until(&reader.released, 1);
-    atomic_store(&reader.told, TOLD_END);
+    atomic_store(&reader.order, ORDER_GO_ON);
+    bool done = wait_until(&reader.done, ORDER_GO_ON) && wait_until(&reader.released, 1);
+    atomic_store(&reader.order, ORDER_END);
     assert_int_equal(pthread_join(reader.thread, NULL), 0);
     free(ring_publish(&reader.slot, NULL));
     assert_int_equal(early, 0);
@@ -268,7 +268,7 @@ static void check_swaps(bool wait_for_adoption)
     ring_retire(NULL, release, &crowd.released);
     ring_retire_barrier();
     assert_int_equal(atomic_load(&crowd.released), crowd.published);
-    assert_true(crowd.published >= RINGS_LEAST);
+    assert_true(crowd.published >= RINGS_MIN);
     print_message("%lu rings, %lu loops of a reader\n", crowd.published, crowd.reader[0].loops);
 }
 

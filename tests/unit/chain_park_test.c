@@ -129,26 +129,26 @@ static void what_finds_no_slot_is_told_so(void **state)
 static void lists_are_ordered_and_apart(void **state)
 {
     (void)state;
-    static bool held[LISTS][NUMBERS];
+    static bool parked[LISTS][NUMBERS];
     void *memory;
     struct prng prng = {11};
     struct park park = fixture_park(SLOTS, &memory);
     uint32_t first[LISTS], count = 0;
-    memset(held, 0, sizeof held);
+    memset(parked, 0, sizeof parked);
     memset(first, PARK_NONE, sizeof first);
     for (unsigned i = 0; i < 20000; i++) {
         uint32_t list = prng_below(&prng, LISTS);
         uint32_t number = prng_below(&prng, NUMBERS);
         if (prng_below(&prng, 2) == 0) {
-            enum park_result expected = held[list][number] ? PARK_KNOWN
-                                        : count == SLOTS   ? PARK_FULL
-                                                           : PARK_KEPT;
+            enum park_result expected = parked[list][number] ? PARK_KNOWN
+                                        : count == SLOTS     ? PARK_FULL
+                                                             : PARK_KEPT;
             assert_int_equal(keep(&park, &first[list], list, number, 80), expected);
             count += expected == PARK_KEPT;
-            held[list][number] = held[list][number] || expected == PARK_KEPT;
+            parked[list][number] = parked[list][number] || expected == PARK_KEPT;
         } else {
             uint32_t lowest = 0;
-            while (lowest < NUMBERS && !held[list][lowest])
+            while (lowest < NUMBERS && !parked[list][lowest])
                 lowest++;
             const struct park_slot *slot = park_first(&park, first[list], number);
             assert_int_equal(slot != NULL, lowest <= number);
@@ -157,7 +157,7 @@ static void lists_are_ordered_and_apart(void **state)
             assert_int_equal(slot->sequence, lowest);
             assert_int_equal(((const struct wire_entry *)slot->entry)->sequence, lowest);
             park_drop_first(&park, &first[list]);
-            held[list][lowest] = false;
+            parked[list][lowest] = false;
             count--;
         }
         assert_int_equal(free_slots(&park), SLOTS - count);

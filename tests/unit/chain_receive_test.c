@@ -426,7 +426,7 @@ static void a_whole_entry_without_room_in_the_log_waits_and_is_retried(void **st
     (void)state;
     struct chain_fixture fixture;
     fixture_chains(&fixture, 2, 1, 3, CHAINS_WINDOW);
-    uint64_t held = fill_large(&fixture, 0);
+    uint64_t filled = fill_large(&fixture, 0);
     const struct wire_entry *entry = fixture_entry(1, 1, TORC_VALUE_BYTES_MAX);
     for (uint32_t part = 0; part < fixture_fragments(entry); part++)
         assert_int_equal(fixture_forward_fragment(&fixture, 1, entry, part), CHAIN_TAKEN);
@@ -436,7 +436,7 @@ static void a_whole_entry_without_room_in_the_log_waits_and_is_retried(void **st
     assert_int_equal(chain_stalled_take(&fixture.set), 1);
     assert_int_equal(chain_retry(&fixture.set, 1), CHAIN_NO_ITEM); /* still no room */
     assert_int_equal(chain_stalled_take(&fixture.set), 1);
-    log_release(fixture.set.log, 0, held);
+    log_release(fixture.set.log, 0, filled);
     assert_int_equal(chain_retry(&fixture.set, 1), CHAIN_NO_ITEM);
     assert_true(log_last(fixture.set.log, 1) == 1);
     assert_int_equal(chain_stalled_take(&fixture.set), CHAIN_NO_ITEM);

@@ -184,9 +184,9 @@ static void large_values_wait_for_a_slot(void **state)
         assert_int_equal(fake->frame[i].frame.partition, 2);
 }
 
-/* Answers all READs seen, with at most `most` bytes each, from `value`. */
+/* Answers all READs seen, with at most `max` bytes each, from `value`. */
 static void serve_reads(struct fake *fake, const uint8_t *value, uint32_t total, uint64_t version,
-    uint32_t most, uint32_t skip)
+    uint32_t max, uint32_t skip)
 {
     static struct fake_frame frames[256];
     const uint32_t count = fake->frames;
@@ -199,7 +199,7 @@ static void serve_reads(struct fake *fake, const uint8_t *value, uint32_t total,
         struct wire_reply reply = fake_answer(&frames[i], TORC_STATUS_OK);
         const uint32_t rest = total - reply.offset;
         uint32_t bytes = rest < WIRE_REPLY_VALUE_MAX ? rest : (uint32_t)WIRE_REPLY_VALUE_MAX;
-        bytes = bytes < most ? bytes : most;
+        bytes = bytes < max ? bytes : max;
         reply.bytes = (uint16_t)bytes;
         reply.total = total;
         reply.version = version;

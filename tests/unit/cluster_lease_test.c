@@ -313,10 +313,10 @@ static void a_lease_taken_for_ended_has_ended(void **unused)
                     grant = serial;
                     grant_at = ns + prng_below(&prng, 12 * MS);
                 }
-                bool held = clock_at(&member, ns) < keep.until_ns;
+                bool is_valid = clock_at(&member, ns) < keep.until_ns;
                 bool over = lease_book_ended(&leases.book, 0);
-                assert_false(held && over);
-                in_force += held;
+                assert_false(is_valid && over);
+                in_force += is_valid;
                 ended += over;
                 if (prng_below(&prng, 300) == 0)
                     stopped_to = ns + prng_below(&prng, 50 * MS);

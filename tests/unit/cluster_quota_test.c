@@ -16,7 +16,7 @@ static struct quota_facts settled(uint32_t current, uint32_t fits)
 {
     return (struct quota_facts){.current = current,
         .fits = fits,
-        .held = UINT32_MAX,
+        .with_spare = UINT32_MAX,
         .rests = true,
         .lacks_ns = 10,
         .wait_ns = 10};
@@ -37,9 +37,9 @@ static void it_rises_only_once_every_worker_can_hold_its_vnodes(void **state)
 {
     (void)state;
     struct quota_facts facts = settled(1000, 2000);
-    facts.held = 1020;
+    facts.with_spare = 1020;
     assert_int_equal(quota_decide(&facts), 1000);
-    facts.held = 1500;
+    facts.with_spare = 1500;
     assert_int_equal(quota_decide(&facts), 1500);
     facts.rests = false;
     assert_int_equal(quota_decide(&facts), 1000);
@@ -74,11 +74,11 @@ static void the_first_chains_fit_everybody(void **state)
 {
     (void)state;
     struct quota_facts facts = settled(1000, 2000);
-    facts.held = 700;
+    facts.with_spare = 700;
     assert_int_equal(quota_begin(&facts), 700);
-    facts.held = 1020;
+    facts.with_spare = 1020;
     assert_int_equal(quota_begin(&facts), 1000);
-    facts.held = 3000;
+    facts.with_spare = 3000;
     assert_int_equal(quota_begin(&facts), 2000);
     facts.fits = 0;
     assert_int_equal(quota_begin(&facts), 1000);

@@ -265,11 +265,11 @@ static void a_cache_starts_empty_by_itself(void **unused)
     (void)unused;
     struct states states;
     states_serve(&states, 4, 1, 2, COMMAND_LOSS_EMPTY);
-    uint16_t held = slot_at(&states, 0, 0);
-    assert_true(states_down(&states, held + 1u, 1)->ring);
+    uint16_t holder = slot_at(&states, 0, 0);
+    assert_true(states_down(&states, holder + 1u, 1)->ring);
     assert_int_equal(chain_of(&states, 0)->length, 0);
-    assert_true(states_step(&states, COMMAND_RESTART, 0, 1 - held)->ring);
-    assert_int_equal(slot_at(&states, 0, 0), 1 - held);
+    assert_true(states_step(&states, COMMAND_RESTART, 0, 1 - holder)->ring);
+    assert_int_equal(slot_at(&states, 0, 0), 1 - holder);
     states_end(&states);
 }
 
@@ -382,16 +382,16 @@ static void one_who_is_up_leaves_once_it_is_empty(void **unused)
     (void)unused;
     struct states states;
     states_serve(&states, 1, 1, 2, COMMAND_LOSS_WAIT);
-    uint32_t held = slot_at(&states, 0, 0) + 1u;
-    assert_int_equal(states_member(&states, COMMAND_REMOVE, held, 0)->status, TORC_STATUS_OK);
-    assert_int_equal(states.state.member[held - 1].flags, STATE_DRAINING | STATE_LEAVING);
-    assert_true(states_step(&states, COMMAND_JOIN, 0, (uint16_t)(2 - held))->ring);
-    assert_true(states_step(&states, COMMAND_PROMOTE, 0, (uint16_t)(2 - held))->ring);
-    assert_true(states_step(&states, COMMAND_LEAVER, 0, (uint16_t)(held - 1))->ring);
-    assert_true(states_step(&states, COMMAND_LEAVE, 0, (uint16_t)(held - 1))->ring);
-    assert_true(states_member(&states, COMMAND_REMOVE, held, 0)->ring);
-    assert_int_equal(state_slot(&states.state, held), STATE_NO_SLOT);
-    assert_int_equal(states_member(&states, COMMAND_REMOVE, held, 0)->status, TORC_STATUS_OK);
+    uint32_t holder = slot_at(&states, 0, 0) + 1u;
+    assert_int_equal(states_member(&states, COMMAND_REMOVE, holder, 0)->status, TORC_STATUS_OK);
+    assert_int_equal(states.state.member[holder - 1].flags, STATE_DRAINING | STATE_LEAVING);
+    assert_true(states_step(&states, COMMAND_JOIN, 0, (uint16_t)(2 - holder))->ring);
+    assert_true(states_step(&states, COMMAND_PROMOTE, 0, (uint16_t)(2 - holder))->ring);
+    assert_true(states_step(&states, COMMAND_LEAVER, 0, (uint16_t)(holder - 1))->ring);
+    assert_true(states_step(&states, COMMAND_LEAVE, 0, (uint16_t)(holder - 1))->ring);
+    assert_true(states_member(&states, COMMAND_REMOVE, holder, 0)->ring);
+    assert_int_equal(state_slot(&states.state, holder), STATE_NO_SLOT);
+    assert_int_equal(states_member(&states, COMMAND_REMOVE, holder, 0)->status, TORC_STATUS_OK);
     assert_false(states.result.changed);
     states_end(&states);
 }

@@ -48,14 +48,14 @@ static void a_batch_is_filled_to_its_last_byte(void **state)
 {
     (void)state;
     static uint8_t memory[TORC_DISK_BLOCK] __attribute__((aligned(8)));
-    const uint32_t most =
+    const uint32_t max =
         TORC_DISK_BLOCK - (uint32_t)DISK_BATCH_OVERHEAD - (uint32_t)sizeof(struct disk_record);
     struct disk_builder builder;
     disk_batch_begin(&builder, memory, sizeof memory);
-    assert_false(disk_batch_fits(&builder, most + 1));
+    assert_false(disk_batch_fits(&builder, max + 1));
     assert_false(disk_batch_fits(&builder, UINT32_MAX));
-    assert_true(disk_batch_fits(&builder, most));
-    memset(disk_batch_add(&builder, 1, most), 7, most);
+    assert_true(disk_batch_fits(&builder, max));
+    memset(disk_batch_add(&builder, 1, max), 7, max);
     assert_false(disk_batch_fits(&builder, 0));
     assert_int_equal(disk_batch_bytes(&builder), TORC_DISK_BLOCK);
     const struct disk_seal seal = {.number = 1, .offset = 4096};

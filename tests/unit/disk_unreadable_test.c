@@ -20,9 +20,9 @@ static int bad_before(void *context, enum disk_posix_call call, size_t *bytes)
 static bool bad_unreadable(void *context, uint64_t offset, size_t bytes)
 {
     struct bad_sector *bad = context;
-    const bool there = offset < bad->to && bad->from < offset + bytes;
-    bad->tries += there;
-    return there;
+    const bool overlaps = offset < bad->to && bad->from < offset + bytes;
+    bad->tries += overlaps;
+    return overlaps;
 }
 
 static void an_unreadable_sector_costs_one_block(void **state)

@@ -27,19 +27,19 @@ static void a_line_that_repeats_itself_is_counted_at_growing_intervals(void **st
     (void)state;
     static struct repeats repeats;
     char text[REPEATS_TEXT], last[REPEATS_TEXT] = "";
-    unsigned written = 0, told = 0;
+    unsigned written = 0, reported = 0;
     uint64_t now_ns = 5 * SECOND;
     for (unsigned i = 0; i < 3600 * 100; i++, now_ns += SECOND / 100) { /* an hour */
         written += repeats_take(&repeats, i % 2 == 0 ? "serving" : "removed", now_ns);
         while (now_ns >= repeats_due_ns(&repeats) &&
                repeats_text(&repeats, now_ns, text, sizeof text)) {
-            if (told++ == 1)
+            if (reported++ == 1)
                 assert_string_equal(text, "serving (repeated 500 times in 10 s)");
             (void)snprintf(last, sizeof last, "%s", text);
         }
     }
     assert_int_equal(written, 2);
-    assert_in_range(told, 10, 30);
+    assert_in_range(reported, 10, 30);
     assert_non_null(strstr(last, " times in 600 s)"));
 }
 

@@ -235,7 +235,7 @@ static void any_part_of_a_value_is_few_steps_away(void **state)
         (void)fixture_put_text(&store, "k", 104 - 1 + (blocks - 1) * 120);
         uint32_t *steps = calloc(store.kv->blocks.count + 1, sizeof *steps);
         uint32_t at = store.kv->home->block[0];
-        uint32_t most = 0;
+        uint32_t max = 0;
         uint32_t bound = 2;
         for (uint32_t n = blocks; n > 1; n /= 2)
             bound += 2;
@@ -246,10 +246,10 @@ static void any_part_of_a_value_is_few_steps_away(void **state)
                 if (steps[to[j]] == 0 || steps[to[j]] > steps[at] + 1)
                     steps[to[j]] = steps[at] + 1;
             at = block->next;
-            most = steps[at] > most ? steps[at] : most;
+            max = steps[at] > max ? steps[at] : max;
         }
         assert_int_equal(kv_block_at(store.kv, at)->next, 0);
-        assert_true(most <= bound);
+        assert_true(max <= bound);
         free(steps);
     }
     fixture_kv_free(&store);

@@ -171,7 +171,8 @@ static void read_all(struct model *model, struct kv_fixture *store)
 {
     for (uint32_t i = 0; i < KEYS; i++) {
         const struct listed *key = &model->key[i];
-        const bool there = key->version != 0 && (key->expiry == 0 || key->expiry > model->time_ms);
+        const bool is_present =
+            key->version != 0 && (key->expiry == 0 || key->expiry > model->time_ms);
         struct torc_command command = {.operation = KV_GET,
             .key_bytes = sizeof i,
             .key = (const uint8_t *)&i,
@@ -181,8 +182,8 @@ static void read_all(struct model *model, struct kv_fixture *store)
         uint64_t look[2];
         store->service->ops->read(
             store->service, 0, &command, store->out, TORC_VALUE_BYTES_MAX, &answer);
-        assert_int_equal(answer.status, there ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND);
-        if (!there)
+        assert_int_equal(answer.status, is_present ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND);
+        if (!is_present)
             continue;
         assert_int_equal(answer.bytes, key->bytes);
         assert_true(answer.version == key->version);

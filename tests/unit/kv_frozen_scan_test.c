@@ -11,7 +11,7 @@
 enum { KEYS = 500, CAPACITY = sizeof(struct torc_scan_frozen_head) + TORC_FROZEN_BYTES_MIN };
 
 struct known {
-    bool is_there;
+    bool is_present;
     uint16_t bucket;
     uint64_t version, expiry_ms;
     uint32_t value_bytes;
@@ -44,8 +44,8 @@ static void write_key(
     memset(value, (int)(store->sequence & 0xff), value_bytes);
     store->service->ops->apply(store->service, 0, &command, &answer);
     assert_true(answer.status == TORC_STATUS_OK || answer.status == TORC_STATUS_NOT_FOUND);
-    now->keys += (value_bytes != 0) - known->is_there;
-    *known = (struct known){.is_there = value_bytes != 0,
+    now->keys += (value_bytes != 0) - known->is_present;
+    *known = (struct known){.is_present = value_bytes != 0,
         .bucket = command.bucket,
         .version = store->sequence,
         .expiry_ms = command.expiry_ms,
@@ -92,7 +92,7 @@ static const uint8_t *take_record(struct moment *then, const uint8_t *at, uint32
         then->key[*last].came = 1;
     }
     struct known *known = &then->key[*last];
-    assert_true(known->is_there && known->bucket == record.bucket);
+    assert_true(known->is_present && known->bucket == record.bucket);
     assert_int_equal(record.version, known->version);
     assert_int_equal(record.value_bytes, known->value_bytes);
     assert_int_equal(record.from, known->came - 1);

@@ -177,10 +177,10 @@ static void come_or_go(struct model *model, uint32_t vnode)
 static void change_quota(struct model *model, uint32_t vnode)
 {
     const uint32_t left = blocks_left(model);
-    const uint32_t most = model->quota[vnode] + left;
+    const uint32_t max = model->quota[vnode] + left;
     const uint32_t quota =
-        1 + prng_below(&model->prng, prng_below(&model->prng, 2) == 0 ? 50 : most);
-    if (quota > most)
+        1 + prng_below(&model->prng, prng_below(&model->prng, 2) == 0 ? 50 : max);
+    if (quota > max)
         return;
     assert_true(limit(&model->store, vnode, quota));
     model->quota[vnode] = quota;

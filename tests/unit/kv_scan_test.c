@@ -14,9 +14,9 @@ enum { KEYS = 600, MEMBERS = 2, SCANS = 150, FEWEST = 7 };
 struct listed {
     uint8_t key[TORC_KEY_BYTES_MAX];
     uint32_t key_bytes;
-    bool is_there;
+    bool is_present;
     bool stayed; /* since the scan began */
-    bool was_there;
+    bool was_present;
     uint32_t came;
 };
 
@@ -60,8 +60,8 @@ static void begin(struct stores *stores, uint64_t seed)
     }
     for (uint32_t i = 0; i < KEYS; i++) {
         struct listed *key = &stores->key[i];
-        const uint32_t most = prng_below(&stores->prng, 4) == 0 ? TORC_KEY_BYTES_MAX - 6 : 20;
-        key->key_bytes = 6 + prng_below(&stores->prng, most);
+        const uint32_t max = prng_below(&stores->prng, 4) == 0 ? TORC_KEY_BYTES_MAX - 6 : 20;
+        key->key_bytes = 6 + prng_below(&stores->prng, max);
         memset(key->key, 'a' + (int)(i % 3), key->key_bytes);
         memcpy(key->key + key->key_bytes - sizeof i, &i, sizeof i);
     }
@@ -87,9 +87,9 @@ static void write_key(struct stores *stores, struct listed *key)
                         .status;
     assert_int_equal(status[0], status[1]);
     if (removes) {
-        key->is_there = key->stayed = false;
+        key->is_present = key->stayed = false;
     } else if (status[0] == TORC_STATUS_OK) {
-        key->is_there = key->was_there = true;
+        key->is_present = key->was_present = true;
     }
 }
 
@@ -175,7 +175,7 @@ static void take_key(struct stores *stores, const uint8_t *key, uint32_t key_byt
     memcpy(&number, key + key_bytes - sizeof number, sizeof number);
     assert_true(number < KEYS && stores->key[number].key_bytes == key_bytes);
     assert_memory_equal(key, stores->key[number].key, key_bytes);
-    assert_true(stores->key[number].was_there);
+    assert_true(stores->key[number].was_present);
     stores->key[number].came++;
 }
 
@@ -201,7 +201,7 @@ static void scan_once(struct stores *stores, const char *prefix)
     for (uint32_t i = 0; i < KEYS; i++) {
         struct listed *key = &stores->key[i];
         key->came = 0;
-        key->was_there = key->stayed = key->is_there;
+        key->was_present = key->stayed = key->is_present;
     }
     uint32_t place = 0;
     while (place < TORC_SCAN_PLACES) {

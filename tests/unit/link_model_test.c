@@ -116,7 +116,7 @@ static bool side_next_frame(struct side *side, struct link_frame *frame)
     return true;
 }
 
-static void side_send(struct run *run, struct side *side, struct side *to, uint32_t most)
+static void side_send(struct run *run, struct side *side, struct side *to, uint32_t max)
 {
     struct link_fixture *fixture = &side->fixture;
     struct wire_packet header = {0};
@@ -124,7 +124,7 @@ static void side_send(struct run *run, struct side *side, struct side *to, uint3
     uint32_t first = side->frame_count;
     link_packet_start(
         fixture->link, &fixture->builder, fixture->packet, WIRE_PACKET_BYTES, &header, run->now_ns);
-    while (side->frame_count - first < most && side_next_frame(side, &frame))
+    while (side->frame_count - first < max && side_next_frame(side, &frame))
         model_note(side, &frame);
     struct piped packet = {.number = header.number, .eliciting = side->frame_count != first};
     if (fixture->builder.frames > 0) {

@@ -26,7 +26,7 @@ struct clean {
     void *memory;
     uint32_t size; /* of each vnode's state */
     uint64_t entries, saved;
-    uint64_t most; /* bytes that the log ever took */
+    uint64_t max; /* bytes that the log ever took */
     uint32_t turn;
     uint64_t disk; /* bytes that it holds; 0: enough */
 };
@@ -68,8 +68,8 @@ static void clean_sync(struct clean *clean)
     while (journal_synced(clean->journal, &vnode, &number))
         ;
     const uint64_t bytes = journal_bytes(clean->journal);
-    if (bytes > clean->most)
-        clean->most = bytes;
+    if (bytes > clean->max)
+        clean->max = bytes;
     if (clean->disk != 0)
         clean->journal->free_bytes = clean->disk > bytes ? clean->disk - bytes : 0;
 }
@@ -156,7 +156,7 @@ static void room_is_made(uint32_t sixteenths, uint32_t segment)
     clean_fill(&clean);
     clean_write(&clean, 5 * CLEAN_BUDGET);
     assert_true(clean.saved <= 4 * clean.entries);
-    assert_true(clean.most <= (sixteenths <= 8 ? CLEAN_BUDGET : 2 * CLEAN_BUDGET));
+    assert_true(clean.max <= (sixteenths <= 8 ? CLEAN_BUDGET : 2 * CLEAN_BUDGET));
     free(clean.memory);
 }
 
@@ -192,7 +192,7 @@ static void as_many_snapshots_stay_as_are_wanted(void **state)
             for (uint32_t i = 0; i < CLEAN_VNODES; i++)
                 assert_true(clean_kept(&clean, i) >= snapshots);
         }
-        assert_true(clean.most <= CLEAN_BUDGET && clean.saved <= 4 * clean.entries);
+        assert_true(clean.max <= CLEAN_BUDGET && clean.saved <= 4 * clean.entries);
         free(clean.memory);
     }
 }
@@ -208,7 +208,7 @@ static void a_disk_with_less_keeps_a_reserve(void **state)
         clean.disk = 10 * CLEAN_SEGMENT;
         clean_fill(&clean);
         clean_write(&clean, 2 * CLEAN_BUDGET);
-        assert_true(clean.most <= clean.disk);
+        assert_true(clean.max <= clean.disk);
         assert_false(journal_no_space(clean.journal));
         clean.size = 7 * CLEAN_SEGMENT / CLEAN_VNODES; /* grows, at their next snapshots */
         for (uint32_t i = 0; i < 2000 && !journal_no_space(clean.journal); i++) {

@@ -55,17 +55,17 @@ static inline void fixture_check(
 /* Mostly the size of a small put; now and then up to a packet, a segment, the limit. */
 static inline uint32_t fixture_size(struct prng *prng)
 {
-    uint32_t least = sizeof(struct wire_entry);
+    uint32_t min = sizeof(struct wire_entry);
     uint32_t dice = prng_below(prng, 1000);
     if (dice < 2)
         return WIRE_ENTRY_BYTES_MAX - prng_below(prng, 100);
     if (dice < 10)
         return LOG_SMALL_BYTES - 16 + prng_below(prng, 32);
     if (dice < 50)
-        return least + prng_below(prng, LOG_SMALL_BYTES);
+        return min + prng_below(prng, LOG_SMALL_BYTES);
     if (dice < 300)
-        return least + prng_below(prng, 1400);
-    return least + prng_below(prng, 128);
+        return min + prng_below(prng, 1400);
+    return min + prng_below(prng, 128);
 }
 
 #endif

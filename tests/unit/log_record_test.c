@@ -26,12 +26,12 @@ static void records_have_the_length_of_their_kind(void **state)
     static const struct {
         uint16_t kind;
         uint32_t bytes;
-    } least[] = {{JOURNAL_BEGIN, 40}, {JOURNAL_PIECE, 24}, {JOURNAL_WHOLE, 16}, {JOURNAL_ENTRY, 96},
+    } min[] = {{JOURNAL_BEGIN, 40}, {JOURNAL_PIECE, 24}, {JOURNAL_WHOLE, 16}, {JOURNAL_ENTRY, 96},
         {JOURNAL_COMMITTED, 16}, {JOURNAL_PLACES, 16}};
     const uint8_t record[4096] = {0};
-    for (unsigned i = 0; i < sizeof least / sizeof *least; i++) {
-        assert_true(journal_record_is_known(least[i].kind, record, least[i].bytes));
-        assert_false(journal_record_is_known(least[i].kind, record, least[i].bytes - 1));
+    for (unsigned i = 0; i < sizeof min / sizeof *min; i++) {
+        assert_true(journal_record_is_known(min[i].kind, record, min[i].bytes));
+        assert_false(journal_record_is_known(min[i].kind, record, min[i].bytes - 1));
     }
 }
 

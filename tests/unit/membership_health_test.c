@@ -105,9 +105,9 @@ static void more_than_there_is_room_for_are_in_the_sentence(void **state)
     many[sizeof many - 1] = 0;
     look(many);
     assert_int_equal(strlen(sentence), 3 * (sizeof many - 1) - 2);
-    char told[HEALTH_FACTS + 1] = "";
-    memcpy(told, many, HEALTH_FACTS);
-    assert_news(told);
+    char reported[HEALTH_FACTS + 1] = "";
+    memcpy(reported, many, HEALTH_FACTS);
+    assert_news(reported);
     look(many + 1);
     look(many + 1);
     many[HEALTH_FACTS + 1] = 0;

@@ -5,7 +5,7 @@
 #include "tests/harness/group.h"
 #include "tests/unit/membership_control_fixture.h"
 
-#define QUESTION_LEAST  (WIRE_PACKET_MIN + (uint32_t)sizeof(struct wire_info))
+#define QUESTION_MIN    (WIRE_PACKET_MIN + (uint32_t)sizeof(struct wire_info))
 #define QUESTION_ANSWER (WIRE_PACKET_MIN + (uint32_t)sizeof(struct wire_chunk))
 
 /* One question, one answer (if any). */
@@ -93,8 +93,8 @@ static void a_question_without_room_for_the_head_of_an_answer_has_none(void **st
     struct control_fixture *fixture = fixture_control(2, 1);
     struct wire_chunk chunk = {0};
     fixture_serve(fixture);
-    assert_true(QUESTION_LEAST < QUESTION_ANSWER);
-    assert_false(ask(fixture, WIRE_INFO_RING, 0, 0, QUESTION_LEAST, &chunk));
+    assert_true(QUESTION_MIN < QUESTION_ANSWER);
+    assert_false(ask(fixture, WIRE_INFO_RING, 0, 0, QUESTION_MIN, &chunk));
     assert_true(ask(fixture, WIRE_INFO_RING, 0, 0, QUESTION_ANSWER, &chunk));
     assert_int_equal(chunk.status, TORC_STATUS_OK);
     assert_int_equal(chunk.bytes, 0);

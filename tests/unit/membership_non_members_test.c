@@ -241,8 +241,8 @@ static void a_member_that_serves_is_not_stopped_by_a_refusal(void **unused)
     sim_end(sim);
 }
 
-/* Member 2 speaks versions from `least` on, and says so to what had that number. */
-static void refuse(struct sim *sim, uint64_t number, uint8_t least)
+/* Member 2 speaks versions from `min` on, and says so to what had that number. */
+static void refuse(struct sim *sim, uint64_t number, uint8_t min)
 {
     uint8_t packet[WIRE_PACKET_BYTES];
     struct wire_builder builder;
@@ -251,7 +251,7 @@ static void refuse(struct sim *sim, uint64_t number, uint8_t least)
     wire_start(&builder, packet, sizeof packet, &header);
     struct wire_refuse *refuse =
         (struct wire_refuse *)wire_add(&builder, WIRE_FRAME_REFUSE, sizeof *refuse);
-    refuse->version_min = least;
+    refuse->version_min = min;
     refuse->version_max = WIRE_VERSION + 2;
     sim_put(sim, sim_address(1), sim_address(0), packet, wire_seal(&builder, 0));
     sim_run(sim, MS);

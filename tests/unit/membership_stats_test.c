@@ -67,7 +67,7 @@ static void the_text_reads_as_names_and_values(void **state)
     histogram_record(&fixture->side[0].durations.commit, 1000);
     histogram_record(&fixture->side[1].durations.commit, 1001);
     histogram_record(&fixture->side[1].durations.commit, 5);
-    fixture->control->disk = (struct control_disk){.there = true, .driver = "posix"};
+    fixture->control->disk = (struct control_disk){.is_present = true, .driver = "posix"};
     control_stats_write(fixture->control);
     char *text = fixture->control->stats;
     assert_non_null(strstr(text, "\ndisk.driver posix\n"));

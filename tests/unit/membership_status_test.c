@@ -117,9 +117,10 @@ static void check_days(struct sim *sim, uint32_t ticks)
     for (uint32_t tick = 0; tick < ticks; tick++) {
         sim_tick(sim);
         for (uint32_t i = 0; i < 3; i++) {
-            const uint64_t told_ns = sim->node[i].shared.wall_ns + sim_clock(sim, &sim->node[i]);
+            const uint64_t reported_ns =
+                sim->node[i].shared.wall_ns + sim_clock(sim, &sim->node[i]);
             const uint64_t day_ns = UINT64_C(1700000000000) * MS + sim->now_ns;
-            assert_true(told_ns < day_ns + 2000 * MS);
+            assert_true(reported_ns < day_ns + 2000 * MS);
         }
     }
 }

@@ -27,7 +27,7 @@ static const char *in_parent(const char *name)
     return path;
 }
 
-static bool there(const char *name)
+static bool exists(const char *name)
 {
     return access(in_parent(name), F_OK) == 0;
 }
@@ -85,7 +85,7 @@ static void what_a_dead_process_left_is_removed(void **state)
     (void)state;
     const char *name = leave(dead(), false);
     dpdk_sweep(parent);
-    assert_false(there(name));
+    assert_false(exists(name));
 }
 
 static void a_living_process_keeps_its_directory(void **state)
@@ -93,7 +93,7 @@ static void a_living_process_keeps_its_directory(void **state)
     (void)state;
     const char *name = leave(getpid(), false);
     dpdk_sweep(parent);
-    assert_true(there(name));
+    assert_true(exists(name));
 }
 
 static void a_socket_that_somebody_listens_to_stays(void **state)
@@ -101,7 +101,7 @@ static void a_socket_that_somebody_listens_to_stays(void **state)
     (void)state;
     const char *name = leave(dead(), true);
     dpdk_sweep(parent);
-    assert_true(there(name));
+    assert_true(exists(name));
 }
 
 static void files_and_directories_of_others_stay(void **state)
@@ -116,8 +116,8 @@ static void files_and_directories_of_others_stay(void **state)
     fclose(fopen(in_parent(file), "we"));
     dpdk_sweep(parent);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        assert_true(there(names[i]));
-    assert_true(there(file));
+        assert_true(exists(names[i]));
+    assert_true(exists(file));
     dpdk_sweep("/nonexistent");
 }
 

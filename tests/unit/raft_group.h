@@ -18,7 +18,7 @@ struct member {
     struct torc_disk *disk;
     struct host_storage *storage;
     struct raft *raft;
-    uint64_t told, wake_ns;
+    uint64_t reported, wake_ns;
     uint64_t applied, state; /* the state machine: a sum over all commands */
     bool up;
 };
@@ -123,7 +123,7 @@ static inline int member_restore(struct member *member, uint32_t position)
     arena_init(&arena, member_memory(position, bytes), bytes);
     member->raft = raft_create(&arena, &config);
     member->storage = host_storage_create(member->disk);
-    member->told = member->applied = member->state = 0;
+    member->reported = member->applied = member->state = 0;
     return host_storage_restore(member->storage, member->raft);
 }
 
@@ -179,9 +179,9 @@ static inline void member_disk(struct member *member)
     disk_sim_now(member->disk, group.now_ns);
     const uint64_t token = host_storage_persisted(member->storage, &lost);
     assert_false(lost);
-    if (token == member->told)
+    if (token == member->reported)
         return;
-    member->told = token;
+    member->reported = token;
     assert_int_equal(
         step(member, (struct raft_event){.kind = RAFT_EVENT_PERSISTED, .token = token}), 0);
 }
@@ -276,12 +276,12 @@ static inline void lose(struct torc_disk *disk, uint32_t stream, uint64_t segmen
 static inline uint64_t segments(struct torc_disk *disk, uint32_t stream)
 {
     struct torc_disk_segment segment[64];
-    uint64_t there = 0;
+    uint64_t present = 0;
     const int count = disk->ops->list(disk, stream, segment, 64);
     assert_true(count <= 64);
     for (int i = 0; i < count; i++)
-        there |= UINT64_C(1) << (segment[i].segment & 63);
-    return there;
+        present |= UINT64_C(1) << (segment[i].segment & 63);
+    return present;
 }
 
 /* Where the last batch of a copy begins, and in which segment. */

@@ -45,8 +45,8 @@ static void check_balance(uint32_t partitions, uint16_t members)
  */
 static uint32_t best_window(uint32_t partitions, uint16_t members, uint16_t replicas)
 {
-    uint32_t most = (partitions + members - 1) / members;
-    uint32_t window = partitions / most;
+    uint32_t max = (partitions + members - 1) / members;
+    uint32_t window = partitions / max;
     return window < replicas ? window : replicas;
 }
 

@@ -62,7 +62,7 @@ static uint32_t flow_search(struct flow *flow)
 {
     const struct planned *planned = flow->planned;
     uint32_t best = FLOW_MEMBERS;
-    int64_t least = INT64_MAX;
+    int64_t min = INT64_MAX;
     for (uint32_t i = 0; i < FLOW_PARTITIONS + FLOW_MEMBERS; i++) {
         bool open = i < planned->in.partitions && flow->length[i] < flow->replicas;
         flow->cost[i] = open ? COST_LENGTH * (2 * flow->length[i] + 1) : INT64_MAX;
@@ -75,8 +75,8 @@ static uint32_t flow_search(struct flow *flow)
         if (cost == INT64_MAX || flow->load[m] >= planned->member[m].capacity)
             continue;
         cost += COST_LOAD * (2 * flow->load[m] + 1);
-        if (cost < least) {
-            least = cost;
+        if (cost < min) {
+            min = cost;
             best = m;
         }
     }

@@ -12,15 +12,15 @@
 /* Heads that each member has once `lost` is gone; the most of them. */
 static uint32_t most_heads_without(const struct planned *planned, uint16_t lost)
 {
-    uint32_t heads[TORC_NODES_MAX] = {0}, most = 0;
+    uint32_t heads[TORC_NODES_MAX] = {0}, max = 0;
     for (uint32_t p = 0; p < planned->in.partitions; p++) {
         const struct plan_chain *chain = &planned->chain[p];
         assert_int_equal(chain->length, REPLICAS);
         const uint16_t head = chain->member[chain->member[0] == lost ? 1 : 0];
         heads[head]++;
-        most = heads[head] > most ? heads[head] : most;
+        max = heads[head] > max ? heads[head] : max;
     }
-    return most;
+    return max;
 }
 
 /* Of the chains of a head that a member is in, too, it is second in about half: five eighths and a

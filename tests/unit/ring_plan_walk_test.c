@@ -121,9 +121,9 @@ static bool walk_round(struct walk *walk)
     struct plan_progress progress;
     uint32_t count = walk_ask(walk, &progress);
     bool busy = count > 0;
-    uint32_t most = 1 + prng_below(&walk->prng, 3); /* of 4 */
+    uint32_t max = 1 + prng_below(&walk->prng, 3); /* of 4 */
     for (uint32_t i = 0; i < count; i++) {
-        if (prng_below(&walk->prng, 4) > most)
+        if (prng_below(&walk->prng, 4) > max)
             continue;
         if (walk->step[i].action == PLAN_JOIN)
             walk_join(walk, &walk->step[i]);
@@ -302,10 +302,10 @@ static void racks_check(const struct walk *walk)
     for (uint32_t i = 0; i < walk->planned.in.partitions; i++) {
         const struct plan_chain *chain = &walk->planned.chain[i];
         assert_int_equal(chain->length, walk->planned.report.replicas);
-        uint32_t most = chain->length < racks ? chain->length : racks;
-        if (racks_of(walk, chain) != most)
+        uint32_t max = chain->length < racks ? chain->length : racks;
+        if (racks_of(walk, chain) != max)
             fail_msg("seed %lu: partition %u in %u of %u racks", (unsigned long)walk->seed, i,
-                racks_of(walk, chain), most);
+                racks_of(walk, chain), max);
     }
 }
 
@@ -349,7 +349,7 @@ static uint32_t walk_usable(const struct walk *walk, const struct plan_chain *ch
 static void walk_check_capacity(const struct walk *walk)
 {
     const struct planned *planned = &walk->planned;
-    uint64_t capacity = 0, held = 0;
+    uint64_t capacity = 0, placed = 0;
     uint32_t shortest = UINT32_MAX, longest = 0;
     for (uint16_t i = 0; i < planned->in.members; i++) {
         if (planned->member[i].state != PLAN_USABLE)
@@ -361,13 +361,13 @@ static void walk_check_capacity(const struct walk *walk)
     for (uint32_t i = 0; i < planned->in.partitions; i++) {
         uint32_t usable = walk_usable(walk, &planned->chain[i]);
         assert_true(usable == planned->chain[i].length || planned->chain[i].length == 1);
-        held += usable;
+        placed += usable;
         shortest = usable < shortest ? usable : shortest;
         longest = usable > longest ? usable : longest;
     }
-    if (held != (capacity < wanted ? capacity : wanted) || longest > shortest + 1)
+    if (placed != (capacity < wanted ? capacity : wanted) || longest > shortest + 1)
         fail_msg("seed %lu: %lu held, of %lu wanted, room for %lu; chains of %u to %u",
-            (unsigned long)walk->seed, (unsigned long)held, (unsigned long)wanted,
+            (unsigned long)walk->seed, (unsigned long)placed, (unsigned long)wanted,
             (unsigned long)capacity, shortest, longest);
 }
 

@@ -136,21 +136,21 @@ static void a_class_is_divided_by_what_members_can_hold(void **state)
             .members = (uint16_t)(1 + prng_below(&prng, 4)),
             .member = member};
         const uint32_t blocks = 1 + (uint32_t)prng_below(&prng, 4);
-        uint32_t vnodes[4], most[4];
+        uint32_t vnodes[4], max[4];
         for (unsigned i = 0; i < in.members; i++) {
             member[i] = one_worker((uint32_t)prng_below(&prng, 30));
             member[i].workers = (uint16_t)prng_below(&prng, 3);
             member[i].rack = (uint16_t)prng_below(&prng, 3);
-            most[i] =
+            max[i] =
                 member[i].workers > 0 ? quota_fit_capacity(&member[i], in.partitions, blocks) : 0;
         }
         const bool fits = quota_fit_divide(&in, blocks, vnodes);
         for (unsigned i = 0; i < in.members; i++)
-            if (vnodes[i] > most[i])
+            if (vnodes[i] > max[i])
                 fail_msg(
-                    "case %u: member %u gets %u vnodes, and holds %u", n, i, vnodes[i], most[i]);
-        assert_int_equal(fits, all_placed(&in, most, false));
-        assert_int_equal(fits, all_placed(&in, vnodes, all_placed(&in, most, true)));
+                    "case %u: member %u gets %u vnodes, and holds %u", n, i, vnodes[i], max[i]);
+        assert_int_equal(fits, all_placed(&in, max, false));
+        assert_int_equal(fits, all_placed(&in, vnodes, all_placed(&in, max, true)));
         divided += fits;
     }
     assert_true(divided > CASES / 4);
@@ -203,10 +203,10 @@ static void members_of_different_sizes_hold_what_they_can(void **state)
     const struct quota_fit_input in = {
         .partitions = 64, .replicas = 3, .members = 4, .member = member};
     const uint32_t quota = quota_fit_largest(&in);
-    uint32_t held = 0;
+    uint32_t placed = 0;
     for (unsigned i = 0; i < 4; i++)
-        held += quota_fit_capacity(&member[i], 64, quota);
-    assert_true(held >= 192 && quota > quota_of(3, 64, 3, 1000));
+        placed += quota_fit_capacity(&member[i], 64, quota);
+    assert_true(placed >= 192 && quota > quota_of(3, 64, 3, 1000));
     assert_true(
         quota_fit_capacity(&member[3], 64, quota) < quota_fit_capacity(&member[0], 64, quota));
 }

@@ -29,13 +29,13 @@ static void count_shares(const struct ring *ring)
 
 static void check_within_one(const uint32_t *count, uint16_t workers)
 {
-    uint32_t least = count[0];
-    uint32_t most = count[0];
+    uint32_t min = count[0];
+    uint32_t max = count[0];
     for (uint16_t i = 1; i < workers; i++) {
-        least = count[i] < least ? count[i] : least;
-        most = count[i] > most ? count[i] : most;
+        min = count[i] < min ? count[i] : min;
+        max = count[i] > max ? count[i] : max;
     }
-    assert_true(most - least <= 1);
+    assert_true(max - min <= 1);
 }
 
 static void workers_share_replicas_heads_and_tails_evenly(void **state)

@@ -82,7 +82,7 @@ static void a_report_holds_whole_facts_that_exist(void **state)
     fact[1].worker = 1; /* nothing of who gives a chain up */
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
     fact[1].what = WIRE_FACT_KEPT;
-    fact[1].doubt = WIRE_KEPT_TORN;
+    fact[1].suspect = WIRE_KEPT_TORN;
     assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN);
     fact[1].worker = TORC_WORKERS_MAX;
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
@@ -124,10 +124,10 @@ static void a_heartbeat_names_some_of_the_silent(void **state)
 {
     (void)state;
     struct built built;
-    const uint32_t most = sizeof(struct wire_heartbeat) + 8 * sizeof(struct wire_silent);
-    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, most);
+    const uint32_t max = sizeof(struct wire_heartbeat) + 8 * sizeof(struct wire_silent);
+    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, max);
     assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN);
-    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, most + 8);
+    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, max + 8);
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_length);
 }
 
