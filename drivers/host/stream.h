@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A stream on a disk, as recovery reads it (engine/storage/recovery.h).
+ * A stream on a disk, as recovery reads it (engine/storage/recovery_pass.h).
  *
  * Context: the thread that starts the node. Allocates.
  */
 #ifndef HOST_STREAM_H
 #define HOST_STREAM_H
 
-#include "engine/storage/recovery.h"
+#include "engine/storage/recovery_pass.h"
 
 /* The data of a segment that was read. */
 struct host_segment {

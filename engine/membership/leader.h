@@ -120,7 +120,7 @@ struct steps {
 void steps_add(
     struct steps *steps, uint8_t type, uint32_t partition, uint16_t slot, uint8_t worker);
 
-/* ---- recovered.c ---- */
+/* ---- resume_chains.c ---- */
 
 /* Notes what a member recovered of a chain from its disk. */
 void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *fact);

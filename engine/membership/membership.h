@@ -16,7 +16,7 @@
  *              clocks.c          the time of day
  * leader.h     leader.c          which members are up or down, and which get a lease
  *              leader_chains.c   steps of chains
- *              recovered.c       chains that continue from what disks kept
+ *              resume_chains.c   chains that continue from what disks kept
  *              survivors.c       checks that a chain keeps a member that runs
  *              leave.c           members that leave their chains before they stop
  *              voters.c          Raft's own configuration

@@ -55,7 +55,8 @@ struct member_memory {
     uint64_t kv_used;    /* blocks that all its vnodes hold */
 };
 
-/* Tells whether a member that restarted has had time to report what its disk kept (recovered.c). */
+/* Tells whether a member that restarted has had time to report what its disk kept
+ * (resume_chains.c). */
 struct peer_kept {
     uint64_t incarnation; /* that the other fields are about */
     uint64_t epoch;       /* when the first heartbeat of that incarnation came */

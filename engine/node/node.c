@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "engine/node/internal.h"
-#include "engine/node/recover.h"
+#include "engine/node/restore_streams.h"
 #include "engine/services/kv.h"
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"

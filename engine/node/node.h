@@ -20,7 +20,7 @@
 #include "engine/membership/membership.h"
 #include "engine/ring/ring.h"
 #include "engine/ring/shared.h"
-#include "engine/storage/recovery.h"
+#include "engine/storage/recovery_pass.h"
 #include "engine/storage/segment.h"
 
 struct node;

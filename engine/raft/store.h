@@ -19,7 +19,7 @@
 #define RAFT_STORE_H
 
 #include "engine/raft/raft.h"
-#include "engine/storage/recovery.h"
+#include "engine/storage/recovery_pass.h"
 #include "engine/storage/writer.h"
 
 #define RAFT_STORE_SEGMENT_BYTES 1048576u

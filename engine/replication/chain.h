@@ -91,7 +91,7 @@ struct chain {
     uint64_t applied; /* entries up to it were applied */
     uint64_t time_ms; /* time of the last applied entry */
     uint64_t made_ms; /* head: time of the newest entry in its log */
-    uint64_t ahead;   /* the service knows an entry by its number plus this: restored.c */
+    uint64_t ahead;   /* the service knows an entry by its number plus this: backup_versions.c */
     union {
         uint64_t unusual; /* 0 in the common case */
         struct {

@@ -62,8 +62,9 @@ static inline uint64_t vnode_usual_hash(const struct wire_request *request)
 }
 
 /*
- * restored.c: the number by which the service knows an entry, and which is the version of the key
- * that the entry writes. It is higher than the entry's own once something was restored here.
+ * backup_versions.c: the number by which the service knows an entry, and which is the version of
+ * the key that the entry writes. It is higher than the entry's own once something was restored
+ * here.
  */
 static inline uint64_t vnode_service_number(
     const struct vnode_set *set, uint32_t vnode, uint64_t sequence)

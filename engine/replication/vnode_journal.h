@@ -7,7 +7,7 @@
  *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
  *                       ones hold segments
  *   disk_full.c         heads that wait for a disk to have space again
- *   recover.c           at start
+ *   journal_replay.c    at start
  *
  * Context: the worker that owns the vnodes; during recovery, the thread that starts the node.
  */
@@ -91,7 +91,7 @@ void vnode_disk_committed(struct vnode_set *set, uint32_t vnode);
 /* Records that the vnode has left this worker. False: there is no buffer now. */
 bool vnode_disk_left(struct vnode_set *set, uint32_t vnode);
 
-/* ---- recover.c: at start ---- */
+/* ---- journal_replay.c: at start ---- */
 
 /* A complete snapshot on disk, on which later records build. */
 struct vnode_base {

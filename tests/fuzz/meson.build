@@ -71,7 +71,7 @@ test('fuzz-disk-scan', fuzz_disk_scan, args: ['-max_total_time=3', '-max_len=512
 
 # The raft that is restored is the real one.
 fuzz_raft_store = executable('fuzz-raft-store', files('raft_store_fuzz.c'), fuzz_disk_sources,
-  raft_sources, files('../../engine/storage/writer.c', '../../engine/storage/recovery.c',
+  raft_sources, files('../../engine/storage/writer.c', '../../engine/storage/recovery_pass.c',
     '../../engine/base/arena.c'),
   include_directories: [include, root], dependencies: [isal],
   c_args: fuzz_args, link_args: fuzz_args)

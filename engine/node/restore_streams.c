@@ -16,7 +16,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/node/internal.h"
-#include "engine/node/recover.h"
+#include "engine/node/restore_streams.h"
 #include "engine/services/service.h"
 
 _Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WIRE_KEPT_DAMAGED,

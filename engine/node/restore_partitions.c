@@ -3,7 +3,7 @@
  * Which partitions a node finds on its disk, by class and number. Those of class 0 are known from
  * the configuration. Others become known as their records are read, in any order.
  */
-#include "engine/node/recover.h"
+#include "engine/node/restore_streams.h"
 
 #define INDEX_SPREAD 0x9e3779b1u /* 2^32 / golden ratio */
 

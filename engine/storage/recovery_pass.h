@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Reads a stream at start, for Raft (raft/store_recover.c) and for the workers (node/recover.c).
- * Both go through their streams in several passes, each of which looks like this:
+ * Reads a stream at start, for Raft (raft/store_recover.c) and for the workers
+ * (node/restore_streams.c). Both go through their streams in several passes, each of which looks
+ * like this:
  *
  *   recovery_begin(&pass, stream, from, to);
  *   while (recovery_next(&pass))
@@ -10,8 +11,8 @@
  *
  * Context: the thread that starts the node. The host reads the segments, and owns their memory.
  */
-#ifndef STORAGE_RECOVERY_H
-#define STORAGE_RECOVERY_H
+#ifndef STORAGE_RECOVERY_PASS_H
+#define STORAGE_RECOVERY_PASS_H
 
 #include "engine/storage/scan.h"
 

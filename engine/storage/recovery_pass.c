@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "engine/storage/recovery.h"
+#include "engine/storage/recovery_pass.h"
 
 #include <torc/error.h>
 

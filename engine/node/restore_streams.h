@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a node remembers while it restores its vnodes: see recover.c.
+ * What a node remembers while it restores its vnodes: see restore_streams.c.
  */
-#ifndef NODE_RECOVER_H
-#define NODE_RECOVER_H
+#ifndef NODE_RESTORE_STREAMS_H
+#define NODE_RESTORE_STREAMS_H
 
 #include "engine/node/node.h"
 #include "engine/replication/vnode_journal.h"
@@ -69,7 +69,7 @@ struct restore {
 /* For worker 0: gets a request to remove such a segment, if it is due. Returns 0 or 1. */
 uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
 
-/* ---- recover_index.c ---- */
+/* ---- restore_partitions.c ---- */
 
 /* NULL when the arena only counts. */
 struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_t places);
