@@ -119,7 +119,7 @@ local hex = { magic = true, crc = true, hash = true, life = true, disk = true, n
 local texts = { name = true, text = true }
 local words = {
     ["packet.type"] = packet_types, ["frame.type"] = frame_types, ["request.operation"] = operations,
-    ["reply.status"] = statuses, ["chunk.status"] = statuses, ["read_word.status"] = statuses,
+    ["reply.status"] = statuses, ["chunk.status"] = statuses, ["read_index_reply.status"] = statuses,
     ["answer.status"] = statuses,
 }
 
@@ -237,7 +237,7 @@ local follows = {
             tree:add_le(extra.mark_number, bytes(at + 8, 8))
         end
     end,
-    BEAT = function(bytes, at, tree) add_records("silent", bytes, at, tree) end,
+    HEARTBEAT = function(bytes, at, tree) add_records("silent", bytes, at, tree) end,
     REPORT = function(bytes, at, tree) add_records("fact", bytes, at, tree) end,
 }
 

@@ -7,6 +7,7 @@ real cluster (every-frame.pcap, made by the script record), and the same packets
 """
 import pathlib
 import random
+import re
 import shutil
 import struct
 import subprocess
@@ -30,6 +31,16 @@ def tshark(dissector: pathlib.Path, capture: pathlib.Path, *options: str) -> str
 def frame_names(dissector: pathlib.Path) -> set[str]:
     table = dissector.read_text("utf-8").split("local frame_types = {")[1].split("}")[0]
     return set(table.split('"')[1::2])
+
+
+def check_names(dissector: pathlib.Path) -> None:
+    """The code below the tables refers only to frames and structs that the tables have."""
+    tables, code = dissector.read_text("utf-8").split("-- END\n")
+    frames = set(re.findall(r"^    ([A-Z_]+) = ", code, re.M))
+    structs = set(re.findall(r'\["(\w+)\.\w+"\] = ', code))
+    assert frames and structs
+    unknown = (frames - frame_names(dissector)) | (structs - set(re.findall(r"(\w+) = \{ bytes", tables)))
+    assert not unknown, f"names that the tables lack: {unknown}"
 
 
 def damage(data: bytes, chance: random.Random) -> bytes:
@@ -73,6 +84,7 @@ def read_damaged(dissector: pathlib.Path) -> None:
 def main() -> None:
     folder = pathlib.Path(sys.argv[1], "contrib/wireshark")
     subprocess.run([sys.executable, folder / "tables.py", "--check"], check=True)
+    check_names(folder / "torc.lua")
     if not shutil.which("tshark"):
         print("tshark is not installed, so only the tables were compared")
         return
