@@ -19,10 +19,11 @@
 #include "engine/replication/vnode.h"
 #include "engine/ring/shared.h"
 
-#define WORKER_SCAN_NS       10000000u /* how often a few vnodes are looked after */
-#define WORKER_SCAN_VNODES   64u
-#define WORKER_FULL_ROUND_NS 200000000u /* with a full disk, all vnodes are scanned in this time   \
-                                         */
+#define WORKER_SCAN_NS     10000000u /* how often a few vnodes are looked after */
+#define WORKER_SCAN_VNODES 64u
+
+/* With a full disk, all vnodes are scanned within this time. */
+#define WORKER_FULL_ROUND_NS 200000000u
 #define WORKER_NO_LINK       UINT32_MAX
 #define WORKER_CHAIN_LINKS   3u /* that a chain names: predecessor, successor, tail */
 
