@@ -26,6 +26,10 @@
 #include "engine/client/tables.h"
 #include "engine/wire/fragments.h"
 
+/* The sessions of fewer partitions stay in a near cache: to load them ahead would only cost time.
+ */
+#define CLIENT_PREFETCH_PARTITIONS 1024u
+
 #define CLIENT_SENDERS 64u
 
 struct client_core {

@@ -3,6 +3,7 @@
  * Checks a received packet and its sender's incarnation, and hands its frames on.
  */
 #include "engine/base/mutant.h"
+#include "engine/base/touch.h"
 #include "engine/client/core.h"
 
 /* The member of an id, through a small cache: answers come from the same few nodes. */
@@ -33,6 +34,21 @@ static bool sender_is_current(struct client_core *core, const struct wire_packet
     return false;
 }
 
+/* With many partitions, the sessions of these answers are in no near cache. Loads all of them. */
+static __attribute__((noinline)) void prefetch_sessions(
+    const struct client_core *core, const struct wire_view *view)
+{
+    const uint8_t *cursor = view->frames;
+    for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
+        const uint32_t partition = ring_place(core->ring, frame->class, frame->partition);
+        if (partition == RING_NO_PLACE || frame->type != WIRE_FRAME_REPLY)
+            continue;
+        const uint64_t number = ((const struct wire_reply *)frame)->number & core->session_mask;
+        touch(&core->sessions[partition]);
+        touch(&core->numbers[(size_t)partition * core->config.session_window + number]);
+    }
+}
+
 static void replies(struct client_core *core, const struct wire_view *view)
 {
     if (core->ring == NULL) {
@@ -41,6 +57,8 @@ static void replies(struct client_core *core, const struct wire_view *view)
     }
     if (!sender_is_current(core, &view->header))
         return;
+    if (core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
+        prefetch_sessions(core, view);
     const uint8_t *cursor = view->frames;
     for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
         const uint32_t partition = ring_place(core->ring, frame->class, frame->partition);

@@ -5,9 +5,8 @@
  * without spread_reads, it goes to the tail.
  */
 #include "engine/base/mutant.h"
+#include "engine/base/touch.h"
 #include "engine/client/core.h"
-
-#define PREFETCH_PARTITIONS_MIN 1024u
 
 static bool asks_tail(const struct client_core *core, const struct client_request *request)
 {
@@ -308,7 +307,8 @@ static __attribute__((noinline)) void prefetch_sessions(struct client_core *core
         if (!request->routed)
             continue;
         const struct client_session *session = client_session_of(core, request);
-        __builtin_prefetch(&session->numbers[session->next & core->session_mask], 1);
+        touch(&session->numbers[session->next & core->session_mask]);
+        touch(&core->ring->chain_epoch[request->partition]);
     }
 }
 
@@ -319,7 +319,7 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
      * Only the calls submitted so far: a callback may submit one that is refused at once, for ever.
      */
     const uint32_t end = core->submitted_put;
-    if (core->ring != NULL && core->ring->partitions >= PREFETCH_PARTITIONS_MIN)
+    if (core->ring != NULL && core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
         prefetch_sessions(core, end);
     while (core->submitted_taken != end) {
         struct client_request *request = submitted_at(core, core->submitted_taken++);

@@ -3,6 +3,7 @@
  * Prefetches the memory that a burst of packets will touch, before any of its frames is handled. So
  * the processor waits once for many cache lines, and not once for each.
  */
+#include "engine/base/touch.h"
 #include "engine/replication/session_table.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -31,10 +32,10 @@ static void prefetch_chains(const struct vnode_set *set, struct prefetch_frames 
         frames->frame[count++].vnode = vnode;
         __builtin_prefetch(&chains[vnode], 1);
         __builtin_prefetch(&chains[vnode].log, 1);
-        __builtin_prefetch(&set->sessions->generation[vnode]);
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct chain *chain = &chains[frames->frame[i].vnode];
+        touch(&chain->log);
         if (!chain_is_tail(chain))
             __builtin_prefetch(&chain->log.handle[(chain->log.released + 1) & mask], 1);
     }

@@ -34,7 +34,7 @@ struct session_table *session_create(
         .where = ARENA_ARRAY(arena, uint32_t, all),
         .unused = ARENA_ARRAY(arena, uint32_t, all),
         .vnodes = ARENA_ARRAY(arena, struct session_vnode, vnodes),
-        .generation = ARENA_ARRAY(arena, uint32_t, vnodes),
+        .changes = 1,
         .sessions = sessions,
         .places_mask = places - 1,
         .places_log2 = (uint32_t)__builtin_ctz(places),
@@ -46,7 +46,7 @@ struct session_table *session_create(
         return NULL;
     *table = made;
     for (uint32_t vnode = 0; vnode < vnodes; vnode++) {
-        table->generation[vnode] = 1;
+        table->vnodes[vnode].changed = 1;
         for (uint32_t i = 0; i < sessions; i++) {
             table->unused[vnode * sessions + i] = (vnode + 1) * sessions - 1 - i;
             table->where[vnode * sessions + i] = SESSION_NOWHERE;
@@ -114,7 +114,7 @@ struct session *session_make(struct session_table *table, uint32_t vnode,
         .life = opener.life,
         .used_ns = opener.life == 0 ? 0 : table->now_ns, /* unusable, so it ends first */
         .index = unused[table->sessions - 1 - owner->count],
-        .generation = table->generation[vnode]};
+        .checked = table->changes};
     if (TORC_UNLIKELY(table->frozen_now != 0))
         session_keep(table, vnode, made.index);
     table->nonce[made.index] = opener.nonce;

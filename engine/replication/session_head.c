@@ -21,21 +21,25 @@ static inline uint32_t session_skipped_mark(uint64_t number)
     return (uint32_t)number | 1;
 }
 
-static __attribute__((noinline)) void session_head_reset(
+/* Forgets what a head of an earlier chain knew, if the vnode has changed since the last check. */
+static __attribute__((noinline)) void session_head_check(
     const struct session_table *table, uint32_t vnode, struct session *session)
 {
-    session->generation = table->generation[vnode];
+    const uint32_t since_check = table->changes - session->checked;
+    session->checked = table->changes;
+    if (table->changes - table->vnodes[vnode].changed >= since_check)
+        return;
     session->appended = 0;
     session->used_ns = session->life == 0 ? 0 : table->now_ns;
     memset(session_skipped_slot(table, session, 0), 0, table->window * sizeof(uint32_t));
 }
 
-/* Forgets what a head of an earlier chain knew: its log had other entries. */
+/* Call before the head's fields are used: the log of an earlier chain had other entries. */
 static inline void session_head_renew(
     const struct session_table *table, uint32_t vnode, struct session *session)
 {
-    if (TORC_UNLIKELY(session->generation != table->generation[vnode]))
-        session_head_reset(table, vnode, session);
+    if (TORC_UNLIKELY(session->checked != table->changes))
+        session_head_check(table, vnode, session);
 }
 
 static inline enum session_verdict session_asked(const struct session_table *table,
@@ -210,6 +214,6 @@ bool session_leave(
 
 void session_forget_in_flight(struct session_table *table, uint32_t vnode)
 {
-    table->generation[vnode]++;
+    table->vnodes[vnode].changed = ++table->changes;
     table->vnodes[vnode].idle_from_ns = 0;
 }

@@ -17,11 +17,11 @@ struct session {
     /* committed: changed by entries only */
     uint64_t applied; /* session_span of the requests that were applied */
     uint64_t answer;  /* to the highest number, as in a slot; its result is in its slot */
-    /* only at the head; valid if `generation` is the vnode's */
+    /* only at the head; valid unless the vnode has changed since `checked` */
     uint64_t appended; /* session_span of requests appended */
     uint64_t used_ns;  /* last request; UINT64_MAX: being closed */
     uint32_t index;    /* among those of all vnodes: of its answers, and in lists */
-    uint32_t generation;
+    uint32_t checked;  /* session_table.changes at that time */
 };
 static_assert(sizeof(struct session) == 64, "one cache line");
 
@@ -56,6 +56,7 @@ struct session_slot {
 static_assert(sizeof(struct session_slot) == 16, "four in a cache line");
 
 struct session_vnode {
+    uint32_t changed; /* session_table.changes when it last forgot its requests in flight */
     uint32_t count;
     uint32_t idle_cursor;
     uint64_t idle_from_ns; /* no session was last used before that; 0: not known */
@@ -95,10 +96,10 @@ struct session_table {
     uint32_t *where;             /* per vnode and index: its place, or SESSION_NOWHERE */
     uint32_t *unused;            /* per vnode: a stack of the indices that are not open */
     struct session_vnode *vnodes;
-    /* Per vnode; a new one forgets all requests in flight. A dense array, since each write reads
-     * it. */
-    uint32_t *generation;
     uint64_t now_ns;
+    /* How often any vnode forgot its requests in flight. While this stays, a write need not read
+     * its vnode's `changed`, which is in no cache if there are many vnodes. */
+    uint32_t changes;
     uint32_t sessions;
     uint32_t places_mask;
     uint32_t places_log2;
