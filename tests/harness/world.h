@@ -135,7 +135,7 @@ bool world_lacks_memory(const struct world *world);
 /* Are all members up, all chains at full strength and balanced, and has every member published
  * that? */
 bool world_whole(const struct world *world);
-/* Has a leader proposed an entry that takes a member out of its chains, and not yet applied it? */
+/* True if a leader has decided to take a member out of its chains, and has not yet applied that. */
 bool world_member_is_going(const struct world *world);
 /* Something that keeps the world from being whole, for people. */
 void world_want(const struct world *world, char *text, size_t bytes);

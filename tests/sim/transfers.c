@@ -166,8 +166,9 @@ void transfer_rules_hear(struct transfer_rules *rules, const struct world_heard 
         return;
     const uint8_t *cursor = view.frames;
     for (const struct wire_frame *frame; (frame = wire_next(&view, &cursor)) != NULL;) {
-        if (heard->sent &&
-            (frame->type == WIRE_FRAME_JOIN_ASK || frame->type == WIRE_FRAME_SNAPSHOT_ASK))
+        const bool wants_pieces = frame->type == WIRE_FRAME_SNAPSHOT_ASK &&
+                                  ((const struct wire_snapshot_ask *)frame)->pieces != 0;
+        if (heard->sent && (frame->type == WIRE_FRAME_JOIN_ASK || wants_pieces))
             broken(rules, "node %u requests partition %u while transfers are paused", heard->id,
                 frame->partition);
         if (!heard->sent && frame->type == WIRE_FRAME_SNAPSHOT_PIECE)
