@@ -222,7 +222,8 @@ static uint64_t mark_of(
     return mark * 1000003 + set->chains.chain[vnode].applied;
 }
 
-/* Returns how far the tail has got: 1 once it has heard the joiner, 2 once it has reported it. */
+/* Returns a number that changes when the tail hears the joiner, reports it, or commits what it has.
+ */
 static uint64_t stage_at(
     const struct transfer_rules *rules, uint32_t place, struct ring_replica tail)
 {
@@ -234,7 +235,10 @@ static uint64_t stage_at(
     const uint32_t vnode = set->by_place[place];
     if (vnode == VNODE_NONE)
         return 0;
-    return (uint64_t)set->chains.cold[vnode].heard + set->chains.cold[vnode].reported;
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    const uint64_t committed = set->chains.chain[vnode].committed;
+    const uint64_t has = cold->joined < committed ? cold->joined : committed;
+    return (cold->reported ? 2 : has << 2) + cold->heard;
 }
 
 static bool network_is_sound(const struct plan *plan)
@@ -250,7 +254,8 @@ static void look_at_running(struct transfer_rules *rules, const struct state *st
     struct watched *watched = &rules->chain[place];
     const struct ring_replica *tail = &state_replicas(state, place)[state->chain[place].length - 1];
     const uint64_t now_ns = world_now_ns(rules->world);
-    const uint64_t mark = 3 * mark_of(rules, place, tail[1]) + stage_at(rules, place, tail[0]);
+    const uint64_t mark =
+        1000003 * mark_of(rules, place, tail[1]) + stage_at(rules, place, tail[0]);
     const enum transfer_why why =
         transfer_cause(why_at(rules, place, tail[0]), why_at(rules, place, tail[1]));
     char name[STORY_NAME_BYTES];
