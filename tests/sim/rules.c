@@ -20,7 +20,8 @@
 #define RULES_QUOTAS_EVERY 64u   /* steps: it costs as much as there are vnodes */
 
 struct rules_entry {
-    uint64_t digest;  /* 0: never seen */
+    uint64_t sequence; /* 0: never seen */
+    uint64_t digest;
     uint64_t request; /* once_name of it; 0: of no client's */
 };
 
@@ -166,8 +167,8 @@ static void commit_entry(
     struct rules *rules, unsigned id, uint32_t place, uint64_t s, struct rules_entry entry)
 {
     struct rules_ghost *ghost = &rules->ghost[place];
-    if (entry.digest == 0)
-        return; /* came and went within a step */
+    if (entry.sequence != s)
+        return; /* it was released before it was seen, or a later entry has taken its slot */
     if (s >= ghost->capacity) {
         uint64_t capacity = s * 2 + 64;
         ghost->entry = realloc(ghost->entry, capacity * sizeof *ghost->entry);
@@ -198,8 +199,8 @@ static void see_entries(
         from = seen->last;
     for (uint64_t s = from + 1; s <= vnode->last; s++) {
         const struct wire_entry *entry = inside_entry(vnode, s);
-        seen->entry[s % RULES_WINDOW] =
-            (struct rules_entry){.digest = entry_digest(entry), .request = once_name(entry)};
+        seen->entry[s % RULES_WINDOW] = (struct rules_entry){
+            .sequence = s, .digest = entry_digest(entry), .request = once_name(entry)};
         rules->entries++;
     }
 }
