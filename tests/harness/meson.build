@@ -7,9 +7,10 @@ own_net = files('own_net')
 
 # Whole nodes in one process, on a fake clock and a faulty network.
 world_deps = [engine_dep, crypt_dep, net_sim_dep, disk_sim_dep, host_storage_dep, load_generator_dep, cmocka_as_is]
-world_sources = files('world.c', 'world_live.c', 'world_seal.c', 'world_step.c', 'story.c', 'pages.c', 'guests.c')
+world_sources = files('world.c', 'world_live.c', 'world_seal.c', 'world_step.c', 'story.c', 'pages.c', 'guests.c',
+  'tamper.c')
 cluster_world = static_library('cluster_world', world_sources, 'hand.c', 'forge.c', 'parts.c', 'tale.c', 'load.c',
-  'durable.c', 'scar.c', 'tamper.c',
+  'durable.c', 'scar.c',
   c_args: '-D_GNU_SOURCE', dependencies: world_deps)
 cluster_world_dep = declare_dependency(link_with: cluster_world, dependencies: world_deps)
 
