@@ -23,7 +23,7 @@ static const char *fault_text(enum peer_fault fault)
         return " sends from another address than the cluster knows: write the new address into "
                "cluster.members of every node, or remove the member and add it again";
     case PEER_SMALL_MTU:
-        return " has a network port with an MTU below 1500: raise the MTU";
+        return " has a network interface with an MTU below 1500: raise the MTU";
     case PEER_NO_MEMBER:
         return " is not a member: torc member add adds it";
     case PEER_OTHER_VERSION:
@@ -181,7 +181,7 @@ static const char *refusal_text(enum peer_fault why)
         return " refuses this node: the member with its id has another address: set node to an id "
                "that no other member has, or remove that member and add it again";
     case PEER_SMALL_MTU:
-        return " refuses this node: its network port has an MTU below 1500: raise the MTU";
+        return " refuses this node: its network interface has an MTU below 1500: raise the MTU";
     default:
         return fault_text(why);
     }
@@ -322,8 +322,8 @@ void diagnosis_update(struct membership *m)
     if (m->control->link != TORC_LINK_UP)
         health_report(facts,
             m->control->link == TORC_LINK_MTU_SMALL
-                ? "the port's MTU is too small: raise it to 1500"
-                : "the port's link is down: check the cable and the switch",
+                ? "the network interface's MTU is too small: raise it to 1500"
+                : "the network link is down: check the cable and the switch",
             0);
     control_store_judge(m->control);
     control_tell(

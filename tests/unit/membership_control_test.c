@@ -87,11 +87,11 @@ static void a_port_in_trouble_is_told(void **state)
     fixture_serve(fixture);
     fixture->control->link = TORC_LINK_DOWN;
     (void)fixture_step(fixture);
-    assert_non_null(strstr(fixture_trouble(fixture), "the port's link is down"));
+    assert_non_null(strstr(fixture_trouble(fixture), "the network link is down"));
     assert_int_equal(control_state(fixture->control), TORC_NODE_SERVING);
     fixture->control->link = TORC_LINK_MTU_SMALL;
     (void)fixture_step(fixture);
-    assert_non_null(strstr(fixture_trouble(fixture), "the port's MTU is too small"));
+    assert_non_null(strstr(fixture_trouble(fixture), "the network interface's MTU is too small"));
     fixture->control->link = TORC_LINK_UP;
     (void)fixture_step(fixture);
     assert_string_equal(fixture_trouble(fixture), "");
@@ -101,7 +101,7 @@ static void a_port_in_trouble_is_told(void **state)
     fixture->control->link = TORC_LINK_DOWN;
     (void)fixture_step(fixture);
     assert_non_null(strstr(fixture_trouble(fixture), "waiting for the first voters"));
-    assert_non_null(strstr(fixture_trouble(fixture), "; the port's link is down"));
+    assert_non_null(strstr(fixture_trouble(fixture), "; the network link is down"));
     fixture_control_end(fixture);
 }
 
