@@ -233,7 +233,8 @@ static void step(void *context, struct torc_burst *burst)
     if (load->command != NULL)
         burst->wake_ns = now_ns + 1000000;
     const uint64_t next_ns = is_steady ? generator->due_ns : now_ns + REFILL_NS;
-    if (load_wants_more(generator, now_ns) && next_ns < burst->wake_ns)
+    const bool may_begin = is_steady || generator->window[0].idle != NULL;
+    if (may_begin && load_wants_more(generator, now_ns) && next_ns < burst->wake_ns)
         burst->wake_ns = next_ns;
     if (may_sweep(client))
         burst->wake_ns = now_ns;
