@@ -160,6 +160,8 @@
         "data of short chains stays although a snapshot found no memory")                          \
     X(full_forgotten_between_scans, "a worker with many vnodes reports its full disk too seldom")  \
     X(snapshot_not_declined, "a joiner that failed leaves its snapshot at the tail")               \
+    X(withholding_is_a_pause, "a repeated acknowledgement does not restore a link's credit")       \
+    X(withheld_in_silence, "a worker that withholds a packet sends no acknowledgement")            \
     X(whole_credit_after_timeout, "each timeout sends a whole credit of packets again")            \
     X(credit_for_absent_members, "a worker keeps credit for members that might be added")          \
     X(fetch_kept_without_memory, "a joiner keeps its fetch after it lost its share of memory")     \

@@ -65,7 +65,7 @@ static struct link_sent *link_sent_at(const struct link *link, uint64_t number)
 bool link_may_send(const struct link *link)
 {
     /* Packets that timed out may still wait in the queue of a peer that only pauses. */
-    if (TORC_UNLIKELY(link->backoff != 0) && link->in_flight >= LINK_CREDIT_AFTER_TIMEOUT &&
+    if (TORC_UNLIKELY(link->may_pause) && link->in_flight >= LINK_CREDIT_AFTER_TIMEOUT &&
         !MUTANT(whole_credit_after_timeout))
         return false;
     return !link->dead && link->in_flight < link->credit_now + MUTANT(link_credit_ignored) &&
@@ -247,8 +247,10 @@ void link_acknowledged(
     link_arrived_bitmap(link, ack->largest, ack->bitmap[0]);
     if (ack->largest > 64)
         link_arrived_bitmap(link, ack->largest - 64, ack->bitmap[1]);
-    if (link->in_flight < in_flight) /* something arrived: the peer is there */
+    if (link->in_flight < in_flight) /* something arrived */
         link->backoff = 0;
+    if (link->backoff == 0 || !MUTANT(withholding_is_a_pause))
+        link->may_pause = false;
     if (ack->largest > link->largest_acked)
         link->largest_acked = ack->largest;
     if (newest) /* never 0: with nothing in flight, no acknowledgement could raise it again */
@@ -271,6 +273,7 @@ void link_timer(struct link *link, uint64_t now_ns, struct counters *counters)
         return;
     COUNT(counters->links_timeouts);
     link->backoff++;
+    link->may_pause = true;
     uint64_t end = link->next_number;
     for (uint64_t number = link->oldest; number < end; number++) {
         struct link_sent *sent = link_sent_at(link, number);
@@ -350,4 +353,10 @@ void link_received(struct link *link, uint64_t number, bool eliciting, uint64_t 
     if (link->ack_since_ns == 0)
         link->ack_since_ns = now_ns;
     link->ack_count++;
+}
+
+void link_withheld(struct link *link, uint64_t now_ns)
+{
+    if (link->ack_since_ns == 0 && link->received_largest != 0 && !MUTANT(withheld_in_silence))
+        link->ack_since_ns = now_ns;
 }

@@ -31,7 +31,7 @@
 #define LINK_RANKS                (TORC_REPLICAS_MAX + 2u)
 #define LINK_DURABLE_DUE          0x80000000u /* in pending_ranks, beside the ranks */
 #define LINK_REORDER              3u
-#define LINK_CREDIT_AFTER_TIMEOUT 4u /* packets in flight until one is acknowledged */
+#define LINK_CREDIT_AFTER_TIMEOUT 4u /* packets in flight until the next LINK_ACK */
 #define LINK_RTO_FIRST_NS         10000000u
 #define LINK_RTO_MIN_NS           1000000u
 #define LINK_RTO_MAX_NS           200000000u
@@ -67,9 +67,10 @@ struct link {
     /* the peer */
     uint16_t member; /* of the peer, in the ring */
     uint16_t peer_worker;
-    bool dead;     /* the peer is lost: send nothing */
-    bool queued;   /* the owner's: is in its list of links with work */
-    uint32_t next; /* the owner's list */
+    bool dead;      /* the peer is lost: send nothing */
+    bool may_pause; /* packets timed out, and no LINK_ACK came since */
+    bool queued;    /* the owner's: is in its list of links with work */
+    uint32_t next;  /* the owner's list */
     struct torc_addr address;
 
     /* the packet that is being filled; tx NULL: there is none, and `packet` has no room */
@@ -199,6 +200,10 @@ enum link_receipt link_seen(const struct link *link, uint64_t number);
  * wants to know have arrived. A packet that is not noted comes again.
  */
 void link_received(struct link *link, uint64_t number, bool eliciting, uint64_t now_ns);
+
+/* Notes that a packet came whose frames were not all taken. The last acknowledgement is then
+ * repeated, so the sender knows that this worker does not pause. */
+void link_withheld(struct link *link, uint64_t now_ns);
 
 /* Nothing in flight, nothing to send again. */
 static inline bool link_idle(const struct link *link)

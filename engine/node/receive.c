@@ -282,6 +282,8 @@ static void receive_data(struct worker *worker, const struct wire_view *view)
     }
     if (!withheld || MUTANT(withheld_acknowledged))
         link_received(link, view->header.number, eliciting, chains->now_ns);
+    else
+        link_withheld(link, chains->now_ns);
     if (TORC_UNLIKELY(counters->drop_old_epoch != old_epochs))
         receive_answer_epochs(worker, number, view);
     chain_activate(chains, number);

@@ -78,6 +78,7 @@ bugs_groups = [
   'vote_taken_from_the_last',
   'votes_split_again',
   'waits_for_its_disk',
+  'withholding_taken_for_a_pause',
 ]
 bugs_sources = []
 foreach name : bugs_groups
