@@ -137,13 +137,13 @@ wrong_input() {
         refuses 'a lab is up already' up
 }
 
-# all_full: every chain gets its three members back.
+# all_full: every chain of every bucket gets its three members back.
 all_full() {
     local tries
     for ((tries = 0; tries < 100; tries++)); do
         torc status --timeout 1 --json 2>/dev/null | python3 -c 'import json, sys
 it = json.load(sys.stdin)
-sys.exit(it["chains.full"] != it["cluster.partitions"])' 2>/dev/null && return 0
+sys.exit(it["chains.full"] < it["cluster.partitions"] or it["chains.short"] + it["chains.waiting"] > 0)' 2>/dev/null && return 0
         sleep 0.2
     done
     torc status
