@@ -168,6 +168,8 @@ static void a_frozen_scan_belongs_to_its_account(void **state)
     const uint64_t snapshot = scan(world, one, 0)->version;
     assert_int_equal(scan(world, two, snapshot)->status, TORC_STATUS_MISMATCH);
     assert_int_equal(scan(world, one, snapshot)->status, TORC_STATUS_OK);
+    world_run(world, 3 * S); /* the snapshot ends, and no newer one takes its place */
+    assert_int_equal(scan(world, one, snapshot)->status, TORC_STATUS_MISMATCH);
     world_destroy(world);
 }
 
