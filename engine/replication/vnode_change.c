@@ -164,9 +164,12 @@ void vnode_give_up(struct vnode_set *set, uint32_t vnode)
 static void vnode_send_on(struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;
-    if (set->vnode[vnode].use != VNODE_IN_CHAIN || !chain_is_head(&set->chains.chain[vnode]))
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (set->vnode[vnode].use != VNODE_IN_CHAIN || !chain_is_head(chain))
         return;
-    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+    if ((chain->refuses & CHAIN_REFUSES_OUTSIDE) != 0)
+        return; /* they were answered when it stopped serving */
+    for (uint64_t i = chain->applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_entry *entry = log_entry(log, vnode, i);
         const struct vnode_caller caller = vnode_caller_of_entry(entry);
         if (entry->request.operation >= WIRE_OP_PUT && entry->client_port != 0)
