@@ -35,7 +35,7 @@ static bool sender_is_current(struct client_core *core, const struct wire_packet
 }
 
 /* With many partitions, the sessions of these answers are in no near cache. Loads all of them. */
-static __attribute__((noinline)) void prefetch_sessions(
+static __attribute__((noinline)) void prefetch_answered(
     const struct client_core *core, const struct wire_view *view)
 {
     const uint8_t *cursor = view->frames;
@@ -58,7 +58,7 @@ static void replies(struct client_core *core, const struct wire_view *view)
     if (!sender_is_current(core, &view->header))
         return;
     if (core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
-        prefetch_sessions(core, view);
+        prefetch_answered(core, view);
     const uint8_t *cursor = view->frames;
     for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
         const uint32_t partition = ring_place(core->ring, frame->class, frame->partition);

@@ -292,7 +292,7 @@ static inline struct client_request *submitted_at(const struct client_core *core
 }
 
 /* With many partitions, a write's session is in no near cache. Prefetches all of them. */
-static __attribute__((noinline)) void prefetch_sessions(struct client_core *core, uint32_t end)
+static __attribute__((noinline)) void prefetch_submitted(struct client_core *core, uint32_t end)
 {
     for (uint32_t i = core->submitted_taken; i != end; i++) {
         struct client_request *request = submitted_at(core, i);
@@ -320,7 +320,7 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
      */
     const uint32_t end = core->submitted_put;
     if (core->ring != NULL && core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
-        prefetch_sessions(core, end);
+        prefetch_submitted(core, end);
     while (core->submitted_taken != end) {
         struct client_request *request = submitted_at(core, core->submitted_taken++);
         request->state = CLIENT_DELAYED; /* on no list */

@@ -65,7 +65,7 @@ static struct link_sent *link_sent_at(const struct link *link, uint64_t number)
 bool link_may_send(const struct link *link)
 {
     /* Packets that timed out may still wait in the queue of a peer that only pauses. */
-    if (TORC_UNLIKELY(link->may_pause) && link->in_flight >= LINK_CREDIT_AFTER_TIMEOUT &&
+    if (TORC_UNLIKELY(link->timed_out) && link->in_flight >= LINK_CREDIT_AFTER_TIMEOUT &&
         !MUTANT(whole_credit_after_timeout))
         return false;
     return !link->dead && link->in_flight < link->credit_now + MUTANT(link_credit_ignored) &&
@@ -250,7 +250,7 @@ void link_acknowledged(
     if (link->in_flight < in_flight) /* something arrived */
         link->backoff = 0;
     if (link->backoff == 0 || !MUTANT(withholding_is_a_pause))
-        link->may_pause = false;
+        link->timed_out = false;
     if (ack->largest > link->largest_acked)
         link->largest_acked = ack->largest;
     if (newest) /* never 0: with nothing in flight, no acknowledgement could raise it again */
@@ -273,7 +273,7 @@ void link_timer(struct link *link, uint64_t now_ns, struct counters *counters)
         return;
     COUNT(counters->links_timeouts);
     link->backoff++;
-    link->may_pause = true;
+    link->timed_out = true;
     uint64_t end = link->next_number;
     for (uint64_t number = link->oldest; number < end; number++) {
         struct link_sent *sent = link_sent_at(link, number);

@@ -68,7 +68,7 @@ struct link {
     uint16_t member; /* of the peer, in the ring */
     uint16_t peer_worker;
     bool dead;      /* the peer is lost: send nothing */
-    bool may_pause; /* packets timed out, and no LINK_ACK came since */
+    bool timed_out; /* packets timed out, and no LINK_ACK came since */
     bool queued;    /* the owner's: is in its list of links with work */
     uint32_t next;  /* the owner's list */
     struct torc_addr address;

@@ -322,7 +322,7 @@ void diagnosis_update(struct membership *m)
     if (m->control->link != TORC_LINK_UP)
         health_report(facts,
             m->control->link == TORC_LINK_MTU_SMALL
-                ? "the network interface's MTU is too small: raise it to 1500"
+                ? HEALTH_MTU_SMALL
                 : "the network link is down: check the cable and the switch",
             0);
     control_store_judge(m->control);

@@ -19,6 +19,8 @@
 /* A refusal that recurs sooner than this is no news. */
 #define HEALTH_QUIET_NS   UINT64_C(600000000000)
 
+#define HEALTH_MTU_SMALL "the network interface's MTU is too small: raise it to 1500"
+
 struct health_fact {
     uint64_t round;    /* in which it was named last; 0: no fact */
     uint64_t seen_ns;  /* when that was */

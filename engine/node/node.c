@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/membership/health.h"
 #include "engine/node/internal.h"
 #include "engine/node/restore_streams.h"
 #include "engine/services/kv.h"
@@ -111,7 +112,7 @@ static const char *node_config_wrong(const struct node_config *config)
     if (config->service_count > NODE_SERVICES_MAX)
         return "the node has too many services";
     if (config->packet_bytes < WIRE_PACKET_BYTES)
-        return "the network interface's MTU is too small: raise it to 1500";
+        return HEALTH_MTU_SMALL;
     if (config->log_bytes < log_bytes_min())
         return "memory.log is too small for the largest values";
     if (config->membership.disk == 0)
