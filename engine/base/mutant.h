@@ -26,7 +26,6 @@
     X(full_packet_skips, "the entry that does not fit into a packet any more is never sent")       \
     X(released_early, "the log releases one entry more than is committed")                         \
     X(resend_released, "a lost frame of a committed entry is built again from what the log has")   \
-    X(compaction_forgets, "moving entries does not tell the index where they went")                \
     X(large_slot_twice, "two large entries get one place in the log")                              \
     /* rule 3: fence */                                                                            \
     X(incarnations_unchecked, "packets of members' former lives are taken")                        \
@@ -161,6 +160,11 @@
     X(full_forgotten_between_scans, "a worker with many vnodes reports its full disk too seldom")  \
     X(snapshot_not_declined, "a joiner that failed leaves its snapshot at the tail")               \
     X(withholding_is_a_pause, "a repeated acknowledgement does not restore a link's credit")       \
+    X(compaction_forgets, "moving entries does not tell the index where they went")                \
+    X(late_ack_frees_credit, "a peer that works off its queue gets the whole credit on top")       \
+    X(late_ack_frees_nothing, "a link whose probes were lost idles until its next timeout")        \
+    X(repeated_ack_finds_loss, "packets that a peer withholds are sent again without a pause")     \
+    X(writes_sent_on_twice, "a head that has stopped serving answers its open writes again")       \
     X(withheld_in_silence, "a worker that withholds a packet sends no acknowledgement")            \
     X(whole_credit_after_timeout, "each timeout sends a whole credit of packets again")            \
     X(credit_for_absent_members, "a worker keeps credit for members that might be added")          \

@@ -65,8 +65,8 @@ static struct link_sent *link_sent_at(const struct link *link, uint64_t number)
 bool link_may_send(const struct link *link)
 {
     /* Packets that timed out may still wait in the queue of a peer that only pauses. */
-    if (TORC_UNLIKELY(link->timed_out) && link->in_flight >= LINK_CREDIT_AFTER_TIMEOUT &&
-        !MUTANT(whole_credit_after_timeout))
+    if (TORC_UNLIKELY(link->credit_after_timeout != 0) &&
+        link->in_flight >= link->credit_after_timeout && !MUTANT(whole_credit_after_timeout))
         return false;
     return !link->dead && link->in_flight < link->credit_now + MUTANT(link_credit_ignored) &&
            link_sent_at(link, link->next_number)->number == 0 &&
@@ -74,7 +74,7 @@ bool link_may_send(const struct link *link)
            link->unresolved <= LINK_FRAMES - LINK_PACKET_FRAMES;
 }
 
-/* RFC 6298: doubled with each timeout in a row. */
+/* RFC 6298: doubled with each timeout in a row, at most six times. */
 static uint64_t link_timeout_ns(const struct link *link)
 {
     uint64_t backed_off = link->rto_ns << (link->backoff < 6 ? link->backoff : 6);
@@ -228,6 +228,32 @@ static void link_restart_timer(struct link *link)
         link->rto_at_ns = link_sent_at(link, link->oldest)->sent_ns + link_timeout_ns(link);
 }
 
+/*
+ * Call it for an acknowledgement that ends no packet in flight. If it is new, the peer is reading
+ * the packets that timed out, and each of them makes room for another. If it is a repetition, the
+ * peer withholds packets, and has no backlog.
+ */
+static void link_raise_credit_after_timeout(struct link *link, const struct wire_link_ack *ack)
+{
+    if (ack->largest <= link->largest_acked || MUTANT(late_ack_frees_credit)) {
+        if (!MUTANT(withholding_is_a_pause))
+            link->credit_after_timeout = 0;
+    } else if (link->credit_after_timeout != 0 && !MUTANT(late_ack_frees_nothing)) {
+        const uint64_t raised = link->credit_after_timeout + ack->largest - link->largest_acked;
+        link->credit_after_timeout = raised < LINK_WINDOW ? (uint32_t)raised : LINK_WINDOW;
+    }
+}
+
+/* Declares the packets lost that are LINK_REORDER or more below one that has arrived. */
+static void link_lose_overtaken(struct link *link, struct counters *counters)
+{
+    link_advance_oldest(link);
+    while (link->in_flight > 0 && link->oldest + LINK_REORDER <= link->largest_acked) {
+        link_lose(link, link_sent_at(link, link->oldest), counters);
+        link_advance_oldest(link);
+    }
+}
+
 void link_acknowledged(
     struct link *link, const struct wire_link_ack *ack, uint64_t now_ns, struct counters *counters)
 {
@@ -247,23 +273,21 @@ void link_acknowledged(
     link_arrived_bitmap(link, ack->largest, ack->bitmap[0]);
     if (ack->largest > 64)
         link_arrived_bitmap(link, ack->largest - 64, ack->bitmap[1]);
-    if (link->in_flight < in_flight) /* something arrived */
-        link->backoff = 0;
-    if (link->backoff == 0 || !MUTANT(withholding_is_a_pause))
-        link->timed_out = false;
+    const bool any_arrived = link->in_flight < in_flight;
+    if (any_arrived)
+        link->backoff = link->credit_after_timeout = 0;
+    else
+        link_raise_credit_after_timeout(link, ack);
     if (ack->largest > link->largest_acked)
         link->largest_acked = ack->largest;
     if (newest) /* never 0: with nothing in flight, no acknowledgement could raise it again */
         link->credit_now = ack->credit == 0            ? 1
                            : ack->credit < LINK_WINDOW ? (uint32_t)ack->credit
                                                        : LINK_WINDOW;
-    link_advance_oldest(link);
-    /* lost: packets sent LINK_REORDER or more later have arrived */
-    while (link->in_flight > 0 && link->oldest + LINK_REORDER <= link->largest_acked) {
-        struct link_sent *sent = link_sent_at(link, link->oldest);
-        link_lose(link, sent, counters);
-        link_advance_oldest(link);
-    }
+    /* A peer that withholds every packet still counts the numbers of lone acknowledgements. Only
+     * the timer repeats its packets, since the timer backs off. */
+    if (any_arrived || MUTANT(repeated_ack_finds_loss))
+        link_lose_overtaken(link, counters);
     link_restart_timer(link);
 }
 
@@ -273,7 +297,7 @@ void link_timer(struct link *link, uint64_t now_ns, struct counters *counters)
         return;
     COUNT(counters->links_timeouts);
     link->backoff++;
-    link->timed_out = true;
+    link->credit_after_timeout = LINK_CREDIT_AFTER_TIMEOUT;
     uint64_t end = link->next_number;
     for (uint64_t number = link->oldest; number < end; number++) {
         struct link_sent *sent = link_sent_at(link, number);

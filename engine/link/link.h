@@ -8,7 +8,8 @@
  * log, unless they are no longer needed.
  *
  * Loss detection after RFC 9002: a packet is lost when LINK_REORDER later ones were acknowledged,
- * or when it is older than the retransmission timeout. RTT estimation after RFC 6298.
+ * or when it is older than the retransmission timeout. The first is checked whenever a packet in
+ * flight is acknowledged. RTT estimation after RFC 6298.
  *
  * A peer refuses frames for which it has no memory, and the frames that free its memory may come on
  * the same link. So frames have ranks, and none waits for one of a higher rank. Lost frames are
@@ -31,7 +32,7 @@
 #define LINK_RANKS                (TORC_REPLICAS_MAX + 2u)
 #define LINK_DURABLE_DUE          0x80000000u /* in pending_ranks, beside the ranks */
 #define LINK_REORDER              3u
-#define LINK_CREDIT_AFTER_TIMEOUT 4u /* packets in flight until the next LINK_ACK */
+#define LINK_CREDIT_AFTER_TIMEOUT 4u /* packets in flight right after a timeout */
 #define LINK_RTO_FIRST_NS         10000000u
 #define LINK_RTO_MIN_NS           1000000u
 #define LINK_RTO_MAX_NS           200000000u
@@ -67,10 +68,9 @@ struct link {
     /* the peer */
     uint16_t member; /* of the peer, in the ring */
     uint16_t peer_worker;
-    bool dead;      /* the peer is lost: send nothing */
-    bool timed_out; /* packets timed out, and no LINK_ACK came since */
-    bool queued;    /* the owner's: is in its list of links with work */
-    uint32_t next;  /* the owner's list */
+    bool dead;     /* the peer is lost: send nothing */
+    bool queued;   /* the owner's: is in its list of links with work */
+    uint32_t next; /* the owner's list */
     struct torc_addr address;
 
     /* the packet that is being filled; tx NULL: there is none, and `packet` has no room */
@@ -81,10 +81,11 @@ struct link {
     uint64_t next_number; /* from 1 */
     uint64_t oldest;      /* lowest number that may still be in flight */
     uint64_t largest_acked;
-    uint32_t in_flight;  /* packets */
-    uint32_t credit_now; /* packets that may be in flight, by the peer's last LINK_ACK */
-    uint32_t building;   /* frames noted of the packet being built */
-    uint32_t backoff;    /* timeouts in a row */
+    uint32_t in_flight;            /* packets */
+    uint32_t credit_now;           /* packets that may be in flight, by the peer's last LINK_ACK */
+    uint32_t credit_after_timeout; /* a lower limit while the peer may have a backlog; 0: none */
+    uint32_t building;             /* frames noted of the packet being built */
+    uint32_t backoff;              /* timeouts in a row */
     uint64_t srtt_ns, rttvar_ns, rto_ns;
     uint64_t rto_at_ns;        /* when the oldest packet in flight times out; 0: none in flight */
     struct link_sent *sent;    /* [LINK_WINDOW] by number */

@@ -167,7 +167,7 @@ static void vnode_send_on(struct vnode_set *set, uint32_t vnode)
     const struct chain *chain = &set->chains.chain[vnode];
     if (set->vnode[vnode].use != VNODE_IN_CHAIN || !chain_is_head(chain))
         return;
-    if ((chain->refuses & CHAIN_REFUSES_OUTSIDE) != 0)
+    if ((chain->refuses & CHAIN_REFUSES_OUTSIDE) != 0 && !MUTANT(writes_sent_on_twice))
         return; /* they were answered when it stopped serving */
     for (uint64_t i = chain->applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_entry *entry = log_entry(log, vnode, i);

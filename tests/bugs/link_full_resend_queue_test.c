@@ -19,7 +19,7 @@ static void all_that_an_outage_lost_is_sent_again(void **state)
     link_timer(fixture.link, fixture.now_ns, &fixture.counters);
     assert_int_equal(fixture.link->in_flight, 0);
     assert_true(link_may_send(fixture.link));
-    fixture.link->timed_out = false; /* as after an acknowledgement: the whole credit may be used */
+    fixture.link->credit_after_timeout = 0; /* as after an acknowledgement */
 
     uint64_t again = 0;
     struct link_frame frame;

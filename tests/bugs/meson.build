@@ -78,7 +78,9 @@ bugs_groups = [
   'vote_taken_from_the_last',
   'votes_split_again',
   'waits_for_its_disk',
+  'withheld_packets_in_a_loop',
   'withholding_taken_for_a_pause',
+  'writes_sent_on_twice',
 ]
 bugs_sources = []
 foreach name : bugs_groups

@@ -2,6 +2,8 @@
  *
  * Each timeout freed a link's whole credit, although the packets still waited in the queue of a
  * peer that only paused. In 8 ms, a credit of 170 became 680 packets, and pushed out those of Raft.
+ * The peer's first acknowledgement after the pause did the same, with most of its queue still
+ * unread.
  */
 #include "engine/link/link.h"
 #include "tests/harness/group.h"
@@ -46,10 +48,31 @@ static void a_peer_that_pauses_gets_few_packets_beyond_its_credit(void **unused)
     assert_int_equal(send_all(&link, now_ns), CREDIT);
 }
 
+static void a_peer_that_works_off_its_queue_gets_a_packet_for_each_that_it_read(void **unused)
+{
+    (void)unused;
+    struct link link = {.sent = sent, .frames = frames, .resend = resend};
+    link_init(&link, 1, 0, (struct torc_addr){0}, CREDIT);
+    assert_int_equal(send_all(&link, 1), CREDIT);
+    const uint64_t now_ns = 1 + LINK_RTO_FIRST_NS;
+    link_timer(&link, now_ns, &counters);
+    assert_int_equal(send_all(&link, now_ns), LINK_CREDIT_AFTER_TIMEOUT);
+
+    struct wire_link_ack ack = {.bitmap = {UINT64_MAX, UINT64_MAX}, .credit = CREDIT};
+    for (ack.largest = TORC_RX_BURST; ack.largest <= CREDIT; ack.largest += TORC_RX_BURST) {
+        link_acknowledged(&link, &ack, now_ns, &counters);
+        assert_int_equal(send_all(&link, now_ns), TORC_RX_BURST);
+    }
+    ack.largest = link.next_number - 1;
+    link_acknowledged(&link, &ack, now_ns, &counters);
+    assert_int_equal(send_all(&link, now_ns), CREDIT);
+}
+
 TEST_GROUP(timeouts_overrun_a_receiver)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_peer_that_pauses_gets_few_packets_beyond_its_credit),
+        cmocka_unit_test(a_peer_that_works_off_its_queue_gets_a_packet_for_each_that_it_read),
     };
     return GROUP_RUN(tests);
 }

@@ -20,7 +20,6 @@ static const uint32_t recorded[MUTANT_COUNT] = {
     [MUTANT_full_packet_skips] = 18,
     [MUTANT_released_early] = 8,
     [MUTANT_resend_released] = 8,
-    [MUTANT_compaction_forgets] = 197,
     [MUTANT_large_slot_twice] = 12,
     [MUTANT_incarnations_unchecked] = 398,
     [MUTANT_epoch_unchecked] = 14,

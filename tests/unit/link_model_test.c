@@ -341,7 +341,7 @@ static void an_outage_with_all_frames_in_flight_ends(void **state)
         side_take_due(run, &run->side[1], &run->side[0]);
         side_timer(run, &run->side[0]);
         assert_int_equal(link->in_flight, 0);
-        link->timed_out = false; /* as after an acknowledgement: the whole credit may be used */
+        link->credit_after_timeout = 0; /* as after an acknowledgement */
     }
     run->side[1].paused = false;
     run->frames_of_a_packet = LINK_PACKET_FRAMES;
