@@ -6,11 +6,10 @@
 #include "engine/node/internal.h"
 #include "tests/harness/tamper.h"
 
-#define MS          1000000ull
-#define PATIENCE_NS (30000 * MS)
-#define RECORDED_SEEDS                                                                             \
-    1000u /* lower ones show planted bugs, and stay the worlds that they were                      \
-           */
+#define MS             1000000ull
+#define PATIENCE_NS    (30000 * MS)
+/* Lower seeds show planted bugs, and stay the worlds that they were. */
+#define RECORDED_SEEDS 1000u
 
 void sim_digests_draw(struct plan *plan, bool always)
 {
@@ -178,13 +177,30 @@ static unsigned draw_crash(
                : tamper_member(world, digests->place, prng_below(prng, length));
 }
 
+/* True if no join is to come. Joins copy the tail, and may replace all right replicas before any
+ * comparison. An isolated member causes joins when it returns. */
+static bool no_join_is_due(struct world *world, void *context)
+{
+    (void)context;
+    const unsigned leader = world_leader(world);
+    const struct state *state = world_newest(world);
+    if (leader == 0 || !world_whole(world))
+        return false;
+    for (uint16_t slot = 0; slot < state->slots; slot++)
+        if (state_is_isolated(&state->member[slot]))
+            return false;
+    return leader_plan_is_done(world_node(world, leader)->control->membership);
+}
+
 bool sim_digests_damage(struct sim_digests *digests, struct world *world, const struct plan *plan)
 {
     struct prng prng = {plan->seed ^ 0xda3a6eull};
     struct damage damage = {.digests = digests, .nodes = plan->world.nodes};
+    if (plan->world.compare_ns == 0 || !world_whole(world) ||
+        !world_run_until(world, no_join_is_due, NULL, 5000 * MS))
+        return false;
     /* Where the data has outgrown the memory, the plan does not replace a replica that leaves. */
-    if (plan->world.compare_ns == 0 || !world_whole(world) || world_lacks_memory(world) ||
-        !damage_begin(world, &damage, &prng))
+    if (world_lacks_memory(world) || !damage_begin(world, &damage, &prng))
         return false;
     const struct ring_class *class = ring_class_of(world_ring(world), digests->place);
     const bool is_needed = class->min_members >= world_ring(world)->chain_length[digests->place];
