@@ -14,9 +14,9 @@ endif
 if bench_micro_wanted
   bench_micro = executable('bench-micro',
     files('micro.c', 'micro_ring.c', 'micro_plan.c', 'micro_wire.c', 'micro_state.c',
-      'micro_kv.c', 'micro_snapshot.c', 'micro_mailbox.c', 'gbench.cc'), bench_memory,
+      'micro_crypt.c', 'micro_kv.c', 'micro_snapshot.c', 'micro_mailbox.c', 'gbench.cc'), bench_memory,
     c_args: '-D_GNU_SOURCE', cpp_args: '-std=c++17', link_args: no_lto_args, include_directories: [include, root],
-    dependencies: [engine_dep, benchmark_library, threads])
+    dependencies: [engine_dep, crypt_dep, benchmark_library, threads])
   test('bench-micro', bench_micro,
     args: ['--benchmark_min_time=0.001', '--benchmark_filter=-kv'],
     suite: 'bench', is_parallel: false, timeout: 60)

@@ -9,6 +9,7 @@ int main(int argc, char **argv)
     micro_ring_register();
     micro_plan_register();
     micro_wire_register();
+    micro_crypt_register();
     micro_state_register();
     micro_kv_register();
     micro_snapshot_register();

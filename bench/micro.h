@@ -14,6 +14,7 @@
 void micro_ring_register(void);
 void micro_plan_register(void);
 void micro_wire_register(void);
+void micro_crypt_register(void);
 void micro_state_register(void);
 void micro_kv_register(void);
 void micro_snapshot_register(void);
