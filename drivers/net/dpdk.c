@@ -230,11 +230,12 @@ static int dpdk_trains(struct dpdk_net *net, char *error, size_t bytes)
 /*
  * Packets that a queue holds before the port drops. A port may take fewer buffers than it agreed to
  * (virtio, which has the ring that its host gave it), and says so nowhere: what it took out of the
- * pool at its start is what it has. Some ports copy into buffers, and take none.
+ * pool at its start is what it has. A few slots may be empty at that moment, so the count is
+ * rounded up to a multiple of 8. Some ports copy into buffers, and take none.
  */
 static uint32_t dpdk_receive_capacity(const struct dpdk_net *net)
 {
-    const uint32_t taken = rte_mempool_in_use_count(net->queue[0]->pool);
+    const uint32_t taken = (rte_mempool_in_use_count(net->queue[0]->pool) + 7) / 8 * 8;
     if (net->device.receive_packets)
         return net->device.receive_packets;
     return taken > 0 && taken < net->descriptors_rx ? taken : net->descriptors_rx;
