@@ -84,8 +84,7 @@ static void links_back_off_while_both_ends_withhold(void **unused)
 
     run(end, 1000 * MS, true);
     for (unsigned i = 0; i < 2; i++) {
-        /* Timeouts double from 1 to 64 ms, so a second has some twenty. Each repeats all packets.
-         */
+        /* The timeout doubles from 1 to 64 ms, so all packets are sent about 20 times. */
         assert_in_range(end[i].with_frames, 15 * PACKETS, 25 * PACKETS);
         free(end[i].fixture.memory);
     }
