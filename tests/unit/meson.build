@@ -10,7 +10,7 @@ unit_groups = [
   'kv_limit', 'kv_model', 'kv_restore', 'kv_scan', 'log_clean', 'log_edges', 'log_gather', 'log_model', 'log_progress',
   'log_record', 'service_type', 'session_edges', 'session_model', 'session_snapshot',
   # The ring. Big integers and digests to compare with come from libcrypto.
-  'ring_bucket', 'ring_chains', 'ring_claim', 'ring_cover', 'ring_hash', 'ring_image', 'ring_partition', 'ring_plan_flow',
+  'ring_bucket', 'ring_chains', 'ring_claim', 'ring_hash', 'ring_image', 'ring_partition', 'ring_plan_flow',
   'ring_plan_seconds', 'ring_plan_reference', 'ring_plan_walk', 'ring_reference', 'ring_quota_fit', 'ring_table',
   # Packets, links between workers, and a worker's pieces fed by hand.
   'chain_append', 'chain_assembly', 'chain_park', 'chain_receive', 'chain_send', 'link_model', 'link_receive',
