@@ -11,7 +11,7 @@
 #include <time.h>
 
 #include "bench/cases.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 
 struct workers_side {
     struct cluster *cluster;

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 
 #define CASES_EAL_MIB    1024u
 #define CASES_ROUNDS_MAX 100u

@@ -9,7 +9,7 @@
 #include "bench/floor.h"
 #include "bench/load.h"
 #include "bench/options.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 
 #define CHAIN_ROUNDS_MAX 100u
 #define CHAIN_SLICES     41u

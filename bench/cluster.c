@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "bench/memory.h"
-#include "drivers/net/dpdk.h"
-#include "engine/services/kv.h"
+#include "drivers/net/dpdk/dpdk.h"
+#include "engine/kv/kv.h"
 
 #define CLUSTER_ID           0x70726f62u
 #define CLUSTER_IP           0x0a000001u /* of node 1; the others, and the client, follow */

@@ -17,7 +17,7 @@
 #include <torc/driver.h>
 
 #include "bench/clock.h"
-#include "drivers/host/seal.h"
+#include "drivers/keys/seal.h"
 #include "engine/client/client.h"
 #include "engine/node/node.h"
 

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "engine/membership/transfers.h"
+#include "engine/control/leader/transfers.h"
 
 /* ---- what is told ---- */
 

@@ -8,8 +8,8 @@
 #ifndef BENCH_CONTROL_H
 #define BENCH_CONTROL_H
 
-#include "engine/membership/control.h"
-#include "engine/membership/internal.h"
+#include "engine/control/control.h"
+#include "engine/control/internal.h"
 
 #define MS          UINT64_C(1000000)
 #define FRAME_BYTES 42u /* Ethernet, IPv4 and UDP in front of what is counted as payload */

@@ -99,7 +99,7 @@ configure_file(input: 'torc-bench.sh', output: 'torc-bench',
   command: ['install', '-m', '755', '@INPUT@', '@OUTPUT@'])
 # torc, whose verb bench can also use DPDK ports (--device).
 if get_option('dpdk')
-  executable('torc-dpdk', torc_main, files('../tools/torc_bench_device.c'), c_args: torc_args,
+  executable('torc-dpdk', torc_main, files('../tools/cli/bench_device.c'), c_args: torc_args,
     dependencies: [torc_verbs_dep, net_dpdk_dep])
 endif
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "bench/micro.h"
-#include "engine/ring/plan.h"
+#include "engine/placement/plan.h"
 
 #define PLAN_PARTITIONS 65536u
 #define PLAN_MEMBERS    1000u

@@ -6,7 +6,7 @@
 
 #include "bench/micro.h"
 #include "engine/replication/log.h"
-#include "engine/replication/session.h"
+#include "engine/replication/session/session.h"
 
 #define STATE_VNODES 64u
 #define STATE_WINDOW 64u

@@ -13,7 +13,7 @@
 #include <rte_mbuf.h>
 
 #include "bench/clock.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 
 #define PORT_BURST 32u
 #define PORT_RING  1024u

@@ -2,10 +2,7 @@
 subdir('crypt')
 subdir('net')
 subdir('disk')
+subdir('keys')
+subdir('config')
+subdir('client')
 subdir('host')
-if is_whole
-  subdir('http')
-endif
-if lua.found()
-  subdir('redis')
-endif

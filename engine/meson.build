@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# The engine: sans-I/O. The libraries below are all it may reach; tests/unit/checks/symbols.py checks that.
+# The engine: sans-I/O. The libraries below are all it may reach; tests/checks/symbols.py checks that.
 engine_sources = []
 subdir('raft')
 subdir('cluster')
-subdir('membership')
+subdir('placement')
+subdir('control')
 control_sources = engine_sources
 
 engine_sources = []
@@ -13,7 +14,9 @@ subdir('wire')
 subdir('seal')
 subdir('storage')
 subdir('ring')
+subdir('shared')
 subdir('link')
+subdir('kv')
 subdir('services')
 subdir('replication')
 subdir('client')

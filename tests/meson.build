@@ -15,11 +15,13 @@ endif
 # Tests are compiled to be built fast, not to run fast. What they test, and the simulator, keep their optimisation.
 cmocka = declare_dependency(dependencies: cmocka_as_is, compile_args: '-O1')
 subdir('harness')
+subdir('checks')
 subdir('unit')
 # Here, and not in its folder, so that it is build/tests/torc-check-history.
 torc_check_history = executable('torc-check-history', 'sim/check_history.c', 'sim/checker.c',
   'sim/history.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])
 subdir('cluster')
+subdir('lab')
 door_tests = [] # that see planted bugs
 if lua.found()
   subdir('redis')

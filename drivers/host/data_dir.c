@@ -10,7 +10,7 @@
 #include "drivers/disk/open.h"
 #include "drivers/host/host.h"
 #include "drivers/os.h"
-#include "engine/membership/control.h"
+#include "engine/control/control.h"
 
 /* Opens the eventfds that wake threads: control for workers and its disk, workers for theirs. */
 static int open_wakers(struct torc_node *node, char *error, size_t error_bytes)

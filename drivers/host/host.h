@@ -23,7 +23,7 @@
 
 #include <pthread.h>
 
-#include "drivers/host/config.h"
+#include "drivers/config/config.h"
 #include "drivers/host/measure.h"
 #include "drivers/host/memory.h"
 #include "drivers/host/protect.h"

@@ -6,7 +6,7 @@
 #ifndef HOST_MEASURE_H
 #define HOST_MEASURE_H
 
-#include "drivers/host/config.h"
+#include "drivers/config/config.h"
 #include "drivers/host/steer.h"
 #include "drivers/host/worker.h"
 

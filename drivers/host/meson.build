@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # The host: configuration, threads, memory and drivers around the engine's node.
-yaml = dependency('yaml-0.1')
 
 # A program that links it with `processor_dep` says at start what its processor lacks.
 processor_needs = ''
@@ -36,16 +35,9 @@ if has_dpdk
   host_nets += net_dpdk_dep
   node_parts += [net_dpdk, net_frame]
 endif
-# What people type, in configurations, options and seeds: sizes, durations, words, addresses.
-host_text = static_library('torc_host_text', files('endpoint.c', 'nearest.c', 'units.c'),
-  c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
-# The key file, and what signs packets by it.
-host_seal = static_library('torc_host_seal', files('account.c', 'keys.c', 'seal.c'), c_args: '-D_GNU_SOURCE',
-  include_directories: [include, root], pic: true)
 # The configuration by itself, for those who run no node.
-host_config = static_library('torc_host_config', files('config.c', 'config_check.c',
-  'config_read.c', 'config_report.c', 'config_schema.c', 'config_seeds.c', 'config_syntax.c', 'config_value.c',
-  'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
+host_config = static_library('torc_host_config', config_sources,
+  files('measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_config_dep = declare_dependency(link_with: host_config,
   include_directories: [include, root], dependencies: host_deps)
@@ -70,10 +62,10 @@ libtorc_node_dep = declare_dependency(link_with: libtorc_node,
 import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-node',
   description: 'A node of the torc replication engine, to embed')
 
-# libtorc: the client library, shared and static; the engine's parts that it needs are inside.
-client_map = meson.current_source_dir() / 'client.map'
+# libtorc (../client), shared and static; the engine's parts that it needs are inside. Programs look for
+# it in this folder of the build.
 libtorc = both_libraries('torc',
-  files('client.c', 'client_account.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c', 'client_scan.c', 'client_sync.c'),
+  client_sources,
   c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   dependencies: [engine_deps, crypt_deps], link_whole: [engine, net_socket, host_text, host_seal, crypt],
   link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed'], link_depends: client_map,

@@ -12,7 +12,7 @@
 #include "drivers/host/crash.h"
 #include "drivers/os.h"
 #include "engine/base/assert.h"
-#include "engine/ring/publish.h"
+#include "engine/shared/publish.h"
 #include "engine/wire/messages.h"
 
 #define DRAIN_POLL_NS 1000000u

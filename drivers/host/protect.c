@@ -9,11 +9,11 @@
 #include <torc/error.h>
 
 #include "drivers/crypt/crypt.h"
-#include "drivers/host/account.h"
 #include "drivers/host/host.h"
+#include "drivers/keys/account.h"
 #include "drivers/os.h"
 #include "engine/base/mutant.h"
-#include "engine/membership/control.h"
+#include "engine/control/control.h"
 #include "engine/node/protect.h"
 
 #define LOOK_NS   100000000u

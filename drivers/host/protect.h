@@ -7,8 +7,8 @@
 #ifndef HOST_PROTECT_H
 #define HOST_PROTECT_H
 
-#include "drivers/host/keys.h"
-#include "drivers/host/seal.h"
+#include "drivers/keys/keys.h"
+#include "drivers/keys/seal.h"
 
 struct torc_node;
 

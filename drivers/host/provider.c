@@ -6,13 +6,13 @@
 #include <string.h>
 
 #ifdef TORC_HAVE_DPDK
-#include "drivers/net/dpdk.h"
-#include "drivers/net/dpdk_eal.h"
-#include "drivers/net/dpdk_telemetry.h"
+#include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_telemetry.h"
 #include "drivers/net/train.h"
 #endif
 #include "drivers/host/host.h"
-#include "drivers/net/socket.h"
+#include "drivers/net/socket/socket.h"
 #include "engine/wire/messages.h"
 
 static int socket_provider_open(struct torc_node *node, char *error, size_t error_bytes)

@@ -11,7 +11,7 @@
 
 #include "drivers/host/host.h"
 #include "drivers/os.h"
-#include "engine/services/kv.h"
+#include "engine/kv/kv.h"
 #include "engine/services/service.h"
 
 #define EXPORTED "torc_service_exported" /* as TORC_SERVICE has it */

@@ -9,7 +9,7 @@
 #include "drivers/os.h"
 #include "engine/base/assert.h"
 #include "engine/node/protect.h"
-#include "engine/ring/publish.h"
+#include "engine/shared/publish.h"
 
 /* Packets from other workers' queues that one loop takes before those of its own queue. */
 #define STEERED_BURST (TORC_RX_BURST / 2)

@@ -13,7 +13,7 @@
 
 #include <stddef.h>
 
-#include "drivers/net/frame_parse.h"
+#include "drivers/net/ether/frame_parse.h"
 #include <torc/driver.h>
 
 /* What packets look like: drivers/host/provider.c holds this against engine/wire. */

@@ -50,7 +50,7 @@ enum command_type {
 /*
  * Older releases refuse MOVE, TUNE, PLAN, TRANSFERS, a staged ADD, UP with a lease and
  * CLAIM_SPREADS, so these are proposed only while there are no members of such a release
- * (membership/releases.c). They refuse REASON, too, which does no harm.
+ * (control/peers/releases.c). They refuse REASON, too, which does no harm.
  */
 struct COMMAND_PACKED command_head {
     uint8_t type;  /* enum command_type */

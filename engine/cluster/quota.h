@@ -4,8 +4,8 @@
  * memory for its vnodes with the higher one. It falls when some replicas would find no member
  * otherwise, but never below what a vnode already uses.
  *
- * membership/capacity.c collects the facts and proposes the result, replication/limits.c applies
- * it.
+ * control/leader/capacity.c collects the facts and proposes the result,
+ * replication/operations/limits.c applies it.
  *
  * Pure functions. Context: control.
  */

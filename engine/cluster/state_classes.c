@@ -91,7 +91,7 @@ static void claim_place(
 /*
  * Of the two members behind a head, makes the one with fewer tails the tail, or else each in turn.
  * So both become heads equally often if that head fails. The plan keeps this
- * (ring/plan_seconds.c).
+ * (placement/plan_seconds.c).
  */
 static void claim_spread(struct state *state, uint32_t partitions, uint16_t replicas)
 {

@@ -9,8 +9,8 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/node/worker.h"
-#include "engine/replication/datagram.h"
-#include "engine/replication/vnode_journal.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/send/datagram.h"
 #include "engine/services/service.h"
 
 #define ADOPT_CREDIT_MIN 4u  /* packets */

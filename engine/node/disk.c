@@ -4,7 +4,7 @@
  */
 #include "engine/node/internal.h"
 #include "engine/node/restore_streams.h"
-#include "engine/replication/vnode_journal.h"
+#include "engine/replication/journal/vnode_journal.h"
 
 uint32_t node_disk_requests(
     struct node *node, unsigned worker, struct torc_disk_request *request, uint32_t max)

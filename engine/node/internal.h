@@ -5,7 +5,7 @@
 #ifndef NODE_INTERNAL_H
 #define NODE_INTERNAL_H
 
-#include "engine/membership/control.h"
+#include "engine/control/control.h"
 #include "engine/node/worker.h"
 
 struct restore;

@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "engine/membership/health.h"
+#include "engine/control/report/health.h"
+#include "engine/kv/kv.h"
 #include "engine/node/internal.h"
 #include "engine/node/restore_streams.h"
-#include "engine/services/kv.h"
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"
 

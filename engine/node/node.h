@@ -6,7 +6,7 @@
  *   thread of worker i:   node_worker_step(node, i, &burst)
  *   thread of control:    node_control_step(node, now_ns)
  *
- * Workers and control share only what engine/ring/shared.h has. A host may run all of them on one
+ * Workers and control share only what engine/shared/shared.h has. A host may run all of them on one
  * thread.
  */
 #ifndef NODE_NODE_H
@@ -17,9 +17,9 @@
 #include <torc/node.h>
 #include <torc/service.h>
 
-#include "engine/membership/membership.h"
+#include "engine/control/membership.h"
 #include "engine/ring/ring.h"
-#include "engine/ring/shared.h"
+#include "engine/shared/shared.h"
 #include "engine/storage/recovery_pass.h"
 #include "engine/storage/segment.h"
 
@@ -244,7 +244,7 @@ enum shared_left node_left(const struct node *node);
 /* The host tells control what the driver counts: appended to the node's stats. Control's thread. */
 void node_net_stats(
     struct node *node, const struct torc_net_stats *stats, enum torc_link_state link);
-/* The same for the host's disk (engine/membership/control.h). */
+/* The same for the host's disk (engine/control/control.h). */
 struct control_disk;
 void node_disk_stats(struct node *node, const struct control_disk *stats);
 /* The same for signed packets. */

@@ -8,9 +8,9 @@
 #include "engine/base/mutant.h"
 #include "engine/node/accounts.h"
 #include "engine/node/worker.h"
-#include "engine/replication/datagram.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/send/datagram.h"
 #include "engine/replication/tail.h"
-#include "engine/replication/vnode_journal.h"
 
 static void receive_to_control(struct worker *worker, const struct torc_rx *rx)
 {

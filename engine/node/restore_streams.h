@@ -6,7 +6,7 @@
 #define NODE_RESTORE_STREAMS_H
 
 #include "engine/node/node.h"
-#include "engine/replication/vnode_journal.h"
+#include "engine/replication/journal/vnode_journal.h"
 
 #define RESTORE_NOWHERE    UINT16_MAX
 #define RESTORE_FORMER_MAX 256u

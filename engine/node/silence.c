@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "engine/node/worker.h"
-#include "engine/replication/datagram.h"
+#include "engine/replication/send/datagram.h"
 
 static void silence_probe(struct worker *worker, uint32_t link)
 {

@@ -8,8 +8,8 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/replication/vnode_journal.h"
-#include "engine/services/kv.h"
+#include "engine/kv/kv.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/services/service.h"
 
 #define WORKER_WAITS      256u /* reads that may wait for a read index */

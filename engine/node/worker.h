@@ -17,7 +17,7 @@
 #include "engine/base/monotonic.h"
 #include "engine/node/node.h"
 #include "engine/replication/vnode.h"
-#include "engine/ring/shared.h"
+#include "engine/shared/shared.h"
 
 #define WORKER_SCAN_NS     10000000u /* how often a few vnodes are looked after */
 #define WORKER_SCAN_VNODES 64u

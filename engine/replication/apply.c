@@ -7,9 +7,9 @@
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/replication/session_table.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/session/session_table.h"
 #include "engine/replication/tail.h"
-#include "engine/replication/vnode_journal.h"
 
 /* ---- entries that were collected ---- */
 

@@ -6,7 +6,7 @@
 #define REPLICATION_BURST_H
 
 #include "engine/replication/chain.h"
-#include "engine/replication/session.h"
+#include "engine/replication/session/session.h"
 #include "engine/services/service.h"
 
 #define VNODE_BURST_CHAINS  64u

@@ -7,7 +7,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/replication/chain.h"
-#include "engine/replication/packet.h"
+#include "engine/replication/send/packet.h"
 
 /* The rest of chain_appended, for a chain with any bit in chain.special. */
 void chain_appended_special(struct chain_set *set, uint32_t vnode);

@@ -2,8 +2,8 @@
  *
  * Work that is not urgent: a worker checks a few vnodes every now and then.
  */
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
-#include "engine/replication/vnode_journal.h"
 
 /* Checks a vnode's quota and removed buckets. These checks stop after a whole round in which
  * nothing was due, until the ring changes. */

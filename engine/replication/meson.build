@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
-engine_sources += files(
-  'apply.c', 'apply_alone.c', 'chain_change.c', 'commit.c', 'datagram.c', 'digest.c', 'disk_format1.c', 'disk_full.c',
-  'durable.c', 'epoch_history.c', 'expiry.c', 'frozen_scan.c', 'head.c', 'head_fragments.c', 'head_request.c',
-  'head_sessions.c', 'housekeeping.c', 'join_log.c', 'join_pace.c', 'join_source.c', 'join_state.c', 'joiner.c',
-  'journal_snapshot.c', 'journal_write.c', 'limits.c', 'log.c', 'middle.c', 'out_of_order.c', 'outbox.c', 'pending.c',
-  'prefetch.c', 'read.c', 'read_index.c', 'reassembly.c', 'journal_replay.c', 'removed_buckets.c', 'reorder.c', 'reply.c',
-  'backup_versions.c', 'send.c', 'send_rare.c', 'session.c', 'session_apply.c', 'session_head.c', 'session_restore.c',
-  'session_snapshot.c', 'snapshot.c', 'vnode_change.c')
+engine_sources += files('apply.c', 'apply_alone.c', 'chain_change.c', 'commit.c', 'epoch_history.c', 'head.c',
+  'head_fragments.c', 'head_request.c', 'housekeeping.c', 'log.c', 'middle.c', 'out_of_order.c', 'prefetch.c', 'read.c',
+  'read_index.c', 'reassembly.c', 'reorder.c', 'snapshot.c', 'vnode_change.c')
+engine_sources += files('join/join_log.c', 'join/join_pace.c', 'join/join_source.c', 'join/join_state.c',
+  'join/joiner.c')
+engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journal/durable.c',
+  'journal/journal_replay.c', 'journal/journal_snapshot.c', 'journal/journal_write.c')
+engine_sources += files('operations/backup_versions.c', 'operations/digest.c', 'operations/expiry.c',
+  'operations/frozen_scan.c', 'operations/limits.c', 'operations/removed_buckets.c')
+engine_sources += files('send/datagram.c', 'send/outbox.c', 'send/pending.c', 'send/reply.c', 'send/send.c',
+  'send/send_rare.c')
+engine_sources += files('session/head_sessions.c', 'session/session.c', 'session/session_apply.c',
+  'session/session_head.c', 'session/session_restore.c', 'session/session_snapshot.c')

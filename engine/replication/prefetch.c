@@ -4,7 +4,7 @@
  * the processor waits once for many cache lines, and not once for each.
  */
 #include "engine/base/touch.h"
-#include "engine/replication/session_table.h"
+#include "engine/replication/session/session_table.h"
 #include "engine/replication/vnode_internal.h"
 
 /* The state of fewer vnodes stays in the second-level cache: a prefetch would only cost time. */

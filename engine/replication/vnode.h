@@ -17,10 +17,10 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/burst.h"
 #include "engine/replication/chain.h"
-#include "engine/replication/outbox.h"
-#include "engine/replication/session.h"
+#include "engine/replication/send/outbox.h"
+#include "engine/replication/session/session.h"
 #include "engine/ring/ring.h"
-#include "engine/ring/transfer.h"
+#include "engine/shared/transfer.h"
 
 #define VNODE_NONE             UINT32_MAX
 #define VNODE_NO_WAIT          0u /* reads that wait are numbered from 1 */
@@ -185,7 +185,7 @@ struct vnode_set {
     struct vnode_fetch fetch[VNODE_FETCHES];
     struct vnode_early *early; /* [VNODE_FETCHES * VNODE_FETCH_PIECES] */
     uint32_t join_percent;
-    uint64_t join_bandwidth;              /* of this node (ring/transfer.h) */
+    uint64_t join_bandwidth;              /* of this node (shared/transfer.h) */
     uint64_t join_served, join_served_ns; /* requests and entries so far, and when that grew */
     uint64_t join_paid_ns; /* what was fetched has used up the bandwidth until then */
     void (*report)(

@@ -5,8 +5,8 @@
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
-#include "engine/replication/vnode_journal.h"
 #include "engine/services/service.h"
 
 #define VNODE_CLEAR_BUDGET 256u /* steps of a clear or a thaw in one loop */

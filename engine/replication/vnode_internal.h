@@ -5,7 +5,7 @@
 #ifndef REPLICATION_VNODE_INTERNAL_H
 #define REPLICATION_VNODE_INTERNAL_H
 
-#include "engine/replication/datagram.h"
+#include "engine/replication/send/datagram.h"
 
 /* Returns the epoch for an answer: that of the caller's chain or, without its vnode, the ring's. */
 uint64_t vnode_reply_epoch(const struct vnode_set *set, const struct vnode_caller *caller);

@@ -26,7 +26,7 @@ enum ring_part {
 /* What happens to a write that exceeds the quota. The same for all buckets of a class. */
 enum ring_eviction {
     RING_EVICTION_NONE = 0,   /* FULL */
-    RING_EVICTION_OLDEST = 1, /* other keys go: engine/services/kv_evict.c */
+    RING_EVICTION_OLDEST = 1, /* other keys go: engine/kv/kv_evict.c */
 };
 
 enum ring_bucket_state {

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/services/kv_store.h"
+#include "engine/kv/kv_store.h"
 #include "engine/services/user.h"
 
 /* True if a user's function may return this status. Others would make the client ask again. */

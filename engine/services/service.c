@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
+#include "engine/kv/kv.h"
 #include "engine/ring/naming.h"
 #include "engine/ring/ring.h"
-#include "engine/services/kv.h"
 #include "engine/services/user.h"
 
 static_assert(TORC_SERVICE_NAME_BYTES == RING_NAME_BYTES, "one rule for names");

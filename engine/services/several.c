@@ -7,7 +7,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/services/kv_store.h"
+#include "engine/kv/kv_store.h"
 #include "engine/services/user.h"
 
 struct several {

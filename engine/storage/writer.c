@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Writes one stream; writer.h has the overview. A full disk is noticed in writer_failed.
- * engine/replication/disk_full.c explains how heads then refuse writes.
+ * engine/replication/journal/disk_full.c explains how heads then refuse writes.
  */
 #include "engine/storage/writer.h"
 

@@ -14,9 +14,10 @@ enum wire_info_kind {
     WIRE_INFO_STATUS = 3,
     WIRE_INFO_SNAPSHOT = 4, /* the node is to write snapshots of all that it holds; the text is the
                                number of that request, by which the counters say when it is done */
-    WIRE_INFO_PLAN = 5,     /* the leader: what the staged changes would do (membership/staged.c) */
-    WIRE_INFO_TRANSFERS = 6, /* replicas that are copied, or wait for it (membership/transfers.c) */
-    WIRE_INFO_ACCOUNTS = 8,  /* a struct account (engine/seal/account.h) for each slot */
+    WIRE_INFO_PLAN = 5, /* the leader: what the staged changes would do (control/admin/staged.c) */
+    WIRE_INFO_TRANSFERS =
+        6, /* replicas that are copied, or wait for it (control/leader/transfers.c) */
+    WIRE_INFO_ACCOUNTS = 8, /* a struct account (engine/seal/account.h) for each slot */
 };
 
 /*

@@ -177,7 +177,7 @@ enum wire_operation {
     WIRE_OP_VOID = 10,
     WIRE_OP_END = 11,
     WIRE_OP_CLEAR = 12, /* written by the head: removes some keys of the request's bucket, which
-                           goes. Argument: engine/replication/removed_buckets.c */
+                           goes. Argument: engine/replication/operations/removed_buckets.c */
     /* the key-value store's; a service of your own numbers 16 to 127 itself */
     WIRE_OP_PUT = 16,
     WIRE_OP_DELETE = 17, /* argument: the version that the key must have, 0: any */
@@ -415,7 +415,7 @@ static_assert(sizeof(struct wire_join_agreed) == 48, "join agreed");
 enum wire_snapshot_part {
     WIRE_SNAPSHOT_END = 0,
     WIRE_SNAPSHOT_HISTORY = 1,  /* struct wire_epoch_start: the epoch history */
-    WIRE_SNAPSHOT_SESSIONS = 2, /* engine/replication/session.h */
+    WIRE_SNAPSHOT_SESSIONS = 2, /* engine/replication/session/session.h */
     WIRE_SNAPSHOT_FORMER = 3,   /* of disk format 1 only: the service's state */
     WIRE_SNAPSHOT_VNODE = 4,    /* struct wire_vnode_record */
     WIRE_SNAPSHOT_HOLDS = 5,    /* reserved: what transactions hold */

@@ -6,7 +6,7 @@
  * (seed 7000007300 of the simulator).
  */
 #include "tests/harness/group.h"
-#include "tests/unit/chain_fixture.h"
+#include "tests/unit/engine/replication/chain_fixture.h"
 
 static void what_is_sent_anew_goes_before_what_is_withheld_for_it(void **state)
 {

@@ -5,7 +5,7 @@
  * vnodes, each looked at every few seconds, an entry that was just made was sent twice.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/chain_fixture.h"
+#include "tests/unit/engine/replication/chain_fixture.h"
 
 static void a_new_chain_is_not_stuck_when_first_looked_at(void **state)
 {

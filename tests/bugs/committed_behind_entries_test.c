@@ -8,7 +8,7 @@
  * were two steps from theirs, for which there was none.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/chain_fixture.h"
+#include "tests/unit/engine/replication/chain_fixture.h"
 
 #define WINDOW 64u
 

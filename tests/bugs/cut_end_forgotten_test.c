@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "engine/ring/shared.h"
+#include "engine/shared/shared.h"
 #include "engine/wire/control.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "engine/ring/shared.h"
+#include "engine/shared/shared.h"
 #include "engine/storage/journal.h"
 #include "engine/wire/control.h"
 #include "tests/harness/durable.h"

@@ -6,7 +6,7 @@
 #include <signal.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/disk_files.h"
+#include "tests/unit/drivers/disk/disk_files.h"
 
 static volatile sig_atomic_t taken;
 

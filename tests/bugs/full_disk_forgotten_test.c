@@ -6,7 +6,7 @@
  */
 #include "drivers/disk/sim.h"
 #include "engine/node/internal.h"
-#include "engine/replication/vnode_journal.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 

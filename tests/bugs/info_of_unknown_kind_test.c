@@ -3,7 +3,7 @@
  * A question for something that control does not keep was answered OK, with the ring's bytes.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_control_fixture.h"
+#include "tests/unit/engine/control/membership_control_fixture.h"
 
 static void what_does_not_exist_is_invalid_and_has_no_bytes(void **state)
 {

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/cluster_state_fixture.h"
+#include "tests/unit/engine/cluster/cluster_state_fixture.h"
 
 static void nobody_is_to_leave_a_chain_that_lost_another(void **unused)
 {

@@ -4,7 +4,7 @@
  * or worse where the machine minds.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/log_fixture.h"
+#include "tests/unit/engine/replication/log_fixture.h"
 
 static void every_index_is_aligned_at_every_window(void **state)
 {

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "drivers/disk/sim.h"
-#include "engine/ring/shared.h"
+#include "engine/shared/shared.h"
 #include "engine/storage/journal.h"
 #include "engine/wire/control.h"
 #include "tests/harness/durable.h"

@@ -6,7 +6,7 @@
  * before.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/raft_group.h"
+#include "tests/unit/engine/raft/raft_group.h"
 
 static void what_one_copy_has_is_proven_before_it_counts(void **state)
 {

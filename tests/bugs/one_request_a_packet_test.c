@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "drivers/host/client_host.h"
+#include "drivers/client/client_host.h"
 #include "engine/client/core.h"
 #include "tests/harness/group.h"
 

@@ -6,7 +6,7 @@
  * one of them was not read.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/raft_group.h"
+#include "tests/unit/engine/raft/raft_group.h"
 
 /* Segment 1 of one copy lacks a batch. Runs until one copy of it is removed; is it the other one?
  */

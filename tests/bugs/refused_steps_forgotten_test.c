@@ -4,7 +4,7 @@
  * all the same. If the hand-over failed, it took no step until the cluster changed again.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/membership_story.h"
+#include "tests/unit/engine/control/membership_story.h"
 
 static void steps_are_planned_again(void **unused)
 {

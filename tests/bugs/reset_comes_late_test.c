@@ -4,7 +4,7 @@
  * had begun anew meanwhile, while its only member was away for a moment: what it held was given up.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/cluster_state_fixture.h"
+#include "tests/unit/engine/cluster/cluster_state_fixture.h"
 
 static void a_late_word_spares_the_chain_that_followed(void **context)
 {

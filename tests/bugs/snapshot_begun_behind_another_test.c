@@ -7,7 +7,7 @@
  */
 #define IMAGE_BYTES (4096u * 1024)
 #include "tests/harness/group.h"
-#include "tests/unit/raft_home.h"
+#include "tests/unit/engine/raft/raft_home.h"
 
 static uint8_t images[2][IMAGE_BYTES];
 static struct raft_image heads[2];

@@ -5,7 +5,7 @@
  * and were sent again at once: 300,000 packets a second, without any backoff.
  */
 #include "tests/harness/group.h"
-#include "tests/unit/link_fixture.h"
+#include "tests/unit/engine/link/link_fixture.h"
 
 #define PACKETS 20u /* that each end wants to deliver */
 #define STEP_NS (25 * US)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/cluster/state.h"
-#include "engine/membership/control.h"
+#include "engine/control/control.h"
 #include "engine/node/protect.h"
 #include "tests/harness/group.h"
 #include "tests/harness/guests.h"

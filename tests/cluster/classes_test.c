@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "engine/membership/control.h"
+#include "engine/control/control.h"
 #include "engine/node/internal.h"
-#include "engine/replication/vnode_journal.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"

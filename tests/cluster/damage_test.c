@@ -14,7 +14,7 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/cluster/state.h"
-#include "engine/ring/shared.h"
+#include "engine/shared/shared.h"
 #include "engine/storage/batch.h"
 #include "engine/wire/control.h"
 #include "tests/harness/durable.h"

@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
-#include "engine/membership/control.h"
+#include "engine/control/control.h"
+#include "engine/kv/kv.h"
 #include "engine/node/internal.h"
-#include "engine/services/kv.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/tamper.h"

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "drivers/disk/sim.h"
-#include "engine/membership/transfers.h"
+#include "engine/control/leader/transfers.h"
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"

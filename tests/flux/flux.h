@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-#include "drivers/net/sim.h"
+#include "drivers/net/sim/sim.h"
 #include "engine/base/prng.h"
 #include "engine/node/worker.h"
 #include "tests/sim/history.h"

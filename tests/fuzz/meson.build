@@ -42,8 +42,8 @@ test('fuzz-ring-image', fuzz_ring_image, args: ['-max_total_time=2', '-max_len=1
 
 fuzz_restore = executable('fuzz-restore', kv_sources,
   files('restore_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/hash.c',
-    '../../engine/replication/session.c', '../../engine/replication/session_restore.c',
-    '../../engine/replication/session_apply.c', '../../engine/replication/session_snapshot.c',
+    '../../engine/replication/session/session.c', '../../engine/replication/session/session_restore.c',
+    '../../engine/replication/session/session_apply.c', '../../engine/replication/session/session_snapshot.c',
     '../../engine/base/arena.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: [isal, xxhash, crypto],
   c_args: fuzz_args, link_args: fuzz_args)

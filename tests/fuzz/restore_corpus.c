@@ -9,9 +9,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "engine/replication/session.h"
+#include "engine/kv/kv_store.h"
+#include "engine/replication/session/session.h"
 #include "engine/ring/ring.h"
-#include "engine/services/kv_store.h"
 
 static uint8_t memory[(1 << 20) + TORC_VALUE_BYTES_MAX] __attribute__((aligned(64)));
 static uint8_t seed[1 << 16];

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/replication/session.h"
-#include "engine/services/kv.h"
+#include "engine/kv/kv.h"
+#include "engine/replication/session/session.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

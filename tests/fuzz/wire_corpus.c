@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 #include "tests/fuzz/wire_fuzz.h"
-#include "tests/unit/wire_samples.h"
+#include "tests/unit/engine/wire/wire_samples.h"
 
 static_assert(FUZZ_CLUSTER == SAMPLE_CLUSTER, "samples are sealed for the cluster of the target");
 

@@ -6,7 +6,7 @@
 #ifndef TESTS_HARNESS_MEMBERSHIP_DISK_H
 #define TESTS_HARNESS_MEMBERSHIP_DISK_H
 
-#include "engine/membership/membership.h"
+#include "engine/control/membership.h"
 #include "tests/harness/memory_fixture.h"
 
 #define DISK_ENTRIES 4096u

@@ -8,8 +8,8 @@
 #define TESTS_HARNESS_MEMBERSHIP_SIM_H
 
 #include "engine/base/prng.h"
-#include "engine/membership/control.h"
-#include "engine/membership/internal.h"
+#include "engine/control/control.h"
+#include "engine/control/internal.h"
 #include "tests/harness/membership_disk.h"
 #include "tests/harness/memory_fixture.h"
 #include "tests/harness/ring_fixture.h"

@@ -10,8 +10,8 @@
 
 #include "drivers/disk/sim.h"
 #include "drivers/host/storage.h"
-#include "drivers/net/sim.h"
-#include "engine/ring/shared.h"
+#include "drivers/net/sim/sim.h"
+#include "engine/shared/shared.h"
 #include "tests/harness/agenda.h"
 #include "tests/harness/story.h"
 #include "tests/harness/world.h"

@@ -2,7 +2,7 @@
  *
  * Logins and TLS of the status page: the real server on loopback, before a node that is played.
  */
-#include "drivers/http/http.h"
+#include "tools/daemon/http/http.h"
 
 #include <arpa/inet.h>
 #include <gnutls/x509.h>

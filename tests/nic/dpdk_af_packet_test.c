@@ -9,8 +9,8 @@
 #include <net/if.h>
 #include <netinet/udp.h>
 
-#include "drivers/net/frame_build.h"
-#include "drivers/net/frame_parse.h"
+#include "drivers/net/ether/frame_build.h"
+#include "drivers/net/ether/frame_parse.h"
 #include "engine/wire/messages.h"
 
 #define US      0x0a4d0001u /* 10.77.0.1 */

@@ -15,8 +15,8 @@
 #include <rte_mbuf.h>
 #include <rte_ring.h>
 
-#include "drivers/net/dpdk.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 
 #define PORT 7400u
 

@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "drivers/net/dpdk.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 #include <torc/error.h>
 
 #define NODES 4u

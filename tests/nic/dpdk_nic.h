@@ -15,8 +15,8 @@
 
 #include <cmocka.h>
 
-#include "drivers/net/dpdk.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 #include <torc/error.h>
 
 #define NIC_SKIP      77 /* exit status: this machine cannot run the test */

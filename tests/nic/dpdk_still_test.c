@@ -24,7 +24,7 @@
 #include <cmocka.h>
 
 #include "bench/load.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 
 #define STILL_TURNS 20000u
 

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "bench/load.h"
-#include "drivers/net/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
 #include "engine/node/internal.h"
 
 #define SWAP_TURNS 20000u

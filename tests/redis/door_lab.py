@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cluster"))
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lab"))
 from live_lab import BUILD, PORT, Lab, live  # noqa: E402 pylint: disable=C0413
 
 from resp import Client, Refused  # noqa: E402 pylint: disable=C0413

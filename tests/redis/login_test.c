@@ -2,8 +2,8 @@
  *
  * AUTH and HELLO with accounts of the cluster.
  */
-#include "drivers/redis/errors.h"
 #include "tests/redis/table.h"
+#include "tools/redis/errors.h"
 
 #define WRONG     "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
 #define NOAUTH    "-NOAUTH Authentication required.\r\n"

@@ -3,7 +3,7 @@
 
 #include <torc/service.h>
 
-#include "tests/unit/kv_fixture.h"
+#include "tests/unit/engine/kv/kv_fixture.h"
 
 #define CALLS       4096u
 #define PIECE_BYTES 1400u /* of a scan: as much as a packet has */

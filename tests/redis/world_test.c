@@ -12,10 +12,10 @@
 #include <sys/types.h>
 #include <time.h>
 
-#include "drivers/host/client_host.h"
-#include "drivers/redis/connection.h"
+#include "drivers/client/client_host.h"
 #include "tests/harness/memory_fixture.h"
 #include "tests/harness/world.h"
+#include "tools/redis/connection.h"
 
 #define MS          UINT64_C(1000000)
 #define USERS       4u

@@ -267,7 +267,7 @@ void __tsan_atomic_thread_fence(int order)
     __atomic_thread_fence(__ATOMIC_SEQ_CST);
 }
 
-/* What the engine tells the sanitizer of liburcu's grace periods (engine/ring/publish.c). */
+/* What the engine tells the sanitizer of liburcu's grace periods (engine/shared/publish.c). */
 void __tsan_acquire(void *address);
 void __tsan_acquire(void *address)
 {

@@ -2,7 +2,7 @@
 #include "tests/sim/digests.h"
 
 #include "engine/base/prng.h"
-#include "engine/membership/control.h"
+#include "engine/control/control.h"
 #include "engine/node/internal.h"
 #include "tests/harness/tamper.h"
 

@@ -8,8 +8,8 @@
 #include "engine/base/prng.h"
 #include "engine/client/client.h"
 #include "engine/cluster/quota.h"
-#include "engine/membership/internal.h"
-#include "engine/membership/transfers.h"
+#include "engine/control/internal.h"
+#include "engine/control/leader/transfers.h"
 #include "engine/node/internal.h"
 #include "tests/harness/pages.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/net/sim.h"
-#include "engine/membership/internal.h"
+#include "drivers/net/sim/sim.h"
+#include "engine/control/internal.h"
 #include "engine/node/internal.h"
 #include "engine/replication/chain.h"
 #include "tests/sim/buckets.h"

@@ -8,7 +8,7 @@
 #include <torc/service.h>
 
 #include "engine/client/client.h"
-#include "engine/services/kv.h"
+#include "engine/kv/kv.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
 

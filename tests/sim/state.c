@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/kv/kv.h"
 #include "engine/node/internal.h"
-#include "engine/services/kv.h"
 #include "tests/harness/story.h"
 
 /* What one member's service holds of a key. */

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/membership/internal.h"
-#include "engine/membership/transfers.h"
+#include "engine/control/internal.h"
+#include "engine/control/leader/transfers.h"
 #include "engine/node/internal.h"
 #include "tests/harness/world_inside.h"
 

@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 #include <time.h>
 
-#include "engine/ring/publish.h"
+#include "engine/shared/publish.h"
 #include "tests/harness/ring_fixture.h"
 
 #define READERS       3u

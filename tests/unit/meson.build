@@ -1,55 +1,61 @@
 # SPDX-License-Identifier: BSD-3-Clause
-subdir('checks')
+#
+# The folders mirror those of the sources.
 
 # The samples are the wire's tests' packets, and the seeds of the fuzz target's corpus.
-wire_samples = static_library('wire_samples', files('wire_samples.c'), dependencies: engine_dep)
+wire_samples = static_library('wire_samples', files('engine/wire/wire_samples.c'), dependencies: engine_dep)
 
-unit_groups = [
-  # What a worker keeps: log, sessions, the key-value store; and the engine's base.
-  'base_histogram', 'base_mailbox', 'base_parts', 'former_entry', 'kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan',
-  'kv_limit', 'kv_model', 'kv_restore', 'kv_scan', 'log_clean', 'log_edges', 'log_gather', 'log_model', 'log_progress',
-  'log_record', 'service_type', 'session_edges', 'session_model', 'session_snapshot',
-  # The ring. Big integers and digests to compare with come from libcrypto.
-  'ring_bucket', 'ring_chains', 'ring_claim', 'ring_hash', 'ring_image', 'ring_partition', 'ring_plan_flow',
-  'ring_plan_seconds', 'ring_plan_reference', 'ring_plan_walk', 'ring_reference', 'ring_quota_fit', 'ring_table',
-  # Packets, links between workers, and a worker's pieces fed by hand.
-  'chain_append', 'chain_assembly', 'chain_park', 'chain_receive', 'chain_send', 'link_model', 'link_receive',
-  'link_send', 'vnode_outbox', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames',
-  'wire_golden', 'wire_request',
-  # Protected packets.
-  'seal', 'seal_accounts', 'seal_senders', 'seal_vectors',
-  # The client core, against nodes that the tests play; what a load draws, and the search for a cluster's rate.
-  'client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_large', 'client_read', 'client_retry',
-  'client_ring', 'client_scan', 'client_service', 'client_session', 'client_storm', 'client_sync', 'client_wheel', 'load_arrivals',
-  'load_generator', 'load_keys', 'load_search',
-  # Raft: a group in virtual time.
-  'raft_group', 'raft_message', 'raft_pitfall', 'raft_random',
-  # The cluster's state and what its leader decides from it; and members that carry it out, without a network.
-  'cluster_isolation', 'cluster_lease', 'cluster_quota', 'cluster_slow_disk', 'cluster_state', 'cluster_state_bucket',
-  'cluster_state_model', 'cluster_state_plan', 'membership', 'membership_address_change', 'membership_capacity',
-  'membership_chaos',
-  'membership_classes', 'membership_control', 'membership_disks', 'membership_health', 'membership_info',
-  'membership_isolated', 'membership_lease_length', 'membership_non_members', 'membership_releases',
-  'membership_staged', 'membership_stats', 'membership_status',
-  # The log on disk: its format, what writes it and what recovers it.
-  'disk_batch', 'disk_directory', 'disk_scan', 'disk_segment', 'disk_mirror', 'disk_writer',
-  # Drivers and host.
-  'host_clock', 'host_config', 'host_config_wrong', 'host_disk', 'host_keys', 'host_memory', 'host_protect',
-  'host_scrub', 'host_steer',
-  'host_text', 'host_trace', 'http_metrics', 'net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_sweep', 'net_frame_build',
-  'net_frame_parse', 'net_neighbours',
-]
+unit_folders = {
+  'drivers/config': ['host_config', 'host_config_wrong', 'host_text'],
+  'drivers/host': ['host_clock', 'host_disk', 'host_keys', 'host_memory', 'host_protect', 'host_scrub', 'host_steer',
+    'host_storage', 'host_trace'],
+  'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_sweep', 'net_frame_build', 'net_frame_parse',
+    'net_neighbours', 'net_socket'],
+  'engine/base': ['base_histogram', 'base_mailbox', 'base_parts'],
+  'engine/client': ['client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_large', 'client_read',
+    'client_retry', 'client_ring', 'client_scan', 'client_service', 'client_session', 'client_storm', 'client_sync',
+    'client_wheel'],
+  'engine/cluster': ['cluster_isolation', 'cluster_lease', 'cluster_quota', 'cluster_slow_disk', 'cluster_state',
+    'cluster_state_bucket', 'cluster_state_model', 'cluster_state_plan'],
+  'engine/control': ['membership', 'membership_address_change', 'membership_capacity', 'membership_chaos',
+    'membership_classes', 'membership_control', 'membership_disks', 'membership_health', 'membership_info',
+    'membership_isolated', 'membership_lease_length', 'membership_non_members', 'membership_releases',
+    'membership_staged', 'membership_stats', 'membership_status'],
+  'engine/kv': ['kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan', 'kv_limit',
+    'kv_model', 'kv_restore', 'kv_scan'],
+  'engine/link': ['link_model', 'link_receive', 'link_send'],
+  'engine/placement': ['ring_plan_flow', 'ring_plan_reference', 'ring_plan_seconds', 'ring_plan_walk',
+    'ring_quota_fit'],
+  'engine/raft': ['raft_group', 'raft_message', 'raft_pitfall', 'raft_random'],
+  'engine/replication': ['chain_append', 'chain_assembly', 'chain_park', 'chain_receive', 'chain_send', 'former_entry',
+    'log_clean', 'log_edges', 'log_gather', 'log_model', 'log_progress', 'log_record', 'session_edges', 'session_model',
+    'session_snapshot', 'vnode_outbox'],
+  'engine/ring': ['ring_bucket', 'ring_chains', 'ring_claim', 'ring_hash', 'ring_image', 'ring_partition',
+    'ring_reference', 'ring_table'],
+  'engine/seal': ['seal', 'seal_accounts', 'seal_senders', 'seal_vectors'],
+  'engine/services': ['service_type'],
+  'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_scan', 'disk_segment', 'disk_writer'],
+  'engine/wire': ['wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames', 'wire_golden',
+    'wire_request'],
+  'tools': ['http_metrics', 'load_arrivals', 'load_generator', 'load_keys', 'load_search'],
+}
 unit_disk_groups = ['disk_answers', 'disk_driver', 'disk_spare', 'disk_unreadable'] # run with each driver
 # These compute so much themselves that optimising them takes less time than it saves.
 unit_busy_groups = ['kv_limit', 'link_model', 'ring_chains', 'ring_plan_flow', 'ring_plan_seconds', 'ring_plan_walk']
-unit_sources = files('host_names.c')
+unit_sources = files('drivers/config/host_names.c')
 unit_busy_sources = []
-foreach name : unit_groups + unit_disk_groups + ['host_storage', 'net_socket']
-  if name in unit_busy_groups
-    unit_busy_sources += files(name + '_test.c')
-  else
-    unit_sources += files(name + '_test.c')
-  endif
+unit_groups = []
+foreach folder, names : unit_folders + {'drivers/disk': unit_disk_groups}
+  foreach name : names
+    if name in unit_busy_groups
+      unit_busy_sources += files(folder / name + '_test.c')
+    else
+      unit_sources += files(folder / name + '_test.c')
+    endif
+    if name not in unit_disk_groups + ['host_storage', 'net_socket'] # these are declared below
+      unit_groups += name
+    endif
+  endforeach
 endforeach
 unit_busy = static_library('unit_busy', unit_busy_sources, c_args: ['-D_GNU_SOURCE', '-O1'],
   dependencies: [engine_dep, cmocka_as_is.partial_dependency(compile_args: true, includes: true)])
@@ -72,10 +78,10 @@ test('unit-host-storage', test_unit, args: 'host_storage', suite: 'unit', timeou
 test('unit-net-socket', test_unit, args: 'net_socket', suite: 'unit', is_parallel: false)
 
 # The store as it is built where there is no SSE2.
-test('unit-kv-portable', executable('test-kv-portable', files('kv_model_test.c'), kv_sources,
+test('unit-kv-portable', executable('test-kv-portable', files('engine/kv/kv_model_test.c'), kv_sources,
   c_args: '-U__SSE2__', dependencies: [engine_dep, group_dep]), args: 'kv_model', suite: 'unit')
 # The raft behind the storage is played: its own code is left out.
-test_raft_store = executable('test-raft-store', files('raft_store_test.c', '../../engine/raft/store.c',
+test_raft_store = executable('test-raft-store', files('engine/raft/raft_store_test.c', '../../engine/raft/store.c',
   '../../engine/raft/store_recover.c', '../../drivers/host/stream.c'),
   dependencies: [engine_dep, disk_sim_dep, group_dep])
 test('unit-raft-store', test_raft_store, args: 'raft_store', suite: 'unit')
@@ -83,14 +89,14 @@ if get_option('mutants')
   test('raft-mutants', test_unit, args: ['raft_random', 'mutants'], suite: 'mutants', timeout: 300)
 endif
 
-test('unit-wire-doc', python, args: [files('wire_doc.py'), meson.project_source_root()], suite: 'unit')
+test('unit-wire-doc', python, args: [files('engine/wire/wire_doc.py'), meson.project_source_root()], suite: 'unit')
 foreach script : ['client_cli', 'torc_check', 'torc_log']
-  test('unit-' + script.replace('_', '-'), python, args: [files(script + '.py'), torc.full_path()], depends: torc,
+  test('unit-' + script.replace('_', '-'), python, args: [files('tools' / script + '.py'), torc.full_path()], depends: torc,
     suite: 'unit')
 endforeach
 qemu = find_program('qemu-x86_64', required: false)
 # A sanitizer's memory is more than the emulator gives.
 if qemu.found() and processor_needs.contains('avx2') and get_option('b_sanitize') == 'none'
-  test('unit-processor', python, args: [files('processor.py'), qemu.full_path(), torcd.full_path(), torc.full_path()],
+  test('unit-processor', python, args: [files('tools/processor.py'), qemu.full_path(), torcd.full_path(), torc.full_path()],
     depends: [torcd, torc], suite: 'unit')
 endif

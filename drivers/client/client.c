@@ -1,0 +1,505 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * libtorc: a client core, a kernel socket and a clock.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+
+#include "drivers/client/client_host.h"
+#include "drivers/config/endpoint.h"
+#include "drivers/keys/account.h"
+#include "drivers/net/socket/path_mtu.h"
+#include "drivers/net/socket/socket.h"
+#include "drivers/os.h"
+
+#define SEED_BYTES 256u
+#define LOOK_NS    1000000000u /* between two checks of the key file */
+#define ACCOUNT_LOOK_NS                                                                            \
+    20000000u /* of an account's file: a renewal ends the former secret at once */
+
+uint64_t client_now_ns(void)
+{
+    return os_clock_ns(CLOCK_MONOTONIC);
+}
+
+/* ---- opening and closing ---- */
+
+static int refuse(char *error, size_t error_bytes, int code, const char *what)
+{
+    return FAIL_WITH(code, error, error_bytes, "%s", what);
+}
+
+static int open_memory(
+    struct torc_client *client, const struct client_config *config, char *error, size_t error_bytes)
+{
+    const size_t core_bytes = (client_core_bytes(config) + 63) & ~(size_t)63;
+    if (core_bytes == 0)
+        return refuse(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
+    const size_t slots_bytes = sizeof client->slots[0] * config->requests;
+    client->memory_bytes = core_bytes + slots_bytes + sizeof client->copy[0] * config->requests;
+    client->memory = os_map(client->memory_bytes);
+    if (client->memory == NULL)
+        return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
+    client->core = client_core_create(config, client->memory, core_bytes);
+    if (client->core == NULL)
+        return refuse(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
+    client->slots = (struct client_call_slot *)((uint8_t *)client->memory + core_bytes);
+    client->copy = (uint8_t(*)[TORC_KEY_BYTES_MAX])((uint8_t *)client->slots + slots_bytes);
+    for (uint32_t i = 0; i < config->requests; i++)
+        client->slots[i] = (struct client_call_slot){
+            .client = client, .next_free = i + 1 < config->requests ? i + 1 : CLIENT_NO_SLOT};
+    if (!config->is_signed)
+        return 0;
+    seal_keys_write(&client->keys, &client->policy);
+    if (!host_seal_make(&client->seal, &client->keys, client_core_life(client->core), 0))
+        return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory to sign packets");
+    return 0;
+}
+
+/* Reads "ADDRESS[:PORT],..." into `config`. */
+static int parse_seeds(
+    const char *text, struct client_config *config, char *error, size_t error_bytes)
+{
+    for (;;) {
+        char seed[SEED_BYTES], why[ENDPOINT_ERROR_BYTES];
+        struct endpoint endpoint;
+        text += strspn(text, " ");
+        const size_t length = strcspn(text, ",");
+        if (length >= sizeof seed || config->seeds == CLIENT_SEEDS_MAX)
+            return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
+                "at most %u seeds, each shorter than %u characters", CLIENT_SEEDS_MAX, SEED_BYTES);
+        memcpy(seed, text, length);
+        seed[length] = 0;
+        if (!endpoint_read(seed, ENDPOINT_OF_SEED, &endpoint, why))
+            return FAIL_WITH(-TORC_EINVAL, error, error_bytes, "seed \"%s\": %s", seed, why);
+        if (endpoint.address.port == 0)
+            endpoint.address.port = TORC_PORT_DEFAULT;
+        config->seed[config->seeds++] = endpoint.address;
+        if (text[length] == 0)
+            return 0;
+        text += length + 1;
+    }
+}
+
+/* ---- signed packets ---- */
+
+/* Sets the policy by the account or the file that options or environment name, if any. */
+static int read_policy(struct torc_client *client, const struct torc_client_options *options,
+    char *error, size_t error_bytes)
+{
+    char why[HOST_KEYS_ERROR_BYTES];
+    const char *path = options->keys != NULL ? options->keys : getenv("TORC_KEYS");
+    int status = 0;
+    if ((options->account != NULL) != (options->secret != NULL))
+        return refuse(error, error_bytes, -TORC_EINVAL, "an account needs its name and its secret");
+    if (options->account != NULL) {
+        const char *fault = host_account_policy(options->account, options->secret, &client->policy);
+        return fault != NULL ? refuse(error, error_bytes, -TORC_EPERM, fault) : 0;
+    }
+    if (path == NULL || *path == 0)
+        return 0;
+    if (snprintf(client->watch.path, sizeof client->watch.path, "%s", path) >=
+        (int)sizeof client->watch.path)
+        return refuse(error, error_bytes, -TORC_EINVAL, "the path of the key file is too long");
+    (void)host_keys_changed(&client->watch, &status, &client->policy, why);
+    return status != 0 ? refuse(error, error_bytes, status, why) : 0;
+}
+
+/* Reads the key file again if it has changed. Ignores a file that cannot be read, and the file of
+ * another account, since the client's sessions belong to the first one. */
+static void look_at_keys(struct torc_client *client, uint64_t now_ns)
+{
+    char why[HOST_KEYS_ERROR_BYTES];
+    struct seal_policy policy;
+    int status;
+    if (now_ns < client->look_ns || client->watch.path[0] == 0)
+        return;
+    client->look_ns = now_ns + (client->policy.account != 0 ? ACCOUNT_LOOK_NS : LOOK_NS);
+    if (!host_keys_changed(&client->watch, &status, &policy, why) || status != 0 ||
+        policy.account != client->policy.account)
+        return;
+    client->policy = policy;
+    seal_keys_write(&client->keys, &policy);
+}
+
+int client_create(const char *seeds, const struct torc_client_options *options,
+    const struct client_extras *extras, struct torc_client **out, char *error, size_t error_bytes)
+{
+    static const struct torc_client_options defaults;
+    if (error == NULL)
+        error_bytes = 0; /* then snprintf writes nothing */
+    if (out == NULL || seeds == NULL)
+        return refuse(error, error_bytes, -TORC_EINVAL, "no seed address was given");
+    *out = NULL;
+    if (options == NULL)
+        options = &defaults;
+    struct client_config config = {.requests = options->requests,
+        .large = options->large_values,
+        .packet_window = options->packet_window,
+        .packet_requests = extras->packet_requests,
+        .partitions_max = options->partitions_max,
+        .spread_reads = true};
+    if (getrandom(&config.random, sizeof config.random, 0) != sizeof config.random)
+        config.random = client_now_ns();
+    client_config_defaults(&config);
+    int status = parse_seeds(seeds, &config, error, error_bytes);
+    if (status != 0)
+        return status;
+    struct torc_client *client = os_map(sizeof *client);
+    if (client == NULL)
+        return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
+    status = read_policy(client, options, error, error_bytes);
+    config.account = (uint16_t)client->policy.account;
+    config.is_signed = config.account != 0 || client->watch.path[0] != 0;
+    if (status == 0)
+        status = open_memory(client, &config, error, error_bytes);
+    client->net = status == 0 ? extras->net : NULL;
+    client->descriptor = -1;
+    if (status == 0 && client->net == NULL) {
+        const struct torc_socket_config socket = {
+            .address = options->local, .ports = 1, .queues = 1};
+        status = torc_socket_open(&socket, &client->net, error, error_bytes);
+        if (status == 0)
+            client->descriptor = torc_socket_descriptor(client->net, 0);
+    }
+    if (status != 0) {
+        torc_client_close(client);
+        return status;
+    }
+    *out = client;
+    return 0;
+}
+
+int torc_client_create(const char *seeds, const struct torc_client_options *options,
+    struct torc_client **client, char *error, size_t error_bytes)
+{
+    const struct client_extras none = {0};
+    return client_create(seeds, options, &none, client, error, error_bytes);
+}
+
+/* Tells the nodes to end this client's sessions, in four bursts at most. Sessions whose end is not
+ * sent, or is lost, time out. */
+static void leave(struct torc_client *client)
+{
+    const struct torc_net_ops *ops = client->net->ops;
+    bool more = true;
+    for (unsigned i = 0; i < 4 && more; i++) {
+        struct torc_burst burst = {.tx = client->tx, .now_ns = client_now_ns()};
+        burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
+        more = client_core_leave(client->core, &burst);
+        if (client->seal.seal != NULL)
+            seal_send(client->seal.seal, &burst);
+        ops->send(client->net, 0, client->tx, burst.tx_used, burst.now_ns);
+    }
+}
+
+void torc_client_close(struct torc_client *client)
+{
+    if (client == NULL)
+        return;
+    if (client->inside) {
+        fputs("torc_client_close was called from a callback of the same client\n", stderr);
+        abort();
+    }
+    if (client->slots != NULL) {
+        client_core_stop(client->core);
+        if (client->net != NULL)
+            leave(client);
+    }
+    if (client->net != NULL)
+        client->net->ops->close(client->net);
+    host_seal_free(&client->seal);
+    explicit_bzero(&client->policy, sizeof client->policy);
+    explicit_bzero(&client->keys, sizeof client->keys);
+    if (client->memory != NULL)
+        munmap(client->memory, client->memory_bytes);
+    munmap(client, sizeof *client);
+}
+
+/* ---- calls ---- */
+
+void client_give_slot(struct client_call_slot *slot)
+{
+    struct torc_client *client = slot->client;
+    slot->next_free = client->slot_free;
+    client->slot_free = (uint32_t)(slot - client->slots);
+}
+
+struct torc_result client_public_result(const struct client_result *result)
+{
+    return (struct torc_result){.outcome = result->outcome,
+        .status = result->status,
+        .version = result->version,
+        .value = result->value,
+        .value_bytes = result->value_bytes,
+        .retries = result->retries,
+        .stale = result->stale};
+}
+
+static void ended(void *context, const struct client_result *result)
+{
+    struct client_call_slot *slot = context;
+    struct torc_client *client = slot->client;
+    const torc_callback callback = slot->callback;
+    void *callers = slot->context;
+    const struct torc_result outcome = client_public_result(result);
+    client_give_slot(slot);
+    client->ended++;
+    const bool inside = client->inside;
+    client->inside = true;
+    callback(callers, &outcome);
+    client->inside = inside;
+}
+
+uint64_t client_deadline(uint64_t timeout_ns)
+{
+    const uint64_t now = client_now_ns();
+    return timeout_ns > UINT64_MAX - now ? UINT64_MAX : now + timeout_ns;
+}
+
+int client_submit(struct torc_client *client, struct client_call *call, int32_t scanned)
+{
+    struct client_call_slot *slot = &client->slots[client->slot_free];
+    call->context = slot;
+    const int status = scanned == CLIENT_NO_SCAN
+                           ? client_core_submit(client->core, call)
+                           : client_core_scan(client->core, call, (uint16_t)scanned);
+    if (status == 0) {
+        client->slot_free = slot->next_free;
+        client->wake_ns = 0;
+    }
+    return status;
+}
+
+static int submit(struct torc_client *client, struct client_call *call, size_t key_bytes,
+    size_t value_bytes, uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    if (client == NULL || callback == NULL)
+        return -TORC_EINVAL;
+    if (key_bytes > TORC_KEY_BYTES_MAX || value_bytes > TORC_VALUE_BYTES_MAX)
+        return -TORC_ETOOBIG;
+    if (client->slot_free == CLIENT_NO_SLOT)
+        return -TORC_EAGAIN;
+    struct client_call_slot *slot = &client->slots[client->slot_free];
+    slot->callback = callback;
+    slot->context = context;
+    call->key_bytes = (uint16_t)key_bytes;
+    call->value_bytes = (uint32_t)value_bytes;
+    call->deadline_ns = client_deadline(timeout_ns);
+    call->bucket = client->bucket;
+    call->done = ended;
+    return client_submit(client, call, CLIENT_NO_SCAN);
+}
+
+int torc_client_put(struct torc_client *client, const void *key, size_t key_bytes,
+    const void *value, size_t value_bytes, uint64_t timeout_ns, torc_callback callback,
+    void *context)
+{
+    struct client_call call = {.operation = WIRE_OP_PUT, .key = key, .value = value};
+    return submit(client, &call, key_bytes, value_bytes, timeout_ns, callback, context);
+}
+
+static_assert((int)TORC_READ_TAIL == WIRE_READ_TAIL && (int)TORC_READ_LOCAL == WIRE_READ_LOCAL,
+    "levels are those on the wire");
+
+int torc_client_get_at(struct torc_client *client, const void *key, size_t key_bytes,
+    enum torc_read_level level, uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    if ((unsigned)level >= WIRE_READ_LEVELS)
+        return -TORC_EINVAL;
+    struct client_call call = {.operation = WIRE_OP_GET, .key = key, .level = (uint8_t)level};
+    return submit(client, &call, key_bytes, 0, timeout_ns, callback, context);
+}
+
+int torc_client_get(struct torc_client *client, const void *key, size_t key_bytes,
+    uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    if (client == NULL)
+        return -TORC_EINVAL;
+    return torc_client_get_at(
+        client, key, key_bytes, client_bucket_level(client), timeout_ns, callback, context);
+}
+
+int torc_client_delete(struct torc_client *client, const void *key, size_t key_bytes,
+    uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    struct client_call call = {.operation = WIRE_OP_DELETE, .key = key};
+    return submit(client, &call, key_bytes, 0, timeout_ns, callback, context);
+}
+
+int torc_client_delete_if(struct torc_client *client, const void *key, size_t key_bytes,
+    uint64_t version, uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    if (version == 0) /* it would delete whatever is there */
+        return -TORC_EINVAL;
+    struct client_call call = {.operation = WIRE_OP_DELETE, .key = key, .argument = version};
+    return submit(client, &call, key_bytes, 0, timeout_ns, callback, context);
+}
+
+int torc_client_add(struct torc_client *client, const void *key, size_t key_bytes, int64_t number,
+    uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    struct client_call call = {.operation = WIRE_OP_ADD,
+        .flags = WIRE_KEEPS_EXPIRY,
+        .key = key,
+        .argument = (uint64_t)number};
+    return submit(client, &call, key_bytes, 0, timeout_ns, callback, context);
+}
+
+void client_set_expiry(struct client_call *call, uint64_t expiry)
+{
+    static_assert(TORC_EXPIRY_IN(0) == WIRE_EXPIRY_IN, "as on the wire");
+    if (expiry == TORC_EXPIRY_KEPT)
+        call->flags = WIRE_KEEPS_EXPIRY;
+    else if (expiry != TORC_EXPIRY_NEVER)
+        call->flags = WIRE_EXPIRES;
+    call->expiry = expiry;
+}
+
+int torc_client_put_until(struct torc_client *client, const void *key, size_t key_bytes,
+    const void *value, size_t value_bytes, uint64_t expiry, uint64_t timeout_ns,
+    torc_callback callback, void *context)
+{
+    struct client_call call = {.operation = WIRE_OP_PUT, .key = key, .value = value};
+    client_set_expiry(&call, expiry);
+    return submit(client, &call, key_bytes, value_bytes, timeout_ns, callback, context);
+}
+
+int torc_client_expire(struct torc_client *client, const void *key, size_t key_bytes,
+    uint64_t expiry, uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    struct client_call call = {.operation = WIRE_OP_EXPIRE, .key = key};
+    client_set_expiry(&call, expiry);
+    return submit(client, &call, key_bytes, 0, timeout_ns, callback, context);
+}
+
+int torc_client_look(struct torc_client *client, const void *key, size_t key_bytes,
+    uint64_t timeout_ns, torc_callback callback, void *context)
+{
+    struct client_call call = {.operation = WIRE_OP_LOOK, .key = key};
+    return submit(client, &call, key_bytes, 0, timeout_ns, callback, context);
+}
+
+struct torc_look torc_result_look(const struct torc_result *result)
+{
+    struct torc_look look = {0};
+    if (result->value != NULL && result->value_bytes == sizeof look)
+        memcpy(&look, result->value, sizeof look);
+    return look;
+}
+
+int64_t torc_result_number(const struct torc_result *result)
+{
+    int64_t number = 0;
+    if (result->value != NULL && result->value_bytes == sizeof number)
+        memcpy(&number, result->value, sizeof number);
+    return number;
+}
+
+int torc_client_cas(struct torc_client *client, const void *key, size_t key_bytes,
+    const void *value, size_t value_bytes, uint64_t version, uint64_t timeout_ns,
+    torc_callback callback, void *context)
+{
+    struct client_call call = {
+        .operation = WIRE_OP_CAS, .key = key, .value = value, .argument = version};
+    return submit(client, &call, key_bytes, value_bytes, timeout_ns, callback, context);
+}
+
+uint32_t torc_client_pending(const struct torc_client *client)
+{
+    return client_core_pending(client->core);
+}
+
+/* ---- turns ---- */
+
+void client_turn(struct torc_client *client)
+{
+    const struct torc_net_ops *ops = client->net->ops;
+    struct torc_rx rx[TORC_RX_BURST];
+    const uint64_t before = client_now_ns();
+    struct torc_burst burst = {.rx = rx, .tx = client->tx};
+    burst.rx_count = ops->receive(client->net, 0, rx, TORC_RX_BURST, before);
+    burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
+    burst.now_ns = client_now_ns();
+    const bool full = burst.rx_count == TORC_RX_BURST;
+    struct seal *seal = client->seal.seal;
+    if (seal != NULL) {
+        look_at_keys(client, burst.now_ns);
+        seal_receive(seal, &burst);
+    }
+    client_core_step(client->core, &burst);
+    if (seal != NULL)
+        seal_send(seal, &burst);
+    ops->send(client->net, 0, client->tx, burst.tx_used, burst.now_ns);
+    ops->release(client->net, 0);
+    /* A full burst: there may be more. */
+    client->wake_ns = full ? burst.now_ns : burst.wake_ns;
+    /* A packet that was too long for its path is sent again at once, shorter. */
+    struct torc_addr to;
+    const bool was_too_long = client->descriptor >= 0 && torc_socket_too_long(client->net, &to);
+    const uint32_t mtu = was_too_long ? torc_path_mtu(to) : 0;
+    if (mtu != 0) {
+        client_core_mtu(client->core, to, mtu);
+        client->wake_ns = 0;
+    }
+}
+
+static void wait_for_packet(struct torc_client *client, uint64_t until_ns)
+{
+    const uint64_t now = client_now_ns();
+    const uint64_t wake = client->wake_ns < until_ns ? client->wake_ns : until_ns;
+    if (wake > now)
+        client->net->ops->wait(client->net, 0, wake - now);
+}
+
+bool client_poll_until(struct torc_client *client, const bool *flag, uint64_t until_ns)
+{
+    for (;;) {
+        client_turn(client);
+        if (*flag)
+            return true;
+        if (client_now_ns() >= until_ns)
+            return false;
+        wait_for_packet(client, until_ns);
+    }
+}
+
+void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_ns)
+{
+    const bool never = false;
+    const uint64_t end_ns = client_now_ns() + pause_ns;
+    client_poll_until(client, &never, end_ns < until_ns ? end_ns : until_ns);
+}
+
+int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
+{
+    if (client == NULL || client->inside)
+        return -TORC_EINVAL;
+    const uint64_t until = client_deadline(timeout_ns);
+    client->ended = 0;
+    client_turn(client);
+    while (client->ended == 0 && timeout_ns != 0 && client_now_ns() < until) {
+        wait_for_packet(client, until);
+        client_turn(client);
+    }
+    return (int)client->ended;
+}
+
+int torc_client_fd(const struct torc_client *client)
+{
+    return client->descriptor;
+}
+
+uint64_t torc_client_wake_ns(const struct torc_client *client)
+{
+    const uint64_t now = client_now_ns();
+    return client->wake_ns > now ? client->wake_ns - now : 0;
+}
+
+const char *torc_client_trouble(const struct torc_client *client)
+{
+    return client_core_trouble(client->core);
+}

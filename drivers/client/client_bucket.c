@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Buckets, as clients know them and ask for them.
+ */
+#include <string.h>
+
+#include "drivers/client/client_host.h"
+#include "engine/placement/quota_fit.h"
+#include "engine/ring/image.h"
+#include "engine/wire/control.h"
+
+#define BUCKET_LOOK_NS 500000000u /* for a ring that has a bucket which was just made */
+
+static_assert((int)TORC_PART_ALL == RING_PART_ALL && (int)TORC_PART_TAG == RING_PART_TAG &&
+                  (int)TORC_PART_DELIMITER == RING_PART_DELIMITER,
+    "parts are those of the ring");
+static_assert((int)TORC_EVICTION_NONE == RING_EVICTION_NONE &&
+                  (int)TORC_EVICTION_OLDEST == RING_EVICTION_OLDEST &&
+                  (int)TORC_BUCKET_EVICTION == WIRE_BUCKET_EVICTION,
+    "and so is eviction");
+static_assert(TORC_BUCKET_NAME_BYTES == sizeof(((struct ring_bucket *)0)->name), "name");
+static_assert((int)TORC_BUCKET_CREATE == WIRE_BUCKET_CREATE &&
+                  (int)TORC_BUCKET_CHANGE == WIRE_BUCKET_CHANGE &&
+                  (int)TORC_BUCKET_REMOVE == WIRE_BUCKET_REMOVE,
+    "verbs are those on the wire");
+
+static const struct ring_bucket *bucket_named(const struct ring *ring, const char *name)
+{
+    for (uint16_t i = 0; i < ring->buckets; i++)
+        if (strcmp(ring->bucket[i].name, name) == 0)
+            return &ring->bucket[i];
+    return NULL;
+}
+
+int torc_client_bucket(
+    struct torc_client *client, const char *name, uint64_t timeout_ns, uint16_t *bucket)
+{
+    struct torc_ring_info info;
+    if (name == NULL || bucket == NULL)
+        return -TORC_EINVAL;
+    const uint64_t look_ns = timeout_ns < BUCKET_LOOK_NS ? timeout_ns : BUCKET_LOOK_NS;
+    const uint64_t until = client_now_ns() + look_ns;
+    const int result = torc_client_ring(client, timeout_ns, &info);
+    if (result != 0)
+        return result;
+    const struct ring_bucket *found;
+    do {
+        found = bucket_named(client_ring_table(client), name);
+    } while (found == NULL && client_ring_look(client, until));
+    if (found == NULL && timeout_ns == 0) { /* for the next call */
+        client_core_look(client->core);
+        client->wake_ns = 0;
+    }
+    if (found == NULL)
+        return -TORC_ENOTFOUND;
+    *bucket = found->id;
+    return 0;
+}
+
+int torc_client_use(struct torc_client *client, uint16_t bucket)
+{
+    if (client == NULL)
+        return -TORC_EINVAL;
+    client->bucket = bucket;
+    return 0;
+}
+
+enum torc_read_level client_bucket_level(const struct torc_client *client)
+{
+    const struct ring *ring = client_ring_table(client);
+    const struct ring_bucket *bucket =
+        ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, client->bucket) : NULL;
+    return bucket != NULL ? (enum torc_read_level)bucket->read : TORC_READ_LINEARIZABLE;
+}
+
+uint32_t client_bucket_partitions(const struct torc_client *client)
+{
+    const struct ring *ring = client_ring_table(client);
+    const struct ring_bucket *bucket =
+        ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, client->bucket) : NULL;
+    return bucket != NULL ? ring->class[bucket->class].partitions : 0;
+}
+
+int torc_client_bucket_info(
+    const struct torc_client *client, uint32_t index, struct torc_bucket_info *info)
+{
+    const struct ring *ring = client != NULL ? client_ring_table(client) : NULL;
+    if (info == NULL || client == NULL)
+        return -TORC_EINVAL;
+    if (ring == NULL)
+        return -TORC_EAGAIN;
+    if (index >= ring->buckets)
+        return -TORC_ENOTFOUND;
+    const struct ring_bucket *bucket = &ring->bucket[index];
+    const struct ring_class *class = &ring->class[bucket->class];
+    *info = (struct torc_bucket_info){.id = bucket->id,
+        .part = (enum torc_part)bucket->part,
+        .delimiter = (char)bucket->delimiter,
+        .read = (enum torc_read_level)bucket->read,
+        .ttl_ms = bucket->ttl_ms,
+        .memory = bucket->class != 0
+                      ? (uint64_t) class->kv_blocks * QUOTA_BLOCK_BYTES * class->partitions
+                      : bucket->memory,
+        .partitions = class->partitions,
+        .replicas = class->replicas,
+        .hash = (enum torc_hash) class->hash,
+        .durability = class->durability == RING_DURABILITY_DISK ? TORC_DURABILITY_DISK
+                                                                : TORC_DURABILITY_MEMORY,
+        .eviction = (enum torc_eviction)bucket->eviction,
+        .group = bucket->class};
+    memcpy(info->name, bucket->name, sizeof info->name);
+    const char *service = class->service[0] != 0 ? class->service : "kv";
+    memcpy(info->service, service, strlen(service));
+    return 0;
+}
+
+/* The class that a new bucket is to lie in; all 0: the first. One that evicts shares it only if the
+ * first bucket does, too, and it asks for no memory of its own. */
+static struct ring_image_class class_of(
+    const struct torc_bucket_info *wanted, const struct ring *ring)
+{
+    const struct ring_class *first = &ring->class[0];
+    const bool may_share = wanted->eviction == (enum torc_eviction)ring->bucket[0].eviction &&
+                           (wanted->eviction == TORC_EVICTION_NONE || wanted->memory == 0);
+    const uint32_t partitions = wanted->partitions != 0 ? wanted->partitions : first->partitions;
+    const uint64_t block = (uint64_t)QUOTA_BLOCK_BYTES * partitions;
+    struct ring_image_class class = {.replicas = first->replicas,
+        .hash = first->hash,
+        .durability = first->durability,
+        .partitions = partitions,
+        .kv_blocks = wanted->memory / block + (wanted->memory % block != 0)};
+    if (wanted->replicas != 0)
+        class.replicas = wanted->replicas;
+    if (wanted->hash != 0)
+        class.hash = (uint8_t)wanted->hash;
+    if (wanted->durability != 0)
+        class.durability = wanted->durability == TORC_DURABILITY_DISK ? RING_DURABILITY_DISK
+                                                                      : RING_DURABILITY_MEMORY;
+    const bool same_service =
+        wanted->service[0] == 0 || strcmp(wanted->service, first->service) == 0;
+    if (!same_service)
+        memcpy(class.service, wanted->service, sizeof class.service);
+    const bool is_first = may_share && class.replicas == first->replicas &&
+                          class.hash == first->hash && class.durability == first->durability &&
+                          same_service;
+    return is_first ? (struct ring_image_class){0} : class;
+}
+
+int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb verb,
+    const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
+    struct torc_changed *result)
+{
+    struct torc_ring_info info;
+    if (wanted == NULL || result == NULL || memchr(wanted->name, 0, sizeof wanted->name) == NULL ||
+        memchr(wanted->service, 0, sizeof wanted->service) == NULL)
+        return -TORC_EINVAL;
+    const int status = torc_client_ring(client, timeout_ns, &info);
+    if (status != 0)
+        return status;
+    struct ring_image_class class = {0};
+    if (verb == TORC_BUCKET_CREATE)
+        class = class_of(wanted, client_ring_table(client));
+    struct ring_bucket bucket = {.part = (uint8_t)wanted->part,
+        .delimiter = (uint8_t)wanted->delimiter,
+        .read = (uint8_t)wanted->read,
+        .eviction = (uint8_t)wanted->eviction,
+        .ttl_ms = wanted->ttl_ms,
+        .memory = class.partitions == 0 ? wanted->memory : 0};
+    memcpy(bucket.name, wanted->name, strlen(wanted->name));
+    struct wire_admin question = {
+        .verb = WIRE_VERB_BUCKET, .first = (uint32_t)verb, .last = fields};
+    memcpy(question.bucket, &bucket, sizeof bucket);
+    memcpy(question.class, &class, sizeof class);
+    return client_change_ask(client, &question, timeout_ns, result);
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the files of libtorc share, and what the command line needs beyond the public header.
+ */
+#ifndef CLIENT_CLIENT_HOST_H
+#define CLIENT_CLIENT_HOST_H
+
+#include <torc/client.h>
+#include <torc/driver.h>
+#include <torc/scan.h>
+
+#include "drivers/keys/keys.h"
+#include "drivers/keys/seal.h"
+#include "engine/client/client.h"
+
+/* Stands between a call of the engine and a callback of the public header. */
+struct client_call_slot {
+    torc_callback callback;
+    union {
+        torc_called_callback called; /* of torc_client_call; NULL: no callback */
+        torc_scanned_callback scanned;
+    };
+    void *context;
+    struct torc_client *client;
+    uint32_t next_free;
+    uint32_t first; /* slot that counts the answers of a call to each replica: the first of them */
+    bool is_write;
+    union {
+        uint32_t left;       /* in that slot, which is kept until all have come */
+        uint32_t partitions; /* of a scan's bucket */
+    };
+    uint64_t cursor; /* of a scan */
+    bool frozen;     /* likewise */
+};
+#define CLIENT_NO_SLOT UINT32_MAX
+
+/* What a client fetched of the cluster's accounts (client_account.c). */
+struct client_accounts {
+    bool is_asking, has_answer;
+    enum torc_status status;    /* of the answer */
+    uint16_t member;            /* that was asked last */
+    struct account own;         /* id 0: not known */
+    struct account_table table; /* of the answer; its rows are not by slot if it has only `own` */
+    struct account row[ACCOUNTS_MAX];
+};
+
+struct torc_client {
+    struct client_core *core;
+    void *memory;
+    size_t memory_bytes;
+    struct torc_net *net;
+    int descriptor; /* readable when packets came; -1: the port has none */
+    struct client_call_slot *slots;
+    uint8_t (*copy)[TORC_KEY_BYTES_MAX]; /* of key and value of calls without callback, by slot */
+    uint32_t slot_free;
+    uint32_t ended;  /* callbacks since the poll began */
+    bool inside;     /* a callback runs */
+    uint16_t bucket; /* of calls that name none */
+    uint64_t wake_ns;
+    /* Where the client has a key file or an account. */
+    struct seal_policy policy;
+    struct seal_keys keys;
+    struct host_seal seal;
+    struct host_keys_watch watch;
+    uint64_t look_ns; /* the next look at it */
+    struct torc_tx tx[TORC_TX_BURST];
+    struct client_accounts accounts;
+};
+
+uint64_t client_now_ns(void);
+uint64_t client_deadline(uint64_t timeout_ns);
+
+#define CLIENT_NO_SCAN (-1)
+/*
+ * Hands a call over to the core: a scan of partition `scanned`, or CLIENT_NO_SCAN. The caller has
+ * checked that a slot is free. On success that slot is taken, and is the context of `call->done`,
+ * which gives it back.
+ */
+int client_submit(struct torc_client *client, struct client_call *call, int32_t scanned);
+struct torc_result client_public_result(const struct client_result *result);
+/* Sets a write's flags and expiry from an expiry of the public header. */
+void client_set_expiry(struct client_call *call, uint64_t expiry);
+void client_give_slot(struct client_call_slot *slot);
+
+/* Options that the public header lacks. All fields 0: as torc_client_create. */
+struct client_extras {
+    uint32_t packet_requests; /* at most so many in one packet; 0: as many as fit */
+    /*
+     * A port with one queue, in place of a socket: DPDK's. The client closes it; if client_create
+     * fails, the caller does. torc_client_fd is then -1.
+     */
+    struct torc_net *net;
+};
+
+/* torc_client_create, for programs linked with libtorc.a. */
+int client_create(const char *seeds, const struct torc_client_options *options,
+    const struct client_extras *extras, struct torc_client **client, char *error,
+    size_t error_bytes);
+
+/* 0, or the error that a synchronous call returns. */
+int client_error_of(const struct torc_result *result);
+
+/* One receive, step, send. */
+void client_turn(struct torc_client *client);
+/* Runs the client until `*flag` is set. False: `until_ns` came first. */
+bool client_poll_until(struct torc_client *client, const bool *flag, uint64_t until_ns);
+/* Runs the client for `pause_ns`, but not beyond `until_ns`. */
+void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_ns);
+
+/* Asks the leader for a change, as torc_client_change. */
+struct wire_admin;
+int client_change_ask(struct torc_client *client, const struct wire_admin *question,
+    uint64_t timeout_ns, struct torc_changed *result);
+
+/* torc_client_locate of a key of that bucket. */
+int client_locate(const struct torc_client *client, uint16_t bucket, const void *key,
+    size_t key_bytes, char hash[TORC_DECIMAL_BYTES], uint32_t *partition);
+
+/* Returns the read level of the client's bucket, for gets that name none. */
+enum torc_read_level client_bucket_level(const struct torc_client *client);
+
+/* How many partitions the client's bucket is in; 0: there is no ring, or no such bucket. */
+uint32_t client_bucket_partitions(const struct torc_client *client);
+
+/* The ring in use, or NULL; valid until the next poll. For programs linked with libtorc.a. */
+const struct ring *client_ring_table(const struct torc_client *client);
+/* Asks for a newer ring until one comes. False: `until_ns` came first. The client must have a ring.
+ */
+bool client_ring_look(struct torc_client *client, uint64_t until_ns);
+
+#endif

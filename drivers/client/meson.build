@@ -1,0 +1,6 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# libtorc, the client library. ../host/meson.build links it, beside libtorc-node.
+client_sources = files('client.c', 'client_account.c', 'client_bucket.c', 'client_call.c', 'client_inspect.c',
+  'client_scan.c', 'client_sync.c')
+client_map = meson.current_source_dir() / 'client.map'

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/config/config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <torc/error.h>
+
+#include "drivers/config/config_internal.h"
+#include "drivers/config/config_syntax.h"
+
+#define FILE_BYTES_MAX (1u << 20) /* 1024 members take a tenth of it */
+
+int host_config_parse(
+    const char *name, const char *text, size_t bytes, struct host_config *config, char *error)
+{
+    struct config_report report = {
+        .name = name, .error = error, .keys = CONFIG_REQUIRED_TEXT "; " CONFIG_SMALLEST_TEXT};
+    yaml_document_t document;
+    memset(config, 0, sizeof *config);
+    if (!config_syntax_load(&report, text, bytes, &document))
+        return -TORC_ECONFIG;
+    int result = config_read(&report, config);
+    if (result == 0)
+        result = config_check(config, &report);
+    yaml_document_delete(&document);
+    if (result != 0)
+        host_config_free(config);
+    return result;
+}
+
+int host_config_load(const char *path, struct host_config *config, char *error)
+{
+    int result = -TORC_EIO;
+    char *text = malloc(FILE_BYTES_MAX);
+    FILE *file = fopen(path, "re");
+    const bool is_open = text != NULL && file != NULL;
+    const size_t bytes = is_open ? fread(text, 1, FILE_BYTES_MAX, file) : 0;
+    if (!is_open || ferror(file))
+        snprintf(error, HOST_ERROR_BYTES, "%s: cannot be read: %s", path, strerror(errno));
+    else if (bytes == FILE_BYTES_MAX)
+        snprintf(
+            error, HOST_ERROR_BYTES, "%s: longer than 1 MiB, so this is not a configuration", path);
+    else
+        result = host_config_parse(path, text, bytes, config, error);
+    if (file != NULL)
+        fclose(file);
+    free(text);
+    return result;
+}
+
+void host_config_free(struct host_config *config)
+{
+    free(config->member);
+    memset(config, 0, sizeof *config);
+}
+
+/* Partitions that classes made later may have, all together; alike on every node. */
+#define MORE_PLACES 4096u
+
+void host_config_node(const struct host_config *config, struct node_config *node)
+{
+    const struct host_cluster *cluster = &config->cluster;
+    memset(node, 0, sizeof *node);
+    node->self = (uint32_t)config->node;
+    node->config_hash = config->config_hash;
+    node->log_bytes = config->log_bytes;
+    node->join_percent = (uint16_t)config->join_percent;
+    node->ring = (struct ring_spec){
+        .cluster = config->cluster_id,
+        .epoch = 1,
+        .partitions = (uint32_t)cluster->partitions,
+        .replicas = (uint16_t)cluster->replicas,
+        .members = (uint16_t)config->members,
+        .hash = (uint8_t)cluster->hash,
+        .claim = (uint8_t)cluster->claim,
+        .class =
+            {
+                .session_window = (uint16_t)cluster->session_window,
+                .sessions = (uint16_t)cluster->sessions,
+                .window = (uint16_t)cluster->window,
+                .kv_blocks = config->kv_blocks,
+                .session_idle_ms = (uint32_t)(cluster->session_idle_ns / 1000000),
+                .min_members = (uint16_t)cluster->min_members,
+                .on_loss = (uint8_t)cluster->on_loss,
+                .durability = (uint8_t)cluster->durability,
+            },
+        .member = config->member,
+    };
+    /* A static cluster waits for all of its members, however long that takes. */
+    const bool is_static = cluster->membership == HOST_MEMBERSHIP_STATIC;
+    uint16_t workers = config->member[config->self].workers;
+    node->peer_workers_max = TORC_WORKERS_MAX;
+    node->vnodes_max = config->slots;
+    node->places_max = (uint32_t)cluster->partitions + MORE_PLACES;
+    if (node->places_max > RING_PLACES_MAX)
+        node->places_max = RING_PLACES_MAX;
+    node->kv_vnodes = config_worker_vnodes(config->kv_vnodes, workers);
+    node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
+        .slots = config->slots,
+        .kv_blocks = ((config->kv_vnodes + workers - 1) / workers + 1) * config->kv_blocks,
+        .heartbeat_ns = cluster->heartbeat_ns,
+        .lease_ns = cluster->lease_ns,
+        .voter_away_ns = cluster->voter_away_ns,
+        .data_away_ns = cluster->data_away_ns,
+        .compare_ns = cluster->compare_ns,
+        .form_wait_ns = is_static ? UINT64_MAX : cluster->form_wait_ns};
+    node->logs = host_keeps_logs(config);
+    if (node->logs)
+        node->disk = (struct node_disk_config){.segment_bytes = config->disk.segment_bytes,
+            .stream_bytes = config->disk.log_bytes,
+            .snapshots_kept = (uint32_t)config->disk.snapshots_kept};
+}

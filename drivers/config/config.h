@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The configuration file as a plain struct, checked whole. Whatever is wrong ends in one line:
+ *
+ *   torc.yaml:7:13: cluster.replicas: 5 is more than the 3 members; write a number from 1 to 3
+ *
+ * Context: the thread that starts a node. Members given by name are looked up, which takes as long
+ * as the system's resolver does.
+ */
+#ifndef CONFIG_CONFIG_H
+#define CONFIG_CONFIG_H
+
+#include "drivers/config/endpoint.h"
+#include "engine/node/node.h"
+#include "engine/ring/ring.h"
+
+#define HOST_CONFIG_DEFAULT "/etc/torc/torc.yaml" /* the file, where none is named */
+
+#define HOST_CLUSTER_NAME_BYTES 64u
+#define HOST_DRIVER_NAME_BYTES  32u
+#define HOST_DEVICE_BYTES       256u
+#define HOST_ERROR_BYTES        512u
+
+#define HOST_PATH_BYTES   512u
+#define HOST_SERVICES_MAX NODE_SERVICES_MAX
+
+enum host_idle { HOST_IDLE_ADAPTIVE = 1, HOST_IDLE_POLL = 2 };
+enum host_disk_driver { HOST_DISK_AUTO = 1, HOST_DISK_URING = 2, HOST_DISK_POSIX = 3 };
+enum host_membership { HOST_MEMBERSHIP_STATIC = 1, HOST_MEMBERSHIP_LIVE = 2 };
+
+/* Paths of shared objects. */
+struct host_paths {
+    uint32_t count;
+    char path[HOST_SERVICES_MAX][HOST_PATH_BYTES];
+};
+
+struct host_cluster {
+    char name[HOST_CLUSTER_NAME_BYTES];
+    char service[TORC_SERVICE_NAME_BYTES]; /* that serves the keys */
+    uint64_t partitions;
+    uint64_t replicas;
+    uint64_t hash;            /* enum torc_hash */
+    uint64_t claim;           /* enum torc_claim */
+    uint64_t window;          /* uncommitted entries of one vnode */
+    uint64_t sessions;        /* of one vnode */
+    uint64_t session_window;  /* requests of one session */
+    uint64_t session_idle_ns; /* after which the head ends a session */
+    uint64_t durability;      /* enum ring_durability */
+    uint64_t membership;      /* enum host_membership */
+    uint64_t voters;          /* 0: by the number of members */
+    uint64_t on_loss;         /* enum ring_on_loss */
+    uint64_t min_members;
+    uint64_t heartbeat_ns;
+    uint64_t lease_ns;
+    uint64_t voter_away_ns; /* down for so long, another member votes instead */
+    uint64_t data_away_ns;  /* out of reach of data for so long, a member leaves its chains */
+    uint64_t form_wait_ns;  /* then chains are claimed without members not heard yet */
+    uint64_t compare_ns;    /* between two comparisons of a partition's replicas; 0: none */
+};
+
+struct host_disk {
+    uint64_t driver;         /* enum host_disk_driver */
+    uint64_t sqpoll;         /* 0 or 1 */
+    uint64_t log_bytes;      /* of one worker */
+    uint64_t segment_bytes;  /* of it */
+    uint64_t snapshots_kept; /* of each partition */
+    uint64_t scrub_bytes;    /* read to look for damage, a second; 0: none */
+};
+
+/* Of the node's HTTP server. "": it uses no TLS. */
+struct host_tls {
+    char certificate[HOST_PATH_BYTES];
+    char key[HOST_PATH_BYTES];
+};
+
+struct host_dpdk {
+    char device[HOST_DEVICE_BYTES]; /* as EAL's --vdev or --allow takes it */
+    uint64_t hugepages;             /* 0 or 1 */
+    uint64_t prefix;                /* bits of the subnet */
+    uint64_t gateway;               /* IPv4 in host byte order; 0: none */
+    uint64_t vlan;                  /* 0: untagged */
+};
+
+struct host_config {
+    uint64_t node; /* id of this node */
+    uint64_t idle; /* enum host_idle */
+    struct host_cluster cluster;
+    char data_dir[HOST_PATH_BYTES]; /* "": none */
+    struct host_paths services;
+    struct endpoint http; /* where the node answers HTTP; address 0: nowhere; port 0: not said */
+    uint64_t http_login;  /* 1: required */
+    struct host_tls tls;
+    uint64_t kv_bytes;        /* of the whole node */
+    uint64_t log_bytes;       /* of one worker */
+    uint64_t more_partitions; /* of other classes than the first, that this node may hold */
+    struct host_disk disk;
+    char driver[HOST_DRIVER_NAME_BYTES];
+    uint64_t queues;       /* 1 to workers */
+    uint64_t join_percent; /* of a worker's time, that all its joins may fetch */
+    struct host_dpdk dpdk;
+    struct ring_member *member; /* [members], in the order of the file; freed by host_config_free */
+    uint32_t members;
+    uint32_t self; /* index of this node in member */
+
+    /* Derived. */
+    uint64_t cluster_id;  /* of the cluster's name; never 0 */
+    uint64_t config_hash; /* of all that must be alike on every node */
+    uint32_t kv_blocks;   /* first quota of one vnode */
+    uint32_t kv_vnodes;   /* of this node that memory.kv is enough for under it */
+    uint32_t slots;       /* for vnodes, of each worker */
+};
+
+/* True if the node writes logs of partitions. Buckets with durability `disk` may be created in any
+ * cluster whose nodes have memory for further partitions, and a data directory. */
+static inline bool host_keeps_logs(const struct host_config *config)
+{
+    return config->cluster.durability == RING_DURABILITY_DISK ||
+           (config->more_partitions > 0 && config->data_dir[0] != 0);
+}
+
+/*
+ * Reads, checks and derives. 0, or an error with one line in `error` (HOST_ERROR_BYTES):
+ * -TORC_ECONFIG for what the text says, -TORC_EIO if the file cannot be read, -TORC_ENOMEM. On an
+ * error there is nothing to free.
+ */
+int host_config_load(const char *path, struct host_config *config, char *error);
+
+/* The same for a text in memory; `name` stands for the file in messages. */
+int host_config_parse(
+    const char *name, const char *text, size_t bytes, struct host_config *config, char *error);
+
+void host_config_free(struct host_config *config);
+
+/* The values of net.driver in this build, such as "socket or dpdk". */
+extern const char host_driver_names[];
+
+/*
+ * Fills in the engine's configuration. `node->ring.member` points
+ * into `config`. The incarnation, and the figures of the port, are for the caller to fill in.
+ */
+void host_config_node(const struct host_config *config, struct node_config *node);
+
+#endif

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Where a program on a node's server finds the cluster if nobody names a seed.
+ */
+#ifndef CONFIG_CONFIG_SEEDS_H
+#define CONFIG_CONFIG_SEEDS_H
+
+#define HOST_SEEDS_MAX   16u /* as many as torc_client_create takes */
+#define HOST_SEEDS_BYTES (HOST_SEEDS_MAX * sizeof "255.255.255.255:65535")
+
+/*
+ * Writes the members of a node's configuration as a list of seeds, that node first. If the file
+ * cannot be read or is not valid, the seed is 127.0.0.1:7400. Names in the file are looked up.
+ */
+void host_config_seeds(const char *path, char seeds[HOST_SEEDS_BYTES]);
+
+#endif

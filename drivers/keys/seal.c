@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/keys/seal.h"
+
+#include "drivers/crypt/crypt.h"
+#include "drivers/os.h"
+
+bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t life, uint16_t core)
+{
+    struct seal_config config = {.crypt = &made->crypt,
+        .keys = keys,
+        .life = life,
+        .core = core,
+        .senders = HOST_SEAL_SENDERS};
+    struct arena arena;
+    *made = (struct host_seal){0};
+    arena_init(&arena, NULL, 0);
+    (void)seal_create(&arena, &config);
+    made->bytes = arena.used;
+    made->memory = os_map(made->bytes);
+    if (made->memory == NULL || !crypt_create(&made->crypt, SEAL_CRYPT_PLACES(HOST_SEAL_SENDERS))) {
+        host_seal_free(made);
+        return false;
+    }
+    arena_init(&arena, made->memory, made->bytes);
+    made->seal = seal_create(&arena, &config);
+    return true;
+}
+
+void host_seal_free(struct host_seal *made)
+{
+    crypt_destroy(&made->crypt);
+    if (made->memory != NULL)
+        munmap(made->memory, made->bytes);
+    *made = (struct host_seal){0};
+}

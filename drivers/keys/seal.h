@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The memory and the cryptography of a seal (engine/seal/seal.h).
+ */
+#ifndef KEYS_SEAL_H
+#define KEYS_SEAL_H
+
+#include "engine/seal/seal.h"
+
+#define HOST_SEAL_SENDERS 8192u /* nodes' cores and clients that one end hears at a time */
+
+struct host_seal {
+    struct torc_crypt crypt;
+    struct seal *seal; /* NULL: there is none */
+    void *memory;
+    size_t bytes;
+};
+
+/* Creates the seal of one worker or client. Unused pages take no memory. False: no memory. */
+bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t life, uint16_t core);
+/* `made` may be all 0. */
+void host_seal_free(struct host_seal *made);
+
+#endif

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/net/dpdk/dpdk_advice.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ADVICE_PATH 512u
+#define ADVICE_NAME 64u
+
+/* The last part of what a link in the card's folder leads to; "" if there is no such link. */
+static void advice_link(const char *card, const char *link, char *name, size_t bytes)
+{
+    char path[ADVICE_PATH + ADVICE_NAME], target[ADVICE_PATH];
+    snprintf(path, sizeof path, "%s/%s", card, link);
+    ssize_t length = readlink(path, target, sizeof target - 1);
+    target[length > 0 ? length : 0] = 0;
+    const char *last = strrchr(target, '/');
+    snprintf(name, bytes, "%.*s", (int)bytes - 1, last ? last + 1 : target);
+}
+
+/* The kernel's network interface on the card; "" if there is none. */
+static void advice_interface(const char *card, char *name, size_t bytes)
+{
+    char path[ADVICE_PATH + ADVICE_NAME];
+    name[0] = 0;
+    snprintf(path, sizeof path, "%s/net", card);
+    DIR *folder = opendir(path);
+    if (!folder)
+        return;
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
+        if (entry->d_name[0] != '.')
+            snprintf(name, bytes, "%.*s", (int)bytes - 1, entry->d_name);
+    closedir(folder);
+}
+
+static void advise_kernel(
+    char *text, size_t bytes, const char *card, const char *address, const char *driver)
+{
+    char interface[ADVICE_NAME];
+    advice_interface(card, interface, sizeof interface);
+    int used = snprintf(text, bytes, "%s%s, and DPDK needs vfio-pci: run \"",
+        driver[0] ? "the card has the kernel's driver " : "the card has no driver", driver);
+    if (interface[0] && used > 0 && (size_t)used < bytes)
+        used +=
+            snprintf(text + used, bytes - (size_t)used, "ip link set dev %s down && ", interface);
+    if (used > 0 && (size_t)used < bytes)
+        snprintf(text + used, bytes - (size_t)used,
+            "modprobe vfio-pci && dpdk-devbind.py --bind=vfio-pci %s\" as root", address);
+}
+
+/* A card with vfio-pci: the device file of its IOMMU group says whether it can be had. */
+static bool advise_vfio(char *text, size_t bytes, const char *root, const char *card)
+{
+    char group[ADVICE_NAME], path[ADVICE_PATH];
+    advice_link(card, "iommu_group", group, sizeof group);
+    if (!group[0]) {
+        snprintf(text, bytes,
+            "the card is bound to vfio-pci, but there is no IOMMU: \"torc check\" shows what to "
+            "do");
+        return true;
+    }
+    snprintf(path, sizeof path, "%s/dev/vfio/%s", root, group);
+    int fd = open(path, O_RDWR | O_CLOEXEC);
+    const int cause = fd < 0 ? errno : 0;
+    if (fd >= 0)
+        close(fd);
+    if (cause == EBUSY)
+        snprintf(text, bytes, "another process uses the card: \"fuser -v %s\" shows which", path);
+    else if (cause == EACCES || cause == EPERM)
+        snprintf(text, bytes,
+            "this user may not open %s: run torcd as root, or make the user the owner of that file",
+            path);
+    return cause == EBUSY || cause == EACCES || cause == EPERM;
+}
+
+void dpdk_advise(char *text, size_t bytes, const char *root, const char *address, bool hugepages)
+{
+    char card[ADVICE_PATH], driver[ADVICE_NAME];
+    const char *domain = strchr(address, ':') == strrchr(address, ':') ? "0000:" : "";
+    snprintf(card, sizeof card, "%s/sys/bus/pci/devices/%s%s", root, domain, address);
+    if (access(card, F_OK) != 0) {
+        snprintf(text, bytes, "there is no such PCI device: \"lspci -D\" lists the devices");
+        return;
+    }
+    advice_link(card, "driver", driver, sizeof driver);
+    const bool vfio = strcmp(driver, "vfio-pci") == 0;
+    const bool uio = strcmp(driver, "uio_pci_generic") == 0 || strcmp(driver, "igb_uio") == 0;
+    const bool shared = strncmp(driver, "mlx", 3) == 0; /* DPDK and the kernel use these together */
+    if (!vfio && !uio && !shared)
+        advise_kernel(text, bytes, card, address, driver);
+    else if (uio && !hugepages)
+        snprintf(text, bytes,
+            "the driver %s works only with hugepages: set net.dpdk.hugepages to true, or bind the "
+            "card to vfio-pci",
+            driver);
+    else if (!vfio || !advise_vfio(text, bytes, root, card))
+        snprintf(text, bytes,
+            "DPDK has no driver for the card: install it (packages librte-net-*); \"torcd ... -- "
+            "--log-level=debug\" shows details");
+}

@@ -1,0 +1,560 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/net/socket/socket.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <ifaddrs.h>
+#include <linux/sock_diag.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <netinet/udp.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <torc/error.h>
+
+#include "drivers/net/refusals.h"
+#include "drivers/net/socket/socket_train.h"
+#include "drivers/os.h"
+#include "engine/base/counters.h"
+
+#define SOCKET_BATCH          64u
+#define SOCKET_RX_BYTES       2048u /* longer datagrams are cut by the kernel, and dropped here */
+#define SOCKET_PACKET_BYTES   1472u
+#define SOCKET_GATHERED_BYTES 65600u /* above the longest message of UDP_GRO; no power of 2 */
+#define SOCKET_RECEIVE_BYTES  (4u << 20)
+#define SOCKET_TRUESIZE       2304u /* what the kernel charges for a full packet in a buffer */
+#define SOCKET_IP_UDP_BYTES   28u
+
+/* A control message with the length of each packet in a train. */
+union socket_cut {
+    struct cmsghdr head; /* aligns it */
+    uint8_t bytes[CMSG_SPACE(sizeof(int))];
+};
+
+struct socket_queue {
+    unsigned first;              /* this queue serves ports first, first + queues, ... */
+    unsigned turn;               /* port number to read first next time: none starves another */
+    struct torc_net_stats stats; /* this queue's thread writes, any reads */
+    uint8_t *rx_data;            /* [SOCKET_BATCH][rx_stride] */
+    uint8_t *tx_data;            /* [TORC_TX_BURST][tx_stride] */
+    struct mmsghdr rx_message[SOCKET_BATCH];
+    struct iovec rx_iov[SOCKET_BATCH];
+    struct sockaddr_in rx_from[SOCKET_BATCH];
+    union socket_cut rx_cut[SOCKET_BATCH];
+    uint32_t rx_count, rx_next; /* messages that were read; the one to hand out next, */
+    uint32_t rx_offset;         /* from this byte on */
+    struct mmsghdr tx_message[SOCKET_BATCH];
+    struct iovec tx_iov[TORC_TX_BURST];
+    struct sockaddr_in tx_to[SOCKET_BATCH];
+    union socket_cut tx_cut[SOCKET_BATCH];
+    uint64_t now_ns;                /* of this call of send */
+    struct refusals refusals;       /* peers that take no trains */
+    struct sockaddr_in too_long_to; /* of the last packet above its path's MTU; port 0: none */
+} __attribute__((aligned(64)));
+
+struct socket_net {
+    struct torc_net net; /* first: the driver's object */
+    struct torc_addr address;
+    uint32_t ports;
+    uint32_t rx_stride, tx_stride;
+    bool gathers; /* a message may hold several packets of one peer */
+    uint32_t receive_packets;
+    int *fd; /* [ports] */
+    uint8_t *data;
+    struct socket_queue queue[];
+};
+
+static struct socket_net *socket_of(struct torc_net *net)
+{
+    return (struct socket_net *)net;
+}
+
+/* ---- receiving ---- */
+
+/* How long each packet of a message is, but for the last: the kernel may put a peer's into one. */
+static uint32_t message_cut(const struct socket_queue *queue, uint32_t number)
+{
+    const struct mmsghdr *message = &queue->rx_message[number];
+    const struct cmsghdr *head = &queue->rx_cut[number].head;
+    int each;
+    if (message->msg_hdr.msg_controllen == 0 || head->cmsg_level != SOL_UDP ||
+        head->cmsg_type != UDP_GRO)
+        return message->msg_len;
+    memcpy(&each, CMSG_DATA(head), sizeof each);
+    return each > 0 ? (uint32_t)each : message->msg_len;
+}
+
+/* Hands out the packets of a message from queue->rx_offset on, leaving out what is too long. */
+static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uint32_t max)
+{
+    const struct mmsghdr *message = &queue->rx_message[queue->rx_next];
+    const struct sockaddr_in *from = &queue->rx_from[queue->rx_next];
+    const uint8_t *data = queue->rx_iov[queue->rx_next].iov_base;
+    const uint32_t each = message_cut(queue, queue->rx_next);
+    uint32_t taken = 0;
+    if (each > SOCKET_RX_BYTES || (message->msg_hdr.msg_flags & MSG_TRUNC) != 0) {
+        COUNT_ADD(queue->stats.rx_malformed, 1);
+        queue->rx_offset = message->msg_len;
+    }
+    for (; taken < max && queue->rx_offset < message->msg_len; taken++) {
+        const uint32_t rest = message->msg_len - queue->rx_offset;
+        rx[taken] = (struct torc_rx){.data = data + queue->rx_offset,
+            .bytes = rest < each ? rest : each,
+            .from = {.ip = ntohl(from->sin_addr.s_addr), .port = ntohs(from->sin_port)}};
+        queue->rx_offset += rx[taken].bytes;
+    }
+    if (queue->rx_offset >= message->msg_len) {
+        queue->rx_next++;
+        queue->rx_offset = 0;
+    }
+    return taken;
+}
+
+/* Reads up to `max` messages of the queue's ports, in turn. */
+static void read_messages(struct socket_net *net, struct socket_queue *queue, uint32_t max)
+{
+    const unsigned start = queue->turn;
+    queue->rx_next = queue->rx_count = 0;
+    for (uint32_t i = 0; i < max && net->gathers; i++)
+        queue->rx_message[i].msg_hdr.msg_controllen = sizeof queue->rx_cut[i];
+    do {
+        int got = recvmmsg(net->fd[queue->turn], &queue->rx_message[queue->rx_count],
+            max - queue->rx_count, MSG_DONTWAIT, NULL);
+        queue->turn += net->net.queues;
+        if (queue->turn >= net->ports)
+            queue->turn = queue->first;
+        if (got > 0)
+            queue->rx_count += (uint32_t)got;
+    } while (queue->rx_count < max && queue->turn != start);
+}
+
+static uint32_t socket_receive(
+    struct torc_net *base, unsigned number, struct torc_rx *rx, uint32_t max, uint64_t now_ns)
+{
+    (void)now_ns;
+    struct socket_net *net = socket_of(base);
+    struct socket_queue *queue = &net->queue[number];
+    if (queue->rx_next == queue->rx_count)
+        read_messages(net, queue, max < SOCKET_BATCH ? max : SOCKET_BATCH);
+    /* Hands out what was received and not handed out yet. */
+    uint32_t taken = 0;
+    uint64_t bytes = 0;
+    while (taken < max && queue->rx_next < queue->rx_count)
+        taken += take_message(queue, rx + taken, max - taken);
+    for (uint32_t i = 0; i < taken; i++)
+        bytes += rx[i].bytes;
+    COUNT_ADD(queue->stats.rx_packets, taken);
+    COUNT_ADD(queue->stats.rx_bytes, bytes);
+    return taken;
+}
+
+/* The buffers are the queue's own and are read into again by the next receive. */
+static void socket_release(struct torc_net *base, unsigned number)
+{
+    (void)base;
+    (void)number;
+}
+
+/* ---- sending ---- */
+
+static uint32_t socket_buffers(
+    struct torc_net *base, unsigned number, struct torc_tx *tx, uint32_t max)
+{
+    struct socket_net *net = socket_of(base);
+    struct socket_queue *queue = &net->queue[number];
+    max = max < TORC_TX_BURST ? max : TORC_TX_BURST;
+    if (max == 0)
+        return 0;
+    /* What was sent is a prefix; an array seen for the first time lacks its last buffer too. */
+    bool fresh = tx[max - 1].data == NULL;
+    for (uint32_t i = 0; i < max && (fresh || tx[i].data == NULL); i++) {
+        tx[i].data = queue->tx_data + (size_t)i * net->tx_stride;
+        tx[i].capacity = base->packet_bytes;
+    }
+    return max;
+}
+
+/* Says that the message is `packets` long, each of `bytes`, but for the last. */
+static void cut_message(struct msghdr *message, uint32_t packets, uint32_t bytes)
+{
+    const uint16_t each = (uint16_t)bytes;
+    message->msg_iovlen = packets;
+    message->msg_controllen = packets > 1 ? sizeof(union socket_cut) : 0;
+    if (packets == 1)
+        return;
+    /* CMSG_FIRSTHDR, which some compilers take to be NULL here: the union holds one header. */
+    struct cmsghdr *cut = message->msg_control;
+    cut->cmsg_level = SOL_UDP;
+    cut->cmsg_type = UDP_SEGMENT;
+    cut->cmsg_len = CMSG_LEN(sizeof each);
+    memcpy(CMSG_DATA(cut), &each, sizeof each);
+}
+
+/* Packets from tx[0] on as a message; how many it holds. */
+static uint32_t fill_message(struct socket_queue *queue, uint32_t number, uint32_t iov,
+    const struct torc_tx *tx, uint32_t packets)
+{
+    struct msghdr *message = &queue->tx_message[number].msg_hdr;
+    const bool refused = refusals_has(&queue->refusals, tx[0].to.ip, queue->now_ns);
+    const uint32_t length = refused ? 1 : train_length(tx, packets);
+    message->msg_iov = &queue->tx_iov[iov];
+    for (uint32_t i = 0; i < length; i++)
+        message->msg_iov[i] = (struct iovec){.iov_base = tx[i].data, .iov_len = tx[i].bytes};
+    queue->tx_to[number].sin_addr.s_addr = htonl(tx[0].to.ip);
+    queue->tx_to[number].sin_port = htons(tx[0].to.port);
+    cut_message(message, length, tx[0].bytes);
+    return length;
+}
+
+/* Packets in messages from..to. */
+static uint32_t packets_of(const struct socket_queue *queue, uint32_t from, uint32_t to)
+{
+    uint32_t packets = 0;
+    for (uint32_t i = from; i < to; i++)
+        packets += (uint32_t)queue->tx_message[i].msg_hdr.msg_iovlen;
+    return packets;
+}
+
+/*
+ * Gives prepared messages to the kernel; what it refuses is counted and lost. True: all were dealt
+ * with. False: message *done is a train that the kernel does not take for this peer.
+ */
+static bool send_messages(struct socket_queue *queue, int fd, uint32_t messages, uint32_t *done)
+{
+    while (*done < messages) {
+        int sent = sendmmsg(fd, &queue->tx_message[*done], messages - *done, MSG_DONTWAIT);
+        if (sent > 0) {
+            COUNT_ADD(queue->stats.tx_packets, packets_of(queue, *done, *done + (uint32_t)sent));
+            *done += (uint32_t)sent;
+        } else if (errno == EAGAIN || errno == ENOBUFS || errno == ENOMEM) {
+            COUNT_ADD(queue->stats.tx_dropped, packets_of(queue, *done, messages));
+            return true;
+        } else if (queue->tx_message[*done].msg_hdr.msg_iovlen > 1 &&
+                   (errno == EIO || errno == EINVAL || errno == EMSGSIZE || errno == EOPNOTSUPP)) {
+            return false;
+        } else if (errno != EINTR) {
+            /* These only: an unreachable peer must not cost the others their packets. */
+            queue->too_long_to = errno == EMSGSIZE ? queue->tx_to[*done] : queue->too_long_to;
+            COUNT_ADD(queue->stats.tx_dropped, packets_of(queue, *done, *done + 1));
+            ++*done;
+        }
+    }
+    return true;
+}
+
+/* Sends packets from tx[0] on, up to a batch of messages; how many were dealt with. */
+static uint32_t send_some(
+    struct socket_queue *queue, int fd, const struct torc_tx *tx, uint32_t packets)
+{
+    uint32_t used = 0, messages = 0, done = 0;
+    while (used < packets && messages < SOCKET_BATCH)
+        used += fill_message(queue, messages++, used, tx + used, packets - used);
+    if (send_messages(queue, fd, messages, &done))
+        return used;
+    const uint32_t sent = packets_of(queue, 0, done);
+    refusals_add(&queue->refusals, tx[sent].to.ip, queue->now_ns);
+    return sent;
+}
+
+static void socket_send(
+    struct torc_net *base, unsigned number, struct torc_tx *tx, uint32_t packets, uint64_t now_ns)
+{
+    struct socket_net *net = socket_of(base);
+    struct socket_queue *queue = &net->queue[number];
+    uint64_t bytes = 0;
+    queue->now_ns = now_ns;
+    group_by_peer(tx, packets);
+    for (uint32_t at = 0; at < packets;)
+        at += send_some(queue, net->fd[queue->first], tx + at, packets - at);
+    for (uint32_t i = 0; i < packets; i++) {
+        bytes += tx[i].bytes;
+        tx[i].data = NULL;
+    }
+    COUNT_ADD(queue->stats.tx_bytes, bytes);
+}
+
+/* ---- waiting, state, counters ---- */
+
+static void socket_wait(struct torc_net *base, unsigned number, uint64_t timeout_ns)
+{
+    struct socket_net *net = socket_of(base);
+    struct pollfd poll_fd[TORC_WORKERS_MAX + 1];
+    nfds_t fds = 0;
+    if (net->queue[number].rx_next != net->queue[number].rx_count)
+        return; /* the kernel does not know of these any more */
+    for (unsigned i = net->queue[number].first; i < net->ports; i += base->queues)
+        poll_fd[fds++] = (struct pollfd){.fd = net->fd[i], .events = POLLIN};
+    if (base->wake_fd != NULL) /* a negative one is passed over */
+        poll_fd[fds++] = (struct pollfd){.fd = base->wake_fd[number], .events = POLLIN};
+    const struct timespec timeout = os_timespec(timeout_ns);
+    ppoll(poll_fd, fds, &timeout, NULL);
+}
+
+/* State of the interface that carries the address; UP where that cannot be told. */
+static enum torc_link_state interface_state(
+    const struct socket_net *net, const struct ifaddrs *interface)
+{
+    struct ifreq request = {0};
+    snprintf(request.ifr_name, sizeof request.ifr_name, "%s", interface->ifa_name);
+    if (!(interface->ifa_flags & IFF_RUNNING))
+        return TORC_LINK_DOWN;
+    if (ioctl(net->fd[0], SIOCGIFMTU, &request) == 0 && request.ifr_mtu > 0 &&
+        (uint32_t)request.ifr_mtu < net->net.packet_bytes + SOCKET_IP_UDP_BYTES)
+        return TORC_LINK_MTU_SMALL;
+    return TORC_LINK_UP;
+}
+
+static enum torc_link_state socket_link(struct torc_net *base)
+{
+    struct socket_net *net = socket_of(base);
+    struct ifaddrs *list = NULL;
+    enum torc_link_state state = TORC_LINK_UP;
+    if (getifaddrs(&list) != 0)
+        return state;
+    for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
+        if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET)
+            continue;
+        const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)i->ifa_addr;
+        if (ntohl(in->sin_addr.s_addr) == net->address.ip)
+            state = interface_state(net, i);
+    }
+    freeifaddrs(list);
+    return state;
+}
+
+/* Datagrams that the kernel dropped because a socket's buffer was full. */
+static uint64_t kernel_drops(const struct socket_net *net)
+{
+    uint64_t drops = 0;
+    for (unsigned i = 0; i < net->ports; i++) {
+        uint32_t info[SK_MEMINFO_VARS] = {0};
+        socklen_t bytes = sizeof info;
+        if (getsockopt(net->fd[i], SOL_SOCKET, SO_MEMINFO, info, &bytes) == 0)
+            drops += info[SK_MEMINFO_DROPS];
+    }
+    return drops;
+}
+
+static void socket_stats(struct torc_net *base, struct torc_net_stats *stats)
+{
+    const struct socket_net *net = socket_of(base);
+    memset(stats, 0, sizeof *stats);
+    for (unsigned i = 0; i < base->queues; i++) {
+        const struct torc_net_stats *one = &net->queue[i].stats;
+        stats->rx_packets += COUNT_READ(one->rx_packets);
+        stats->rx_bytes += COUNT_READ(one->rx_bytes);
+        stats->tx_packets += COUNT_READ(one->tx_packets);
+        stats->tx_bytes += COUNT_READ(one->tx_bytes);
+        stats->tx_dropped += COUNT_READ(one->tx_dropped);
+        stats->rx_malformed += COUNT_READ(one->rx_malformed);
+    }
+    stats->rx_missed = kernel_drops(net);
+}
+
+static void socket_close(struct torc_net *base)
+{
+    struct socket_net *net = socket_of(base);
+    for (unsigned i = 0; i < net->ports; i++)
+        if (net->fd[i] >= 0)
+            close(net->fd[i]);
+    free(net->data);
+    free(net->fd);
+    free(net);
+}
+
+static const struct torc_net_ops socket_ops = {
+    .name = "socket",
+    .receive = socket_receive,
+    .release = socket_release,
+    .buffers = socket_buffers,
+    .send = socket_send,
+    .wait = socket_wait,
+    .link = socket_link,
+    .stats = socket_stats,
+    .close = socket_close,
+};
+
+/* ---- opening ---- */
+
+static void queue_init(struct socket_net *net, unsigned number)
+{
+    struct socket_queue *queue = &net->queue[number];
+    queue->first = queue->turn = number;
+    for (unsigned i = 0; i < SOCKET_BATCH; i++) {
+        struct msghdr *rx = &queue->rx_message[i].msg_hdr;
+        struct msghdr *tx = &queue->tx_message[i].msg_hdr;
+        queue->rx_iov[i].iov_base = queue->rx_data + (size_t)i * net->rx_stride;
+        queue->rx_iov[i].iov_len = net->rx_stride;
+        rx->msg_control = net->gathers ? &queue->rx_cut[i] : NULL;
+        queue->tx_to[i].sin_family = AF_INET;
+        rx->msg_name = &queue->rx_from[i];
+        tx->msg_name = &queue->tx_to[i];
+        rx->msg_namelen = tx->msg_namelen = sizeof(struct sockaddr_in);
+        rx->msg_iov = &queue->rx_iov[i];
+        tx->msg_control = &queue->tx_cut[i];
+        rx->msg_iovlen = 1;
+    }
+}
+
+/* All memory of the driver, at once; NULL if there is none. */
+static struct socket_net *allocate(const struct torc_socket_config *config)
+{
+    uint32_t packet_bytes = config->packet_bytes != 0 ? config->packet_bytes : SOCKET_PACKET_BYTES;
+    uint32_t stride = (packet_bytes + 63u) & ~63u;
+    uint32_t queues = config->queues != 0 ? config->queues : config->ports;
+    uint32_t rx_stride = config->gathers ? SOCKET_GATHERED_BYTES : SOCKET_RX_BYTES;
+    size_t rx_bytes = (size_t)SOCKET_BATCH * rx_stride;
+    size_t queue_bytes = rx_bytes + (size_t)TORC_TX_BURST * stride;
+    size_t net_bytes = sizeof(struct socket_net) + queues * sizeof(struct socket_queue);
+    struct socket_net *net = aligned_alloc(64, (net_bytes + 63u) & ~(size_t)63u);
+    uint8_t *data = aligned_alloc(4096, (queues * queue_bytes + 4095u) & ~(size_t)4095u);
+    int *fd = malloc(config->ports * sizeof *fd);
+    if (net == NULL || data == NULL || fd == NULL) {
+        free(net);
+        free(data);
+        free(fd);
+        return NULL;
+    }
+    memset(net, 0, net_bytes);
+    memset(data, 0, queues * queue_bytes); /* no page fault on the hot path */
+    memset(fd, 0xff, config->ports * sizeof *fd);
+    net->net = (struct torc_net){.ops = &socket_ops,
+        .queues = queues,
+        .packet_bytes = packet_bytes,
+        .steers = queues == config->ports};
+    net->address = config->address;
+    net->ports = config->ports;
+    net->rx_stride = rx_stride;
+    net->tx_stride = stride;
+    net->gathers = config->gathers;
+    net->fd = fd;
+    net->data = data;
+    for (unsigned i = 0; i < queues; i++) {
+        net->queue[i].rx_data = data + i * queue_bytes;
+        net->queue[i].tx_data = net->queue[i].rx_data + rx_bytes;
+        queue_init(net, i);
+    }
+    return net;
+}
+
+/* Says in one line why port `number` could not be opened; returns the error to give back. */
+static int open_failed(
+    const struct socket_net *net, unsigned number, int cause, char *error, size_t error_bytes)
+{
+    const struct torc_addr at = {net->address.ip, (uint16_t)(net->address.port + number)};
+    static const struct {
+        int cause, error;
+        const char *advice;
+    } known[] = {
+        {EADDRINUSE, -TORC_EINUSE,
+            "already in use; stop what holds it (ss -ulpn shows it) or choose another port"},
+        {EADDRNOTAVAIL, -TORC_ENODEV,
+            "not an address of this machine; add it to an interface or correct the configuration"},
+        {EACCES, -TORC_EPERM, "not permitted; choose a port from 1024 on"},
+        {EMFILE, -TORC_ENOMEM, "too many open files; raise the limit (ulimit -n)"},
+        {ENFILE, -TORC_ENOMEM, "too many open files on this machine"},
+        {ENOMEM, -TORC_ENOMEM, "the kernel has no memory for it"},
+        {ENOBUFS, -TORC_ENOMEM, "the kernel has no memory for it"},
+    };
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (known[i].cause == cause)
+            return FAIL_WITH(known[i].error, error, error_bytes, "UDP " ADDRESS_FORMAT ": %s",
+                ADDRESS_PARTS(at), known[i].advice);
+    return FAIL_WITH(-TORC_EIO, error, error_bytes, "UDP " ADDRESS_FORMAT ": %s", ADDRESS_PARTS(at),
+        strerror(cause));
+}
+
+/* A buffer as large as wanted where that is permitted, else as large as the system's limit. */
+static void set_buffers(int fd, uint32_t bytes)
+{
+    int wanted = (int)bytes;
+    if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &wanted, sizeof wanted) != 0)
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &wanted, sizeof wanted);
+    if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &wanted, sizeof wanted) != 0)
+        setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &wanted, sizeof wanted);
+}
+
+/* Returns 0 or the errno. */
+static int open_port(struct socket_net *net, unsigned number, uint32_t receive_bytes)
+{
+    struct sockaddr_in in = {.sin_family = AF_INET,
+        .sin_addr.s_addr = htonl(net->address.ip),
+        .sin_port = htons((uint16_t)(net->address.port + number))};
+    socklen_t in_bytes = sizeof in;
+    int discover = IP_PMTUDISC_DO; /* never a fragment */
+    int gathers = 1, actual = 0;
+    socklen_t actual_bytes = sizeof actual;
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    net->fd[number] = fd;
+    if (fd < 0)
+        return errno;
+    set_buffers(fd, receive_bytes);
+    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover, sizeof discover);
+    if (net->gathers) /* a kernel without UDP_GRO delivers single packets */
+        setsockopt(fd, SOL_UDP, UDP_GRO, &gathers, sizeof gathers);
+    if (bind(fd, (const struct sockaddr *)&in, sizeof in) != 0 ||
+        getsockname(fd, (struct sockaddr *)&in, &in_bytes) != 0 ||
+        getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &actual, &actual_bytes) != 0)
+        return errno;
+    if (net->address.port == 0)
+        net->address.port = ntohs(in.sin_port);
+    net->receive_packets = (uint32_t)actual / SOCKET_TRUESIZE;
+    return 0;
+}
+
+int torc_socket_open(
+    const struct torc_socket_config *config, struct torc_net **out, char *error, size_t error_bytes)
+{
+    *out = NULL;
+    if (config->ports == 0 || config->ports > TORC_WORKERS_MAX || config->queues > config->ports ||
+        config->address.port + config->ports > 65536 ||
+        (config->address.port == 0 && config->ports != 1))
+        return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
+            "sockets: %u ports from %u on and %u queues; 1 to %u ports up to 65535, and no more "
+            "queues than ports, are possible",
+            config->ports, config->address.port, config->queues, TORC_WORKERS_MAX);
+    struct socket_net *net = allocate(config);
+    if (net == NULL)
+        return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
+            "sockets: no memory for %u packet buffers", config->ports);
+    uint32_t receive_bytes =
+        config->receive_bytes != 0 ? config->receive_bytes : SOCKET_RECEIVE_BYTES;
+    for (unsigned i = 0; i < net->ports; i++) {
+        int cause = open_port(net, i, receive_bytes);
+        if (cause != 0) {
+            int result = open_failed(net, i, cause, error, error_bytes);
+            socket_close(&net->net);
+            return result;
+        }
+    }
+    *out = &net->net;
+    return 0;
+}
+
+uint16_t torc_socket_port(const struct torc_net *net, unsigned number)
+{
+    return (uint16_t)(((const struct socket_net *)net)->address.port + number);
+}
+
+uint32_t torc_socket_receive_packets(const struct torc_net *net)
+{
+    return ((const struct socket_net *)net)->receive_packets;
+}
+
+int torc_socket_descriptor(const struct torc_net *net, unsigned number)
+{
+    return ((const struct socket_net *)net)->fd[number];
+}
+
+bool torc_socket_too_long(struct torc_net *net, struct torc_addr *to)
+{
+    struct sockaddr_in *in = &socket_of(net)->queue[0].too_long_to;
+    *to = (struct torc_addr){.ip = ntohl(in->sin_addr.s_addr), .port = ntohs(in->sin_port)};
+    in->sin_port = 0;
+    return to->port != 0;
+}

@@ -1,0 +1,404 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Operators' requests. The leader makes a command of each, and answers once that is applied. Other
+ * nodes answer with the leader's address. A request may come twice: then it does what is left to
+ * do, and says so. No answer is longer than its request.
+ */
+#include <string.h>
+
+#include <torc/error.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+#include "engine/ring/image.h"
+#include "engine/ring/naming.h"
+
+static void answer_send(
+    struct membership *m, const struct operator_request *to, struct wire_answer *answer)
+{
+    struct wire_packet header = control_header(m->control, WIRE_ANSWER);
+    header.number = to->number;
+    header.receiver_worker = to->worker;
+    header.receiver_incarnation = to->account;
+    answer->request = to->request;
+    m->counters.admin_answered +=
+        control_send(m->control, &header, WIRE_FRAME_ANSWER, answer, sizeof *answer, to->from);
+}
+
+void operator_answer(
+    struct membership *m, const struct operator_request *to, uint16_t status, const char *words)
+{
+    struct wire_answer answer = {.status = status};
+    text_print(answer.text, sizeof answer.text, "%s", words);
+    answer_send(m, to, &answer);
+}
+
+static void answer_elsewhere(struct membership *m, const struct operator_request *to)
+{
+    const struct peer *leader = consensus_leader(m);
+    struct wire_answer answer = {
+        .status = leader != NULL ? TORC_STATUS_WRONG_NODE : TORC_STATUS_NOT_READY};
+    if (leader != NULL) {
+        answer.leader = leader->id;
+        answer.leader_ip = leader->address.ip;
+        answer.leader_port = leader->address.port;
+    }
+    answer_send(m, to, &answer);
+}
+
+/* ---- commands of verbs ---- */
+
+union admin_command {
+    struct command_head head;
+    struct command_add add;
+    struct command_member member;
+    struct command_reset reset;
+    struct command_bucket bucket;
+    struct command_transfers transfers;
+    struct command_account account;
+};
+
+/* The member with the id, name and address of a request to add one; NULL: there is none. */
+static const struct state_member *same_member(
+    const struct membership *m, const struct wire_admin *admin)
+{
+    const struct state_member *member = state_member(&m->state, admin->id);
+    const bool is_same = member != NULL && member->address.ip == admin->ip &&
+                         member->address.port == admin->port &&
+                         strcmp(member->name, admin->name) == 0;
+    return is_same ? member : NULL;
+}
+
+/* True if the request adds a member that is being removed, which cancels the removal. */
+static bool stays_after_all(const struct membership *m, const struct wire_admin *admin)
+{
+    const struct state_member *member = admin->verb == WIRE_VERB_ADD ? same_member(m, admin) : NULL;
+    return member != NULL && (member->flags & STATE_LEAVING) != 0 && !MUTANT(removal_goes_on);
+}
+
+/* True if the request stages a member without an address: that member may hold replicas again. */
+static bool is_return(const struct membership *m, const struct wire_admin *admin)
+{
+    return admin->verb == WIRE_VERB_PLAN_ADD && admin->port == 0 &&
+           state_slot(&m->state, admin->id) != STATE_NO_SLOT;
+}
+
+/* The command that a request asks for; all zeros if there is none. `account` is what follows a
+ * request about one. */
+static union admin_command command_of(
+    const struct membership *m, const struct wire_admin *admin, const void *account)
+{
+    const uint32_t id = admin->id;
+    const uint16_t slot = state_slot(&m->state, id);
+    union admin_command out = {0};
+    switch (admin->verb) {
+    case WIRE_VERB_ADD:
+    case WIRE_VERB_PLAN_ADD:
+        if (stays_after_all(m, admin)) {
+            out.member = command_member(COMMAND_DRAIN, id, COMMAND_DRAIN_OFF);
+        } else if (is_return(m, admin)) {
+            out.member = command_member(COMMAND_PLAN, id, COMMAND_STAGE_RETURN);
+        } else {
+            out.add = (struct command_add){.head = command_head(COMMAND_ADD, 0),
+                .id = id,
+                .capacity = admin->capacity != 0 ? admin->capacity : m->config.capacity,
+                .ip = admin->ip,
+                .port = admin->port,
+                .workers = admin->workers,
+                .rack = admin->rack,
+                .staged = admin->verb == WIRE_VERB_PLAN_ADD};
+            memcpy(out.add.name, admin->name, sizeof out.add.name);
+        }
+        break;
+    case WIRE_VERB_PLAN_DRAIN:
+        out.member = command_member(COMMAND_PLAN, id, COMMAND_STAGE_DRAIN);
+        break;
+    case WIRE_VERB_PLAN_REMOVE:
+        out.member = command_member(COMMAND_PLAN, id, COMMAND_STAGE_REMOVE);
+        break;
+    case WIRE_VERB_PLAN_CLEAR:
+        out.member = command_member(COMMAND_PLAN, 0, COMMAND_PLAN_CLEAR);
+        break;
+    case WIRE_VERB_DRAIN:
+        out.member = command_member(
+            COMMAND_DRAIN, id, admin->first != 0 ? COMMAND_DRAIN_ON : COMMAND_DRAIN_OFF);
+        break;
+    case WIRE_VERB_REMOVE:
+        /* REMOVE would remove an empty voter at once. It has to lose its vote first (voters.c). */
+        if (slot != STATE_NO_SLOT && state_members(&m->state) > 1 && voters_has(m, slot) &&
+            state_replicas_of(&m->state, slot) == 0)
+            out.member = command_member(COMMAND_DRAIN, id, COMMAND_DRAIN_LEAVE);
+        else
+            out.member = command_member(COMMAND_REMOVE, id, 0);
+        break;
+    case WIRE_VERB_RESET:
+        out.reset = (struct command_reset){.head = command_head(COMMAND_RESET, 0),
+            .first = admin->first,
+            .last = admin->last,
+            .epoch = admin->epoch};
+        break;
+    case WIRE_VERB_BUCKET:
+        if (admin->first > WIRE_BUCKET_REMOVE || admin->last > UINT8_MAX)
+            break;
+        out.bucket = (struct command_bucket){.head = command_head(COMMAND_BUCKET, 0),
+            .what = (uint8_t)admin->first,
+            .fields = (uint8_t)admin->last};
+        memcpy(&out.bucket.bucket, admin->bucket, sizeof out.bucket.bucket);
+        break;
+    case WIRE_VERB_TRANSFER_LIMITS:
+        out.transfers.head = command_head(COMMAND_TRANSFERS, 0);
+        memcpy(&out.transfers.limits, admin->bucket, sizeof out.transfers.limits);
+        break;
+    case WIRE_VERB_ACCOUNT:
+        out.account.head = command_head(COMMAND_ACCOUNT, 0);
+        out.account.what = admin->first;
+        memcpy(&out.account.account, account, sizeof out.account.account);
+        break;
+    default:
+        break;
+    }
+    return out;
+}
+static_assert(sizeof(struct account) == WIRE_ACCOUNT_BYTES, "as wire_open has checked");
+
+static void transfer(struct membership *m, const struct operator_request *to, uint32_t id)
+{
+    struct raft_event event = {.kind = RAFT_EVENT_TRANSFER};
+    uint16_t slot = id != 0 ? state_slot(&m->state, id) : STATE_NO_SLOT;
+    if (id != 0 && (slot == STATE_NO_SLOT || m->state.member[slot].disk == 0)) {
+        operator_answer(
+            m, to, TORC_STATUS_NOT_FOUND, "no member with that id is up; torc status shows who is");
+        return;
+    }
+    if (id == own_id(m)) {
+        operator_answer(m, to, TORC_STATUS_OK, "that member leads already");
+        return;
+    }
+    event.member = id != 0 ? state_raft_id(m->state.member[slot].disk) : 0;
+    int error = consensus_event(m, &event);
+    if (error == 0)
+        operator_answer(m, to, TORC_STATUS_OK, "leadership is being handed over");
+    else if (error == -TORC_ENOTFOUND)
+        operator_answer(m, to, TORC_STATUS_MISMATCH,
+            "that member is not a voter, so it cannot lead; torc status shows the voters");
+    else
+        operator_answer(m, to, TORC_STATUS_BUSY, "leadership is being handed over already");
+}
+
+/* Remembers a request as that of the next entry of the log. NULL if it is under way already or the
+ * table is full: the operator repeats it. */
+static struct operator_request *request_keep(
+    struct membership *m, const struct operator_request *from)
+{
+    struct operator_request *free = NULL;
+    for (unsigned i = 0; i < OPERATOR_REQUESTS_MAX; i++) {
+        struct operator_request *request = &m->request[i];
+        if (request->request == 0)
+            free = request;
+        else if (request->request == from->request && address_equals(request->from, from->from))
+            return NULL;
+    }
+    if (free != NULL) {
+        *free = *from;
+        free->index = raft_last(m->consensus.raft) + 1;
+    }
+    return free;
+}
+
+/* ---- members that are members already ---- */
+
+static void add_difference(struct text *text, const char *what, uint32_t has, uint32_t asked)
+{
+    if (has != asked)
+        text_format(text, "; its %s %u, not %u", what, has, asked);
+}
+
+/* True if a member is added again with other settings, and the operator was told so. The number of
+ * workers is no error, since the member's own configuration decides it. */
+static bool added_otherwise(
+    struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
+{
+    const struct state_member *member = same_member(m, admin);
+    if (member == NULL)
+        return false;
+    const uint32_t capacity = admin->capacity != 0 ? admin->capacity : member->capacity;
+    const bool stays = member->rack == admin->rack && member->capacity == capacity;
+    if (stays && (member->workers == admin->workers || stays_after_all(m, admin)))
+        return false;
+    struct text text;
+    char buffer[WIRE_ANSWER_TEXT];
+    text_init(&text, buffer, sizeof buffer);
+    text_format(&text, "member %u (%s) is a member already", member->id, member->name);
+    add_difference(&text, "rack is", member->rack, admin->rack);
+    add_difference(&text, "capacity is", member->capacity, capacity);
+    add_difference(&text, "workers are", member->workers, admin->workers);
+    text_add(&text, stays ? ": its own configuration decides how many workers it starts"
+                          : ": remove it, and add it again");
+    operator_answer(m, to, stays ? TORC_STATUS_OK : TORC_STATUS_MISMATCH, buffer);
+    return true;
+}
+
+/* Fills in a missing name: the one that the member has, or had until it was removed, so that its
+ * node can go on running. A new member is called n and its id. */
+static void name_as_before(struct membership *m, struct wire_admin *admin)
+{
+    const struct state_member *member = state_member(&m->state, admin->id);
+    const char *known = member != NULL ? member->name : removal_name(m, admin->id);
+    if (known != NULL)
+        text_print(admin->name, sizeof admin->name, "%s", known);
+    else
+        text_print(admin->name, sizeof admin->name, "n%u", admin->id);
+}
+
+/* Checks a request to add a member. True if it was answered, and needs no command. */
+static bool add_answered(
+    struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
+{
+    const struct torc_addr address = {.ip = admin->ip, .port = admin->port};
+    const char *fault =
+        admin->port == 0
+            ? "no member has that id; to add one, say where its worker 0 will listen: --address "
+              "ADDRESS:PORT"
+            : ring_naming_fault(admin->name, address, admin->workers);
+    if (fault == NULL)
+        return added_otherwise(m, to, admin);
+    operator_answer(m, to, TORC_STATUS_INVALID, fault);
+    return true;
+}
+
+/* True if the request was refused, since it empties a member whose data the others cannot hold. */
+static bool has_nowhere_to_go(
+    struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
+{
+    const uint16_t slot = state_slot(&m->state, admin->id);
+    const bool empties =
+        admin->verb == WIRE_VERB_REMOVE || (admin->verb == WIRE_VERB_DRAIN && admin->first != 0);
+    if (!empties || slot == STATE_NO_SLOT || m->state.member[slot].flags != 0 ||
+        state_replicas_of(&m->state, slot) == 0 || capacity_suffices_without(m, slot))
+        return false;
+    operator_answer(m, to, TORC_STATUS_FULL,
+        "the other nodes have too little memory.kv for what it holds: add a node, or delete keys, "
+        "and try again");
+    return true;
+}
+
+static void lead_admin(
+    struct membership *m, const struct operator_request *from, const struct wire_admin *asked)
+{
+    struct wire_admin named = *asked;
+    const struct wire_admin *admin = &named;
+    const bool adds = named.verb == WIRE_VERB_ADD || named.verb == WIRE_VERB_PLAN_ADD;
+    if (adds && named.name[0] == 0)
+        name_as_before(m, &named);
+    if (adds && !is_return(m, admin) && add_answered(m, from, admin))
+        return;
+    if (admin->verb == WIRE_VERB_TRANSFER_LIMITS && !releases_all_limit_transfers(m)) {
+        operator_answer(m, from, TORC_STATUS_INVALID,
+            "a member runs a release without limits on transfers, or has not answered this leader "
+            "yet: update, start or remove it first");
+        return;
+    }
+    if (admin->verb >= WIRE_VERB_PLAN_ADD && !releases_all_apply(m)) {
+        operator_answer(m, from, TORC_STATUS_INVALID,
+            "a member runs a release without plans: update all nodes first, or use torc "
+            "member");
+        return;
+    }
+    if (has_nowhere_to_go(m, from, admin))
+        return;
+    if (admin->verb == WIRE_VERB_BUCKET && bucket_request_answered(m, from, &named))
+        return;
+    if (admin->verb == WIRE_VERB_ACCOUNT && accounts_request_answered(m, from, admin))
+        return;
+    const union admin_command command = command_of(m, admin, asked + 1);
+    if (!command_sound(&command, command.head.bytes)) {
+        operator_answer(m, from, TORC_STATUS_INVALID,
+            "the request is malformed, or from another release: use a torc of the cluster's "
+            "release");
+        return;
+    }
+    struct operator_request *request = m->consensus.inflight == 0 ? request_keep(m, from) : NULL;
+    if (request == NULL)
+        return; /* the operator repeats the request */
+    request->stays = stays_after_all(m, admin);
+    if (!consensus_propose(m, &command))
+        request->request = 0;
+}
+
+/* ---- the plan of staged changes ---- */
+
+static void commit_plan(struct membership *m, const struct operator_request *from, uint32_t number)
+{
+    struct operator_request *request = request_keep(m, from);
+    if (request == NULL)
+        return;
+    const enum staged_answer answer = staged_commit(m, number);
+    if (answer == STAGED_PROPOSED)
+        return;
+    request->request = 0;
+    if (answer == STAGED_COMMITTED) {
+        operator_answer(m, from, TORC_STATUS_OK, "that plan was committed already");
+    } else if (answer == STAGED_OTHER) {
+        operator_answer(m, from, TORC_STATUS_MISMATCH,
+            "the plan has changed since then, and nothing was done: torc cluster plan shows it");
+    } else if (answer == STAGED_FAULT) {
+        const struct state_member *member = state_member(&m->state, m->staged.fault_id);
+        char words[WIRE_ANSWER_TEXT];
+        if (member != NULL)
+            text_print(
+                words, sizeof words, "member %u (%s)%s", member->id, member->name, m->staged.fault);
+        operator_answer(m, from, TORC_STATUS_MISMATCH, member != NULL ? words : m->staged.fault);
+    }
+}
+
+void operator_receive(struct membership *m, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_admin *admin = (const struct wire_admin *)view->frames;
+    struct operator_request to = {.request = admin->request,
+        .from = from,
+        .number = view->header.number,
+        .worker = view->header.sender_worker,
+        .account = view->header.sender};
+    m->counters.admin_received++;
+    if (admin->request == 0)
+        return;
+    if (!accounts_is_admin(m, to.account, from))
+        operator_answer(m, &to, TORC_STATUS_FORBIDDEN,
+            "this account lacks the admin right: use one that has it, or the cluster's key file");
+    else if (admin->cluster != 0 && admin->cluster != m->control->cluster)
+        operator_answer(
+            m, &to, TORC_STATUS_INVALID, "this node belongs to another cluster: check --seed");
+    else if (!m->leader.leading || m->consensus.phase == PHASE_FAILED)
+        answer_elsewhere(m, &to);
+    else if (!raft_may_lead(m->consensus.raft) || !m->state.formed)
+        operator_answer(
+            m, &to, TORC_STATUS_NOT_READY, "a new leader has just taken over; try again");
+    else if (admin->verb == WIRE_VERB_TRANSFER)
+        transfer(m, &to, admin->id);
+    else if (admin->verb == WIRE_VERB_PLAN_COMMIT)
+        commit_plan(m, &to, admin->first);
+    else if (admin->verb == WIRE_VERB_COMPARE)
+        digests_request(m, &to, admin);
+    else
+        lead_admin(m, &to, admin);
+}
+
+void operator_applied(struct membership *m, uint64_t index)
+{
+    for (unsigned i = 0; i < OPERATOR_REQUESTS_MAX; i++) {
+        struct operator_request *request = &m->request[i];
+        if (request->request == 0 || request->index != index)
+            continue;
+        struct wire_answer answer = {
+            .status = m->result.status, .lost_count = m->result.lost_count};
+        for (unsigned j = 0; j < WIRE_ANSWER_LOST && j < STATE_LOST; j++)
+            answer.lost[j] = m->result.lost[j];
+        static_assert(WIRE_ANSWER_TEXT >= STATE_TEXT, "a result's text fits an answer");
+        memcpy(answer.text, m->result.text, STATE_TEXT);
+        if (request->stays && answer.status == TORC_STATUS_OK)
+            text_print(answer.text, sizeof answer.text,
+                "its removal is cancelled: it stays a member after all");
+        answer_send(m, request, &answer);
+        request->request = 0;
+    }
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The ring of the cluster state. Every node builds its own; the same state gives the same ring.
+ */
+#include <string.h>
+
+#include "engine/control/internal.h"
+
+bool build_ring_wanted(const struct membership *m)
+{
+    return m->state.claimed && m->state.epoch > m->ring.published &&
+           m->consensus.phase != PHASE_FAILED;
+}
+
+static uint16_t ring_state_of(const struct state_member *member)
+{
+    if (member->state == STATE_FREE)
+        return RING_MEMBER_UNUSED;
+    if (member->state == STATE_DOWN)
+        return RING_MEMBER_DOWN;
+    return member->flags != 0 ? RING_MEMBER_DRAINING : RING_MEMBER_OK;
+}
+
+static struct ring_member ring_member_of(const struct state_member *member)
+{
+    struct ring_member out = {.id = member->id,
+        .workers = member->workers,
+        .state = ring_state_of(member),
+        .address = member->address,
+        .incarnation = member->incarnation,
+        .rack = member->rack};
+    memcpy(out.name, member->name, sizeof out.name);
+    return out;
+}
+
+static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t partition)
+{
+    const struct state_chain *chain = &state->chain[partition];
+    struct ring_chain_spec out = {.epoch = chain->epoch,
+        .begun = chain->begun,
+        .length = state_halted(state, partition) ? 0 : chain->length,
+        .joined = chain->joined,
+        .leaver = chain->leaver};
+    if (out.length == 0)
+        out.flags = RING_CHAIN_WAITING;
+    memcpy(out.replica, state_replicas(state, partition),
+        sizeof *out.replica * (out.length + out.joined));
+    return out;
+}
+
+struct ring *build_ring(struct membership *m, void *memory)
+{
+    const struct state *state = &m->state;
+    struct ring_spec spec = {.cluster = state->shape.cluster,
+        .epoch = state->epoch,
+        .partitions = state->shape.partitions,
+        .replicas = state->shape.replicas,
+        .members = state->slots,
+        .hash = state->shape.hash,
+        .claim = state->shape.claim,
+        .more = (uint8_t)state->more,
+        .class = state->shape.class,
+        .other = state->other,
+        .member = m->ring.member,
+        .bucket = state->bucket,
+        .buckets = state->buckets,
+        .accounts = state->accounts};
+    const char *why = NULL;
+    for (uint16_t i = 0; i < state->slots; i++)
+        m->ring.member[i] = ring_member_of(&state->member[i]);
+    for (uint32_t p = 0; p < state->places; p++)
+        m->ring.chain[p] = ring_chain_of(state, p);
+    struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);
+    TORC_ASSERT(ring != NULL);
+    m->counters.rings_skipped += state->epoch - m->ring.published - 1;
+    m->ring.published = state->epoch;
+    return ring;
+}

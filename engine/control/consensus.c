@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Drives Raft: passes events to it, and carries out its updates. These persist entries, apply
+ * commands to the cluster state, and send messages.
+ */
+#include <string.h>
+
+#include <torc/error.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+void consensus_fail(struct membership *m, enum membership_fault fault)
+{
+    if (m->consensus.phase != PHASE_FAILED)
+        m->consensus.fault = fault;
+    m->consensus.phase = PHASE_FAILED;
+}
+
+/* ---- beginning ---- */
+
+static void update_carry_out(struct membership *m, const struct raft_update *update);
+
+static bool create(struct membership *m, const struct raft_config *config)
+{
+    if (raft_config_check(config) != 0) {
+        consensus_fail(m, FAULT_STORAGE); /* two disks with one id */
+        return false;
+    }
+    memset(m->consensus.arena.base, 0, m->consensus.arena.used); /* what an earlier Raft took */
+    m->consensus.arena.used = 0;
+    m->consensus.raft = raft_create(&m->consensus.arena, config);
+    return true;
+}
+
+static void start(struct membership *m)
+{
+    struct raft_update update;
+    m->consensus.phase = PHASE_RUNNING;
+    raft_start(m->consensus.raft, membership_now(m), &update);
+    update_carry_out(m, &update);
+}
+
+void consensus_restore(struct membership *m)
+{
+    const struct membership_store *store = m->config.store;
+    m->consensus.phase = PHASE_FORMING;
+    if (store == NULL || !create(m, &m->consensus.config))
+        return;
+    int kept = store->restore(store->context, m->consensus.raft);
+    m->consensus.has_state = kept > 0;
+    if (kept > 0) {
+        m->consensus.phase = PHASE_PROVING;
+        m->consensus.restored = m->consensus.raft;
+    }
+    m->consensus.raft = NULL;
+    if (kept < 0)
+        consensus_fail(m, FAULT_STORAGE);
+}
+
+void consensus_prove(struct membership *m)
+{
+    const struct membership_store *store = m->config.store;
+    const int proven = store->proven != NULL ? store->proven(store->context) : 1;
+    if (proven < 0)
+        consensus_fail(m, FAULT_STORAGE);
+    if (proven <= 0)
+        return;
+    m->consensus.raft = m->consensus.restored;
+    m->consensus.restored = NULL;
+    start(m);
+}
+
+void consensus_begin(struct membership *m, bool initial)
+{
+    struct raft_config config = m->consensus.config;
+    TORC_ASSERT(m->consensus.phase == PHASE_FORMING);
+    if (initial) { /* the configured voters, which have all answered that they hold no state */
+        for (uint16_t i = 0; i < m->peers.voters; i++) {
+            const uint32_t id = m->control->config.spec.member[i].id;
+            config.initial[i] =
+                id == own_id(m) ? m->consensus.id : state_raft_id(peer_find(m, id)->disk);
+        }
+        config.initial_count = m->peers.voters;
+    }
+    if (!create(m, &config))
+        return;
+    m->consensus.has_state |= initial;
+    start(m);
+}
+
+/* ---- applying ---- */
+
+static void applied_command(struct membership *m, const struct raft_entry *entry)
+{
+    const uint64_t epoch = m->state.epoch;
+    /* A node that skipped a command would have another state than the others, so it stops serving.
+     * Leaders propose new commands only while every member applies them. So this node was away
+     * since, or an older release was installed on it again. */
+    if (!command_sound(entry->data, entry->bytes) && !MUTANT(later_command_skipped))
+        consensus_fail(m, FAULT_RELEASE);
+    if (m->consensus.fault == FAULT_RELEASE)
+        return;
+    state_apply(&m->state, entry->data, entry->bytes, &m->result);
+    m->counters.commands++;
+    m->counters.commands_refused += m->result.status != TORC_STATUS_OK;
+    /* Only these change which members there are. A large cluster has many more of the others. */
+    const uint8_t type = command_type(entry->data);
+    if (m->state.epoch != epoch && (type == COMMAND_ADD || type == COMMAND_REMOVE ||
+                                       type == COMMAND_MOVE || type == COMMAND_CLAIM)) {
+        peers_update(m);
+        removal_check_self(m);
+    }
+    /* Not after steps of chains: there are so many that no client could fetch all pieces of one
+     * text. */
+    if (type != COMMAND_STEPS)
+        info_status_outdated(m);
+    if (m->leader.leading)
+        operator_applied(m, entry->index);
+}
+
+/* Stops this node if its configuration does not fit the cluster. If the cluster has more partitions
+ * or replicas than this node has memory for, the first command was refused. */
+static void look_at_shape(struct membership *m)
+{
+    static const char larger[] =
+        "the cluster was created with other partitions or replicas, which cannot be changed: set "
+        "cluster.partitions of this node back, and cluster.replicas";
+    if (!m->state.formed && m->counters.commands > 0)
+        memcpy(m->consensus.misfit, larger, sizeof larger);
+    else if (!m->state.formed ||
+             (fixed_config_fits(m, &m->state.shape) && fixed_config_service_fits(m)))
+        return;
+    consensus_fail(m, FAULT_CONFIG);
+}
+
+static void apply(struct membership *m, uint64_t first, uint64_t count)
+{
+    for (uint64_t index = first; index < first + count; index++) {
+        struct raft_entry entry = raft_entry(m->consensus.raft, index);
+        if (entry.kind == RAFT_COMMAND)
+            applied_command(m, &entry);
+        m->consensus.applied = index;
+    }
+    look_at_shape(m);
+    if (count > 0)
+        m->consensus.has_state = true;
+    if (m->consensus.inflight == 0 || m->consensus.applied < m->consensus.inflight)
+        return;
+    m->consensus.inflight = 0;
+    for (uint16_t i = 0; i < m->leader.leases.slots; i++)
+        lease_book_unblock(&m->leader.leases, i);
+}
+
+static void install(struct membership *m, const struct raft_install *install)
+{
+    if (!state_image_read(&m->state, install->data, install->bytes)) {
+        consensus_fail(m, FAULT_STORAGE);
+        return;
+    }
+    look_at_shape(m);
+    m->consensus.applied = install->index;
+    m->consensus.has_state = true;
+    peers_update(m);
+    removal_check_self(m);
+}
+
+static void update_carry_out(struct membership *m, const struct raft_update *update)
+{
+    const struct membership_store *store = m->config.store;
+    m->consensus.wake_ns = update->wake_ns;
+    if (update->persist.token != 0) {
+        m->consensus.has_state = true;
+        m->consensus.persist_asked = update->persist.token;
+        if (m->consensus.persist_ns == 0)
+            m->consensus.persist_ns = membership_now(m);
+        if (store != NULL)
+            store->persist(store->context, m->consensus.raft, &update->persist);
+    }
+    if (update->install.index != 0)
+        install(m, &update->install);
+    if (m->consensus.phase == PHASE_FAILED)
+        return;
+    if (update->changed) {
+        const bool leads = raft_role(m->consensus.raft) == RAFT_LEADER;
+        if (leads && !m->leader.leading)
+            leader_begin(m);
+        else if (!leads && m->leader.leading)
+            leader_end(m);
+        m->leader.leading = leads;
+    }
+    apply(m, update->apply_first, update->apply_count);
+    for (uint32_t i = 0; i < update->message_count; i++)
+        packet_send_raft(m, &update->messages[i]);
+}
+
+/* ---- events ---- */
+
+static int step(struct membership *m, struct raft_event *event)
+{
+    struct raft_update update;
+    event->now_ns = membership_now(m);
+    int error = raft_step(m->consensus.raft, event, &update);
+    update_carry_out(m, &update);
+    if (update.proposed != 0 && event->kind == RAFT_EVENT_PROPOSE)
+        m->consensus.inflight = update.proposed > m->consensus.applied ? update.proposed : 0;
+    return error;
+}
+
+/* Tells Raft that writes up to the token are durable, or that the storage is lost. */
+static void report_persisted(struct membership *m, uint64_t token, bool lost)
+{
+    struct raft_event event = {.kind = RAFT_EVENT_PERSISTED, .token = token};
+    m->consensus.persisted = token;
+    m->consensus.persist_ns = token == m->consensus.persist_asked ? 0 : membership_now(m);
+    if (lost) {
+        event.kind = RAFT_EVENT_STORAGE_LOST;
+        consensus_fail(m, FAULT_STORAGE);
+    }
+    (void)step(m, &event);
+}
+
+/* Without a store, every write counts as durable at once. */
+static void settle_memory(struct membership *m)
+{
+    while (m->config.store == NULL && m->consensus.persist_asked > m->consensus.persisted &&
+           m->consensus.phase != PHASE_FAILED)
+        report_persisted(m, m->consensus.persist_asked, false);
+}
+
+int consensus_event(struct membership *m, struct raft_event *event)
+{
+    int error = step(m, event);
+    settle_memory(m);
+    return error;
+}
+
+void consensus_poll(struct membership *m)
+{
+    const struct membership_store *store = m->config.store;
+    if (store != NULL) {
+        bool lost = false;
+        uint64_t token = store->persisted(store->context, &lost);
+        if (token != m->consensus.persisted || lost)
+            report_persisted(m, token, lost);
+    } else {
+        settle_memory(m);
+    }
+    if (m->consensus.phase != PHASE_FAILED && membership_now(m) >= m->consensus.wake_ns) {
+        struct raft_event event = {.kind = RAFT_EVENT_TICK};
+        (void)consensus_event(m, &event);
+    }
+    if (m->consensus.phase != PHASE_FAILED && m->state.formed &&
+        raft_snapshot_wanted(m->consensus.raft)) {
+        struct raft_event event = {.kind = RAFT_EVENT_SNAPSHOT_MADE,
+            .index = m->consensus.applied,
+            .data = m->consensus.image,
+            .bytes = (uint32_t)state_image_bytes(&m->state)};
+        state_image_write(&m->state, m->consensus.image);
+        (void)consensus_event(m, &event);
+    }
+}
+
+bool consensus_propose(struct membership *m, const void *command)
+{
+    const uint32_t bytes = ((const struct command_head *)command)->bytes;
+    struct raft_event event = {.kind = RAFT_EVENT_PROPOSE, .data = command, .bytes = bytes};
+    TORC_ASSERT(command_sound(command, bytes));
+    if (m->consensus.inflight != 0 || !raft_may_lead(m->consensus.raft))
+        return false;
+    return consensus_event(m, &event) == 0;
+}
+
+struct peer *consensus_leader(struct membership *m)
+{
+    uint32_t id = m->consensus.raft != NULL ? raft_leader(m->consensus.raft) : 0;
+    return id != 0 && id != m->consensus.id ? peer_find_by_raft(m, id) : NULL;
+}
+
+uint32_t consensus_leader_id(struct membership *m)
+{
+    const struct peer *leader = consensus_leader(m);
+    if (m->leader.leading)
+        return own_id(m);
+    return leader != NULL ? leader->id : 0;
+}

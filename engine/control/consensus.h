@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A node's part in the group that orders commands, and its heartbeats to the leader of that group.
+ *
+ * Context: control's thread.
+ */
+#ifndef CONTROL_CONSENSUS_H
+#define CONTROL_CONSENSUS_H
+
+#include "engine/base/text.h"
+#include "engine/cluster/lease.h"
+#include "engine/control/peers/peers.h"
+
+/*
+ * What this node does in the group that orders commands.
+ *
+ *   READING --> FORMING --> RUNNING --> FAILED     a new node; FAILED can follow each phase
+ *           \-> PROVING ----^                     a node whose disk has a part in a cluster
+ */
+enum membership_phase {
+    PHASE_READING, /* the storage was not read yet */
+    PHASE_PROVING, /* waits until the restored state would survive another crash */
+    PHASE_FORMING, /* forms a cluster with the other voters, or waits for a leader's message */
+    PHASE_RUNNING, /* a voter or learner; `leader.leading` says whether it leads */
+    PHASE_FAILED,  /* silent until it is started again; `fault` says why */
+};
+
+enum membership_fault {
+    FAULT_NONE,
+    FAULT_STORAGE, /* lost, or from another node */
+    FAULT_CONFIG,  /* the cluster differs from this node's configuration: `misfit` */
+    FAULT_RELEASE, /* the log has a command of a later release */
+};
+
+struct consensus {
+    enum membership_phase phase;
+    enum membership_fault fault;
+    struct raft *raft;     /* NULL: not begun */
+    struct raft *restored; /* while PHASE_PROVING */
+    struct raft_config config;
+    struct arena arena; /* for one raft; unused until it begins */
+    uint32_t id;        /* this node's id in Raft */
+    uint32_t hint;      /* member id of the last peer whose PRESENT said that it leads */
+    uint64_t wake_ns;
+    uint64_t persisted;     /* newest token that was reported to Raft as durable */
+    uint64_t persist_asked; /* token of the newest write */
+    uint64_t persist_ns; /* since when the oldest write that is not durable waits; 0: none does */
+    uint64_t applied;    /* index */
+    uint64_t inflight;   /* the leader: index of the command that is not applied yet; 0: none */
+    uint8_t *image;      /* bytes for a snapshot of the state */
+    bool has_state;      /* this node's disk holds state of a cluster */
+    char misfit[256];    /* how the cluster differs from this configuration; "": it does not */
+};
+
+/* What this node sends to its leader, and the lease that it gets (heartbeat.c). */
+struct heartbeat {
+    uint64_t due_ns;       /* when the next one is due */
+    uint64_t sent_ns;      /* when the last one was sent */
+    uint64_t reports_seen; /* a sum that changes when a worker's reports do */
+    bool reports_open;     /* the cluster state still waits for one of them */
+    uint64_t kept_at_ns;   /* when to report again what this node's disk kept */
+    uint64_t kept_to;      /* the leader that gets this, and whether it knows this incarnation */
+    struct lease_keep lease;
+    uint64_t granted_ns; /* length of the leases that the leader grants; 0: none yet */
+};
+
+struct member_clock {
+    uint64_t incarnation; /* of the member that sent it; 0: none did */
+    int64_t ahead_ms;     /* of the leader's clock */
+};
+
+/* The time of day (clocks.c). */
+struct clocks {
+    struct member_clock *member; /* the leader: [members_max] by slot */
+    int64_t median_ms;           /* the leader: of all `ahead_ms` */
+    uint64_t look_ns;            /* when to compute that again */
+    uint64_t all_ns; /* the median by the last GRANT, like `wall_ns` of struct shared; 0: none */
+};
+
+/* ---- consensus.c ---- */
+
+/* This node stops to take part. The first fault counts. */
+void consensus_fail(struct membership *m, enum membership_fault fault);
+/* Reads what the storage kept, and lets Raft continue from there. */
+void consensus_restore(struct membership *m);
+/* Joins the group with the restored state as soon as the storage guarantees that it would survive
+ * another crash. */
+void consensus_prove(struct membership *m);
+/* Starts Raft. `initial`: this node is one of the voters that form the cluster. */
+void consensus_begin(struct membership *m, bool initial);
+/* Hands one event to Raft, and carries out its update. Returns the result of raft_step. */
+int consensus_event(struct membership *m, struct raft_event *event);
+/* Reports finished writes of the storage to Raft, and its timeouts. */
+void consensus_poll(struct membership *m);
+/* The leader proposes a command. False: another one is still under way, or Raft refused it. */
+bool consensus_propose(struct membership *m, const void *command);
+/* The peer that leads, as far as known; NULL: none, or this node. */
+struct peer *consensus_leader(struct membership *m);
+/* The leader's member id, which may be this node's; 0: not known. */
+uint32_t consensus_leader_id(struct membership *m);
+
+/* ---- fixed_config.c ---- */
+
+/* True if this node's configuration fits a cluster of that shape. Else m->consensus.misfit says why
+ * not. */
+bool fixed_config_fits(struct membership *m, const struct state_shape *shape);
+/* The same for the service that keeps the keys. */
+bool fixed_config_service_fits(struct membership *m);
+
+/* ---- heartbeat.c ---- */
+
+/* Sends heartbeats and reports that are due. Returns when the next one is. */
+uint64_t heartbeat_step(struct membership *m);
+/* Call after a Raft message of the leader: the next heartbeat leaves together with the answer. */
+void heartbeat_follow_raft(struct membership *m);
+/* Handles a GRANT: the leader's answer to a heartbeat, with a lease. */
+void heartbeat_granted(struct membership *m, const struct wire_grant *grant);
+
+/* ---- lease_length.c ---- */
+
+/* Longest lease that this node accepts, in ms, rounded up. */
+uint16_t lease_length_own_ms(const struct membership *m);
+/* Length of the leases that this leader grants to the member, in ns. */
+uint64_t lease_length_granted(struct membership *m, const struct state_member *member);
+/* Call before a new leader's first decision: notes leases that earlier leaders may have granted. */
+void lease_length_await_others(struct membership *m);
+/* Adapts the leader's heartbeats to the member with the shortest leases. */
+void lease_length_set_pace(struct membership *m);
+/* How long a member may be silent before it counts as down. */
+uint64_t lease_length_silence_ns(const struct membership *m, const struct state_member *member);
+/* Interval of this node's heartbeats to its leader. */
+uint64_t lease_length_heartbeat_ns(const struct membership *m);
+/* The leader grants a lease of that length. Returns the length that this node may use. */
+uint64_t lease_length_take(struct membership *m, uint64_t length_ns);
+
+/* ---- clocks.c ---- */
+
+/* This node's time of day in ms since 1970; 0: not known. */
+uint64_t clocks_own_ms(const struct membership *m);
+/* Publishes the time that heads of this node write into entries. */
+void clocks_publish(struct membership *m);
+/* Notes the median time of day from a GRANT; 0: it has none. */
+void clocks_granted(struct membership *m, uint64_t all_ms);
+/* The leader notes the time of day from a member's heartbeat; 0: it has none. */
+void clocks_note(struct membership *m, uint16_t slot, uint64_t incarnation, uint64_t its_ms);
+/* Median of the members' clocks, in ms since 1970; 0: not known. */
+uint64_t clocks_median_ms(struct membership *m);
+/* Appends " clock_ahead_ms=230" or " clock_behind_ms=230" if the member's clock is that far from
+ * the median. */
+void clocks_tell_why(struct membership *m, struct text *text, uint16_t slot);
+
+#endif

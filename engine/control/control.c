@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/control/control.h"
+
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/control/internal.h"
+#include "engine/control/report/usage.h"
+
+/* The largest ring that there may be. */
+static struct ring_spec control_largest(const struct control_config *config)
+{
+    struct ring_spec spec = config->spec;
+    struct membership_config m = *config->membership;
+    membership_config_defaults(&m);
+    spec.members = m.members_max;
+    spec.buckets = RING_BUCKETS_MAX;
+    spec.accounts.slots = ACCOUNTS_MAX;
+    spec.partitions = control_places(config);
+    spec.replicas = control_replicas(config);
+    return spec;
+}
+
+struct control *control_create(
+    struct arena *arena, const struct control_config *config, struct shared *shared)
+{
+    const struct ring *plan = config->plan;
+    const struct ring_spec largest = control_largest(config);
+    struct control counted;
+    struct control *taken = ARENA_ARRAY(arena, struct control, 1);
+    struct control *control = taken != NULL ? taken : &counted;
+    *control = (struct control){.config = *config,
+        .shared = shared,
+        .self = ring_member_by_id(plan, config->self),
+        .cluster = plan->cluster,
+        .state = TORC_NODE_STARTING};
+    control->member = ARENA_ARRAY(arena, struct ring_member, plan->members);
+    for (unsigned i = 0; i < CONTROL_RINGS; i++)
+        control->ring[i].memory = arena_take(arena, ring_bytes(&largest));
+    control->image_capacity = (uint32_t)ring_image_bytes_max(
+        largest.members, largest.partitions, (uint8_t)largest.replicas);
+    control->image[0].bytes = arena_take(arena, control->image_capacity);
+    control->image[1].bytes = arena_take(arena, control->image_capacity);
+    control->stats_capacity = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
+                              CONTROL_STATS_CLASS * RING_CLASSES_MAX +
+                              CONTROL_STATS_WORKER * plan->member[control->self].workers;
+    control->stats = arena_take(arena, control->stats_capacity);
+    if (taken != NULL) {
+        memcpy(control->member, config->spec.member, sizeof *control->member * plan->members);
+        control->config.spec.member = control->member;
+    }
+    control->membership = membership_create(arena, config->membership, control);
+    return taken;
+}
+
+struct wire_packet control_header(const struct control *control, enum wire_packet_type type)
+{
+    return (struct wire_packet){.type = (uint8_t)type,
+        .sender = control->config.self,
+        .sender_incarnation = control->config.incarnation};
+}
+
+bool control_send(struct control *control, const struct wire_packet *header,
+    enum wire_frame_type type, const void *frame, uint32_t bytes, struct torc_addr to)
+{
+    uint8_t packet[WIRE_PACKET_BYTES];
+    struct wire_builder builder;
+    wire_start(&builder, packet, sizeof packet, header);
+    struct wire_frame *at = wire_add(&builder, type, bytes);
+    memcpy(at + 1, (const uint8_t *)frame + sizeof *at, bytes - sizeof *at);
+    if (mailbox_put(
+            &control->shared->from_control, packet, wire_seal(&builder, control->cluster), to))
+        return true;
+    control->counters.mailbox_full++;
+    return false;
+}
+
+static void control_take(struct control *control, const struct mailbox_packet *packet)
+{
+    struct membership *m = control->membership;
+    struct wire_view view;
+    const enum wire_drop drop = wire_open(packet->data, packet->bytes, control->cluster, &view);
+    if (drop == WIRE_DROP_bad_version)
+        non_member_other_version(m, &view.header, packet->address);
+    else if (drop != WIRE_TAKEN)
+        control->counters.drop_malformed++;
+    else if (view.header.type == WIRE_INFO)
+        control_info(control, &view, packet->address);
+    else if (view.header.type == WIRE_CONTROL)
+        packet_receive(m, &view);
+    else if (view.header.type == WIRE_PRESENT)
+        presence_receive(m, &view, packet->address);
+    else if (view.header.type == WIRE_ADMIN)
+        operator_receive(m, &view, packet->address);
+    else if (view.header.type == WIRE_REFUSE)
+        presence_refused(m, &view, packet->address);
+}
+
+/* Takes what the workers received for control. True if some may be left. */
+static bool control_receive(struct control *control)
+{
+    bool more = false;
+    for (uint32_t w = 0; w < control->shared->workers; w++) {
+        struct mailbox *mailbox = &control->shared->worker[w].to_control;
+        const struct mailbox_packet *packet;
+        uint32_t taken = 0;
+        while (taken < CONTROL_PACKETS_A_STEP && (packet = mailbox_peek(mailbox)) != NULL) {
+            control_take(control, packet);
+            mailbox_pop(mailbox, 1);
+            taken++;
+        }
+        more |= taken == CONTROL_PACKETS_A_STEP;
+    }
+    return more;
+}
+
+uint64_t control_step(struct control *control, uint64_t now_ns)
+{
+    control->now_ns = monotonic_from(&control->clock, now_ns);
+    membership_clock(control->membership, now_ns);
+    bool more = control_receive(control);
+    const uint64_t wake = membership_step(control->membership);
+    control_publish(control);
+    control_retire(control);
+    return more || control_swapping(control) ? now_ns : monotonic_to(&control->clock, wake);
+}
+
+/* ---- state, for any thread ---- */
+
+enum torc_node_state control_state(const struct control *control)
+{
+    return (enum torc_node_state)__atomic_load_n(&control->state, __ATOMIC_RELAXED);
+}
+
+void control_trouble(const struct control *control, char *text, size_t bytes)
+{
+    if (bytes == 0)
+        return;
+    uint64_t words[CONTROL_TROUBLE_BYTES / 8];
+    for (unsigned i = 0; i < CONTROL_TROUBLE_BYTES / 8; i++)
+        words[i] = __atomic_load_n(&control->trouble[i], __ATOMIC_RELAXED);
+    size_t length = bytes < sizeof words ? bytes : sizeof words;
+    memcpy(text, words, length);
+    text[length - 1] = 0;
+}
+
+const char *control_news(struct control *control)
+{
+    return health_news(&control->facts);
+}
+
+void control_tell(struct control *control, enum torc_node_state state, const char *text)
+{
+    __atomic_store_n(&control->state, state, __ATOMIC_RELAXED);
+    const size_t bytes = strlen(text) + 1; /* what is behind them does not count */
+    for (size_t i = 0; i < bytes; i += sizeof(uint64_t)) {
+        uint64_t word = 0;
+        memcpy(&word, text + i, bytes - i < sizeof word ? bytes - i : sizeof word);
+        __atomic_store_n(&control->trouble[i / sizeof word], word, __ATOMIC_RELAXED);
+    }
+}

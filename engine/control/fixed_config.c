@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What a cluster was created with, and no restart can change. A log that is replayed with another
+ * number of sessions, or another hash, gives another state than the other members have. So a node
+ * whose configuration differs is refused, before it reads its log if it has one.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/cluster/state_internal.h"
+#include "engine/control/internal.h"
+
+struct shape_key {
+    const char *key;             /* in the configuration */
+    uint32_t configured, formed; /* its value in the configuration, and that of the cluster */
+    const char *const *names;    /* of the values 0 to 2; NULL: they are numbers */
+};
+
+static void misfit(
+    struct membership *m, const char *key, const char *configured, const char *formed)
+{
+    text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+        "cluster.%s is %s, but the cluster was created with %s, which cannot be changed: set it "
+        "back in this node's configuration",
+        key, configured, formed);
+}
+
+#define DIGITS_BYTES 11u
+static const char *value_text(
+    const struct shape_key *key, uint32_t value, char digits[DIGITS_BYTES])
+{
+    text_print(digits, DIGITS_BYTES, "%u", value);
+    return key->names != NULL ? key->names[value <= 2 ? value : 0] : digits;
+}
+
+bool fixed_config_fits(struct membership *m, const struct state_shape *shape)
+{
+    static const char *const hashes[3] = {
+        "another", [TORC_HASH_XXH3] = "xxh3", [TORC_HASH_SHA1] = "sha1"};
+    static const char *const durabilities[3] = {
+        [RING_DURABILITY_MEMORY] = "memory", [RING_DURABILITY_DISK] = "disk", "another"};
+    const struct ring_spec *spec = &m->control->config.spec;
+    const struct ring_class *class = &shape->class;
+    const struct shape_key keys[] = {
+        {"partitions", spec->partitions, shape->partitions, NULL},
+        {"hash", spec->hash, shape->hash, hashes},
+        {"sessions", spec->class.sessions, class->sessions, NULL},
+        {"session_window", spec->class.session_window, class->session_window, NULL},
+        {"durability", spec->class.durability, class->durability, durabilities},
+    };
+    char configured[DIGITS_BYTES], formed[DIGITS_BYTES];
+    for (size_t i = 0; i < sizeof keys / sizeof *keys && m->consensus.misfit[0] == 0; i++)
+        if (keys[i].configured != keys[i].formed && !MUTANT(misfit_taken))
+            misfit(m, keys[i].key, value_text(&keys[i], keys[i].configured, configured),
+                value_text(&keys[i], keys[i].formed, formed));
+    return m->consensus.misfit[0] == 0;
+}
+
+bool fixed_config_service_fits(struct membership *m)
+{
+    const char *configured = m->control->config.first_service,
+               *formed = m->state.shape.class.service;
+    if (configured != NULL && strcmp(configured, formed) != 0 && m->consensus.misfit[0] == 0 &&
+        !MUTANT(misfit_taken))
+        misfit(m, "service", configured, formed);
+    return m->consensus.misfit[0] == 0;
+}
+
+/* The command that formed the cluster, as the storage has it. */
+static bool form_kept(struct membership *m, struct command_form *form)
+{
+    if (m->consensus.phase == PHASE_READING)
+        consensus_restore(m);
+    struct raft *raft = m->consensus.restored;
+    if (raft == NULL)
+        return false;
+    const struct raft_install snapshot = raft_snapshot_state(raft);
+    if (snapshot.index != 0)
+        return state_image_form(snapshot.data, snapshot.bytes, form);
+    for (uint64_t index = raft_first(raft); index <= raft_last(raft); index++) {
+        const struct raft_entry entry = raft_entry(raft, index);
+        if (entry.kind != RAFT_COMMAND || !command_sound(entry.data, entry.bytes) ||
+            command_type(entry.data) != COMMAND_FORM)
+            continue;
+        memcpy(form, entry.data, sizeof *form);
+        return true;
+    }
+    return false;
+}
+
+const char *membership_config_fault(struct membership *m, uint32_t *kv_blocks)
+{
+    struct command_form form;
+    struct state kept = {0};
+    *kv_blocks = 0;
+    if (!form_kept(m, &form))
+        return NULL;
+    state_shape_set(&kept, &form);
+    *kv_blocks = form.kv_blocks;
+    return fixed_config_fits(m, &kept.shape) ? NULL : m->consensus.misfit;
+}

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What every member sends to the leader: heartbeats, which request leases, and its workers'
+ * reports.
+ */
+#include <string.h>
+
+#include "engine/control/internal.h"
+
+#define KEPT_HEARTBEATS 8u /* between two reports of what the disk kept */
+
+/* ---- leases ---- */
+
+void heartbeat_granted(struct membership *m, const struct wire_grant *grant)
+{
+    struct shared *shared = m->control->shared;
+    m->counters.grants_received++;
+    clocks_granted(m, grant->clock);
+    if (grant->length_ns == 0)
+        return;
+    const uint64_t length_ns = lease_length_take(m, grant->length_ns);
+    if (lease_keep_granted(&m->heartbeat.lease, grant->serial, grant->epoch, length_ns))
+        shared_lease_write(&shared->lease, m->heartbeat.lease.epoch, m->heartbeat.lease.until_ns);
+}
+
+static void heartbeat_send(struct membership *m, const struct peer *leader)
+{
+    const struct silence *silence = isolated_own_silence(m);
+    const uint32_t disk_ms = disks_own_ms(m);
+    uint32_t count = silence->count;
+    if (disk_ms >= DISKS_REPORTED_MS && count < WIRE_SILENT_MAX)
+        count++; /* else the disk replaces the shortest silence */
+    const uint32_t bytes =
+        (uint32_t)(sizeof(struct wire_heartbeat) + count * sizeof(struct wire_silent));
+    struct WIRE_PACKED {
+        struct wire_heartbeat head;
+        struct wire_silent silent[WIRE_SILENT_MAX];
+    } heartbeat = {.head = {.frame.length = (uint16_t)bytes,
+                       .serial = lease_keep_request(&m->heartbeat.lease),
+                       .adopted = m->ring.adopted,
+                       .asked = silence->asked,
+                       .silent = silence->mute,
+                       .clock = clocks_own_ms(m)}};
+    memcpy(heartbeat.silent, silence->silent, sizeof heartbeat.silent);
+    if (disk_ms >= DISKS_REPORTED_MS)
+        heartbeat.silent[count - 1] = (struct wire_silent){.id = own_id(m), .for_ms = disk_ms};
+    if (m->leader.leading) {
+        leader_heartbeat(m, own_id(m), m->control->config.incarnation, &heartbeat.head);
+        return;
+    }
+    m->counters.beats_sent += packet_send(m, leader, WIRE_FRAME_HEARTBEAT, &heartbeat, bytes);
+}
+
+/* ---- reports ---- */
+
+struct reporting {
+    struct membership *m;
+    const struct peer *leader; /* NULL: this node */
+    uint32_t facts;
+    bool any;
+    struct WIRE_PACKED {
+        struct wire_report head;
+        struct wire_fact fact[WIRE_FACTS_MAX];
+    } out;
+};
+
+static void reporting_flush(struct reporting *reporting)
+{
+    struct membership *m = reporting->m;
+    uint32_t bytes =
+        (uint32_t)(sizeof reporting->out.head + sizeof *reporting->out.fact * reporting->facts);
+    if (reporting->facts == 0)
+        return;
+    if (reporting->leader != NULL)
+        m->counters.reports_sent +=
+            packet_send(m, reporting->leader, WIRE_FRAME_REPORT, &reporting->out, bytes);
+    reporting->facts = 0;
+}
+
+static void reporting_add(struct reporting *reporting, const struct wire_fact *fact)
+{
+    reporting->any = true;
+    if (reporting->leader == NULL) {
+        leader_note_fact(reporting->m, own_id(reporting->m), fact);
+        return;
+    }
+    if (reporting->facts == WIRE_FACTS_MAX)
+        reporting_flush(reporting);
+    reporting->out.fact[reporting->facts++] = *fact;
+}
+
+/* Reports only what the cluster state still waits for. */
+static void report_vnode(struct reporting *reporting, const struct shared_report *report)
+{
+    const struct state *state = &reporting->m->state;
+    uint64_t partition = __atomic_load_n(&report->place, __ATOMIC_ACQUIRE);
+    uint64_t caught_up = __atomic_load_n(&report->caught_up, __ATOMIC_ACQUIRE);
+    uint64_t gave_up = __atomic_load_n(&report->gave_up, __ATOMIC_ACQUIRE);
+    if (partition >= state->places)
+        return;
+    const struct state_chain *chain = &state->chain[partition];
+    struct wire_fact fact = {
+        .partition = state_name_of(state, (uint32_t)partition), .chain_epoch = chain->epoch};
+    if (caught_up == chain->epoch && chain->joined != 0) {
+        fact.what = WIRE_FACT_CAUGHT_UP;
+        reporting_add(reporting, &fact);
+    }
+    const uint16_t gone = buckets_first_removed(reporting->m);
+    if (gone != 0 && __atomic_load_n(&report->cleared, __ATOMIC_ACQUIRE) == gone) {
+        fact.what = WIRE_FACT_CLEARED;
+        fact.worker = gone;
+        reporting_add(reporting, &fact);
+        fact.worker = 0;
+    }
+    /* A leader of an older release would drop the whole report. */
+    if (__atomic_load_n(&report->differs, __ATOMIC_ACQUIRE) == chain->epoch &&
+        (reporting->leader == NULL || reporting->leader->has_digests)) {
+        fact.what = WIRE_FACT_DIFFERS;
+        reporting_add(reporting, &fact);
+    }
+    if (gave_up == chain->epoch && chain->leaver != 0) {
+        fact.what = WIRE_FACT_GAVE_UP;
+        reporting_add(reporting, &fact);
+    }
+}
+
+/* True if it is time to report what this node's disk kept: at once to a new leader, and when this
+ * incarnation becomes a member; otherwise every KEPT_HEARTBEATS. */
+static bool kept_is_due(struct membership *m, const struct peer *leader)
+{
+    const struct state_member *self = state_member(&m->state, own_id(m));
+    const bool counts = self != NULL && self->incarnation == m->control->config.incarnation;
+    const uint64_t to = (uint64_t)counts << 32 | (leader != NULL ? leader->id : own_id(m));
+    if (m->control->shared->kept == NULL)
+        return false;
+    if (m->heartbeat.kept_to != to) {
+        m->heartbeat.kept_to = to;
+        m->heartbeat.kept_at_ns = membership_now(m);
+    }
+    return membership_now(m) >= m->heartbeat.kept_at_ns;
+}
+
+static void report(struct membership *m, const struct peer *leader)
+{
+    struct reporting reporting = {.m = m, .leader = leader};
+    if (leave_is_wanted(m))
+        reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_STOPPING});
+    for (uint32_t w = 0; w < m->control->shared->workers; w++) {
+        const struct shared_worker *worker = &m->control->shared->worker[w];
+        for (uint32_t i = 0; i < worker->report_count; i++)
+            report_vnode(&reporting, &worker->report[i]);
+    }
+    m->heartbeat.reports_open = reporting.any;
+    if (kept_is_due(m, leader)) {
+        struct wire_fact fact;
+        m->heartbeat.kept_at_ns = membership_now(m) + KEPT_HEARTBEATS * m->config.heartbeat_ns;
+        for (uint32_t p = 0; recovered_next(m, &p, &fact); p++)
+            reporting_add(&reporting, &fact);
+    }
+    reporting_flush(&reporting);
+}
+
+/* True if a worker's reports or the epoch have changed since the last call. */
+static bool reports_moved(struct membership *m)
+{
+    uint64_t sum = m->state.epoch;
+    for (uint32_t w = 0; w < m->control->shared->workers; w++)
+        sum += __atomic_load_n(&m->control->shared->worker[w].reports, __ATOMIC_ACQUIRE);
+    bool moved = sum != m->heartbeat.reports_seen;
+    m->heartbeat.reports_seen = sum;
+    return moved;
+}
+
+/* The leader, by Raft; for a node that Raft does not reach yet, by PRESENT. */
+static const struct peer *heartbeat_to(struct membership *m)
+{
+    const struct peer *leader = consensus_leader(m);
+    if (m->outside.removed_epoch != 0)
+        return NULL;
+    if (leader == NULL && !m->leader.leading && m->consensus.hint != 0)
+        leader = peer_find(m, m->consensus.hint);
+    return leader;
+}
+
+/*
+ * A heartbeat that travels alone wakes two threads here and two at the leader. The leader's Raft
+ * messages arrive at the same interval, so the heartbeat leaves together with the answer to one.
+ * If less than half of the interval has passed since the last heartbeat, the next one waits for the
+ * next Raft message, for at most one and a half intervals.
+ */
+void heartbeat_follow_raft(struct membership *m)
+{
+    const uint64_t every_ns = lease_length_heartbeat_ns(m), now_ns = membership_now(m);
+    const uint64_t latest_ns = m->heartbeat.sent_ns + every_ns + every_ns / 2;
+    if (now_ns >= m->heartbeat.sent_ns + every_ns / 2)
+        m->heartbeat.due_ns = now_ns;
+    else
+        m->heartbeat.due_ns = earlier(now_ns + every_ns, latest_ns);
+}
+
+uint64_t heartbeat_step(struct membership *m)
+{
+    const struct peer *leader = heartbeat_to(m);
+    bool due = membership_now(m) >= m->heartbeat.due_ns;
+    bool moved = reports_moved(m);
+    m->heartbeat.reports_open |= moved;
+    if (due) {
+        m->heartbeat.sent_ns = membership_now(m);
+        m->heartbeat.due_ns = m->heartbeat.sent_ns + lease_length_heartbeat_ns(m);
+    }
+    if (leader == NULL && !m->leader.leading)
+        return m->heartbeat.due_ns;
+    if (due)
+        heartbeat_send(m, leader);
+    bool kept = kept_is_due(m, m->leader.leading ? NULL : leader);
+    if ((moved || (due && (m->heartbeat.reports_open || kept || leave_is_wanted(m)))) &&
+        m->state.formed)
+        report(m, m->leader.leading ? NULL : leader);
+    return m->heartbeat.due_ns;
+}

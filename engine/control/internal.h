@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What all files of control/ use. `m` is the node's membership, in control's thread.
+ */
+#ifndef CONTROL_INTERNAL_H
+#define CONTROL_INTERNAL_H
+
+#include "engine/base/format.h"
+#include "engine/control/control.h"
+
+static inline uint64_t membership_now(const struct membership *m)
+{
+    return m->control->now_ns;
+}
+
+static inline uint32_t own_id(const struct membership *m)
+{
+    return m->control->config.self;
+}
+
+/* This node's slot in the cluster state, or STATE_NO_SLOT. */
+static inline uint16_t own_slot(const struct membership *m)
+{
+    return state_slot(&m->state, own_id(m));
+}
+
+static inline uint64_t earlier(uint64_t one_ns, uint64_t other_ns)
+{
+    return one_ns < other_ns ? one_ns : other_ns;
+}
+
+/* Keeps in *since_ns since when a condition holds; 0 while it does not. */
+static inline void note_since(const struct membership *m, uint64_t *since_ns, bool holds)
+{
+    if (!holds)
+        *since_ns = 0;
+    else if (*since_ns == 0)
+        *since_ns = membership_now(m);
+}
+
+/* True if this node leads, or has a lease. */
+static inline bool is_connected(const struct membership *m)
+{
+    return m->leader.leading || m->heartbeat.lease.until_ns > m->heartbeat.lease.now_ns;
+}
+
+/* True if the peer is proven, and has sent a packet within suspect_ns. */
+static inline bool peer_is_heard(const struct membership *m, const struct peer *peer)
+{
+    return peer->incarnation != 0 && membership_now(m) - peer->heard_ns <= m->config.suspect_ns;
+}
+
+/* The leader: true if the member may get replicas, and is not about to stop. */
+static inline bool member_is_usable(const struct membership *m, uint16_t slot)
+{
+    return state_is_usable(&m->state.member[slot]) && !leave_is_noted(m, slot);
+}
+
+/* True if chains may need what members have on their disks: some class is on disk. */
+static inline bool logs_count(const struct membership *m)
+{
+    bool any = false;
+    for (uint16_t i = 0; i <= m->state.more && !any; i++)
+        any = state_class(&m->state, i)->durability == RING_DURABILITY_DISK;
+    return any && m->leader.recovered != NULL;
+}
+
+static inline struct worker_load *worker_load(
+    const struct membership *m, uint16_t slot, uint16_t worker)
+{
+    return &m->plan.load[(size_t)slot * TORC_WORKERS_MAX + worker];
+}
+
+/* ---- control.c ---- */
+
+/* Header of a packet that control sends. */
+struct wire_packet control_header(const struct control *control, enum wire_packet_type type);
+/* Hands a packet with one frame of `bytes` to worker 0. The frame's head is filled in here. False
+ * if the mailbox is full. */
+bool control_send(struct control *control, const struct wire_packet *header,
+    enum wire_frame_type type, const void *frame, uint32_t bytes, struct torc_addr to);
+/* Publishes the node's state and the text of its faults, of at most CONTROL_TROUBLE_BYTES. */
+void control_tell(struct control *control, enum torc_node_state state, const char *text);
+
+/* ---- info.c, stats.c, ring_image.c ---- */
+
+/* Answers an INFO. */
+void control_info(struct control *control, const struct wire_view *view, struct torc_addr from);
+/* Makes the next request for the status get a new text. */
+void info_status_outdated(struct membership *m);
+/* The last request for snapshots (shared.renew) that all workers have carried out. */
+uint64_t control_renewed(const struct control *control);
+/* Writes the counters as text into control->stats. */
+void control_stats_write(struct control *control);
+/* The image with that generation, or the newest one: for 0, or if there is no such image. */
+const struct control_image *ring_image_of(struct control *control, uint64_t generation);
+
+/* ---- publish.c ---- */
+
+/* Publishes a new ring if there is one and the last swap has ended. control_retire ends a swap. */
+void control_publish(struct control *control);
+void control_retire(struct control *control);
+/* True if a swap is under way, or wanted. */
+bool control_swapping(const struct control *control);
+
+/* ---- build_ring.c ---- */
+
+/* True if the cluster state has a newer ring than the published one. */
+bool build_ring_wanted(const struct membership *m);
+/* Builds the ring of the cluster state in `memory`. */
+struct ring *build_ring(struct membership *m, void *memory);
+
+/* ---- diagnosis.c ---- */
+
+/* Derives the node's state and the reasons that operators read. */
+void diagnosis_update(struct membership *m);
+/* State of this node's log disks: the worst of them. */
+enum disk_health diagnosis_disk(const struct membership *m);
+/* Why keys or accounts keep a running member out: "unsigned", "other_key", "no_accounts", or NULL.
+ * Of several members with wrong key files, only the last sender is known. */
+const char *diagnosis_exclusion(struct membership *m, uint32_t id);
+
+#endif

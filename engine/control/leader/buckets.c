@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Removed buckets. Heads clear their keys and report that. Once all heads have, the leader lets the
+ * cluster forget the bucket, which frees its row. It handles one bucket at a time.
+ *
+ * A member that becomes head later has a newer ring than the one in which the bucket was removed,
+ * so it accepts no more keys for the bucket.
+ */
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+/* The first that was removed and is not cleared yet; NULL: there is none. */
+static const struct ring_bucket *first_gone(const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.buckets; i++)
+        if (m->state.bucket[i].state == RING_BUCKET_GOES)
+            return &m->state.bucket[i];
+    return NULL;
+}
+
+uint16_t buckets_first_removed(const struct membership *m)
+{
+    const struct ring_bucket *gone = first_gone(m);
+    return gone != NULL ? gone->id : 0;
+}
+
+void buckets_note_cleared(struct membership *m, uint16_t slot, const struct wire_fact *fact)
+{
+    const uint32_t place = state_place_of(&m->state, fact->partition);
+    if (!m->leader.leading || slot == STATE_NO_SLOT || place == RING_NO_PLACE ||
+        fact->chain_epoch != m->state.chain[place].epoch ||
+        state_position(&m->state, place, slot) != 0)
+        return;
+    m->leader.cleared_news |= m->leader.cleared[place] != fact->worker;
+    m->leader.cleared[place] = fact->worker;
+}
+
+bool buckets_propose_forget(struct membership *m)
+{
+    const struct ring_bucket *gone = m->leader.cleared_news ? first_gone(m) : NULL;
+    m->leader.cleared_news = false;
+    if (gone == NULL)
+        return false;
+    const struct ring_class *class = state_class(&m->state, gone->class);
+    for (uint32_t p = 0; p < class->partitions; p++)
+        if (m->leader.cleared[class->first + p] != gone->id && !MUTANT(bucket_forgotten_early))
+            return false;
+    const struct command_bucket cleared = {.head = command_head(COMMAND_BUCKET, 0),
+        .what = COMMAND_BUCKET_CLEARED,
+        .bucket.id = gone->id};
+    m->leader.cleared_news = true; /* again, if it is not taken now */
+    return consensus_propose(m, &cleared);
+}

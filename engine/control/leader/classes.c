@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Classes that are made while the cluster runs. Buckets of one kind share a class, since each class
+ * costs every node its vnodes; so a class is looked for first. A bucket that evicts gets one for
+ * itself, since other buckets' writes would evict its keys.
+ */
+#include <string.h>
+
+#include "engine/control/internal.h"
+
+bool class_is_such(const struct membership *m, uint16_t number, const struct ring_class *wanted,
+    const char *service)
+{
+    const struct ring_class *class = state_class(&m->state, number);
+    return class->replicas == wanted->replicas && class->hash == wanted->hash &&
+           class->durability == wanted->durability && class->on_loss == wanted->on_loss &&
+           class->min_members == wanted->min_members && strcmp(class->service, service) == 0;
+}
+
+/* True if a new bucket can share this class. */
+static bool suits(const struct membership *m, const struct ring_class *class,
+    const struct ring_class *wanted, const char *service)
+{
+    const struct ring_bucket *has = state_bucket_in(&m->state, class->number, NULL);
+    if (!class_is_such(m, class->number, wanted, service))
+        return false;
+    if (wanted->evicts)
+        return has == NULL && class->number != 0;
+    return has == NULL || !ring_bucket_evicts(has);
+}
+
+enum class_answer class_choose(struct membership *m, const struct ring_class *wanted,
+    const char *service, uint16_t *number, const char **why)
+{
+    *why = NULL;
+    for (uint16_t i = 0; i <= m->state.more; i++) {
+        *number = i;
+        if (suits(m, state_class(&m->state, i), wanted, service))
+            return CLASS_EXISTS;
+    }
+    if (!m->leader.leading || m->consensus.inflight != 0 || !m->state.claimed ||
+        !capacity_is_known(m) || !services_are_known(m, service))
+        return CLASS_PENDING;
+    *why = state_class_fault(&m->state, wanted);
+    if (*why == NULL)
+        *why = services_fault(m, service);
+    if (*why == NULL && wanted->durability == RING_DURABILITY_DISK && m->leader.recovered == NULL)
+        *why = "this node is not configured for buckets with partitions of their own: set "
+               "memory.partitions on each node";
+    if (*why == NULL && !releases_all_apply(m))
+        *why = "a member runs a release in which buckets cannot have partitions of their own: "
+               "update all nodes first";
+    if (*why == NULL && !capacity_takes_class(m, wanted))
+        *why = "this bucket needs partitions of its own: raise memory.partitions (0 by default) by "
+               "their number on each node, and restart it; if it is high enough, raise memory.kv "
+               "or lower --memory";
+    if (*why != NULL)
+        return CLASS_REFUSED;
+    struct command_class command = {.head = command_head(COMMAND_CLASS, 0),
+        .number = m->state.more + 1u,
+        .replicas = wanted->replicas,
+        .hash = wanted->hash,
+        .partitions = wanted->partitions,
+        .kv_blocks = wanted->kv_blocks,
+        .durability = wanted->durability,
+        .on_loss = wanted->on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .min_members = (uint8_t)wanted->min_members};
+    text_print(command.service, sizeof command.service, "%s", service);
+    (void)consensus_propose(m, &command);
+    return CLASS_PENDING;
+}
+
+/* True if the class has a bucket, even a removed one whose keys are being cleared. */
+static bool has_keys(const struct membership *m, uint16_t number)
+{
+    bool has = false;
+    for (uint16_t i = 0; i < m->state.buckets; i++)
+        has |= m->state.bucket[i].class == number;
+    return has;
+}
+
+/* What stands against so much memory for each vnode of a class, for the operator; NULL: nothing. */
+static const char *resize_fault(
+    struct membership *m, const struct ring_class *class, uint64_t blocks)
+{
+    struct ring_class changed = *class;
+    const struct ring_bucket *bucket = state_bucket_in(&m->state, class->number, NULL);
+    if (blocks == 0 || blocks > UINT32_MAX)
+        return "--memory must be at least 128 bytes for each partition, and at most 512 GiB";
+    if (blocks < class->kv_blocks && bucket != NULL && !ring_bucket_evicts(bucket))
+        return "--memory can be lowered only for a bucket that evicts keys: create a smaller "
+               "bucket, and copy the keys";
+    changed.kv_blocks = (uint32_t)blocks;
+    if (blocks > class->kv_blocks && !capacity_takes_change(m, &changed))
+        return "the nodes have too little memory.kv for it: raise that on each node, add a node, "
+               "delete keys, or ask for less memory";
+    return NULL;
+}
+
+enum class_answer class_resize(
+    struct membership *m, uint16_t number, uint64_t bytes, const char **why)
+{
+    const struct ring_class *class = state_class(&m->state, number);
+    const uint64_t blocks = bytes / QUOTA_BLOCK_BYTES / class->partitions;
+    *why = NULL;
+    if (blocks == class->kv_blocks)
+        return CLASS_EXISTS;
+    if (!m->leader.leading || m->consensus.inflight != 0 || !capacity_is_known(m) ||
+        (state_bucket_in(&m->state, number, NULL) == NULL && has_keys(m, number)))
+        return CLASS_PENDING;
+    *why = resize_fault(m, class, blocks);
+    if (*why != NULL)
+        return CLASS_REFUSED;
+    (void)capacity_propose(m, number, (uint32_t)blocks);
+    return CLASS_PENDING;
+}

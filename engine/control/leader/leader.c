@@ -1,0 +1,384 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader's decisions about members: which are up, which are down, and which get a lease. One
+ * command is under way at a time, and the next one is decided from the state that it leaves. So
+ * nothing is proposed twice, and a new leader continues what it finds half done.
+ */
+#include <string.h>
+
+#include "engine/control/internal.h"
+
+/* Between two attempts to hand over leadership. Raft gives one up after half of that. */
+#define HAND_OVER_HEARTBEATS 40u
+
+void leader_begin(struct membership *m)
+{
+    lease_book_lead(&m->leader.leases);
+    m->leader.leases_awaited = false;
+    m->leader.pace_changes = 0;
+    m->leader.since_ns = membership_now(m);
+    memset(m->leader.down_since_ns, 0, sizeof *m->leader.down_since_ns * m->config.members_max);
+    m->leader.emptied_looked = false;
+    memset(m->leader.emptied_ns, 0, sizeof *m->leader.emptied_ns * m->config.members_max);
+    m->consensus.inflight = 0;
+    m->leader.facts = 0;
+    memset(m->leader.cleared, 0, sizeof *m->leader.cleared * m->state.places_max);
+    for (uint16_t i = 0; i < m->peers.count; i++)
+        m->peers.list[i].kept = (struct peer_kept){0};
+    m->plan.target_members = m->plan.shown.members = 0;
+    m->plan.planned_changes = 0;
+    m->pace = (struct pace){.seen_ns = membership_now(m)};
+    m->capacity.lacks_ns = m->capacity.asked_ns = m->capacity.news = 0;
+    m->leader.handed_ns = 0;
+    memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_max);
+    isolated_begin(m);
+    digests_begin(m);
+}
+
+void leader_end(struct membership *m)
+{
+    lease_book_follow(&m->leader.leases);
+    m->consensus.inflight = 0;
+    m->leader.facts = 0;
+    memset(m->request, 0, sizeof m->request);
+}
+
+/* ---- heartbeats and leases ---- */
+
+void leader_heartbeat(
+    struct membership *m, uint32_t id, uint64_t incarnation, const struct wire_heartbeat *heartbeat)
+{
+    uint16_t slot = state_slot(&m->state, id);
+    struct peer *peer = peer_find(m, id);
+    m->counters.beats_received++;
+    if (!m->leader.leading || slot == STATE_NO_SLOT)
+        return;
+    if (peer != NULL) {
+        peer->epoch = heartbeat->adopted;
+        recovered_heard(m, slot, peer, incarnation);
+    }
+    isolated_note(m, slot, incarnation, heartbeat);
+    clocks_note(m, slot, incarnation, heartbeat->clock);
+    lease_book_request(
+        &m->leader.leases, slot, incarnation, heartbeat->serial, raft_round(m->consensus.raft));
+}
+
+static void grant(struct membership *m, uint16_t slot, uint64_t serial)
+{
+    const struct state_member *member = &m->state.member[slot];
+    struct wire_grant out = {.serial = serial,
+        .epoch = m->state.epoch,
+        .length_ns = lease_length_granted(m, member),
+        .clock = clocks_median_ms(m)};
+    m->counters.grants_sent++;
+    if (member->id == own_id(m)) {
+        heartbeat_granted(m, &out);
+        return;
+    }
+    const struct peer *peer = peer_of(m, member);
+    if (peer != NULL)
+        (void)packet_send(m, peer, WIRE_FRAME_GRANT, &out, sizeof out);
+}
+
+/* Grants the requests that a majority's answer to a later round of Raft's heartbeats allows. */
+static void grant_leases(struct membership *m)
+{
+    uint64_t sent_ns;
+    uint64_t confirmed = raft_round_confirmed(m->consensus.raft, &sent_ns);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        bool stays = member->state == STATE_UP && m->isolation.next != i;
+        uint64_t up = stays ? member->incarnation : 0;
+        uint64_t serial = lease_book_grant(&m->leader.leases, i, confirmed, up);
+        if (serial != 0)
+            grant(m, i, serial);
+    }
+}
+
+/* ---- members come ---- */
+
+static uint8_t min_members_of(const struct ring_class *class)
+{
+    return (uint8_t)(class->min_members != 0 ? class->min_members : 1);
+}
+
+static bool propose_form(struct membership *m)
+{
+    const char *service = m->control->config.first_service;
+    const bool has_name = service != NULL && strcmp(service, "kv") != 0;
+    const struct ring_spec *spec = &m->control->config.spec;
+    struct COMMAND_PACKED {
+        struct command_form form;
+        struct command_service service;
+    } command = {0};
+    command.form = (struct command_form){.head = command_head(COMMAND_FORM, has_name),
+        .cluster = m->control->cluster,
+        .config_hash = m->control->config.config_hash,
+        .partitions = spec->partitions,
+        .replicas = spec->replicas,
+        .members_max = m->config.members_max,
+        .hash = spec->hash,
+        .claim = spec->claim,
+        .on_loss =
+            spec->class.on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .min_members = min_members_of(&spec->class),
+        .kv_blocks = spec->class.kv_blocks,
+        .session_idle_ms = spec->class.session_idle_ms,
+        .class_number = (uint8_t)spec->class.number,
+        .durability = spec->class.durability,
+        .session_window = spec->class.session_window,
+        .sessions = spec->class.sessions,
+        .window = spec->class.window};
+    if (has_name)
+        text_print(command.service.name, sizeof command.service.name, "%s", service);
+    return consensus_propose(m, &command);
+}
+
+/* The leader's min_members counts. So a change takes effect once it is made on every node. */
+static bool lead_tune(struct membership *m)
+{
+    const uint8_t wanted = min_members_of(&m->control->config.spec.class);
+    if (m->state.shape.min_members == wanted || wanted > m->state.shape.replicas ||
+        !releases_all_apply(m))
+        return false;
+    const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
+    return consensus_propose(m, &tune);
+}
+
+/* Adds the configured members to a new cluster. Operators add later ones. */
+static bool lead_add(struct membership *m)
+{
+    const struct ring_spec *spec = &m->control->config.spec;
+    for (uint16_t i = 0; i < spec->members && !m->state.claimed; i++) {
+        const struct ring_member *member = &spec->member[i];
+        if (state_slot(&m->state, member->id) != STATE_NO_SLOT)
+            continue;
+        struct command_add add = {.head = command_head(COMMAND_ADD, 0),
+            .id = member->id,
+            .capacity = m->config.capacity,
+            .ip = member->address.ip,
+            .port = member->address.port,
+            .workers = member->workers,
+            .rack = member->rack};
+        memcpy(add.name, member->name, sizeof add.name);
+        return consensus_propose(m, &add);
+    }
+    return false;
+}
+
+static bool propose_up(struct membership *m, uint16_t slot, const struct peer *peer)
+{
+    const struct command_up up = {.head = command_head(COMMAND_UP, 0),
+        .id = m->state.member[slot].id,
+        .workers = peer->workers,
+        .lease = releases_all_apply(m) ? peer->lease : 0,
+        .incarnation = peer->incarnation,
+        .disk = peer->disk};
+    lease_book_block(&m->leader.leases, slot);
+    return consensus_propose(m, &up);
+}
+
+/* True if this leader has not heard the member's incarnation for too long. */
+static bool is_silent(struct membership *m, const struct state_member *member)
+{
+    const struct peer *peer = peer_of(m, member);
+    if (member->id == own_id(m)) /* with logs, an earlier incarnation goes down with the others */
+        return logs_count(m) && member->incarnation != m->control->config.incarnation;
+    const uint64_t since_ns =
+        peer != NULL && peer->heard_ns > m->leader.since_ns ? peer->heard_ns : m->leader.since_ns;
+    return membership_now(m) - since_ns > lease_length_silence_ns(m, member);
+}
+
+/*
+ * With durability `disk`, true if another member that counts as up may have failed. Members that
+ * failed together must go down together. Otherwise only the last one's log would count for their
+ * chains.
+ */
+static bool others_go_first(struct membership *m, uint16_t slot)
+{
+    for (uint16_t i = 0; logs_count(m) && i < m->state.slots; i++)
+        if (m->state.member[i].state == STATE_UP && is_silent(m, &m->state.member[i]))
+            return true;
+    return logs_count(m) && !survivors_answered(m, DEPARTURE_RESTARTED, &slot, 1);
+}
+
+/* True if a member that is down has answered since then, under the same incarnation. */
+static bool has_returned(struct membership *m, uint16_t slot)
+{
+    const uint64_t down_ns = m->leader.down_since_ns[slot];
+    const uint64_t lately_ns = membership_now(m) - m->control->config.present_interval_ns;
+    struct peer *peer = peer_find(m, m->state.member[slot].id);
+    return peer == NULL || (down_ns != 0 && peer_answered_since(m, peer,
+                                                down_ns > lately_ns ? down_ns : lately_ns));
+}
+
+/* Proposes UP for a member that runs. A new incarnation has lost the replicas of the old one, so it
+ * waits until all leases of the old one have ended. */
+static bool lead_up_one(struct membership *m, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    const struct control *control = m->control;
+    struct peer self = {.incarnation = control->config.incarnation,
+        .disk = m->config.disk,
+        .workers = control->member[control->self].workers,
+        .lease = lease_length_own_ms(m),
+        .heard_ns = membership_now(m)};
+    const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
+    if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation) ||
+        (peer != &self && accounts_exclude(m, peer)))
+        return false;
+    bool same = member->incarnation == peer->incarnation;
+    if (address_has_changed(m, member))
+        return false;                      /* MOVE comes first */
+    if (same && member->state == STATE_UP) /* the state may still lack the length of its lease */
+        return member->lease == 0 && peer->lease != 0 && releases_all_apply(m) &&
+               propose_up(m, slot, peer);
+    if (same && !has_returned(m, slot))
+        return false;
+    if (!same && member->incarnation != 0 &&
+        (!lease_book_ended(&m->leader.leases, slot) || others_go_first(m, slot)))
+        return false;
+    return propose_up(m, slot, peer);
+}
+
+static bool lead_up(struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].state != STATE_FREE && lead_up_one(m, i))
+            return true;
+    return false;
+}
+
+/* ---- members go ---- */
+
+/* Proposes DOWN for silent members whose leases have ended. Members that fell silent together go
+ * down in one command, so that a chain whose members all failed still lists them all, and waits for
+ * them. A survivor of each other chain must answer first (survivors.c). */
+static bool lead_down(struct membership *m)
+{
+    uint8_t command[COMMAND_BYTES];
+    struct command_down *down = (struct command_down *)command;
+    uint16_t slots[COMMAND_DOWN_MAX];
+    unsigned count = 0;
+    for (uint16_t i = 0; i < m->state.slots && count < COMMAND_DOWN_MAX; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->state != STATE_UP || !is_silent(m, member))
+            continue;
+        if (!lease_book_ended(&m->leader.leases, i))
+            return false;
+        slots[count++] = i;
+    }
+    if (count == 0 || !survivors_answered(m, DEPARTURE_DOWN, slots, count))
+        return false;
+    command_start(command, COMMAND_DOWN, count);
+    for (unsigned i = 0; i < count; i++) {
+        down->member[i].id = m->state.member[slots[i]].id;
+        down->member[i].incarnation = m->state.member[slots[i]].incarnation;
+        lease_book_block(&m->leader.leases, slots[i]);
+    }
+    return consensus_propose(m, down);
+}
+
+/* Removes a member that is leaving, holds no replica and does not vote. It gets no packets
+ * afterwards, and may be switched off. */
+static bool lead_remove(struct membership *m)
+{
+    uint32_t replicas[TORC_NODES_MAX];
+    bool counted = false;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->state == STATE_FREE || (member->flags & STATE_LEAVING) == 0 || voters_has(m, i))
+            continue;
+        if (!counted)
+            state_count_replicas(&m->state, replicas);
+        counted = true;
+        if (replicas[i] > 0)
+            continue;
+        const struct command_member remove = command_member(COMMAND_REMOVE, member->id, 0);
+        return consensus_propose(m, &remove);
+    }
+    return false;
+}
+
+/* ---- the first chains ---- */
+
+static bool lead_claim(struct membership *m)
+{
+    if (m->state.claimed)
+        return false;
+    const uint16_t up = state_members_up(&m->state), members = state_members(&m->state);
+    bool all = up == members && members >= m->control->config.spec.members;
+    bool late = membership_now(m) - m->leader.since_ns > m->config.form_wait_ns;
+    if (!all && (!late || up < m->state.shape.replicas))
+        return false;
+    if (capacity_propose_quota(m))
+        return true; /* members have less memory than was thought, or more */
+    const struct command_head claim =
+        command_head(COMMAND_CLAIM, releases_all_apply(m) ? COMMAND_CLAIM_SPREADS : 0);
+    return consensus_propose(m, &claim);
+}
+
+/* ---- the step ---- */
+
+/* True if this leader is stopping or drained, and has left the chains that it can leave. */
+static bool lead_is_over(const struct membership *m, uint16_t self)
+{
+    if (leave_is_wanted(m))
+        return state_leavable_of(&m->state, self, STATE_LEAVES_NOW) == 0;
+    return (m->state.member[self].flags & STATE_DRAINING) != 0 &&
+           state_replicas_of(&m->state, self) == 0;
+}
+
+/* A leader that is to go hands over to a voter that stays. It leads until there is one. Otherwise
+ * two such voters would hand over to each other for ever, and no learner would get a vote. */
+static void lead_hand_over(struct membership *m)
+{
+    const uint16_t self = own_slot(m);
+    if (self == STATE_NO_SLOT)
+        return;
+    if ((!lead_is_over(m, self) && !disks_own_is_slow(m)) ||
+        (m->leader.handed_ns != 0 && membership_now(m) - m->leader.handed_ns <
+                                         HAND_OVER_HEARTBEATS * m->config.heartbeat_ns))
+        return;
+    struct raft_event event = {.kind = RAFT_EVENT_TRANSFER, .member = voters_successor(m)};
+    if (event.member != 0 && consensus_event(m, &event) == 0)
+        m->leader.handed_ns = membership_now(m);
+}
+
+static void lead_propose(struct membership *m)
+{
+    if (!m->state.formed) {
+        (void)propose_form(m);
+        return;
+    }
+    if (lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) || lead_up(m) ||
+        lead_claim(m))
+        return;
+    if (m->state.claimed && isolated_propose(m))
+        return;
+    if (m->state.claimed && (leader_plan_chains(m) || capacity_propose_quota(m) || lead_remove(m) ||
+                                buckets_propose_forget(m)))
+        return;
+    lead_hand_over(m);
+}
+
+uint64_t leader_step(struct membership *m)
+{
+    if (!raft_may_lead(m->consensus.raft))
+        return UINT64_MAX;
+    lease_length_await_others(m);
+    lease_length_set_pace(m);
+    grant_leases(m);
+    /* As long as the next command can be decided at once. */
+    for (unsigned i = 0; i < 64 && m->leader.leading && m->consensus.inflight == 0 &&
+                         m->consensus.phase != PHASE_FAILED;
+         i++) {
+        uint64_t changes = m->state.changes, facts = m->leader.facts;
+        lead_propose(m);
+        if (m->state.changes == changes && m->leader.facts == facts)
+            break;
+    }
+    if (m->leader.leading && raft_may_lead(m->consensus.raft) && m->consensus.phase != PHASE_FAILED)
+        voters_propose(m);
+    return earlier(digests_step(m), membership_now(m) + m->config.heartbeat_ns / 2);
+}

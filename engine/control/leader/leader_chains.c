@@ -1,0 +1,548 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader, and chains: what members reported becomes steps; then, from the chains as they are
+ * and as they should be, the steps that are allowed now. A step names the chain epoch that it was
+ * decided in, so one that comes too late changes nothing.
+ *
+ *   plan says join     -> JOIN, which pins it to the worker with the fewest vnodes
+ *   tail reported it   -> PROMOTE
+ *   plan says leave    -> LEAVER for a full member, DROP for a joiner
+ *   leaver gave up     -> LEAVE
+ *   replica differs    -> LEAVER
+ *   nobody is left     -> RESTART, once that is allowed, with the first of the chain to be
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+#include "engine/control/leader/transfers.h"
+
+/* By then a new leader knows which members are about to stop, and plans without them. */
+#define PLAN_HEARTBEATS 2u
+
+/* ---- facts ---- */
+
+/* True if the report is about the chain's current epoch, and from the right member. */
+static bool fact_counts(const struct state *state, const struct chain_fact *fact)
+{
+    const struct state_chain *chain = &state->chain[fact->partition];
+    int position = state_position(state, fact->partition, fact->slot);
+    if (fact->chain_epoch != chain->epoch && !MUTANT(facts_of_any_epoch))
+        return false;
+    if (fact->what == WIRE_FACT_CAUGHT_UP)
+        return chain->joined != 0 && position == chain->length - 1;
+    if (fact->what == WIRE_FACT_DIFFERS)
+        return position >= 0 && chain->leaver == 0;
+    return chain->leaver != 0 && position == chain->leaver - 1;
+}
+
+void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *given)
+{
+    if (given->what == WIRE_FACT_KEPT) {
+        recovered_note(m, id, given);
+        return;
+    }
+    if (given->what == WIRE_FACT_STOPPING) {
+        leave_note(m, id);
+        return;
+    }
+    if (given->what == WIRE_FACT_CLEARED) {
+        buckets_note_cleared(m, state_slot(&m->state, id), given);
+        return;
+    }
+    struct chain_fact fact = {.partition = state_place_of(&m->state, given->partition),
+        .slot = state_slot(&m->state, id),
+        .what = (uint16_t)given->what,
+        .chain_epoch = given->chain_epoch,
+        .noted_ns = membership_now(m)};
+    if (!m->leader.leading || fact.slot == STATE_NO_SLOT || !m->state.formed ||
+        fact.partition == RING_NO_PLACE || !fact_counts(&m->state, &fact) ||
+        m->leader.facts == CHAIN_FACTS_MAX)
+        return; /* the member repeats its report as long as it counts */
+    if (fact.what == WIRE_FACT_DIFFERS && !digests_may_leave(m, fact.partition, fact.slot))
+        return;
+    for (uint32_t i = 0; i < m->leader.facts; i++)
+        if (m->leader.fact[i].partition == fact.partition && m->leader.fact[i].what == fact.what)
+            return;
+    m->leader.fact[m->leader.facts++] = fact;
+}
+
+/* ---- a command of steps ---- */
+
+void steps_add(struct steps *steps, uint8_t type, uint32_t partition, uint16_t slot, uint8_t worker)
+{
+    const struct state *state = &steps->m->state;
+    struct command_step step = {.type = type,
+        .worker = worker,
+        .partition = (uint16_t)partition,
+        .slot = slot,
+        .behind = (uint32_t)(state->epoch - state->chain[partition].epoch)};
+    if (steps->count == COMMAND_STEPS_MAX)
+        return;
+    memcpy(steps->command + sizeof(struct command_steps) + sizeof step * steps->count++, &step,
+        sizeof step);
+}
+
+static bool steps_propose(struct steps *steps)
+{
+    if (steps->count == 0)
+        return false;
+    const struct command_steps first = {
+        .head = command_head(COMMAND_STEPS, steps->count), .epoch = steps->m->state.epoch};
+    memcpy(steps->command, &first, sizeof first);
+    if (consensus_propose(steps->m, steps->command))
+        return true;
+    /* Raft takes none while leadership is being handed over, which may fail. */
+    if (!MUTANT(refused_steps_forgotten))
+        steps->m->plan.planned_changes = 0;
+    return false;
+}
+
+/* True if the members that stay in the chain have answered since the leaver gave it up. Otherwise
+ * the chain might be left to a member that has just failed. */
+static bool others_answered(struct membership *m, const struct chain_fact *fact)
+{
+    const struct state *state = &m->state;
+    const struct ring_replica *replica = state_replicas(state, fact->partition);
+    bool all = true;
+    for (unsigned i = 0; i < state->chain[fact->partition].length; i++) {
+        const struct state_member *member = &state->member[replica[i].member];
+        if (replica[i].member != fact->slot && member->state == STATE_UP)
+            all &= survivor_answered_since(m, member, fact->noted_ns);
+    }
+    return all || MUTANT(chain_left_to_the_dead);
+}
+
+static bool steps_of_facts(struct membership *m)
+{
+    struct steps steps = {.m = m};
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < m->leader.facts; i++) {
+        const struct chain_fact *fact = &m->leader.fact[i];
+        if (!fact_counts(&m->state, fact))
+            continue;
+        if (fact->what == WIRE_FACT_GAVE_UP && !others_answered(m, fact)) {
+            m->leader.fact[kept++] = *fact;
+            continue;
+        }
+        if (fact->what == WIRE_FACT_CAUGHT_UP) {
+            steps_add(&steps, COMMAND_PROMOTE, fact->partition,
+                state_joiner(&m->state, fact->partition), 0);
+            pace_note_joined(m, state_replicas(&m->state, fact->partition)[0].member);
+        } else {
+            const uint8_t type = fact->what == WIRE_FACT_DIFFERS ? COMMAND_LEAVER : COMMAND_LEAVE;
+            steps_add(&steps, type, fact->partition, fact->slot, 0);
+        }
+    }
+    m->leader.facts = kept; /* members repeat the reports that did not fit */
+    return steps_propose(&steps);
+}
+
+/* ---- the plan ---- */
+
+static uint8_t plan_state_of(const struct membership *m, uint16_t slot)
+{
+    if (m->state.member[slot].state != STATE_UP)
+        return PLAN_GONE;
+    return member_is_usable(m, slot) ? PLAN_USABLE : PLAN_DRAINING;
+}
+
+static uint64_t mix(uint64_t sum, uint64_t value)
+{
+    return (sum ^ value) * 0x9e3779b97f4a7c15u;
+}
+
+/* Members for the plan. Returns a number that changes when they do; m->plan.usable changes
+ * only with those that may hold replicas, and with the classes. */
+static uint64_t look_at_members(struct membership *m)
+{
+    uint64_t sum = m->state.slots + 1 + ((uint64_t)m->state.more << 32);
+    struct plan_usable usable = {.members = m->state.more + 1u};
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        struct plan_member *out = &m->plan.member[i];
+        *out = (struct plan_member){.state = plan_state_of(m, i),
+            .rack = member->rack,
+            .capacity = member->state != STATE_FREE
+                            ? capacity_vnodes(m, i, &m->state.shape.class, CAPACITY_TARGET)
+                            : 0};
+        const uint64_t lacks = m->state.more > 0 && services_lacked(m, i) != NULL;
+        const uint64_t one = out->state + 4u * out->rack + ((uint64_t)out->capacity << 18) +
+                             ((uint64_t)member->id << 3);
+        sum = mix(sum + lacks, one);
+        if (out->state != PLAN_USABLE)
+            continue;
+        usable.members = mix(usable.members + lacks, (uint64_t)member->id << 16 | out->rack);
+        usable.capacities = mix(usable.capacities, out->capacity);
+    }
+    m->plan.usable = usable;
+    return sum;
+}
+
+/* Blocks that a vnode at that place may hold. */
+static uint32_t blocks_at(const struct membership *m, uint32_t place)
+{
+    return state_class_of(&m->state, place)->kv_blocks;
+}
+
+/* Counts the vnode at that place in the worker's load. Returns the worker. */
+static uint8_t give(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
+{
+    struct worker_load *load = worker_load(m, slot, worker);
+    const bool is_first = place < m->state.shape.partitions;
+    load->vnodes++;
+    load->first += is_first;
+    load->blocks += is_first ? 0 : blocks_at(m, place);
+    return worker;
+}
+
+/* Fills in m->plan.chain and m->plan.load from the cluster state. */
+static void look_at_chains(struct membership *m)
+{
+    const struct state *state = &m->state;
+    memset(m->plan.load, 0, sizeof *m->plan.load * TORC_WORKERS_MAX * state->slots);
+    for (uint32_t p = 0; p < state->places; p++) {
+        const struct state_chain *chain = &state->chain[p];
+        const struct ring_replica *replica = state_replicas(state, p);
+        struct plan_chain *out = &m->plan.chain[p];
+        *out = (struct plan_chain){.length = chain->length, .joiner = RING_NO_MEMBER};
+        for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++) {
+            if (i < chain->length)
+                out->member[i] = replica[i].member;
+            else
+                out->joiner = replica[i].member;
+            /* The state does not know on which worker a member that restarted has its data. */
+            const bool waits = state_restarted(state, p, (int)i) && !MUTANT(halted_on_first_worker);
+            give(m, p, replica[i].member,
+                waits ? recovered_worker(m, p, replica[i].member, 0) : (uint8_t)replica[i].worker);
+        }
+    }
+}
+
+static struct plan_input plan_input_of(const struct membership *m, const struct ring_class *class)
+{
+    return (struct plan_input){.partitions = class->partitions,
+        .members = m->state.slots,
+        .replicas = class->replicas,
+        .claim = m->state.shape.claim,
+        .member = m->plan.member,
+        .chain = m->plan.chain + class->first};
+}
+
+/* The worker of the slot with the fewest vnodes that has memory for the one at that place, or else
+ * the one with the most memory left. */
+static uint8_t pick_worker(struct membership *m, uint32_t place, uint16_t slot)
+{
+    const uint32_t blocks = blocks_at(m, place);
+    uint16_t best = 0;
+    int64_t best_left = capacity_left_of_worker(m, slot, 0);
+    for (uint16_t i = 1; i < m->state.member[slot].workers; i++) {
+        const int64_t left = capacity_left_of_worker(m, slot, (uint8_t)i);
+        const bool has_fewer = worker_load(m, slot, i)->vnodes < worker_load(m, slot, best)->vnodes;
+        if (left >= blocks && best_left >= blocks ? has_fewer : left > best_left) {
+            best = i;
+            best_left = left;
+        }
+    }
+    return give(m, place, slot, (uint8_t)best);
+}
+
+/* Where a joiner is pinned: to the worker that still has data of the partition, if that has memory
+ * for one vnode more. */
+static uint8_t joiner_worker(struct membership *m, uint32_t place, uint16_t slot)
+{
+    const uint8_t kept = recovered_worker(m, place, slot, RECOVERED_NO_WORKER);
+    if (kept == RECOVERED_NO_WORKER || capacity_left_of_worker(m, slot, kept) < blocks_at(m, place))
+        return pick_worker(m, place, slot);
+    return give(m, place, slot, kept);
+}
+
+/* Chains that may start empty, each with the first of those it should have. */
+static void add_restarts(struct steps *steps)
+{
+    struct membership *m = steps->m;
+    const struct state *state = &m->state;
+    for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
+        const struct plan_chain *target = &m->plan.target[p];
+        if (state_may_restart(state, p) && target->length > 0)
+            steps_add(
+                steps, COMMAND_RESTART, p, target->member[0], pick_worker(m, p, target->member[0]));
+    }
+}
+
+/*
+ * Adds the step unless the joins of all classes together are at a limit. The plan itself gets no
+ * limits below the defaults: with a small one, a step that cannot be taken yet would keep all
+ * others waiting.
+ */
+static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
+{
+    struct membership *m = steps->m;
+    const uint16_t source = transfers_source(&m->state, place, slot);
+    struct transfer_counts *counts = steps->counts;
+    if (source == STATE_NO_SLOT)
+        return;
+    if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES &&
+        !MUTANT(count_ignored))
+        return;
+    counts->running++;
+    counts->receives[slot]++;
+    counts->sends[source]++;
+    steps_add(steps, COMMAND_JOIN, place, slot, joiner_worker(m, place, slot));
+}
+
+static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
+{
+    struct membership *m = steps->m;
+    const struct state_chain *chain = &m->state.chain[place];
+    if (state_halted(&m->state, place))
+        return; /* it waits for a log */
+    if (digests_hold(m, place))
+        return; /* the replica that differs leaves first */
+    if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
+        return; /* leave.c decides which chains it leaves */
+    if (step->action == PLAN_JOIN && !recovered_is_reported(m, place, step->member))
+        return;
+    if (step->action == PLAN_JOIN)
+        add_join(steps, place, step->member);
+    else if (state_position(&m->state, place, step->member) < 0)
+        steps_add(steps, COMMAND_DROP, place, step->member, 0);
+    else if (chain->leaver == 0)
+        steps_add(steps, COMMAND_LEAVER, place, step->member, 0);
+}
+
+static uint32_t joiners_of(const struct state *state, const struct ring_class *class)
+{
+    uint32_t joiners = 0;
+    for (uint32_t p = 0; p < class->partitions; p++)
+        joiners += state->chain[class->first + p].joined;
+    return joiners;
+}
+
+/* What is left to do in one class; the limit on joins is that of the cluster. */
+static void add_planned(struct steps *steps, const struct ring_class *class)
+{
+    struct membership *m = steps->m;
+    struct plan_step step[COMMAND_STEPS_MAX];
+    struct plan_progress progress;
+    const struct plan_input in = plan_input_of(m, class);
+    const uint32_t elsewhere = steps->counts->running - joiners_of(&m->state, class);
+    const struct transfer_limits set = transfers_limits(m);
+    const uint32_t joins = set.paused                    ? 0
+                           : set.count > m->config.joins ? set.count
+                                                         : m->config.joins;
+    /* No chain gives up a replica for memory that a lower quota is about to provide, or while no
+     * member can join. */
+    const bool keeps = (capacity_quota_will_fall(m) && !MUTANT(replicas_go_before_quota)) ||
+                       (set.paused && !MUTANT(pause_shortens));
+    const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
+        .joins_member =
+            set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
+        .reorders = 1,
+        .min_members = (uint8_t)(keeps ? class->replicas : class->min_members)};
+    const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
+        step, COMMAND_STEPS_MAX - steps->count, &progress);
+    for (uint32_t i = 0; i < count; i++)
+        add_step(steps, &step[i], class->first + step[i].partition);
+    m->plan.progress.joining += progress.joining;
+    m->plan.progress.joins += progress.joins;
+    m->plan.progress.leaves += progress.leaves;
+    m->plan.progress.rotations += progress.rotations;
+    m->plan.progress.below += progress.below;
+    m->plan.progress.sourceless += progress.sourceless;
+}
+
+/* What each member may hold of a class. */
+static void look_at_capacities(
+    struct membership *m, const struct ring_class *class, enum capacity_purpose what)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].state != STATE_FREE)
+            m->plan.member[i].capacity = capacity_vnodes(m, i, class, what);
+}
+
+/* Leaves the members that stay in the chain in their order, and puts the others behind them.
+ * `leaver` is as in struct state_chain. */
+static void keep_order(const struct plan_chain *now, unsigned leaver, struct plan_chain *target)
+{
+    struct plan_chain kept = {.joiner = RING_NO_MEMBER};
+    bool taken[PLAN_LENGTH_MAX] = {false};
+    for (unsigned i = 0; i <= now->length; i++) {
+        const uint16_t member = i < now->length ? now->member[i] : now->joiner;
+        for (unsigned j = 0; j < target->length && i + 1 != leaver; j++) {
+            taken[j] |= target->member[j] == member;
+            if (target->member[j] == member)
+                kept.member[kept.length++] = member;
+        }
+    }
+    for (unsigned j = 0; j < target->length; j++)
+        if (!taken[j])
+            kept.member[kept.length++] = target->member[j];
+    *target = kept;
+}
+
+/* Keeps the order of chains that are short, or would fall too low because no other member can hold
+ * a copy while they are reordered. */
+static void drop_impossible_orders(const struct membership *m, const struct ring_class *class,
+    uint16_t usable, struct plan_chain *target)
+{
+    const bool has_helper = usable > class->replicas;
+    const bool is_possible =
+        has_helper || class->replicas > plan_rotation_minimum(class->min_members);
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        if (!is_possible || !transfers_may_reorder(class, &target[p]))
+            keep_order(&m->plan.chain[p], m->state.chain[p].leaver, &target[p]);
+}
+
+/* The chains of all classes as they should be, by m->plan.member and m->plan.chain. The report is
+ * that of class 0: a small class may have memory on few members. */
+static struct plan_report make_target(struct membership *m, struct plan_chain *target)
+{
+    struct plan_report report = {0};
+    for (uint16_t i = 0; i <= m->state.more; i++) {
+        const struct ring_class *class = state_class(&m->state, i);
+        const struct plan_input in = plan_input_of(m, class);
+        look_at_capacities(m, class, CAPACITY_TARGET);
+        struct plan_report of_class;
+        plan_target(&in, m->plan.scratch, target + class->first, &of_class);
+        if (i == 0)
+            report = of_class;
+        if (!MUTANT(plan_shows_any_order))
+            drop_impossible_orders(m, class, of_class.usable, target);
+    }
+    return report;
+}
+
+uint64_t leader_target_of(struct membership *m, struct state_member *members,
+    struct plan_chain *target, struct plan_report *report)
+{
+    struct state_member *const now = m->state.member;
+    const uint32_t quota = m->state.shape.class.kv_blocks;
+    uint64_t number = 0;
+    look_at_chains(m);
+    m->state.member = members;
+    m->capacity.news = 0; /* what is known is of the members as they are */
+    if (!capacity_is_configured(m) || capacity_update(m)) {
+        /* Where fewer members are left, the quota makes way before their chains are filled up. */
+        if (capacity_is_configured(m) && m->capacity.fits > 0 && m->capacity.fits < quota)
+            m->state.shape.class.kv_blocks = m->capacity.fits;
+        number = look_at_members(m);
+        *report = make_target(m, target);
+    }
+    m->state.shape.class.kv_blocks = quota;
+    m->state.member = now;
+    m->capacity.news = 0;
+    return number;
+}
+
+/*
+ * True if the target is one that an operator committed, and still holds. A member that has handed
+ * over its data and goes does not change it. It was planned for the quota that is about to come.
+ */
+static bool target_is_shown(const struct membership *m)
+{
+    const struct plan_usable *now = &m->plan.usable, *shown = &m->plan.shown;
+    const bool waits = capacity_quota_will_fall(m) && !MUTANT(plan_lost_before_quota);
+    return now->members == shown->members && (now->capacities == shown->capacities || waits) &&
+           !MUTANT(plan_made_anew);
+}
+
+static bool lacks_replicas(const struct state *state, const struct ring_class *class)
+{
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        if (state->chain[p].length + state->chain[p].joined < class->replicas)
+            return true;
+    return false;
+}
+
+/* The plan repairs first within a class. Under a limit, classes with repairs go first. */
+static void add_classes(struct steps *steps)
+{
+    struct membership *m = steps->m;
+    const bool is_limited = (m->state.transfers.count | m->state.transfers.per_node) != 0;
+    m->plan.progress = (struct plan_progress){0};
+    for (int repairs = is_limited; repairs >= 0; repairs--) {
+        for (uint16_t i = 0; i <= m->state.more; i++) {
+            const struct ring_class *class = state_class(&m->state, i);
+            if (is_limited && lacks_replicas(&m->state, class) != repairs)
+                continue;
+            look_at_capacities(m, class, CAPACITY_STEPS);
+            add_planned(steps, class);
+        }
+    }
+}
+
+/*
+ * True if a chain lacks a replica and no join runs or can begin. With `claim: blocks` the target
+ * stays the first layout, whatever memory the members have. So it may wait for a member that has no
+ * memory to return, and has to be made anew.
+ */
+static bool blocks_are_stuck(const struct steps *steps)
+{
+    const struct membership *m = steps->m;
+    return m->state.shape.claim == TORC_CLAIM_BLOCKS && capacity_is_configured(m) &&
+           m->plan.shown.members == 0 && steps->count == 0 && m->plan.progress.joining == 0 &&
+           m->plan.progress.below > 0 && !MUTANT(blocks_beyond_memory);
+}
+
+static bool steps_of_plan(struct membership *m)
+{
+    struct transfer_counts counts;
+    struct steps steps = {.m = m, .counts = &counts};
+    look_at_chains(m);
+    transfers_count(&m->state, &counts);
+    pace_update(m);
+    if (capacity_is_configured(m) && !capacity_update(m))
+        return false; /* a member that is up has not reported its memory */
+    const uint64_t members = look_at_members(m);
+    if (m->plan.shown.members != 0 ? !target_is_shown(m) : members != m->plan.target_members) {
+        (void)make_target(m, m->plan.target);
+        m->plan.shown.members = 0;
+    }
+    m->plan.target_members = members;
+    m->plan.planned_changes = m->state.changes;
+    add_restarts(&steps);
+    if (steps.count > 0)
+        return steps_propose(&steps);
+    add_classes(&steps);
+    if (blocks_are_stuck(&steps)) {
+        (void)make_target(m, m->plan.target);
+        add_classes(&steps);
+    }
+    if (steps.count == 0 && transfers_rest(m, &counts))
+        pace_note_rest(m);
+    return steps_propose(&steps);
+}
+
+bool leader_plan_is_done(const struct membership *m)
+{
+    return m->leader.leading && m->consensus.inflight == 0 && m->leader.facts == 0 &&
+           m->plan.planned_changes == m->state.changes;
+}
+
+static bool steps_propose_of(struct membership *m, void (*add)(struct steps *steps))
+{
+    struct steps steps = {.m = m};
+    add(&steps);
+    return steps_propose(&steps);
+}
+
+bool leader_plan_chains(struct membership *m)
+{
+    if (m->consensus.inflight != 0)
+        return false;
+    if (m->leader.facts > 0 && steps_of_facts(m))
+        return true;
+    if (m->leader.recovered_news) {
+        m->leader.recovered_news = false;
+        if (steps_propose_of(m, recovered_steps))
+            return true;
+    }
+    if (steps_propose_of(m, leave_steps))
+        return true;
+    if (leave_is_under_way(m))
+        return false; /* what the plan wants of the same chains would hold it up */
+    if (membership_now(m) - m->leader.since_ns < PLAN_HEARTBEATS * m->config.heartbeat_ns)
+        return false;
+    return m->plan.planned_changes != m->state.changes && steps_of_plan(m);
+}

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A member that is about to stop leaves first, so that nobody has to wait for its lease to end.
+ *
+ *   the member                                  the leader
+ *   host: shared.stopping is set
+ *   REPORT (stopping), with each heartbeat ---> LEAVER for its replicas, DROP where it joins
+ *   REPORT (gave up) -------------------------> LEAVE: the next member of each chain is its head
+ *   no replica left that others can serve: shared.left
+ *
+ * Unlike a drain this waits for no new replica elsewhere: the chains are as short as they would be
+ * after a crash. A member that leads hands leadership over once it is out of its chains. What the
+ * leader knows of it is not part of the cluster state: a new leader hears it with the next
+ * heartbeat, and it ends with the member's incarnation.
+ */
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+/* Heartbeats without progress, after which the member stops all the same; and where only chains are
+ * left that somebody has to join first. */
+#define LEAVE_HEARTBEATS 40u
+#define JOIN_HEARTBEATS  10u
+
+/* ---- the member ---- */
+
+bool leave_is_wanted(const struct membership *m)
+{
+    return __atomic_load_n(&m->control->shared->stopping, __ATOMIC_ACQUIRE) != 0;
+}
+
+/* What there is left to do before this member may stop: replicas to give up, leadership. */
+static uint32_t leave_rest(const struct membership *m)
+{
+    const uint16_t self = own_slot(m);
+    if (m->consensus.phase != PHASE_RUNNING || self == STATE_NO_SLOT || !m->state.claimed)
+        return 0;
+    return state_leavable_of(&m->state, self, STATE_LEAVES_SOON) +
+           (m->leader.leading && voters_successor(m) != 0);
+}
+
+static bool is_in_chains(const struct membership *m)
+{
+    const uint16_t self = own_slot(m);
+    return self != STATE_NO_SLOT && m->state.claimed && state_replicas_of(&m->state, self) > 0;
+}
+
+/* What the host is told if the member makes no more progress. */
+static enum shared_left leave_given_up(struct membership *m)
+{
+    if (!m->leader.leading && consensus_leader(m) == NULL)
+        return SHARED_NO_LEADER;
+    return state_leavable_of(&m->state, own_slot(m), STATE_LEAVES_NOW) > 0 ? SHARED_NOT_LET_GO
+                                                                           : SHARED_NEEDED;
+}
+
+void leave_step(struct membership *m)
+{
+    struct shared *shared = m->control->shared;
+    if (!leave_is_wanted(m) || m->leave.left != SHARED_STAYS)
+        return;
+    const uint32_t rest = leave_rest(m);
+    if (m->leave.since_ns == 0 || rest < m->leave.rest)
+        m->leave.since_ns = membership_now(m);
+    m->leave.rest = rest;
+    const enum shared_left otherwise = leave_given_up(m);
+    const uint64_t heartbeats =
+        otherwise == SHARED_NEEDED && !m->leader.leading ? JOIN_HEARTBEATS : LEAVE_HEARTBEATS;
+    if (rest == 0)
+        m->leave.left = is_in_chains(m) ? SHARED_NEEDED : SHARED_LEFT;
+    else if (membership_now(m) - m->leave.since_ns > heartbeats * m->config.heartbeat_ns)
+        m->leave.left = otherwise;
+    __atomic_store_n(&shared->left, m->leave.left, __ATOMIC_RELEASE);
+}
+
+/* ---- the leader ---- */
+
+void leave_note(struct membership *m, uint32_t id)
+{
+    const uint16_t slot = state_slot(&m->state, id);
+    if (!m->leader.leading || slot == STATE_NO_SLOT || m->state.member[slot].state != STATE_UP)
+        return;
+    const uint64_t incarnation = m->state.member[slot].incarnation;
+    if (m->leader.leaving[slot] == incarnation)
+        return;
+    m->leader.leaving[slot] = incarnation;
+    m->leader.leave_changes = m->plan.planned_changes = UINT64_MAX; /* the plan changes with it */
+}
+
+bool leave_is_noted(const struct membership *m, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    return member->state == STATE_UP && m->leader.leaving[slot] == member->incarnation;
+}
+
+void leave_steps(struct steps *steps)
+{
+    struct membership *m = steps->m;
+    const struct state *state = &m->state;
+    if (m->leader.leave_changes == state->changes || MUTANT(stop_unheard))
+        return;
+    m->leader.leave_changes = state->changes;
+    for (uint16_t slot = 0; slot < state->slots; slot++) {
+        if (!leave_is_noted(m, slot))
+            continue;
+        for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
+            if (state_is_joiner(state, p, slot))
+                steps_add(steps, COMMAND_DROP, p, slot, 0);
+            else if (state->chain[p].leaver == 0 && state_may_leave(state, p, slot))
+                steps_add(steps, COMMAND_LEAVER, p, slot, 0);
+        }
+    }
+}
+
+bool leave_is_under_way(const struct membership *m)
+{
+    for (uint16_t slot = 0; slot < m->state.slots; slot++)
+        if (leave_is_noted(m, slot) && state_leavable_of(&m->state, slot, STATE_LEAVES_NOW) > 0)
+            return true;
+    return false;
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Transfers: their limits, and why one stands still. A transfer that runs is known in detail only
+ * to its two nodes, which operators ask directly. So transfers cause no control traffic of their
+ * own. Those that have not begun are known to the leader: they are what its plan has left to do.
+ */
+#include "engine/control/leader/transfers.h"
+
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+/* ---- limits ---- */
+
+struct transfer_limits transfers_limits(const struct membership *m)
+{
+    const struct state_transfers *set = &m->state.transfers;
+    return (struct transfer_limits){.count = set->count != 0 ? set->count - 1u : m->config.joins,
+        .per_node = set->per_node != 0 ? set->per_node - 1u : m->config.joins_member,
+        .bandwidth = set->bandwidth != 0 ? set->bandwidth - 1 : WIRE_TRANSFERS_DEFAULT,
+        .paused = state_transfers_paused(&m->state)};
+}
+
+void transfers_publish(struct membership *m)
+{
+    const uint64_t set = m->state.transfers.bandwidth;
+    const uint64_t bandwidth = state_transfers_paused(&m->state) ? TRANSFER_BANDWIDTH_NONE
+                               : set != 0                        ? set - 1
+                                                                 : TRANSFER_BANDWIDTH_ANY;
+    if (m->control->shared->bandwidth != bandwidth)
+        __atomic_store_n(&m->control->shared->bandwidth, bandwidth, __ATOMIC_RELAXED);
+}
+
+void transfers_count(const struct state *state, struct transfer_counts *counts)
+{
+    counts->running = counts->sourceless = counts->leaving = 0;
+    memset(counts->receives, 0, sizeof counts->receives[0] * state->slots);
+    memset(counts->sends, 0, sizeof counts->sends[0] * state->slots);
+    for (uint32_t p = 0; p < state->places; p++) {
+        const struct state_chain *chain = &state->chain[p];
+        counts->leaving += chain->leaver != 0;
+        if (chain->joined == 0)
+            continue;
+        counts->running++;
+        if (state_full_up(state, p) == 0) {
+            counts->sourceless++;
+            continue;
+        }
+        counts->receives[state_joiner(state, p)]++;
+        counts->sends[state_replicas(state, p)[chain->length - 1].member]++;
+    }
+}
+
+enum transfer_why transfers_limit_reached(const struct membership *m,
+    const struct transfer_counts *counts, uint16_t source, uint16_t target)
+{
+    const struct transfer_limits limits = transfers_limits(m);
+    if (transfers_active(counts) >= limits.count)
+        return TRANSFER_COUNT;
+    if (counts->receives[target] >= limits.per_node || counts->sends[source] >= limits.per_node)
+        return TRANSFER_PER_NODE;
+    return TRANSFER_MOVES;
+}
+
+/* ---- transfers that run ---- */
+
+static const struct shared_transfer *report_of(
+    const struct membership *m, uint32_t place, uint16_t worker)
+{
+    const struct shared *shared = m->control->shared;
+    if (worker >= shared->workers || shared->worker[worker].transfer == NULL)
+        return NULL;
+    const struct shared_worker *side = &shared->worker[worker];
+    for (uint32_t i = 0; i < side->report_count; i++)
+        if (__atomic_load_n(&side->report[i].place, __ATOMIC_ACQUIRE) == place &&
+            __atomic_load_n(&side->transfer[i].chain_epoch, __ATOMIC_ACQUIRE) ==
+                m->state.chain[place].epoch)
+            return &side->transfer[i];
+    return NULL;
+}
+
+bool transfers_own(const struct membership *m, uint32_t place, struct transfer_side *side)
+{
+    const struct state_chain *chain = &m->state.chain[place];
+    if (chain->joined == 0)
+        return false;
+    const struct ring_replica *source = &state_replicas(&m->state, place)[chain->length - 1];
+    const bool is_target = m->state.member[source[1].member].id == own_id(m);
+    if (!is_target && m->state.member[source->member].id != own_id(m))
+        return false;
+    const struct shared_transfer *report = report_of(m, place, source[is_target].worker);
+    *side = (struct transfer_side){.is_target = is_target};
+    if (m->state.member[source[is_target].member].incarnation != m->control->config.incarnation ||
+        m->consensus.phase == PHASE_FAILED) {
+        /* The process that took part has ended, or serves no more. */
+        side->why = TRANSFER_NODE_SILENT;
+        return true;
+    }
+    if (report == NULL) {
+        side->why = m->ring.adopted < chain->epoch ? TRANSFER_OLD_RING : TRANSFER_NO_SLOT;
+        return true;
+    }
+    side->why = (enum transfer_why)__atomic_load_n(&report->why, __ATOMIC_RELAXED);
+    side->tries = __atomic_load_n(&report->tries, __ATOMIC_RELAXED);
+    side->bytes = __atomic_load_n(&report->bytes, __ATOMIC_RELAXED);
+    side->copied = __atomic_load_n(&report->copied, __ATOMIC_RELAXED);
+    side->copy_ns = __atomic_load_n(&report->copy_ns, __ATOMIC_RELAXED);
+    return true;
+}
+
+/* ---- transfers that have not begun ---- */
+
+uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t target)
+{
+    const struct ring_replica *replica = state_replicas(state, place);
+    for (unsigned i = state->chain[place].length; i > 0; i--) {
+        const uint16_t slot = replica[i - 1].member;
+        if (slot != target && state->member[slot].state == STATE_UP)
+            return slot;
+    }
+    return STATE_NO_SLOT;
+}
+
+static struct plan_chain chain_now(const struct state *state, uint32_t place)
+{
+    struct plan_chain now = {.length = state->chain[place].length, .joiner = RING_NO_MEMBER};
+    for (unsigned i = 0; i < now.length; i++)
+        now.member[i] = state_replicas(state, place)[i].member;
+    return now;
+}
+
+/* What is the same for all chains of a class. */
+struct queue {
+    struct membership *m;
+    const struct ring_class *class;
+    struct transfer_counts counts;
+    uint32_t holds[TORC_NODES_MAX]; /* vnodes of the class, by slot */
+    bool stops;                     /* a member leaves its chains before it stops */
+    bool lacks_report;              /* a member has not reported its memory */
+    bool rests;                     /* the plan has no step that it can take */
+};
+
+/* True if a member has not reported what its disk kept. Its joins wait, and count against the
+ * limits meanwhile. */
+static bool is_any_unreported(struct membership *m, uint32_t place)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].state == STATE_UP && !recovered_is_reported(m, place, i))
+            return true;
+    return false;
+}
+
+static enum transfer_why why_queued(struct queue *queue, const struct transfer_queued *transfer)
+{
+    struct membership *m = queue->m;
+    const struct state_chain *chain = &m->state.chain[transfer->place];
+    const uint16_t to = transfer->target;
+    if (state_transfers_paused(&m->state))
+        return TRANSFER_PAUSED;
+    if (transfer->source == STATE_NO_SLOT || state_halted(&m->state, transfer->place))
+        return TRANSFER_NO_SOURCE;
+    if (queue->stops)
+        return TRANSFER_STOPPING;
+    if (queue->lacks_report)
+        return TRANSFER_NO_REPORT;
+    if (transfer->follows || chain->joined != 0 || chain->leaver != 0)
+        return TRANSFER_CHAIN_BUSY;
+    const enum transfer_why limit =
+        transfers_limit_reached(m, &queue->counts, transfer->source, to);
+    if (limit != TRANSFER_MOVES && !MUTANT(queue_unnamed))
+        return limit;
+    if (state_position(&m->state, transfer->place, to) >= 0)
+        return TRANSFER_ORDER;
+    if (queue->holds[to] >= capacity_vnodes(m, to, queue->class, CAPACITY_STEPS))
+        return TRANSFER_NO_MEMORY;
+    if (!recovered_is_reported(m, transfer->place, to))
+        return TRANSFER_NO_REPORT;
+    if (!leader_plan_is_done(m))
+        return TRANSFER_LEADER;
+    return is_any_unreported(m, transfer->place) ? TRANSFER_NO_REPORT : TRANSFER_MOVES;
+}
+
+/* Members that the chain lacks join first. Then those that join again, to stand elsewhere in it. */
+static void walk_chain(struct queue *queue, uint32_t place, transfers_visit *visit, void *context)
+{
+    const struct state *state = &queue->m->state;
+    const struct plan_chain now = chain_now(state, place), *target = &queue->m->plan.target[place];
+    const bool reorders = !queue->rests && transfers_may_reorder(queue->class, target);
+    const unsigned settled = (unsigned)plan_settled(&now, target);
+    struct transfer_queued transfer = {.place = place};
+    for (unsigned round = 0; round < 1u + reorders; round++) {
+        for (unsigned i = settled; i < target->length; i++) {
+            const uint16_t to = target->member[i];
+            const bool again = state_position(state, place, to) >= 0;
+            if (again != (round == 1) || state_is_joiner(state, place, to) ||
+                !state_is_usable(&state->member[to]))
+                continue;
+            const uint16_t tail = transfers_source(state, place, to);
+            transfer.source = transfer.follows && tail != STATE_NO_SLOT ? transfer.target : tail;
+            transfer.target = to;
+            transfer.why = why_queued(queue, &transfer);
+            visit(context, &transfer);
+            transfer.follows = true;
+        }
+    }
+}
+
+static void count_held(struct queue *queue)
+{
+    const struct state *state = &queue->m->state;
+    memset(queue->holds, 0, sizeof queue->holds[0] * state->slots);
+    for (uint32_t p = queue->class->first; p < queue->class->first + queue->class->partitions; p++)
+        for (unsigned i = 0; i < (unsigned)state->chain[p].length + state->chain[p].joined; i++)
+            queue->holds[state_replicas(state, p)[i].member]++;
+}
+
+bool transfers_rest(const struct membership *m, const struct transfer_counts *counts)
+{
+    return leader_plan_is_done(m) && counts->running + counts->leaving == 0 &&
+           !capacity_quota_will_fall(m) && !state_transfers_paused(&m->state);
+}
+
+void transfers_walk_queue(struct membership *m, transfers_visit *visit, void *context)
+{
+    struct queue queue = {.m = m, .stops = leave_is_under_way(m)};
+    if (m->plan.target_members == 0)
+        return;
+    transfers_count(&m->state, &queue.counts);
+    queue.rests = transfers_rest(m, &queue.counts);
+    queue.lacks_report = capacity_is_configured(m) && !m->capacity.known;
+    for (uint16_t i = 0; i <= m->state.more; i++) {
+        queue.class = state_class(&m->state, i);
+        count_held(&queue);
+        for (uint32_t p = 0; p < queue.class->partitions; p++)
+            walk_chain(&queue, queue.class->first + p, visit, context);
+    }
+}

@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader decides who votes in Raft. Every member that is up is at least a learner, and
+ * voters_due of them vote. Raft's configuration changes by one member at a time.
+ *
+ * Raft knows a member by its disk. So a member whose disk was erased returns as another one: it
+ * becomes a learner, the old one is removed, and the new one may vote.
+ *
+ * A voter that is down for longer than `voter_away` loses its vote to a member that is up, if the
+ * voters that answer are a majority without it. Its vote is taken first and given away afterwards.
+ * The other way round, commits would need a larger majority while the new voter still lacks
+ * entries. A voter that returns is a learner.
+ */
+#include <torc/error.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+#define VOTERS_BEHIND 64u /* entries that a learner may lack when it gets a vote */
+
+uint16_t voters_among(uint16_t wanted, uint16_t members)
+{
+    uint16_t voters = wanted != 0 ? wanted : 5;
+    if (voters > RAFT_VOTERS_MAX)
+        voters = RAFT_VOTERS_MAX;
+    if (voters > members)
+        voters = members;
+    return (uint16_t)(voters - (voters % 2 == 0));
+}
+
+/* Returns the slot of the member with this id in Raft, or STATE_NO_SLOT. */
+static uint16_t slot_of_raft(const struct membership *m, uint32_t raft_id)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->state != STATE_FREE && member->disk != 0 &&
+            state_raft_id(member->disk) == raft_id)
+            return i;
+    }
+    return STATE_NO_SLOT;
+}
+
+static enum raft_member_role role_of(const struct membership *m, const struct state_member *member)
+{
+    return raft_member_role(m->consensus.raft, state_raft_id(member->disk));
+}
+
+bool voters_has(const struct membership *m, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    return member->id == own_id(m) || (member->disk != 0 && role_of(m, member) == RAFT_VOTER);
+}
+
+/* Proposes one change. True if Raft took it. */
+static bool change(struct membership *m, uint32_t raft_id, enum raft_member_role role)
+{
+    struct raft_event event = {.kind = RAFT_EVENT_CHANGE, .member = raft_id, .role = (uint8_t)role};
+    return consensus_event(m, &event) == 0;
+}
+
+/* True if the member is up and is not being removed. */
+static bool is_lasting(const struct state_member *member)
+{
+    return member->state == STATE_UP && (member->flags & STATE_LEAVING) == 0;
+}
+
+/* True if it is not being drained, either. */
+static bool is_usable(const struct state_member *member)
+{
+    return is_lasting(member) && (member->flags & STATE_DRAINING) == 0;
+}
+
+/* True if the member cannot vote, since a voter has to sync what it acknowledges. */
+static bool is_isolated_for_its_disk(const struct state_member *member)
+{
+    return (member->flags & STATE_ISOLATED) != 0 && member->why == COMMAND_WHY_DISK;
+}
+
+/* True if the member answered this leader within `suspect_ns`. */
+static bool is_heard(const struct membership *m, const struct raft_member_info *info)
+{
+    return info->id == m->consensus.id ||
+           (info->heard_ns > m->leader.since_ns &&
+               membership_now(m) - info->heard_ns <= m->config.suspect_ns);
+}
+
+/*
+ * True if the voters that answer are a majority without this one. Otherwise the cluster would lose
+ * its last majority, so the voter stays until another one is back or replaced. Only answers since
+ * the removal was wanted count: a voter that failed just before has answered lately, too.
+ */
+static bool may_go(const struct membership *m, uint32_t raft_id)
+{
+    uint32_t voters = 0, heard = 0;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.role != RAFT_VOTER || info.id == raft_id)
+            continue;
+        voters++;
+        heard += is_heard(m, &info) &&
+                 (info.id == m->consensus.id || info.heard_ns > m->leader.parting_ns ||
+                     MUTANT(vote_left_to_the_dead));
+    }
+    return heard > voters / 2;
+}
+
+/*
+ * True if this voter was drained before the member in `slot`, and so may be stopped first.
+ * Otherwise each of two drained voters would be reported as safe to stop, although both together
+ * are not. A new leader does not know the order, so either voter counts as the first one for the
+ * other.
+ */
+static bool stops_before(const struct membership *m, uint32_t raft_id, uint16_t slot)
+{
+    const uint16_t other = slot_of_raft(m, raft_id);
+    if (other == STATE_NO_SLOT || other == slot || m->leader.emptied_ns[other] == 0)
+        return false;
+    return m->leader.emptied_ns[slot] == 0 ||
+           m->leader.emptied_ns[other] <= m->leader.emptied_ns[slot] || MUTANT(last_drained_first);
+}
+
+bool voters_suffice_without(const struct membership *m, uint16_t slot)
+{
+    const uint32_t raft_id = state_raft_id(m->state.member[slot].disk);
+    uint32_t voters = 0, heard = 0;
+    if (raft_id == m->consensus.id && voters_successor(m) != 0)
+        return false; /* it hands over first */
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.role != RAFT_VOTER)
+            continue;
+        voters++;
+        heard += info.id != raft_id && is_heard(m, &info) && !stops_before(m, info.id, slot);
+    }
+    return raft_member_role(m->consensus.raft, raft_id) != RAFT_VOTER || heard > voters / 2 ||
+           MUTANT(stops_with_majority);
+}
+
+uint32_t voters_successor(const struct membership *m)
+{
+    uint32_t successor = 0;
+    uint64_t durable = 0;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.role != RAFT_VOTER || info.id == m->consensus.id || !is_heard(m, &info) ||
+            (successor != 0 && info.durable <= durable))
+            continue;
+        const uint16_t slot = slot_of_raft(m, info.id);
+        if (slot == STATE_NO_SLOT || disks_is_slow(m, slot) ||
+            ((!is_usable(&m->state.member[slot]) || leave_is_noted(m, slot)) &&
+                !MUTANT(transfer_target_leaves)))
+            continue;
+        successor = info.id;
+        durable = info.durable;
+    }
+    return successor;
+}
+
+static bool voters_learn(struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (is_lasting(member) && role_of(m, member) == RAFT_NO_MEMBER)
+            return change(m, state_raft_id(member->disk), RAFT_LEARNER);
+    }
+    return false;
+}
+
+/* True if Raft has exactly the members of the state, and no voter is being removed. */
+static bool all_belong(const struct membership *m)
+{
+    uint32_t known = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->state == STATE_FREE || member->disk == 0)
+            continue;
+        const enum raft_member_role role = role_of(m, member);
+        if (role == RAFT_VOTER && (member->flags & STATE_LEAVING) != 0)
+            return false;
+        known += role != RAFT_NO_MEMBER;
+    }
+    return known == raft_member_count(m->consensus.raft);
+}
+
+/* Takes away a vote or a membership. The next one needs new answers first (may_go). */
+static bool part(struct membership *m, uint32_t raft_id, enum raft_member_role role)
+{
+    m->leader.parting_ns = 0;
+    return change(m, raft_id, role);
+}
+
+/* Takes votes from members that are being removed, and removes former members and disks. */
+static bool voters_forget(struct membership *m)
+{
+    if (all_belong(m))
+        return false;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        struct raft_member_info info = raft_member(m->consensus.raft, i);
+        uint16_t slot = slot_of_raft(m, info.id);
+        if (info.id == m->consensus.id || (info.role == RAFT_VOTER && !may_go(m, info.id)))
+            continue;
+        if (slot == STATE_NO_SLOT && m->state.claimed)
+            return part(m, info.id, RAFT_NO_MEMBER);
+        if (slot != STATE_NO_SLOT && info.role == RAFT_VOTER &&
+            (m->state.member[slot].flags & STATE_LEAVING) != 0)
+            return part(m, info.id, RAFT_LEARNER);
+    }
+    return false;
+}
+
+/* Notes since when drained members have held no replica. A new leader notes the same time for all
+ * that it finds. This reads all chains, so it is done only after a change. */
+static void look_who_is_empty(struct membership *m)
+{
+    if (m->leader.emptied_looked && m->leader.emptied_changes == m->state.changes)
+        return;
+    uint32_t replicas[TORC_NODES_MAX];
+    m->leader.emptied_changes = m->state.changes;
+    state_count_replicas(&m->state, replicas);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        uint64_t *since_ns = &m->leader.emptied_ns[i];
+        if (member->state == STATE_FREE || (member->flags & STATE_DRAINING) == 0 || replicas[i] > 0)
+            *since_ns = 0;
+        else if (*since_ns == 0)
+            *since_ns = m->leader.emptied_looked ? membership_now(m) + i : m->leader.since_ns;
+    }
+    m->leader.emptied_looked = true;
+}
+
+/* Returns how many learners could get a vote at once. */
+static uint32_t substitutes(const struct membership *m)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        struct raft_member_info info = raft_member(m->consensus.raft, i);
+        uint16_t slot = slot_of_raft(m, info.id);
+        count += info.role == RAFT_LEARNER && slot != STATE_NO_SLOT &&
+                 is_lasting(&m->state.member[slot]) &&
+                 !is_isolated_for_its_disk(&m->state.member[slot]) &&
+                 info.durable != 0 && /* a short log is no reason to believe in it */
+                 info.durable + VOTERS_BEHIND >= raft_commit(m->consensus.raft);
+    }
+    return count;
+}
+
+/* True if the member has been down, or isolated for its disk, for longer than `voter_away`. */
+static bool is_away(const struct membership *m, uint16_t slot)
+{
+    const uint64_t down_ns = m->leader.down_since_ns[slot];
+    const uint64_t since_ns = down_ns != 0 ? down_ns : m->isolation.record[slot].diskless_ns;
+    return since_ns != 0 && membership_now(m) - since_ns > m->config.voter_away_ns;
+}
+
+/* Returns the id in Raft of a voter that has been away for too long, or 0. */
+static uint32_t voter_away(const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->disk != 0 && is_away(m, i) && role_of(m, member) == RAFT_VOTER)
+            return state_raft_id(member->disk);
+    }
+    return 0;
+}
+
+/* Takes the vote of a voter that is away, if a learner can get it. */
+static bool voters_replace(struct membership *m, uint32_t away)
+{
+    return away != 0 && (substitutes(m) > 0 || MUTANT(vote_taken_for_nobody)) &&
+           (may_go(m, away) || MUTANT(vote_taken_from_the_last)) && part(m, away, RAFT_LEARNER);
+}
+
+/*
+ * Returns how many members should vote. A cluster that was configured with fewer members than it
+ * has now gets more voters, unless the configuration says how many. Otherwise a cluster that began
+ * with one node would still depend on that node.
+ */
+static uint32_t voters_due(const struct membership *m)
+{
+    uint16_t usable = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        usable += is_usable(&m->state.member[i]);
+    const uint16_t grown = usable > 0 ? voters_among(0, usable) : 0;
+    const bool is_fixed = m->config.voters != 0 || MUTANT(voters_as_at_first);
+    const uint32_t due = is_fixed || grown < m->peers.voters ? m->peers.voters : grown;
+    TORC_ASSERT(due % 2 == 1 && due <= RAFT_VOTERS_MAX);
+    return due;
+}
+
+/* Returns how many members vote. The only one does not count if it is being removed: it needs
+ * a successor first. */
+static uint32_t count_voters(const struct membership *m)
+{
+    uint32_t voters = 0, stay = 0;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        const struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.role != RAFT_VOTER)
+            continue;
+        const uint16_t slot = slot_of_raft(m, info.id);
+        voters++;
+        stay += slot == STATE_NO_SLOT || (m->state.member[slot].flags & STATE_LEAVING) == 0;
+    }
+    return voters == 1 && !MUTANT(voters_as_at_first) ? stay : voters;
+}
+
+/*
+ * Gives a vote to a learner. With an even number of voters more of them must answer, and no more
+ * may fail. So a cluster that has grown gets two more at a time, or none.
+ */
+static bool voters_promote(struct membership *m)
+{
+    const uint32_t due = voters_due(m);
+    const uint32_t voters = count_voters(m);
+    if (voters >= due)
+        return false;
+    if (voters >= m->peers.voters && voters % 2 == 1 && substitutes(m) < 2 && !MUTANT(voters_even))
+        return false;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (is_lasting(member) && !is_isolated_for_its_disk(member) &&
+            role_of(m, member) == RAFT_LEARNER &&
+            change(m, state_raft_id(member->disk), RAFT_VOTER))
+            return true;
+    }
+    return false;
+}
+
+void voters_propose(struct membership *m)
+{
+    if (!m->state.formed)
+        return;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        note_since(m, &m->isolation.record[i].diskless_ns, is_isolated_for_its_disk(member));
+        note_since(m, &m->leader.down_since_ns[i], member->state == STATE_DOWN);
+    }
+    look_who_is_empty(m);
+    const uint32_t away = voter_away(m);
+    note_since(m, &m->leader.parting_ns, !all_belong(m) || away != 0);
+    if (!voters_learn(m) && !voters_forget(m) && !voters_replace(m, away))
+        (void)voters_promote(m);
+}

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/control/membership.h"
+
+#include "engine/control/internal.h"
+#include "engine/control/leader/transfers.h"
+
+#define DEFAULT_HEARTBEAT_NS 1000000u
+#define DEFAULT_LEASE_NS     10000000u
+#define DEFAULT_AWAY_NS      60000000000u
+#define DEFAULT_DATA_NS      3000000000u
+#define DEFAULT_FORM_NS      5000000000u
+#define DEFAULT_DRIFT_PPM    500u
+#define DEFAULT_JOINS        64u
+#define DEFAULT_JOINS_MEMBER 16u
+
+#define STATUS_COMMON_BYTES (8192u + DIGESTS_STATUS_BYTES)
+#define STATUS_MEMBER_BYTES 400u
+
+static uint64_t or_default(uint64_t value, uint64_t otherwise)
+{
+    return value != 0 ? value : otherwise;
+}
+
+void membership_config_defaults(struct membership_config *config)
+{
+    config->members_max = (uint16_t)or_default(config->members_max, TORC_NODES_MAX);
+    config->heartbeat_ns = or_default(config->heartbeat_ns, DEFAULT_HEARTBEAT_NS);
+    config->lease_ns = or_default(config->lease_ns, DEFAULT_LEASE_NS);
+    if (config->lease_ns > LEASE_NS_MAX)
+        config->lease_ns = LEASE_NS_MAX;
+    config->suspect_ns = or_default(config->suspect_ns, 4 * config->heartbeat_ns);
+    config->voter_away_ns = or_default(config->voter_away_ns, DEFAULT_AWAY_NS);
+    config->data_away_ns = or_default(config->data_away_ns, DEFAULT_DATA_NS);
+    config->restart_wait_ns = or_default(config->restart_wait_ns, config->data_away_ns);
+    config->form_wait_ns = or_default(config->form_wait_ns, DEFAULT_FORM_NS);
+    config->drift_ppm = (uint32_t)or_default(config->drift_ppm, DEFAULT_DRIFT_PPM);
+    config->capacity = (uint32_t)or_default(config->capacity, UINT32_MAX);
+    config->joins = (uint16_t)or_default(config->joins, DEFAULT_JOINS);
+    config->joins_member = (uint16_t)or_default(config->joins_member, DEFAULT_JOINS_MEMBER);
+}
+
+/* Raft's configuration, and the memory that it is created in when it begins. */
+static void take_raft(struct membership *m, struct arena *arena)
+{
+    const struct membership_config *config = &m->config;
+    struct arena counting;
+    m->consensus.config = (struct raft_config){.id = state_raft_id(config->disk),
+        .seed = m->control->config.incarnation,
+        .heartbeat_ns = config->heartbeat_ns,
+        .learner_heartbeat_ns = 4 * config->heartbeat_ns,
+        .election_min_ns = 10 * config->heartbeat_ns,
+        .election_max_ns = 20 * config->heartbeat_ns,
+        .learners_max = config->members_max,
+        .log_entries = 1024,
+        .snapshot_bytes = (uint32_t)state_image_bytes_max(&m->state)};
+    arena_init(&counting, NULL, 0);
+    (void)raft_create(&counting, &m->consensus.config);
+    arena_init(&m->consensus.arena, arena_take(arena, counting.used), counting.used);
+}
+
+static void take(struct membership *m, struct arena *arena)
+{
+    const struct control *control = m->control;
+    const struct ring_spec *spec = &control->config.spec;
+    const struct membership_config *config = &m->config;
+    struct lease_config lease = {.length_ns = config->lease_ns,
+        .drift_ppm = config->drift_ppm,
+        .stride_ns = config->heartbeat_ns};
+    const uint32_t places = control_places(&control->config);
+    const uint16_t replicas = control_replicas(&control->config);
+    const uint16_t members = config->members_max;
+    state_create(&m->state, arena, places, replicas, members);
+    lease_book_create(&m->leader.leases, arena, &lease, members);
+    m->peers.capacity = (uint16_t)(members + spec->members);
+    m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, members);
+    m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, members);
+    m->leader.leaving = ARENA_ARRAY(arena, uint64_t, members);
+    m->peers.list = ARENA_ARRAY(arena, struct peer, m->peers.capacity);
+    m->peers.found = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
+    m->peers.found_raft = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
+    m->status.capacity = STATUS_COMMON_BYTES + STATUS_MEMBER_BYTES * members;
+    m->status.text = arena_take(arena, m->status.capacity);
+    m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
+    isolated_create(m, arena);
+    m->clocks.member = ARENA_ARRAY(arena, struct member_clock, members);
+    take_raft(m, arena);
+    m->plan.member = ARENA_ARRAY(arena, struct plan_member, members);
+    m->plan.chain = ARENA_ARRAY(arena, struct plan_chain, places);
+    m->plan.target = ARENA_ARRAY(arena, struct plan_chain, places);
+    m->capacity.member = ARENA_ARRAY(arena, struct quota_fit_member, members);
+    m->capacity.share = ARENA_ARRAY(arena, uint32_t, (RING_CLASSES_MAX - 1) * (size_t)members);
+    m->plan.load = ARENA_ARRAY(arena, struct worker_load, (size_t)members * TORC_WORKERS_MAX);
+    m->leader.cleared = ARENA_ARRAY(arena, uint16_t, places);
+    m->plan.scratch = arena_take(arena, plan_scratch_bytes(places, members));
+    m->ring.member = ARENA_ARRAY(arena, struct ring_member, members);
+    m->ring.chain = ARENA_ARRAY(arena, struct ring_chain_spec, places);
+    staged_create(m, arena, places);
+    digests_create(m, arena, places);
+    transfers_text_create(m, arena, places);
+    if (control->config.logs || spec->class.durability == RING_DURABILITY_DISK)
+        m->leader.recovered =
+            ARENA_ARRAY(arena, struct recovered_chain, (size_t)places * (replicas + 2u));
+}
+
+struct membership *membership_create(
+    struct arena *arena, const struct membership_config *config, struct control *control)
+{
+    struct membership counted = {.config = *config};
+    struct membership *taken = ARENA_ARRAY(arena, struct membership, 1);
+    struct membership *m = taken != NULL ? taken : &counted;
+    const struct ring_spec *spec = &control->config.spec;
+    m->config = *config;
+    membership_config_defaults(&m->config);
+    m->control = control;
+    take(m, arena);
+    if (taken == NULL)
+        return NULL;
+    m->consensus.id = m->consensus.config.id;
+    m->consensus.wake_ns = RAFT_NEVER;
+    m->peers.voters = voters_among(config->voters, spec->members);
+    for (uint16_t i = 0; i < spec->members; i++)
+        if (spec->member[i].id != control->config.self)
+            (void)peer_add(m, spec->member[i].id, spec->member[i].address, spec->member[i].name);
+    return taken;
+}
+
+void membership_clock(struct membership *m, uint64_t raw_ns)
+{
+    lease_book_clock(&m->leader.leases, raw_ns);
+    if (lease_keep_clock(&m->heartbeat.lease, raw_ns))
+        shared_lease_write(&m->control->shared->lease, m->heartbeat.lease.epoch, 0);
+    clocks_publish(m);
+}
+
+uint64_t membership_step(struct membership *m)
+{
+    uint64_t wake_ns = UINT64_MAX;
+    if (m->consensus.phase == PHASE_READING)
+        consensus_restore(m);
+    /* Do not announce this node while it waits for its disk: the leader would assign replicas. */
+    if (m->consensus.restored == NULL)
+        wake_ns = presence_step(m);
+    if (diagnosis_disk(m) == DISK_DEAD)
+        consensus_fail(m, FAULT_STORAGE); /* the chains continue without this node */
+    if (m->consensus.phase == PHASE_PROVING) {
+        wake_ns = earlier(wake_ns, membership_now(m) + m->config.heartbeat_ns / 2);
+        consensus_prove(m);
+    } else if (m->consensus.phase == PHASE_FORMING) {
+        cluster_form(m);
+    }
+    if (m->consensus.phase == PHASE_RUNNING) {
+        consensus_poll(m);
+        wake_ns = earlier(wake_ns, heartbeat_step(m));
+        if (m->leader.leading)
+            wake_ns = earlier(wake_ns, leader_step(m));
+        wake_ns = earlier(wake_ns, m->consensus.wake_ns);
+    }
+    transfers_publish(m);
+    leave_step(m);
+    diagnosis_update(m);
+    return wake_ns;
+}

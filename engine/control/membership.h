@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The cluster state on every node, driven by Raft; the leader's decisions; leases; and the rings
+ * that are built from the state. docs/MEMBERSHIP.md explains them. membership.c runs one step of
+ * all parts.
+ *
+ * peers.h      presence.c        which nodes run, and how a cluster begins
+ *              packets.c         packets between members
+ *              address_change.c  members that restart at another address
+ *              releases.c        members of two releases
+ *              non_members.c     nodes that are no members, or not any more
+ * consensus.h  consensus.c       drives Raft, and applies commands
+ *              fixed_config.c    what no restart may change
+ *              heartbeat.c       heartbeats, lease requests, reports
+ *              lease_length.c    members whose lease and heartbeat differ
+ *              clocks.c          the time of day
+ * leader.h     leader.c          which members are up or down, and which get a lease
+ *              leader_chains.c   steps of chains
+ *              resume_chains.c   chains that continue from what disks kept
+ *              survivors.c       checks that a chain keeps a member that runs
+ *              leave.c           members that leave their chains before they stop
+ *              voters.c          Raft's own configuration
+ *              buckets.c         buckets that were removed
+ * isolated.h   isolated.c        members that packets of data do not reach
+ *              disks.c           members whose disks hang or are slow
+ *              restarts.c        members that go down again and again
+ * capacity.h   capacity.c        memory, and the quotas that follow from it
+ *              services.c        which members have a bucket's service
+ *              classes.c         classes that are made while the cluster runs
+ * operators.h  admin.c           commands; also bucket_request.c and accounts.c
+ *              staged.c          what staged changes would do, and their commit
+ *              pace.c            how fast replicas are copied
+ *              status.c          the status
+ * digests.h    digests.c         comparisons of replicas; digests_member.c answers them
+ * transfers.h  transfers.c       limits on transfers, and why one stands still
+ * internal.h   build_ring.c      the ring of a cluster state
+ *              diagnosis.c       faults, and the node's state
+ *
+ * A file NAME_text.c writes what operators read of NAME.c.
+ *
+ * Context: control's thread.
+ */
+#ifndef CONTROL_MEMBERSHIP_H
+#define CONTROL_MEMBERSHIP_H
+
+#include "engine/control/admin/operators.h"
+#include "engine/control/consensus.h"
+#include "engine/control/leader/digests.h"
+#include "engine/control/leader/isolated.h"
+
+/* Where the host keeps Raft's log, term and vote. Without a store, a member that restarts has
+ * another disk id, and counts as a new voter. */
+struct membership_store {
+    void *context;
+    /* Called first. Gives Raft what was kept (raft_restore_*). Returns 1 if there was something, 0
+     * if not; else an error, and the node must not take part. */
+    int (*restore)(void *context, struct raft *raft);
+    /* Returns 1 once the restored state would survive another crash, whatever one disk loses then;
+     * 0: not yet; else it never will. NULL counts as 1. */
+    int (*proven)(void *context);
+    /* Begins the writes of an update whose token is not 0. Must copy the entries now. */
+    void (*persist)(void *context, struct raft *raft, const struct raft_persist *persist);
+    /* Returns the newest token that is durable. Sets *lost if a write has failed for good. */
+    uint64_t (*persisted)(void *context, bool *lost);
+};
+
+#define LEASE_NS_MAX 60000000000u
+
+/* 0 means the default where one is named. */
+struct membership_config {
+    uint64_t disk;        /* id of this node's data directory, drawn when it was made; not 0 */
+    uint16_t members_max; /* 0: TORC_NODES_MAX; alike on every node */
+    uint16_t voters;      /* 0: the largest odd number up to 5 and the members */
+    uint32_t capacity;    /* vnodes that each configured member may hold; 0: any number */
+    /* Of this node; 0: not reported, and the quota of vnodes stays as the cluster was formed. */
+    uint32_t slots;         /* vnodes that each worker has memory for */
+    uint32_t kv_blocks;     /* blocks that each worker has for keys and values */
+    uint64_t heartbeat_ns;  /* 0: 1 ms */
+    uint64_t lease_ns;      /* 0: 10 ms; at most LEASE_NS_MAX */
+    uint64_t suspect_ns;    /* 0: 4 heartbeats; silent for so long, a member may be down */
+    uint64_t voter_away_ns; /* 0: 1 minute; down for so long, a voter is replaced */
+    uint64_t data_away_ns;  /* 0: 3 s; without an answer on the data path for so long, a member may
+                               be isolated */
+    uint64_t form_wait_ns;  /* 0: 5 s; then chains are claimed without those not heard yet */
+    uint64_t compare_ns;    /* between two comparisons of a chain's replicas; 0: only on request */
+    uint32_t drift_ppm;     /* 0: 500 */
+    uint64_t restart_wait_ns; /* 0: data_away_ns; a member that went down shortly after it had got
+                                 its chains back has to be up for so long before it gets them */
+    uint16_t joins;           /* 0: 64; joiners in the cluster at a time */
+    uint16_t joins_member;    /* 0: 16; at one member */
+    struct membership_store *store;
+};
+
+/* The state of the disk that has a worker's log. */
+enum disk_health { DISK_FINE = 0, DISK_FULL = 1, DISK_DEAD = 2 };
+
+struct membership_counters {
+    uint64_t present_sent, present_received, present_refused, present_proven;
+    uint64_t beats_sent, beats_received, grants_sent, grants_received, reports_sent;
+    uint64_t raft_sent, raft_received, drop_stranger, drop_fence, drop_raft;
+    uint64_t commands, commands_refused, rings_skipped;
+    uint64_t admin_received, admin_answered;
+    uint64_t members_severed, members_rejoined;
+};
+
+struct ring_source {
+    struct ring_member *member;    /* by slot */
+    struct ring_chain_spec *chain; /* [partitions] */
+    uint64_t published;            /* epoch of the newest ring published; 0: none */
+    uint64_t adopted;              /* epoch that all workers of this node use */
+};
+
+struct membership {
+    struct membership_config config;
+    struct control *control;
+    struct state state;
+    struct state_result result; /* of the last command */
+    struct consensus consensus;
+    struct peers peers;
+    struct outside outside;
+    struct heartbeat heartbeat;
+    struct clocks clocks;
+    struct leave leave;
+    struct silence silence; /* of this node's workers, as of the last check (isolated.c) */
+    uint64_t silence_ns;    /* the next check */
+    struct ring_source ring;
+    struct info_text status, transfers;
+    struct membership_counters counters;
+
+    /* In use while this node leads. */
+    struct leader leader;
+    struct isolation isolation;
+    struct chain_plan plan;
+    struct staged_plan staged;
+    struct pace pace;
+    struct capacity capacity;
+    struct digests digests;
+    char service_fault[STATE_TEXT];
+    struct operator_request request[OPERATOR_REQUESTS_MAX];
+};
+
+void membership_config_defaults(struct membership_config *config);
+
+/* Allocates from the arena; NULL if that only counts. Keeps the pointer to `control`. */
+struct membership *membership_create(
+    struct arena *arena, const struct membership_config *config, struct control *control);
+
+/*
+ * Compares this node's configuration with the cluster in its storage. Call before anything else of
+ * the node is read. Returns what to change, for the operator; NULL if it fits, or there is no
+ * cluster. *kv_blocks is the quota with which the cluster was formed; 0: not known.
+ */
+const char *membership_config_fault(struct membership *m, uint32_t *kv_blocks);
+
+/* Call before the packets of a loop, with the time as the host gave it. */
+void membership_clock(struct membership *m, uint64_t raw_ns);
+
+/* Call after the packets of a loop. Returns when to call it again. */
+uint64_t membership_step(struct membership *m);
+
+#endif

@@ -1,0 +1,447 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Finds out which peers run, and as which incarnation. A request carries a nonce, which is used
+ * until an answer echoes it. So the answer comes from a process that ran after the request was
+ * sent. A delayed answer echoes a used nonce and proves nothing: a packet from before a restart
+ * cannot make a healthy member look like another incarnation.
+ *
+ *   A                                   B
+ *   PRESENT (request, nonce a) -------> does not know A: answers, and sends a request as well
+ *     B is proven <-------------------- PRESENT (echo a, request, nonce b)
+ *   PRESENT (echo b) -----------------> A is proven
+ *
+ * A cluster begins when each of the first voters has proof that all the others run and hold no
+ * state. A voter that has begun reports state from then on. A voter that answers a later process
+ * with another disk forgets the earlier one. So no two voters begin with different sets of voters,
+ * and a voter whose disk was erased begins nothing while another one has state.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+#define PRESENT_LATER  50u /* intervals between questions to a member that is proven */
+#define PRESENT_OTHERS 16u /* non-voters that a node without a leader asks in each interval */
+
+struct peer *peer_find(struct membership *m, uint32_t id)
+{
+    uint16_t *found = &m->peers.found[id % PEER_INDEX];
+    if (id == 0)
+        return NULL;
+    if (m->peers.list[*found].id == id)
+        return &m->peers.list[*found];
+    for (uint16_t i = 0; i < m->peers.count; i++)
+        if (m->peers.list[i].id == id)
+            return &m->peers.list[*found = i];
+    return NULL;
+}
+
+struct peer *peer_of(struct membership *m, const struct state_member *member)
+{
+    struct peer *peer = peer_find(m, member->id);
+    return peer != NULL && peer->incarnation == member->incarnation ? peer : NULL;
+}
+
+uint64_t peer_incarnation(struct membership *m, uint32_t id)
+{
+    const struct peer *peer = peer_find(m, id);
+    if (id == own_id(m))
+        return m->control->config.incarnation;
+    return peer != NULL ? peer->incarnation : 0;
+}
+
+static bool is_named(const struct peer *peer, uint32_t raft_id)
+{
+    return peer->id != 0 && peer->incarnation != 0 && state_raft_id(peer->disk) == raft_id;
+}
+
+struct peer *peer_find_by_raft(struct membership *m, uint32_t raft_id)
+{
+    uint16_t *found = &m->peers.found_raft[raft_id % PEER_INDEX];
+    if (is_named(&m->peers.list[*found], raft_id))
+        return &m->peers.list[*found];
+    for (uint16_t i = 0; i < m->peers.count; i++)
+        if (is_named(&m->peers.list[i], raft_id))
+            return &m->peers.list[*found = i];
+    return NULL;
+}
+
+struct peer *peer_add(struct membership *m, uint32_t id, struct torc_addr address, const char *name)
+{
+    struct peer *peer = peer_find(m, id);
+    for (uint16_t i = 0; peer == NULL && i < m->peers.capacity; i++)
+        if (m->peers.list[i].id == 0)
+            peer = &m->peers.list[i];
+    if (peer == NULL)
+        return NULL;
+    if (peer->id == 0 || memcmp(peer->name, name, sizeof peer->name) != 0 ||
+        !address_may_be(peer, address)) {
+        *peer = (struct peer){.id = id,
+            .address = address_configured(m, id, address),
+            .other = address,
+            .nonce = membership_now(m) + 1};
+        memcpy(peer->name, name, sizeof peer->name);
+    }
+    uint16_t index = (uint16_t)(peer - m->peers.list);
+    if (index >= m->peers.count)
+        m->peers.count = (uint16_t)(index + 1);
+    return peer;
+}
+
+void peers_update(struct membership *m)
+{
+    const struct state *state = &m->state;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        const struct state_member *member = &state->member[i];
+        if (member->state != STATE_FREE && member->id != own_id(m))
+            (void)peer_add(m, member->id, member->address, member->name);
+    }
+    for (uint16_t i = 0; i < m->peers.count && state->claimed; i++)
+        if (m->peers.list[i].id != 0 && state_slot(state, m->peers.list[i].id) == STATE_NO_SLOT &&
+            own_slot(m) != STATE_NO_SLOT) {
+            removal_note(m, m->peers.list[i].id, m->peers.list[i].name);
+            m->peers.list[i] = (struct peer){0};
+        }
+}
+
+/* ---- sending ---- */
+
+/* Differs from the nonces of this node's earlier incarnations. */
+static uint64_t nonce_of(const struct membership *m, const struct peer *peer)
+{
+    return m->control->config.incarnation * 0x9e3779b97f4a7c15u + peer->nonce;
+}
+
+/* Tells a node why it is refused. Another cluster or configuration needs no flag. */
+static uint32_t refusal_flag(enum peer_fault why)
+{
+    switch (why) {
+    case PEER_NO_MEMBER:
+        return WIRE_PRESENT_NO_MEMBER;
+    case PEER_OTHER_NAME:
+        return WIRE_PRESENT_OTHER_NAME;
+    case PEER_OTHER_ADDRESS:
+        return WIRE_PRESENT_OTHER_ADDRESS;
+    case PEER_SMALL_MTU:
+        return WIRE_PRESENT_SMALL_MTU;
+    default:
+        return 0;
+    }
+}
+
+/* The epoch for a PRESENT. A removed node sends 0. Otherwise two removed nodes would take each
+ * other's requests for those of members, and conclude that they were added again. */
+static uint64_t epoch_known(const struct membership *m)
+{
+    return m->outside.removed_epoch == 0 || MUTANT(removed_asks_as_member) ? m->state.epoch : 0;
+}
+
+static bool present_send(
+    struct membership *m, const struct peer *peer, struct torc_addr to, bool asks, uint64_t echo)
+{
+    const struct control *control = m->control;
+    const struct member_memory memory =
+        capacity_is_configured(m) ? capacity_own(m) : (struct member_memory){0};
+    struct wire_present present = {.cluster = control->cluster,
+        .config_hash = control->config.config_hash,
+        .disk = m->config.disk,
+        .nonce = asks ? nonce_of(m, peer) : 0,
+        .echo = echo,
+        .epoch = peer->fault == PEER_NO_MEMBER ? peer->epoch : epoch_known(m),
+        .leader = consensus_leader_id(m),
+        .lease = lease_length_own_ms(m),
+        .workers = control->member[control->self].workers,
+        .packet_bytes = (uint16_t)control->config.packet_bytes,
+        .credits = (uint16_t)control->config.credits,
+        .version_max = WIRE_VERSION,
+        .slots = memory.slots,
+        .kv_blocks = memory.kv_blocks,
+        .kv_fullest = memory.kv_fullest,
+        .kv_used = memory.kv_used};
+    present.flags =
+        (uint16_t)(WIRE_PRESENT_APPLIES | WIRE_PRESENT_DIGESTS | WIRE_PRESENT_TRANSFERS |
+                   WIRE_PRESENT_ACCOUNTS | (m->consensus.has_state ? WIRE_PRESENT_STATE : 0) |
+                   (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
+                   (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
+    for (uint32_t i = 0; i < WIRE_SERVICES; i++)
+        present.service[i] = control->config.service[i].mark;
+    memcpy(present.name, control->member[control->self].name, sizeof present.name);
+    struct wire_packet header = control_header(control, WIRE_PRESENT);
+    header.receiver_incarnation = peer->incarnation;
+    header.number = present.nonce; /* a REFUSE repeats it */
+    const bool sent =
+        control_send(m->control, &header, WIRE_FRAME_PRESENT, &present, sizeof present, to);
+    m->counters.present_sent += sent;
+    return sent;
+}
+
+void presence_refuse(struct membership *m, const struct wire_view *view, struct torc_addr from,
+    enum peer_fault why, uint64_t epoch)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    struct peer non_member = {
+        .incarnation = view->header.sender_incarnation, .fault = (uint8_t)why, .epoch = epoch};
+    if ((present->flags & WIRE_PRESENT_ASKS) != 0)
+        (void)present_send(m, &non_member, from, false, present->nonce);
+}
+
+/* Peers take turns. If all asked all, a large cluster that restarts would be flooded. */
+static bool is_turn(const struct membership *m, const struct peer *peer)
+{
+    uint64_t turns = (m->peers.count + PRESENT_OTHERS - 1u) / PRESENT_OTHERS;
+    uint64_t interval = membership_now(m) / m->control->config.present_interval_ns;
+    return (uint64_t)(peer - m->peers.list) % turns == interval % turns;
+}
+
+/* True if this node sends requests to the peer. Every node asks the leader and the voters, current
+ * and configured. */
+static bool is_wanted(struct membership *m, const struct peer *peer)
+{
+    const struct ring_spec *spec = &m->control->config.spec;
+    bool lost = m->consensus.raft == NULL || raft_leader(m->consensus.raft) == 0;
+    if (m->leader.leading || (lost && is_turn(m, peer)))
+        return true; /* a leader asks all; a node without a leader searches for one */
+    if (m->consensus.raft != NULL && peer->incarnation != 0 &&
+        raft_member_role(m->consensus.raft, state_raft_id(peer->disk)) == RAFT_VOTER)
+        return true;
+    for (uint16_t i = 0; i < m->peers.voters; i++)
+        if (spec->member[i].id == peer->id)
+            return true;
+    return consensus_leader(m) == peer;
+}
+
+/* How long until the next question: seldom while all is well. */
+static uint64_t interval_to(const struct membership *m, const struct peer *peer)
+{
+    bool well = peer->incarnation != 0 && !peer->is_suspect && is_connected(m);
+    return m->control->config.present_interval_ns * (well ? PRESENT_LATER : 1);
+}
+
+static void ask(struct membership *m, struct peer *peer)
+{
+    if (peer->incarnation == 0 && !address_equals(peer->address, peer->other))
+        (void)present_send(m, peer, peer->other, true, 0);
+    if (present_send(m, peer, peer->address, true, 0) && peer->nonce_ns == 0)
+        peer->nonce_ns = membership_now(m);
+}
+
+bool peer_answered_since(struct membership *m, struct peer *peer, uint64_t at_ns)
+{
+    if (peer->proven_ns != 0 && peer->proven_ns >= at_ns)
+        return true;
+    const uint64_t patience_ns = m->control->config.present_interval_ns;
+    const bool old = peer->nonce_ns < at_ns && membership_now(m) - peer->nonce_ns >= patience_ns;
+    if (peer->nonce_ns == 0 || old) {
+        peer->nonce += peer->nonce_ns != 0; /* its answer may have been under way for long */
+        peer->nonce_ns = 0;
+        peer->is_suspect = true;
+        peer->ask_at_ns = membership_now(m);
+        if (leave_is_under_way(m)) { /* at once: clients wait for it */
+            ask(m, peer);
+            peer->ask_at_ns += interval_to(m, peer);
+        }
+    }
+    return MUTANT(late_packet_revives);
+}
+
+uint64_t presence_step(struct membership *m)
+{
+    uint64_t wake_ns = UINT64_MAX;
+    for (uint16_t i = 0; i < m->peers.count; i++) {
+        struct peer *peer = &m->peers.list[i];
+        if (peer->id == 0)
+            continue;
+        uint64_t next_ns = membership_now(m) + interval_to(m, peer);
+        if (membership_now(m) >= peer->ask_at_ns) {
+            if (is_wanted(m, peer))
+                ask(m, peer);
+            peer->ask_at_ns = next_ns;
+        }
+        peer->ask_at_ns = earlier(peer->ask_at_ns, next_ns); /* the interval may have shrunk */
+        wake_ns = earlier(wake_ns, peer->ask_at_ns);
+    }
+    return wake_ns;
+}
+
+/* ---- receiving ---- */
+
+static enum peer_fault fault_of(const struct membership *m, const struct peer *peer,
+    const struct wire_present *present, struct torc_addr from)
+{
+    if (present->cluster != m->control->cluster)
+        return PEER_OTHER_CLUSTER;
+    if (present->config_hash != m->control->config.config_hash)
+        return PEER_OTHER_CONFIG;
+    if (memcmp(present->name, peer->name, sizeof present->name) != 0)
+        return PEER_OTHER_NAME;
+    if (!address_is_proven(m, peer, present, from))
+        return PEER_OTHER_ADDRESS;
+    if (present->packet_bytes < WIRE_PACKET_BYTES)
+        return PEER_SMALL_MTU;
+    return PEER_FINE;
+}
+
+static bool answers(
+    const struct membership *m, const struct peer *peer, const struct wire_present *present)
+{
+    return present->echo != 0 && present->echo == nonce_of(m, peer);
+}
+
+/* Why the sender of an answer refuses this node. */
+static enum peer_fault refusal_of(const struct wire_present *present, enum peer_fault fault)
+{
+    if (fault == PEER_OTHER_CLUSTER || fault == PEER_OTHER_CONFIG)
+        return fault;
+    if ((present->flags & WIRE_PRESENT_OTHER_NAME) != 0)
+        return PEER_OTHER_NAME;
+    if ((present->flags & WIRE_PRESENT_OTHER_ADDRESS) != 0)
+        return PEER_OTHER_ADDRESS;
+    return (present->flags & WIRE_PRESENT_SMALL_MTU) != 0 ? PEER_SMALL_MTU : PEER_FINE;
+}
+
+/* Notes an answer, which proves that the sender's incarnation runs. */
+static void prove(struct membership *m, struct peer *peer, const struct wire_view *view)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    peer->nonce++;
+    peer->proven_ns = peer->nonce_ns;
+    peer->nonce_ns = 0;
+    peer->is_suspect = false;
+    peer->incarnation = view->header.sender_incarnation;
+    peer->disk = present->disk;
+    peer->workers = present->workers;
+    peer->lease = present->lease;
+    peer->state = (present->flags & WIRE_PRESENT_STATE) != 0;
+    peer->knows_accounts = (present->flags & WIRE_PRESENT_ACCOUNTS) != 0;
+    peer->applies_all = (present->flags & WIRE_PRESENT_APPLIES) != 0;
+    peer->limits_transfers = (present->flags & WIRE_PRESENT_TRANSFERS) != 0;
+    peer->has_digests = (present->flags & WIRE_PRESENT_DIGESTS) != 0;
+    peer->memory = (struct member_memory){.slots = present->slots,
+        .kv_blocks = present->kv_blocks,
+        .kv_fullest = present->kv_fullest,
+        .kv_used = present->kv_used};
+    memcpy(peer->service, present->service, sizeof peer->service);
+    peer->heard_ns = membership_now(m);
+    if (present->leader == peer->id)
+        m->consensus.hint = peer->id;
+    m->counters.present_proven++;
+}
+
+static void present_fine(
+    struct membership *m, struct peer *peer, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    bool same = peer->incarnation == view->header.sender_incarnation;
+    bool answer = answers(m, peer, present);
+    if ((present->flags & WIRE_PRESENT_NO_MEMBER) != 0 && (answer || MUTANT(dismissed_unasked)))
+        removal_learn(m, present->epoch);
+    if (answer)
+        prove(m, peer, view);
+    else if (!same && m->consensus.raft == NULL)
+        peer->incarnation = 0; /* before a cluster begins, a later process needs a new proof */
+    if ((present->flags & WIRE_PRESENT_ASKS) != 0) {
+        if (present->epoch > m->outside.removed_epoch)
+            m->outside.removed_epoch = 0; /* only members are asked: this node was added again */
+        bool unknown = peer->incarnation != view->header.sender_incarnation;
+        (void)present_send(m, peer, from, unknown, present->nonce);
+        if (unknown && peer->nonce_ns == 0)
+            peer->nonce_ns = membership_now(m);
+    }
+}
+
+/*
+ * Adds an unknown sender as a peer while this node has no leader or no lease. The sender may have
+ * become a member, and the leader, while this node was away. The lease counts, too, since a learner
+ * never forgets its last leader. peers_update drops the peer if it is no member.
+ */
+static struct peer *newcomer(
+    struct membership *m, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    bool away =
+        m->consensus.raft != NULL && (raft_leader(m->consensus.raft) == 0 ||
+                                         m->heartbeat.lease.until_ns <= m->heartbeat.lease.now_ns);
+    if (!away || present->cluster != m->control->cluster || view->header.sender == 0 ||
+        view->header.sender == own_id(m) || present->config_hash != m->control->config.config_hash)
+        return NULL;
+    return peer_add(m, view->header.sender, from, present->name);
+}
+
+void presence_receive(struct membership *m, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    struct peer *peer = peer_find(m, view->header.sender);
+    m->counters.present_received++;
+    if (m->consensus.restored != NULL)
+        return; /* this node waits for its disk */
+    if (peer == NULL)
+        peer = newcomer(m, view, from);
+    if (view->header.sender_incarnation == 0 || present->disk == 0) {
+        m->counters.drop_stranger++;
+        return;
+    }
+    if (peer == NULL) {
+        non_member_receive(m, view, from);
+        return;
+    }
+    enum peer_fault fault = fault_of(m, peer, present, from);
+    enum peer_fault refusal = refusal_of(present, fault);
+    if (answers(m, peer, present))
+        refusal_note(m, peer, refusal);
+    if (fault != PEER_FINE && !MUTANT(place_taken)) {
+        m->counters.present_refused++;
+        m->control->counters.refused[fault]++;
+        if (peer->incarnation == 0) /* a proven peer stays as it is */
+            peer->fault = (uint8_t)fault;
+        else
+            non_member_note(m, view, from, fault);
+        presence_refuse(m, view, from, fault, 0);
+        return;
+    }
+    peer->fault = PEER_FINE;
+    address_found(peer, from);
+    if ((present->flags & WIRE_PRESENT_FAILED) != 0 && !MUTANT(failed_disk_heard)) {
+        peer->fault = PEER_NO_DISK; /* it counts as silent, so it goes down */
+        return;
+    }
+    if (refusal == PEER_FINE) /* a peer that refuses this node proves nothing */
+        present_fine(m, peer, view, from);
+}
+
+/* Only the receiver of a request can repeat its nonce. A peer that knows this version was answering
+ * a damaged packet. */
+void presence_refused(struct membership *m, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_refuse *refuse = (const struct wire_refuse *)view->frames;
+    if (refuse->version_min <= WIRE_VERSION && refuse->version_max >= WIRE_VERSION)
+        return;
+    for (uint16_t i = 0; i < m->peers.count; i++) {
+        struct peer *peer = &m->peers.list[i];
+        if (peer->id == 0 || !address_equals(peer->address, from) ||
+            view->header.number != nonce_of(m, peer))
+            continue;
+        m->counters.present_refused++;
+        m->control->counters.refused[PEER_OTHER_VERSION]++;
+        peer->fault = PEER_OTHER_VERSION;
+        refusal_note(m, peer, PEER_OTHER_VERSION);
+    }
+}
+
+/* ---- beginning ---- */
+
+void cluster_form(struct membership *m)
+{
+    const struct ring_spec *spec = &m->control->config.spec;
+    bool voter = false, all = true, known = false;
+    for (uint16_t i = 0; i < m->peers.voters; i++) {
+        const struct peer *peer = peer_find(m, spec->member[i].id);
+        voter |= spec->member[i].id == own_id(m);
+        all &= peer == NULL || peer->incarnation != 0;
+    }
+    for (uint16_t i = 0; i < m->peers.count; i++)
+        known |= m->peers.list[i].incarnation != 0 && m->peers.list[i].state;
+    if (!voter || known)
+        consensus_begin(m, false); /* a leader will add this node */
+    else if (all)
+        consensus_begin(m, true);
+}

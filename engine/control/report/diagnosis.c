@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Finds the faults that operators are to read about, and the node's state that follows from them.
+ */
+#include "engine/control/internal.h"
+#include "engine/control/report/usage.h"
+
+#define SILENT_NS    2000000000u /* without an answer: longer than an election takes */
+#define SILENT_NAMED 4u
+
+static const char *fault_text(enum peer_fault fault)
+{
+    switch (fault) {
+    case PEER_OTHER_CLUSTER:
+        return " belongs to another cluster: compare cluster.name in its configuration";
+    case PEER_OTHER_CONFIG:
+        return " has another cluster configuration: the cluster section must be the same on every "
+               "node, and its service must have the same revision";
+    case PEER_OTHER_NAME:
+        return " runs under another name than the cluster knows: compare cluster.members of its "
+               "configuration with torc member list";
+    case PEER_OTHER_ADDRESS:
+        return " sends from another address than the cluster knows: write the new address into "
+               "cluster.members of every node, or remove the member and add it again";
+    case PEER_SMALL_MTU:
+        return " has a network interface with an MTU below 1500: raise the MTU";
+    case PEER_NO_MEMBER:
+        return " is not a member: torc member add adds it";
+    case PEER_OTHER_VERSION:
+        return " speaks another version of the protocol: install the same release on every node, "
+               "and the same release of libtorc";
+    case PEER_ISOLATED:
+        return " is isolated, since it answers heartbeats but data packets do not reach it or the "
+               "others: check its firewall (one UDP port a worker), MTU and cabling";
+    case PEER_NO_DISK:
+        return " has stopped serving, since its disk failed or its data_dir does not fit: its log "
+               "names the cause and what to do";
+    case PEER_SLOW_DISK:
+        return " is isolated, since its disk hangs or is much slower than the disks of the others: "
+               "check the disk; the member gets its partitions back once the disk is as fast as "
+               "the others";
+    case PEER_STUCK_DISK:
+        return " has a disk that hangs or is much slower than the others, and writes wait for it, "
+               "since too few other members hold its partitions: check the disk, or add members";
+    case PEER_RESTARTS:
+        return " is isolated for a while, since it went down repeatedly soon after it had received "
+               "its partitions: read in its log why it ended; torc status shows for how long";
+    default:
+        return "";
+    }
+}
+
+enum disk_health diagnosis_disk(const struct membership *m)
+{
+    uint64_t worst = DISK_FINE;
+    for (uint32_t w = 0; w < m->control->shared->workers; w++) {
+        const uint64_t state =
+            __atomic_load_n(&m->control->shared->worker[w].disk, __ATOMIC_RELAXED);
+        worst = state > worst ? state : worst;
+    }
+    return (enum disk_health)worst;
+}
+
+/* Adds "member 3 (n3)", or "node 9" where its name is not known. */
+static void add_node(struct text *text, const char *what, uint32_t id, const char *name)
+{
+    text_add_field(text, what, id);
+    if (name[0] != 0)
+        text_format(text, " (%s)", name);
+}
+
+/* Reports "member 3 (n3)" and what is wrong with it. */
+static void report_about(
+    struct membership *m, uint32_t id, const char *name, const char *what, uint64_t quiet_ns)
+{
+    char buffer[HEALTH_FACT_BYTES];
+    struct text text;
+    text_init(&text, buffer, sizeof buffer);
+    add_node(&text, "member ", id, name);
+    text_add(&text, what);
+    health_report(&m->control->facts, buffer, quiet_ns);
+}
+
+static void report_member(
+    struct membership *m, uint32_t id, const char *name, enum peer_fault fault)
+{
+    const bool lasts = fault < PEER_ISOLATED || fault == PEER_NO_DISK;
+    report_about(m, id, name, fault_text(fault), lasts ? HEALTH_QUIET_NS : 0);
+}
+
+/* ---- this node ---- */
+
+static void report_removed(struct membership *m)
+{
+    char words[HEALTH_FACT_BYTES] =
+        "this node is not a member: torc member add adds it to the cluster";
+    if (m->consensus.has_state)
+        text_print(words, sizeof words,
+            "removed from the cluster at epoch %lu: this node serves no data; stop it, or add it "
+            "again (torc member add)",
+            m->outside.removed_epoch);
+    health_report(&m->control->facts, words, 0);
+}
+
+static const char *own_fault(struct membership *m)
+{
+    if (m->consensus.fault == FAULT_RELEASE)
+        return "the cluster uses commands of a later release than this node's, so it has stopped "
+               "serving: install the release that the other members have, and start it again";
+    if (m->consensus.misfit[0] != 0)
+        return m->consensus.misfit;
+    if (m->consensus.phase == PHASE_FAILED)
+        return "this node's storage failed, or its data_dir does not fit, so it has stopped "
+               "serving: the lines above name the cause; if it is the disk, replace it and start "
+               "the node with an empty data_dir";
+    if (diagnosis_disk(m) == DISK_FULL)
+        return "this node's disk is full: writes to its partitions are refused until there is free "
+               "space";
+    if (m->consensus.restored != NULL)
+        return "waiting for this node's disk: after a crash, one of the two copies of the Raft log "
+               "is being restored from the other";
+    return NULL;
+}
+
+/* True if the peer has left a PRESENT unanswered for SILENT_NS. */
+static bool is_silent(const struct membership *m, const struct peer *peer)
+{
+    return peer->id != 0 && peer->fault == PEER_FINE && peer->nonce_ns != 0 &&
+           membership_now(m) - peer->nonce_ns > SILENT_NS;
+}
+
+/* Adds "; no answer from member 1 (n1), member 2 (n2)", if there is one. */
+static void add_silent(const struct membership *m, struct text *text)
+{
+    unsigned silent = 0;
+    for (uint16_t i = 0; i < m->peers.count; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        if (!is_silent(m, peer) || silent++ >= SILENT_NAMED)
+            continue;
+        add_node(
+            text, silent == 1 ? "; no answer from member " : ", member ", peer->id, peer->name);
+    }
+    if (silent > SILENT_NAMED)
+        text_format(text, " and %u more", silent - SILENT_NAMED);
+}
+
+/* Reports that no leader is known, and returns true if it did. Before the first ring that is no
+ * fault, unless a node is silent or Raft has not begun. */
+static bool report_leaderless(struct membership *m)
+{
+    char buffer[HEALTH_FACT_BYTES];
+    struct text text;
+    if (m->consensus.raft != NULL && (m->leader.leading || consensus_leader(m) != NULL))
+        return false;
+    text_init(&text, buffer, sizeof buffer);
+    text_add(&text,
+        m->consensus.raft == NULL
+            ? "waiting for the first voters (the first nodes in cluster.members): start them"
+            : "no leader is known: more than half of the voters must be up and reach each other");
+    const size_t bytes = text.bytes;
+    add_silent(m, &text);
+    if (m->consensus.raft != NULL && !m->state.claimed && text.bytes == bytes)
+        return false;
+    health_report(&m->control->facts, buffer, 0);
+    return true;
+}
+
+static const char *refusal_text(enum peer_fault why)
+{
+    switch (why) {
+    case PEER_OTHER_CLUSTER:
+        return " refuses this node: they belong to different clusters: compare cluster.name in "
+               "both configurations";
+    case PEER_OTHER_CONFIG:
+        return " refuses this node: their cluster configurations differ: the cluster section must "
+               "be the same on every node, and its service must have the same revision";
+    case PEER_OTHER_NAME:
+        return " refuses this node: the member with its id has another name: set node to an id "
+               "that no other member has, or use that name";
+    case PEER_OTHER_ADDRESS:
+        return " refuses this node: the member with its id has another address: set node to an id "
+               "that no other member has, or remove that member and add it again";
+    case PEER_SMALL_MTU:
+        return " refuses this node: its network interface has an MTU below 1500: raise the MTU";
+    default:
+        return fault_text(why);
+    }
+}
+
+/* ---- others ---- */
+
+/* Reports the faults of peers, except the kind that was reported of this node. True if there are
+ * any. */
+static bool report_peers(struct membership *m, enum peer_fault said)
+{
+    bool any = false;
+    for (uint16_t i = 0; i < m->peers.count; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        if (peer->id == 0 || peer->fault == PEER_FINE || peer->fault == said)
+            continue;
+        any = true;
+        report_member(m, peer->id, peer->name, (enum peer_fault)peer->fault);
+    }
+    return any;
+}
+
+/* True if the last PRESENT that the seal dropped came from the peer's address. Any host can send
+ * from that address, so this is only a hint. */
+static bool is_dropped(const struct membership *m, const struct peer *peer)
+{
+    const uint64_t refused = m->control->protect.refused;
+    const struct torc_addr from = {
+        .ip = (uint32_t)(refused >> 32), .port = (uint16_t)(refused >> 16)};
+    return refused != 0 && peer->id != 0 && address_equals(peer->address, from);
+}
+
+static bool dropped_was_unsigned(const struct membership *m)
+{
+    return (uint16_t)m->control->protect.refused == SEAL_REFUSED_UNSIGNED;
+}
+
+const char *diagnosis_exclusion(struct membership *m, uint32_t id)
+{
+    const struct peer *peer = peer_find(m, id);
+    if (peer == NULL)
+        return NULL;
+    if (is_dropped(m, peer))
+        return dropped_was_unsigned(m) ? "unsigned" : "other_key";
+    return accounts_exclude(m, peer) ? "no_accounts" : NULL;
+}
+
+static void report_unsigned(struct membership *m)
+{
+    const char *what = dropped_was_unsigned(m)
+                           ? " does not sign its packets: copy the key file to it"
+                           : " has another key: compare torc key show on both nodes";
+    for (uint16_t i = 0; m->control->protect.refused != 0 && i < m->peers.count; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        if (is_dropped(m, peer))
+            report_about(m, peer->id, peer->name, what, HEALTH_QUIET_NS);
+    }
+}
+
+static void report_without_accounts(struct membership *m)
+{
+    for (uint16_t i = 0; m->state.accounts.changes != 0 && i < m->peers.count; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        if (accounts_exclude(m, peer))
+            report_about(m, peer->id, peer->name,
+                " stays down, since its release has no accounts: update it", HEALTH_QUIET_NS);
+    }
+}
+
+static void report_isolated(struct membership *m)
+{
+    static const enum peer_fault why[COMMAND_WHYS] = {PEER_ISOLATED, PEER_SLOW_DISK, PEER_RESTARTS};
+    for (uint16_t i = 0; i < m->state.slots && m->outside.removed_epoch == 0; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (state_is_isolated(member))
+            report_member(m, member->id, member->name,
+                member->why < COMMAND_WHYS ? why[member->why] : PEER_ISOLATED);
+        else if (m->leader.leading && m->isolation.disk[i].needed)
+            report_member(m, member->id, member->name, PEER_STUCK_DISK);
+    }
+}
+
+static void report_non_members(struct membership *m)
+{
+    for (uint32_t i = 0; i < NON_MEMBERS_MAX; i++) {
+        const struct non_member *non_member = &m->outside.non_member[i];
+        char buffer[HEALTH_FACT_BYTES];
+        struct text text;
+        if (non_member->heard_ns == 0)
+            return; /* the table fills from its beginning */
+        if (!non_member_is_present(m, non_member))
+            continue;
+        text_init(&text, buffer, sizeof buffer);
+        add_node(&text, "node ", non_member->id, non_member->name);
+        text_add(&text, " at ");
+        text_add_address(&text, non_member->address.ip, non_member->address.port);
+        text_add(&text, fault_text((enum peer_fault)non_member->fault));
+        health_report(&m->control->facts, buffer, HEALTH_QUIET_NS);
+    }
+}
+
+/* ---- all ---- */
+
+static enum torc_node_state state_of(const struct membership *m, bool is_degraded, bool is_refused)
+{
+    if (m->consensus.phase == PHASE_FAILED)
+        return TORC_NODE_REFUSED;
+    if (m->control->current == NULL)
+        return is_refused ? TORC_NODE_REFUSED : TORC_NODE_STARTING;
+    return is_degraded || m->outside.removed_epoch != 0 ? TORC_NODE_DEGRADED : TORC_NODE_SERVING;
+}
+
+void diagnosis_update(struct membership *m)
+{
+    char buffer[CONTROL_TROUBLE_BYTES];
+    struct text all;
+    struct health *facts = &m->control->facts;
+    const char *fault = own_fault(m);
+    bool own = fault != NULL;
+    const struct refusal *refusal = refusal_current(m);
+    text_init(&all, buffer, sizeof buffer);
+    health_begin(facts, membership_now(m), &all);
+    if (m->outside.removed_epoch != 0 && m->consensus.phase != PHASE_FAILED)
+        report_removed(m);
+    else if (own)
+        health_report(facts, fault, 0);
+    else
+        own = report_leaderless(m);
+    if (refusal != NULL)
+        report_about(m, refusal->by, peer_find(m, refusal->by)->name, refusal_text(refusal->why),
+            HEALTH_QUIET_NS);
+    const bool others = report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
+    report_unsigned(m);
+    report_without_accounts(m);
+    report_isolated(m);
+    report_non_members(m);
+    digests_name(m);
+    if (m->control->link != TORC_LINK_UP)
+        health_report(facts,
+            m->control->link == TORC_LINK_MTU_SMALL
+                ? HEALTH_MTU_SMALL
+                : "the network link is down: check the cable and the switch",
+            0);
+    control_store_judge(m->control);
+    control_tell(
+        m->control, state_of(m, own || refusal != NULL, others || refusal != NULL), buffer);
+}

@@ -1,0 +1,363 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The text that `torc status` reads: one `name value` a line, like the counters.
+ */
+#include "engine/control/internal.h"
+#include "engine/control/report/usage.h"
+
+/* ---- members ---- */
+
+struct holding {
+    uint32_t replicas, heads, tails, joining;
+};
+
+/* What each member holds, by slot, in one pass over the chains. */
+static void count_holdings(const struct state *state, struct holding *holding)
+{
+    for (uint32_t p = 0; p < state->places; p++) {
+        const struct state_chain *chain = &state->chain[p];
+        const struct ring_replica *replica = state_replicas(state, p);
+        for (unsigned i = 0; i < chain->length; i++) {
+            holding[replica[i].member].replicas++;
+            holding[replica[i].member].heads += i == 0;
+            holding[replica[i].member].tails += i + 1 == chain->length;
+        }
+        if (chain->joined != 0)
+            holding[replica[chain->length].member].joining++;
+    }
+}
+
+/*
+ * True if the member runs as another process than the one in the cluster state. That one is gone,
+ * with what it had in memory, though its lease may last a little longer.
+ */
+static bool has_restarted(struct membership *m, const struct state_member *member)
+{
+    const uint64_t incarnation = peer_incarnation(m, member->id);
+    return member->state == STATE_UP && incarnation != 0 && incarnation != member->incarnation &&
+           !state_is_past(member, incarnation);
+}
+
+static const char *state_name(struct membership *m, const struct state_member *member)
+{
+    if (member->state != STATE_UP || has_restarted(m, member))
+        return "down";
+    if ((member->flags & STATE_LEAVING) != 0)
+        return "leaving";
+    if (member->stage == COMMAND_STAGE_ADD)
+        return "staged";
+    if ((member->flags & STATE_DRAINING) != 0)
+        return "draining";
+    return (member->flags & STATE_ISOLATED) != 0 ? "severed" : "up";
+}
+
+static const char *role_name(struct membership *m, const struct state_member *member)
+{
+    static const char *const names[] = {"none", "learner", "voter"};
+    uint32_t raft_id = state_raft_id(member->disk);
+    if (member->disk == 0)
+        return names[0];
+    if (raft_leader(m->consensus.raft) == raft_id)
+        return "leader";
+    return names[raft_member_role(m->consensus.raft, raft_id)];
+}
+
+static void status_member(
+    struct membership *m, struct text *text, uint16_t slot, struct holding holding)
+{
+    const struct state_member *member = &m->state.member[slot];
+    uint64_t ends_ns = m->leader.leading ? lease_book_ends_ns(&m->leader.leases, slot) : 0;
+    text_format(text, "member.%u name=%s address=", member->id, member->name);
+    text_add_address(text, member->address.ip, member->address.port);
+    text_format(text, " workers=%u rack=%u state=%s role=%s", member->workers, member->rack,
+        state_name(m, member), role_name(m, member));
+    text_format(text, " replicas=%u heads=%u tails=%u joining=%u", holding.replicas, holding.heads,
+        holding.tails, holding.joining);
+    if (m->leader.leading)
+        text_add_field(text, " lease_us=",
+            ends_ns > m->leader.leases.now_ns ? (ends_ns - m->leader.leases.now_ns) / 1000 : 0);
+    isolated_tell_by(m, text, member->id);
+    isolated_tell_why(m, text, slot);
+    clocks_tell_why(m, text, slot);
+    /* Without a leader, a member that is up in the cluster state may be down. */
+    const bool is_up =
+        member->state == STATE_UP && !has_restarted(m, member) && consensus_leader_id(m) != 0;
+    const char *excluded = is_up ? NULL : diagnosis_exclusion(m, member->id);
+    if (excluded != NULL)
+        text_format(text, " excluded=%s", excluded);
+    const char *lacked = m->leader.leading ? services_lacked(m, slot) : NULL;
+    if (lacked != NULL)
+        text_format(text, " lacks_service=%s", lacked);
+    if (m->leader.leading && (member->flags & STATE_DRAINING) != 0 &&
+        member->stage != COMMAND_STAGE_ADD && holding.replicas + holding.joining == 0)
+        text_add(text, voters_suffice_without(m, slot) ? " safe_to_stop=yes" : " vote_needed=yes");
+    text_add(text, "\n");
+}
+
+/* ---- chains ---- */
+
+#define STATUS_CHAINS 24u /* lines about chains */
+
+static bool any_isolated(const struct state *state)
+{
+    for (uint16_t i = 0; i < state->slots; i++)
+        if (state_is_isolated(&state->member[i]))
+            return true;
+    return false;
+}
+
+/* The slot of a full member of the chain that is drained, or STATE_NO_SLOT. */
+static uint16_t chain_drains(const struct state *state, uint32_t partition)
+{
+    const struct ring_replica *replica = state_replicas(state, partition);
+    for (unsigned i = 0; i < state->chain[partition].length; i++)
+        if ((state->member[replica[i].member].flags & STATE_DRAINING) != 0)
+            return replica[i].member;
+    return STATE_NO_SLOT;
+}
+
+/* What may explain why a chain is not as it should be. */
+struct circumstances {
+    bool rests;     /* the plan has no step to take */
+    bool isolated;  /* some member is isolated */
+    bool no_memory; /* the members have too little for all replicas */
+};
+
+/*
+ * Why a chain is not as it should be, and whom that concerns. NULL: it is, or, unless the plan
+ * rests, will be.
+ */
+static const char *chain_why(const struct state *state, uint32_t partition,
+    const struct circumstances *now, uint16_t *member)
+{
+    const struct state_chain *chain = &state->chain[partition];
+    const struct ring_replica *replica = state_replicas(state, partition);
+    *member = chain->lost;
+    if (state_halted(state, partition))
+        return "waits_for_log";
+    if (chain->length == 0)
+        return (chain->flags & STATE_CHAIN_RESET) != 0 ? "starts_empty" : "waits_for_reset";
+    *member = replica[0].member;
+    if (state_full_up(state, partition) == 0)
+        return "waits_for_member";
+    *member = replica[chain->length].member;
+    if (chain->joined != 0)
+        return "joining";
+    *member = STATE_NO_SLOT;
+    if (chain->leaver != 0)
+        return "leaving";
+    if (chain->length < state_class_of(state, partition)->replicas)
+        return state_transfers_paused(state) ? "paused"
+               : now->isolated               ? "severed"
+               : now->no_memory              ? "no_memory"
+                                             : "no_member_free";
+    *member = chain_drains(state, partition);
+    return now->rests && *member != STATE_NO_SLOT ? "cannot_leave" : NULL;
+}
+
+/* Neighbouring chains that lack the same for the same reason. */
+struct lacking {
+    const char *why; /* NULL: none */
+    uint32_t first, last;
+    uint16_t member;
+    uint8_t length;
+};
+
+static void status_lacking(
+    const struct state *state, struct text *text, const struct lacking *lacking)
+{
+    const struct ring_class *class = state_class_of(state, lacking->first);
+    text_format(text, "chain.%u has=%u of=%u why=%s", lacking->first - class->first,
+        lacking->length, class->replicas, lacking->why);
+    if (lacking->member != STATE_NO_SLOT)
+        text_add_field(text, " member=", state->member[lacking->member].id);
+    if (lacking->length < class->min_members)
+        text_add(text, " writes=refused");
+    if (lacking->last != lacking->first)
+        text_add_field(text, " last=", lacking->last - class->first);
+    if (class->number != 0)
+        text_add_field(text, " class=", class->number);
+    text_add(text, "\n");
+}
+
+/* A line for each run of chains that are not as they should be, and how many chains had none. */
+static void status_lackings(
+    const struct state *state, struct text *text, const struct circumstances *now)
+{
+    struct lacking run = {0};
+    uint32_t lines = 0, unlisted = 0;
+    for (uint32_t p = 0; p <= state->places; p++) {
+        struct lacking next = {.first = p, .last = p};
+        if (p < state->places) {
+            next.why = chain_why(state, p, now, &next.member);
+            next.length = state->chain[p].length;
+        }
+        if (next.why != NULL && next.why == run.why && next.member == run.member &&
+            next.length == run.length &&
+            state_class_of(state, p) == state_class_of(state, run.first)) {
+            run.last = p;
+            continue;
+        }
+        if (run.why != NULL && lines < STATUS_CHAINS)
+            status_lacking(state, text, &run);
+        else if (run.why != NULL)
+            unlisted += run.last - run.first + 1;
+        lines += run.why != NULL;
+        run = next;
+    }
+    text_add_line(text, "chains.unlisted ", unlisted);
+}
+
+/* Members of the partition's chain that are not about to leave it for having restarted. */
+static uint32_t chain_holders(const struct state *state, uint32_t partition, const bool *restarted)
+{
+    const struct ring_replica *replica = state_replicas(state, partition);
+    uint32_t holders = 0;
+    for (unsigned i = 0; i < state->chain[partition].length; i++)
+        holders += !restarted[replica[i].member];
+    return holders;
+}
+
+static void status_chains(struct membership *m, struct text *text)
+{
+    const struct state *state = &m->state;
+    uint32_t full = 0, few = 0, waiting = 0, joining = 0, leaving = 0;
+    bool restarted[TORC_NODES_MAX] = {false};
+    for (uint16_t i = 0; i < state->slots; i++)
+        restarted[i] = has_restarted(m, &state->member[i]);
+    for (uint32_t p = 0; p < state->places; p++) {
+        const struct state_chain *chain = &state->chain[p];
+        const bool serves = state_full_up(state, p) > 0;
+        const bool whole = chain_holders(state, p, restarted) >= state_class_of(state, p)->replicas;
+        full += serves && whole;
+        few += serves && !whole;
+        waiting += !serves;
+        joining += chain->joined;
+        leaving += chain->leaver != 0;
+    }
+    const struct circumstances now = {
+        .rests = joining + leaving == 0 && leader_plan_is_done(m) && !state_transfers_paused(state),
+        .isolated = any_isolated(state),
+        .no_memory = m->leader.leading && m->capacity.lacks_ns != 0};
+    text_add_line(text, "chains.full ", full);
+    text_add_line(text, "chains.short ", few);
+    text_add_line(text, "chains.waiting ", waiting);
+    text_add_line(text, "chains.joining ", joining);
+    text_add_line(text, "chains.leaving ", leaving);
+    status_lackings(state, text, &now);
+}
+
+/* ---- memory ---- */
+
+/* True if a member in a lower slot has the same capacity, so its loss leaves as much. */
+static bool has_earlier_equal(struct membership *m, uint16_t slot)
+{
+    const struct quota_fit_member *one = &m->capacity.member[slot];
+    for (uint16_t i = 0; i < slot; i++) {
+        const struct quota_fit_member *other = &m->capacity.member[i];
+        if (other->workers == one->workers && other->rack == one->rack &&
+            other->slots == one->slots && other->blocks == one->blocks && other->max == one->max &&
+            services_lacked(m, i) == services_lacked(m, slot))
+            return true;
+    }
+    return false;
+}
+
+/* The leader: what each partition may hold, and whether all replicas would find memory if any one
+ * member were lost. */
+static void status_memory(struct membership *m, struct text *text)
+{
+    bool spare = true;
+    if (!m->leader.leading || !capacity_is_configured(m) || !capacity_update(m))
+        return;
+    for (uint16_t i = 0; i < m->state.slots && spare; i++)
+        spare = m->capacity.member[i].workers == 0 || has_earlier_equal(m, i) ||
+                capacity_suffices_without(m, i);
+    text_add_line(
+        text, "memory.partition ", (uint64_t)m->state.shape.class.kv_blocks * QUOTA_BLOCK_BYTES);
+    text_add_line(text, "memory.partition_max ", (uint64_t)m->capacity.fits * QUOTA_BLOCK_BYTES);
+    text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
+}
+
+/* ---- all ---- */
+
+static void status_counters(const struct membership *m, struct text *text)
+{
+#define COUNTER_LINE(name) text_add_line(text, "live." #name " ", m->counters.name)
+    COUNTER_LINE(present_sent);
+    COUNTER_LINE(present_received);
+    COUNTER_LINE(present_refused);
+    COUNTER_LINE(present_proven);
+    COUNTER_LINE(beats_sent);
+    COUNTER_LINE(beats_received);
+    COUNTER_LINE(grants_sent);
+    COUNTER_LINE(grants_received);
+    COUNTER_LINE(reports_sent);
+    COUNTER_LINE(raft_sent);
+    COUNTER_LINE(raft_received);
+    COUNTER_LINE(drop_stranger);
+    COUNTER_LINE(drop_fence);
+    COUNTER_LINE(drop_raft);
+    COUNTER_LINE(commands);
+    COUNTER_LINE(commands_refused);
+    COUNTER_LINE(rings_skipped);
+    COUNTER_LINE(admin_received);
+    COUNTER_LINE(admin_answered);
+    COUNTER_LINE(members_severed);
+    COUNTER_LINE(members_rejoined);
+#undef COUNTER_LINE
+}
+
+static void status_lines(struct membership *m, struct text *text)
+{
+    const struct state *state = &m->state;
+    if (m->outside.removed_epoch != 0) {
+        /* What a removed node knows of the cluster is outdated. */
+        text_add_line(text, "cluster.leader ", 0);
+        text_add_line(text, "node.removed ", m->outside.removed_epoch);
+        status_counters(m, text);
+        return;
+    }
+    text_add_line(text, "cluster.leader ", consensus_leader_id(m));
+    text_add_line(
+        text, "cluster.term ", m->consensus.raft != NULL ? raft_term(m->consensus.raft) : 0);
+    text_add_line(text, "cluster.epoch ", state->epoch);
+    text_add_line(text, "cluster.partitions ", state->shape.partitions);
+    text_add_line(text, "cluster.replicas ", state->shape.replicas);
+    text_format(text, "cluster.on_loss %s\n",
+        state->shape.on_loss == COMMAND_LOSS_EMPTY ? "empty" : "wait");
+    text_add_line(text, "cluster.min_members ", state->shape.min_members);
+    if (state_transfers_paused(state))
+        text_add(text, "cluster.transfers paused\n");
+    text_add_line(text, "node.published ", m->ring.published);
+    text_add_line(text, "node.adopted ", m->ring.adopted);
+    text_add_line(text, "node.lease_us ",
+        m->heartbeat.lease.until_ns > m->heartbeat.lease.now_ns
+            ? (m->heartbeat.lease.until_ns - m->heartbeat.lease.now_ns) / 1000
+            : 0);
+    if (m->leader.leading) {
+        text_add_line(text, "plan.joins ", m->plan.progress.joins);
+        text_add_line(text, "plan.leaves ", m->plan.progress.leaves);
+        text_add_line(text, "plan.rotations ", m->plan.progress.rotations);
+    }
+    control_store_write(m->control, text);
+    status_counters(m, text);
+    if (!state->formed || m->consensus.raft == NULL)
+        return;
+    status_memory(m, text);
+    status_chains(m, text);
+    digests_tell(m, text);
+    struct holding holding[TORC_NODES_MAX] = {0};
+    count_holdings(state, holding);
+    for (uint16_t i = 0; i < state->slots; i++)
+        if (state->member[i].state != STATE_FREE)
+            status_member(m, text, i, holding[i]);
+}
+
+void status_write(struct membership *m)
+{
+    struct text text;
+    text_init(&text, m->status.text, m->status.capacity);
+    status_lines(m, &text);
+    m->status.bytes = (uint32_t)text.bytes;
+}

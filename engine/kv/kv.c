@@ -1,0 +1,476 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/kv/kv.h"
+
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_in_place.h"
+#include "engine/ring/ring.h"
+#include "engine/wire/messages.h"
+
+static_assert(KV_PUT == (int)WIRE_OP_PUT && KV_DELETE == (int)WIRE_OP_DELETE &&
+                  KV_CAS == (int)WIRE_OP_CAS && KV_ADD == (int)WIRE_OP_ADD &&
+                  KV_GET == (int)WIRE_OP_GET,
+    "the operations have the numbers they have on the wire");
+
+struct torc_service *kv_service(struct kv_store *kv)
+{
+    return &kv->service;
+}
+
+uint64_t kv_keys(const struct kv_store *kv, uint32_t vnode)
+{
+    return kv->vnode[vnode].keys;
+}
+
+uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode)
+{
+    return kv->vnode[vnode].blocks_used;
+}
+
+static void kv_usage(struct torc_service *service, uint32_t vnode, struct torc_usage *usage)
+{
+    const struct kv_store *kv = kv_of(service);
+    *usage = (struct torc_usage){.keys = kv_keys(kv, vnode),
+        .bytes = kv_blocks_used(kv, vnode) * KV_BLOCK_BYTES,
+        .quota = (uint64_t)kv->vnode[vnode].quota * KV_BLOCK_BYTES,
+        .evicted = kv->evictions[vnode].keys};
+}
+
+uint64_t kv_blocks_kept(const struct kv_store *kv)
+{
+    return kv->kept_blocks;
+}
+
+/* ---- writes ---- */
+
+#define KV_ENDS_COMMAND 4u   /* keys whose memory each command gives back, if their time is over */
+#define KV_ENDS_TIME    256u /* the same of a command that does nothing else */
+
+void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
+    uint64_t sequence)
+{
+    struct kv_vnode *owner = &kv->vnode[vnode];
+    const uint32_t home_number = (uint32_t)((size_t)(home - kv->home) % kv->homes);
+    const uint32_t number = slot.bucket->block[slot.index];
+    const struct kv_item *item = kv_item_at(kv, number);
+    const uint64_t version = item->version;
+    const bool expires = kv_item_expires(item);
+    if (!MUTANT(removals_forgotten))
+        *kv_removed_at(kv, vnode, home_number) = sequence;
+    owner->keys--;
+    owner->blocks_used -= kv_item_blocks(item);
+    if (TORC_LIKELY(owner->frozen == 0) || !kv_frozen_keep(kv, vnode, home_number, number))
+        kv_item_destroy(kv, number);
+    kv_index_remove(kv, home, slot);
+    if (TORC_UNLIKELY(expires))
+        kv_due_drop(kv, vnode, home, version);
+}
+
+/* Removes the next key whose time is over. False: there is none. */
+static bool kv_end_one(struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+{
+    struct kv_bucket *home;
+    const struct kv_due due = kv_due_next(kv, vnode, &home);
+    if (due.expiry == 0 || due.expiry > command->time_ms)
+        return false;
+    kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), command->sequence);
+    return true;
+}
+
+static __attribute__((noinline)) void kv_end_some(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+{
+    const uint32_t max = command->operation == TORC_OPERATION_TIME ? KV_ENDS_TIME : KV_ENDS_COMMAND;
+    for (uint32_t i = 0; i < max && kv_end_one(kv, vnode, command); i++)
+        ;
+}
+
+/* Removes a key so that `blocks` may fit: an expired one, or by eviction any but `item`, which is
+ * to be replaced and may be NULL. False: there is none. */
+static bool kv_free_one(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
+    uint32_t blocks, const struct torc_command *command)
+{
+    if (kv->expiring[vnode] != 0 && kv_end_one(kv, vnode, command))
+        return true;
+    return kv->evictions[vnode].on && blocks <= kv->vnode[vnode].quota &&
+           kv_evict_one(kv, vnode, command->sequence, item != NULL ? item->version : 0);
+}
+
+/* As kv_quota, for the item of a command instead of `item`, which may be NULL. */
+static bool kv_reserve(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
+    const struct torc_command *command)
+{
+    const uint32_t before = item != NULL ? kv_item_blocks(item) : 0;
+    const uint32_t after = kv_command_blocks(command);
+    while (!kv_quota(&kv->vnode[vnode], before, after))
+        if (!kv_free_one(kv, vnode, item, after, command))
+            return false;
+    return true;
+}
+
+static bool kv_is_over(const struct kv_item *item, uint64_t time_ms)
+{
+    return kv_item_expires(item) && kv_item_expiry(item) <= time_ms;
+}
+
+/* The item of a write's key; NULL: there is none any more. */
+static struct kv_item *kv_find(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command, struct kv_slot *slot)
+{
+    struct kv_item *item = kv_index_find(kv, vnode, command, slot);
+    if (item == NULL || TORC_LIKELY(!kv_is_over(item, command->time_ms)))
+        return item;
+    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), *slot, command->sequence);
+    return NULL;
+}
+
+static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct torc_answer *answer)
+{
+    if (!kv_reserve(kv, vnode, NULL, command)) {
+        kv_answer(answer, TORC_STATUS_FULL, 0);
+        return;
+    }
+    kv_segments_look(kv, vnode);
+    const uint32_t number = kv_item_create(kv, command);
+    kv_index_add(kv, vnode, command->hash, number);
+    if (TORC_UNLIKELY((command->flags & TORC_COMMAND_EXPIRES) != 0))
+        kv_due_add(kv, vnode, kv_home(kv, vnode, command->hash), kv_item_at(kv, number));
+    kv->vnode[vnode].keys++;
+    kv_answer(answer, TORC_STATUS_OK, command->sequence);
+}
+
+/* Call when a replaced item had or has an expiry: another item may expire next now. */
+static __attribute__((noinline)) void kv_replaced(struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, bool expired, uint64_t version)
+{
+    struct kv_bucket *home = kv_home(kv, vnode, command->hash);
+    if ((command->flags & TORC_COMMAND_EXPIRES) != 0)
+        kv_due_add(kv, vnode, home, kv_index_find(kv, vnode, command, NULL));
+    if (expired)
+        kv_due_drop(kv, vnode, home, version);
+}
+
+static void kv_replace(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    const bool expired = kv_item_expires(item);
+    const uint64_t version = item->version;
+    if (!kv_reserve(kv, vnode, item, command)) {
+        kv_answer(answer, TORC_STATUS_FULL, version);
+        return;
+    }
+    if (TORC_LIKELY(kv->vnode[vnode].frozen == 0) || !kv_frozen_replace(kv, vnode, command))
+        kv_item_set(kv, item, command);
+    if (TORC_UNLIKELY(expired || command->flags != 0))
+        kv_replaced(kv, vnode, command, expired, version);
+    kv_answer(answer, TORC_STATUS_OK, command->sequence);
+}
+
+/* Writes the value of the command, whatever the key had; `item` is NULL if it is new. */
+static void kv_write(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    struct torc_command kept;
+    if (TORC_UNLIKELY((command->flags & TORC_COMMAND_KEEPS_EXPIRY) != 0)) {
+        kept = *command;
+        kept.flags &= TORC_COMMAND_EXPIRES;
+        if (item != NULL) {
+            kept.flags = kv_item_expires(item) ? TORC_COMMAND_EXPIRES : 0;
+            kept.expiry_ms = kv_item_expiry(item);
+        }
+        command = &kept;
+    }
+    if (item == NULL)
+        kv_insert(kv, vnode, command, answer);
+    else
+        kv_replace(kv, vnode, item, command, answer);
+}
+
+static void kv_cas(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct torc_answer *answer)
+{
+    struct kv_slot slot;
+    struct kv_item *item = kv_find(kv, vnode, command, &slot);
+    uint64_t version = item == NULL ? 0 : item->version;
+    if (version != command->argument && !MUTANT(kv_cas_blind))
+        kv_answer(answer, TORC_STATUS_MISMATCH, version);
+    else
+        kv_write(kv, vnode, item, command, answer);
+}
+
+/* The key must exist, and have the version that the command names, if it does. */
+static bool kv_has_version(
+    const struct kv_item *item, const struct torc_command *command, struct torc_answer *answer)
+{
+    if (item == NULL)
+        kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
+    else if (command->argument != 0 && command->argument != item->version &&
+             !MUTANT(kv_delete_blind))
+        kv_answer(answer, TORC_STATUS_MISMATCH, item->version);
+    else
+        return true;
+    return false;
+}
+
+static void kv_delete(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct torc_answer *answer)
+{
+    struct kv_slot slot;
+    if (!kv_has_version(kv_find(kv, vnode, command, &slot), command, answer))
+        return;
+    kv_answer(answer, TORC_STATUS_OK, command->sequence);
+    if (MUTANT(kv_delete_keeps))
+        return;
+    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), slot, command->sequence);
+}
+
+/* Writes the value again with another expiry, since an expiry shifts the bytes of the value. */
+static void kv_expire(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct torc_answer *answer)
+{
+    struct kv_slot slot;
+    struct kv_item *item = kv_find(kv, vnode, command, &slot);
+    if (!kv_has_version(item, command, answer))
+        return;
+    struct torc_command put = *command;
+    put.value = kv->value;
+    put.value_bytes = item->value_bytes;
+    kv_item_read(kv, item, 0, kv->value, item->value_bytes);
+    kv_write(kv, vnode, item, &put, answer);
+}
+
+static void kv_add(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct torc_answer *answer)
+{
+    struct kv_slot slot;
+    struct kv_item *item = kv_find(kv, vnode, command, &slot);
+    const uint64_t version = item == NULL ? 0 : item->version;
+    uint8_t text[KV_NUMBER_BYTES];
+    int64_t number = 0, sum;
+    if (command->value_bytes != 0) {
+        kv_answer(answer, TORC_STATUS_INVALID, version);
+        return;
+    }
+    if (item != NULL && !kv_number_of(kv, item, &number)) {
+        kv_answer(answer, TORC_STATUS_NOT_A_NUMBER, version);
+        return;
+    }
+    if (__builtin_add_overflow(number, (int64_t)command->argument, &sum) && !MUTANT(kv_add_wraps)) {
+        kv_answer(answer, TORC_STATUS_OUT_OF_RANGE, version);
+        return;
+    }
+    struct torc_command put = *command;
+    put.value = text;
+    put.value_bytes = kv_number_write(sum, text);
+    kv_write(kv, vnode, item, &put, answer);
+    if (answer->status == TORC_STATUS_OK) {
+        answer->bytes = sizeof answer->result;
+        answer->result = (uint64_t)sum;
+    }
+}
+
+/* ---- the service ---- */
+
+static void kv_apply_any(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct torc_answer *answer)
+{
+    struct kv_slot slot;
+    if (command->operation == TORC_OPERATION_TIME)
+        kv_answer(answer, TORC_STATUS_OK, 0);
+    else if (command->key_bytes == 0 || command->key_bytes > TORC_KEY_BYTES_MAX ||
+             command->value_bytes > TORC_VALUE_BYTES_MAX)
+        kv_answer(answer, TORC_STATUS_INVALID, 0);
+    else if (command->operation == KV_PUT)
+        kv_write(kv, vnode, kv_find(kv, vnode, command, &slot), command, answer);
+    else if (command->operation == KV_DELETE)
+        kv_delete(kv, vnode, command, answer);
+    else if (command->operation == KV_CAS)
+        kv_cas(kv, vnode, command, answer);
+    else if (command->operation == KV_ADD)
+        kv_add(kv, vnode, command, answer);
+    else if (command->operation == KV_EXPIRE)
+        kv_expire(kv, vnode, command, answer);
+    else
+        kv_answer(answer, TORC_STATUS_NO_SERVICE, 0);
+}
+
+static void kv_apply(struct torc_service *service, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    struct kv_store *kv = kv_of(service);
+    const bool special = kv->special != 0;
+    if (special && kv->expiring[vnode] != 0)
+        kv_end_some(kv, vnode, command);
+    struct kv_item *item = kv_bucket_guess(kv, kv_home(kv, vnode, command->hash), command->hash);
+    if ((!special || kv->vnode[vnode].frozen == 0) && kv_is_in_place(item, command))
+        kv_put_in_place(item, command, answer);
+    else
+        kv_apply_any(kv, vnode, command, answer);
+}
+
+static uint16_t kv_accepts(uint16_t operation, uint64_t argument)
+{
+    if (operation < KV_PUT || operation > KV_EXPIRE)
+        return TORC_STATUS_NO_SERVICE;
+    return operation != KV_PUT || argument == 0 ? TORC_STATUS_OK : TORC_STATUS_INVALID;
+}
+
+/* Expiry and length. */
+static void kv_look(
+    const struct kv_item *item, uint8_t *out, uint32_t out_bytes, struct torc_answer *answer)
+{
+    const uint64_t found[2] = {kv_item_expiry(item), item->value_bytes};
+    answer->status = TORC_STATUS_OK;
+    answer->version = item->version;
+    answer->total = sizeof found;
+    answer->bytes = out_bytes < sizeof found ? out_bytes : sizeof found;
+    memcpy(out, found, answer->bytes);
+}
+
+static void kv_read(struct torc_service *service, uint32_t vnode,
+    const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
+    struct torc_answer *answer)
+{
+    struct kv_store *kv = kv_of(service);
+    kv_answer(answer, TORC_STATUS_NO_SERVICE, 0);
+    if (command->operation == TORC_OPERATION_SCAN)
+        kv_scan(kv, vnode, command, out, out_bytes, answer);
+    if (command->operation != KV_GET && command->operation != KV_LOOK)
+        return;
+    if (command->argument > UINT32_MAX) {
+        answer->status = TORC_STATUS_INVALID;
+        return;
+    }
+    const struct kv_item *item = kv_index_find(kv, vnode, command, NULL);
+    if (item == NULL || kv_is_over(item, command->time_ms)) {
+        answer->status = TORC_STATUS_NOT_FOUND;
+        return;
+    }
+    if (command->operation == KV_LOOK) {
+        kv_look(item, out, out_bytes, answer);
+        return;
+    }
+    uint32_t from = (uint32_t)command->argument;
+    uint32_t rest = from < item->value_bytes ? item->value_bytes - from : 0;
+    answer->status = TORC_STATUS_OK;
+    answer->version = item->version;
+    answer->total = item->value_bytes;
+    answer->bytes = rest < out_bytes ? rest : out_bytes;
+    kv_item_read(kv, item, from, out, answer->bytes);
+}
+
+static uint64_t kv_due(struct torc_service *service, uint32_t vnode)
+{
+    const struct kv_store *kv = kv_of(service);
+    return kv->expiring[vnode] == 0 ? 0 : kv_due_next(kv, vnode, NULL).expiry;
+}
+
+static __attribute__((noinline)) void kv_prefetch_special(const struct kv_store *kv,
+    const struct torc_ahead *ahead, const struct kv_bucket **home, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        home[i] = kv_home(kv, ahead[i].vnode, ahead[i].hash);
+        __builtin_prefetch(home[i], 1);
+    }
+    kv_frozen_prefetch(kv, ahead, count);
+}
+
+static void kv_prefetch(
+    struct torc_service *service, const struct torc_ahead *ahead, uint32_t count)
+{
+    const struct kv_store *kv = kv_of(service);
+    const struct kv_bucket *home[TORC_AHEAD_MOST];
+    for (uint32_t i = 0; i < count; i++) {
+        home[i] = kv_home_plain(kv, ahead[i].vnode, ahead[i].hash);
+        __builtin_prefetch(home[i], 1);
+    }
+    if (TORC_UNLIKELY(kv->special != 0))
+        kv_prefetch_special(kv, ahead, home, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct kv_item *item = kv_bucket_guess(kv, home[i], ahead[i].hash);
+        if (item == NULL)
+            continue;
+        __builtin_prefetch(item, 1);
+        __builtin_prefetch((const uint8_t *)item + 64, 1);
+    }
+}
+
+const struct torc_service_ops kv_ops = {
+    .name = "kv",
+    .prefetch = kv_prefetch,
+    .apply = kv_apply,
+    .accepts = kv_accepts,
+    .read = kv_read,
+    .freeze = kv_freeze,
+    .frozen_since = kv_frozen_since,
+    .frozen_read = kv_frozen_read,
+    .frozen_done = kv_frozen_done,
+    .thaw = kv_thaw,
+    .restore_since = kv_restore_since,
+    .restore = kv_restore,
+    .restore_former = kv_restore_former,
+    .restore_end = kv_restore_end,
+    .clear = kv_clear,
+    .digest = kv_digest,
+    .frozen_digest = kv_frozen_digest,
+    .usage = kv_usage,
+    .limit = kv_limit,
+    .due = kv_due,
+    .frozen_yields = kv_frozen_yields,
+    .forget = kv_forget,
+    .evict = kv_evict,
+};
+
+/* ---- memory ---- */
+
+struct kv_store *kv_create(
+    struct arena *arena, uint32_t vnodes, uint32_t blocks, uint32_t frozen_blocks)
+{
+    const uint64_t quotas = (uint64_t)vnodes * blocks;
+    TORC_ASSERT(vnodes <= UINT16_MAX + 1u); /* no more than partitions: segments' numbers fit */
+    TORC_ASSERT(quotas + frozen_blocks < UINT32_MAX);
+    uint32_t kept_lists = 16;
+    while (kept_lists < frozen_blocks && kept_lists < UINT32_C(1) << 31)
+        kept_lists *= 2;
+    struct kv_store made = {
+        .service = {.ops = &kv_ops, .hash = ring_hash_in},
+        .vnodes = vnodes,
+        .homes = blocks / KV_BUCKET_LOAD + 1,
+        .quota = blocks,
+        .quotas = quotas,
+        .quotas_max = quotas,
+        .blocks.count = (uint32_t)(quotas + frozen_blocks),
+        /* a home bucket of n keys has (n - 1) / KV_BUCKET_SLOTS of them, rounded down */
+        .overflows.count = (uint32_t)(quotas / KV_BUCKET_SLOTS),
+        .kept_mask = kept_lists - 1,
+        .kept_max = frozen_blocks,
+        .keeps.count = frozen_blocks, /* each kept item has at least one block */
+    };
+    const uint64_t homes = (uint64_t)vnodes * made.homes;
+    struct kv_store *kv = ARENA_ARRAY(arena, struct kv_store, 1);
+    made.home = ARENA_ARRAY(arena, struct kv_bucket, homes);
+    made.overflow = ARENA_ARRAY(arena, struct kv_bucket, made.overflows.count + 1);
+    made.removed = ARENA_ARRAY(arena, uint64_t, homes);
+    made.due = ARENA_ARRAY(arena, struct kv_due, homes);
+    made.due_first = ARENA_ARRAY(arena, uint32_t, homes);
+    made.expiring = ARENA_ARRAY(arena, uint32_t, vnodes);
+    made.value = ARENA_ARRAY(arena, uint8_t, TORC_VALUE_BYTES_MAX);
+    made.vnode = ARENA_ARRAY(arena, struct kv_vnode, vnodes);
+    made.restoring = ARENA_ARRAY(arena, struct kv_restoring, vnodes);
+    made.segments = ARENA_ARRAY(arena, struct kv_segments, vnodes);
+    made.evictions = ARENA_ARRAY(arena, struct kv_evictions, vnodes);
+    /* Arenas align to 64: one block more than is used, to begin at a multiple of 128. */
+    uint8_t *block = ARENA_ARRAY(arena, uint8_t, (quotas + frozen_blocks + 2) * KV_BLOCK_BYTES);
+    made.kept = ARENA_ARRAY(arena, struct kv_kept, (uint64_t)frozen_blocks + 1);
+    made.kept_first = ARENA_ARRAY(arena, uint32_t, kept_lists);
+    if (kv == NULL)
+        return NULL;
+    *kv = made;
+    kv->block = (struct kv_block *)(block + -(uintptr_t)block % KV_BLOCK_BYTES);
+    for (uint32_t i = 0; i < vnodes; i++) { /* every vnode is in use, with its own segment */
+        kv->vnode[i].quota = blocks;
+        kv->segments[i] =
+            (struct kv_segments){.count = 1, .user = (uint16_t)i, .segment = {(uint16_t)i}};
+    }
+    return kv;
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The key-value store: put, delete, compare-and-set, add, get; a version and an expiry per key.
+ *
+ * Memory is blocks of KV_BLOCK_BYTES from one pool per worker. An item is a chain of blocks; a
+ * vnode may hold `blocks` of them (its quota, alike on every member), and its index can hold
+ * as many keys, so that neither runs out before the quota does: FULL is a function of the
+ * commands alone. A key's version is the number of the entry that last wrote it: never reused,
+ * not even after a delete, which answers with its own number; 0 where there is no key.
+ *
+ * The quota of a vnode may change (torc_service_ops.limit): vnodes that are not in use lend others
+ * their blocks, and their parts of the index.
+ *
+ * Answers: put OK or FULL (then the old value stays, and the version is its); delete OK, NOT_FOUND,
+ * or MISMATCH where the key has another version than the argument, if that is not 0; cas OK,
+ * MISMATCH or FULL; get OK or NOT_FOUND. INVALID for a key or value outside the limits, NO_SERVICE
+ * for an operation that is none of these.
+ *
+ * Add reads the value as a number, adds the argument, and writes the sum; a key that does not exist
+ * counts as 0. OK, with the sum as the result; NOT_A_NUMBER, OUT_OF_RANGE or FULL, and nothing
+ * changes. A number is 64 bits with a sign, in decimal ASCII, written in the one shortest way:
+ * "-5", "0", "12", not "+5", "-0", "012", " 12" or "".
+ *
+ * A key whose expiry the time of a command has reached does not exist. Its memory is free some
+ * commands later: each command gives back that of a few keys, in the order of (expiry, version),
+ * and one that needs more memory than there is, of as many as it takes. So all members have the
+ * same quota left after each entry. Expire gives a key another expiry, or none, and a new version:
+ * OK, NOT_FOUND, MISMATCH as of a delete, FULL. Look answers 16 bytes: the expiry, 0 for none, and
+ * the length of the value. An add with TORC_COMMAND_KEEPS_EXPIRY is what a counter for a while
+ * needs.
+ *
+ * Context: the worker that owns the vnodes.
+ */
+#ifndef KV_KV_H
+#define KV_KV_H
+
+#include "engine/services/service.h"
+
+#define KV_BLOCK_BYTES 128u
+
+struct kv_store;
+
+/*
+ * A store for `vnodes` vnodes of `blocks` each, cut from the arena; NULL when the arena only
+ * counts. The sum: 128 bytes a block, 64 for each seven blocks of a vnode (the index) and 28 (its
+ * last removal, and what ends next), and 64 for each ten (its overflow: enough even if all keys had
+ * one hash); 1 MiB for a value that is written anew; and 128
+ * + 16 and 4 to 8 for each of `frozen_blocks`, which hold what frozen snapshots need and the state
+ * has no more. With as many as a vnode's quota a snapshot that is the only one, or the oldest,
+ * never breaks; with TORC_FROZEN_MOST times that none does; with 0 each breaks at the first change
+ * of what it has not sent.
+ */
+struct kv_store *kv_create(
+    struct arena *arena, uint32_t vnodes, uint32_t blocks, uint32_t frozen_blocks);
+
+/* The same as a type of service, with which nodes create it. */
+extern const struct torc_service_type kv_type;
+
+struct torc_service *kv_service(struct kv_store *kv);
+
+/* Blocks that a key and value of these lengths take. */
+uint32_t kv_blocks(uint32_t key_bytes, uint32_t value_bytes);
+
+/* Of one vnode: keys, and blocks in use. */
+uint64_t kv_keys(const struct kv_store *kv, uint32_t vnode);
+uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode);
+/* Blocks that frozen snapshots keep, of all vnodes. */
+uint64_t kv_blocks_kept(const struct kv_store *kv);
+
+/* The operations, by the numbers they have on the wire. */
+enum kv_operation {
+    KV_PUT = 16,
+    KV_DELETE = 17,
+    KV_CAS = 18,
+    KV_ADD = 19,
+    KV_EXPIRE = 20,
+    KV_GET = 128,
+    KV_LOOK = 129
+};
+
+/* ---- records of snapshots, of frozen scans, and of backups ---- */
+
+#define KV_EXPIRES 0x800u /* in key_bytes */
+
+/*
+ * A record: this, then, if `from` is 0, the expiry if there is one and the key, then `bytes` of the
+ * value, from byte `from` on. Little-endian.
+ */
+struct kv_record {
+    uint64_t version;
+    uint32_t value_bytes; /* of the whole; the upper 11 bits are kept for a place in the entry */
+    uint32_t from;
+    uint16_t key_bytes; /* and KV_EXPIRES; the upper 4 bits are kept for flags */
+    uint16_t bytes;
+    uint16_t bucket;
+    uint16_t reserved;
+} __attribute__((packed));
+static_assert(sizeof(struct kv_record) == 24, "record");
+static_assert(TORC_VALUE_BYTES_MAX < 1u << 21 && TORC_KEY_BYTES_MAX < 1u << 11,
+    "lengths leave those bits alone, and one that has any of them set is too long");
+
+#endif

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Finds the key that expires next. Each home bucket knows which of its items expires first. The
+ * home buckets of a segment play a tournament:
+ *
+ *   due_first[1]            winner of all
+ *   due_first[2], [3]       of the lower and the upper ones
+ *   ...
+ *   home buckets            number h wins match homes + h; the winner of m plays in m / 2
+ *
+ * So a change costs as many comparisons as there are rounds, and nothing is moved. Keys end in the
+ * order of (expiry, version), whatever a member's index looks like: the space that they had is free
+ * on all members after the same entry.
+ */
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_store.h"
+
+static bool kv_due_before(const struct kv_due *one, const struct kv_due *other)
+{
+    if (one->expiry != other->expiry || MUTANT(due_in_any_order))
+        return one->expiry - 1 < other->expiry - 1; /* 0 is the last of all */
+    return one->version < other->version;
+}
+
+/* Returns 1 + the home bucket that won a match, or 0 if none played. `first` is the segment's. */
+static uint32_t kv_due_winner(const struct kv_store *kv, const uint32_t *first, uint32_t match)
+{
+    return match >= kv->homes ? 1 + match - kv->homes : first[match];
+}
+
+static void kv_due_set(struct kv_store *kv, const struct kv_bucket *bucket, struct kv_due next)
+{
+    const uint32_t number = (uint32_t)(bucket - kv->home);
+    const uint32_t segment = number / kv->homes;
+    const struct kv_due *due = &kv->due[(size_t)segment * kv->homes];
+    uint32_t *first = &kv->due_first[(size_t)segment * kv->homes];
+    kv->due[number] = next;
+    for (uint32_t match = (number % kv->homes + kv->homes) / 2; match > 0; match /= 2) {
+        const uint32_t one = kv_due_winner(kv, first, 2 * match);
+        const uint32_t other = kv_due_winner(kv, first, 2 * match + 1);
+        const bool other_wins =
+            one == 0 || (other != 0 && kv_due_before(&due[other - 1], &due[one - 1]));
+        first[match] = other_wins ? other : one;
+    }
+}
+
+void kv_due_look(struct kv_store *kv, const struct kv_bucket *home)
+{
+    struct kv_due next = {0};
+    for (const struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket))
+        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
+            const struct kv_item *item = kv_item_at(kv, bucket->block[i]);
+            const struct kv_due due = {.expiry = kv_item_expiry(item), .version = item->version};
+            if (kv_due_before(&due, &next))
+                next = due;
+        }
+    kv_due_set(kv, home, next);
+}
+
+void kv_due_add(
+    struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct kv_item *item)
+{
+    const struct kv_due due = {.expiry = kv_item_expiry(item), .version = item->version};
+    kv->special += kv->expiring[vnode]++ == 0;
+    if (kv_due_before(&due, &kv->due[home - kv->home]))
+        kv_due_set(kv, home, due);
+}
+
+void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t version)
+{
+    kv->special -= --kv->expiring[vnode] == 0;
+    if (kv->due[home - kv->home].version == version)
+        kv_due_look(kv, home);
+}
+
+void kv_due_clear(struct kv_store *kv, uint32_t vnode)
+{
+    kv->special -= kv->expiring[vnode] != 0;
+    kv->expiring[vnode] = 0;
+}
+
+struct kv_due kv_due_next(const struct kv_store *kv, uint32_t vnode, struct kv_bucket **home)
+{
+    const struct kv_segments *segments = &kv->segments[vnode];
+    const uint32_t count = (uint32_t)segments->count << (segments->split != 0);
+    struct kv_due next = {0};
+    for (uint32_t i = 0; i < count && kv->expiring[vnode] != 0; i++) {
+        const size_t segment = (size_t)(i == 0 ? vnode : segments->segment[i]) * kv->homes;
+        const uint32_t winner = kv_due_winner(kv, &kv->due_first[segment], 1);
+        const size_t number = segment + winner - 1;
+        if (winner == 0 || !kv_due_before(&kv->due[number], &next))
+            continue;
+        next = kv->due[number];
+        if (home != NULL)
+            *home = &kv->home[number];
+    }
+    return next;
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Eviction: a vnode that evicts removes other keys where a write would be refused as FULL. First go
+ * keys with an expiry, the next to end first. If there are none, it takes a sample of the keys, and
+ * the one that was written longest ago goes.
+ *
+ * All members must remove the same keys, although their indexes differ. So the sample is a set of
+ * hashes, drawn by the number of the entry and the number of keys: those with
+ *
+ *   spread   (hash times TORC_HASH_SPREAD) in one of 2^n equal ranges, and
+ *   segment  the upper 4 bits of the tag, one of 16
+ *
+ * with n such that 8 to 16 keys are expected. A range is a run of home buckets, and there the
+ * segment leaves one item in 16 to look at, whether or not the index has grown. If no key is found,
+ * the sample grows.
+ *
+ * An exact order by age would need an update at each write. And reads are not in the log, so the
+ * key that was read longest ago is not known to all members.
+ */
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_store.h"
+
+#define KV_SAMPLE_KEYS 8u   /* expected in a sample, at least */
+#define KV_SAMPLE_GROW 3u   /* the next range is 2^3 times as large */
+#define KV_ANY_SEGMENT 255u /* the sample has all of them */
+#define KV_SPOTS       32u  /* items that are loaded at a time */
+
+struct kv_sample {
+    uint64_t first, last; /* range of spreads, both included */
+    uint32_t segment;     /* or KV_ANY_SEGMENT */
+    uint64_t except;      /* version of an item that stays */
+};
+
+/* An item that may be in the sample; `inside`: its whole home bucket is in the range. */
+struct kv_spot {
+    struct kv_bucket *home;
+    struct kv_slot slot;
+    bool inside;
+};
+
+/* Spots that were found, whose items are being loaded, and the oldest item of those before. */
+struct kv_search {
+    const struct kv_store *kv;
+    struct kv_sample sample;
+    uint32_t count;
+    struct kv_spot spot[KV_SPOTS];
+    uint64_t version; /* of the oldest; UINT64_MAX: none was found */
+    struct kv_spot oldest;
+};
+
+/* A number that looks random, and is the same on all members: from splitmix64 (Steele et al.). */
+static uint64_t kv_draw(uint64_t sequence, uint64_t keys)
+{
+    uint64_t draw = sequence * UINT64_C(0x9E3779B97F4A7C15) + keys;
+    draw = (draw ^ draw >> 30) * UINT64_C(0xBF58476D1CE4E5B9);
+    draw = (draw ^ draw >> 27) * UINT64_C(0x94D049BB133111EB);
+    return draw ^ draw >> 31;
+}
+
+static bool kv_sample_has(
+    const struct kv_store *kv, const struct kv_sample *sample, const struct kv_item *item)
+{
+    const uint64_t spread = kv_item_hash(kv, item) * TORC_HASH_SPREAD;
+    return spread >= sample->first && spread <= sample->last;
+}
+
+static void kv_search_judge(struct kv_search *search)
+{
+    const struct kv_store *kv = search->kv;
+    for (uint32_t i = 0; i < search->count; i++) {
+        const struct kv_spot *spot = &search->spot[i];
+        const struct kv_item *item = kv_item_at(kv, spot->slot.bucket->block[spot->slot.index]);
+        if (item->version >= search->version || item->version == search->sample.except ||
+            (!spot->inside && !kv_sample_has(kv, &search->sample, item)) ||
+            (search->version != UINT64_MAX && MUTANT(evicts_the_first)))
+            continue;
+        search->version = item->version;
+        search->oldest = *spot;
+    }
+    search->count = 0;
+}
+
+/* Bit i: slot i has a key of the segment. */
+static uint32_t kv_bucket_of_segment(const struct kv_bucket *bucket, uint32_t segment)
+{
+    uint32_t used = ~kv_bucket_match(bucket, 0) & ((1u << KV_BUCKET_SLOTS) - 1);
+    return segment == KV_ANY_SEGMENT
+               ? used
+               : used & kv_bucket_match_shifted(bucket, KV_SEGMENT_SHIFT, (uint16_t)segment);
+}
+
+static void kv_search_home(struct kv_search *search, struct kv_bucket *home, bool inside)
+{
+    const struct kv_store *kv = search->kv;
+    for (struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
+        uint32_t match = kv_bucket_of_segment(bucket, search->sample.segment);
+        for (; match != 0; match &= match - 1) {
+            const uint32_t index = (uint32_t)__builtin_ctz(match);
+            __builtin_prefetch(&kv_item_at(kv, bucket->block[index])->version);
+            if (search->count == KV_SPOTS)
+                kv_search_judge(search);
+            search->spot[search->count++] = (struct kv_spot){
+                .home = home, .slot = {.bucket = bucket, .index = index}, .inside = inside};
+        }
+    }
+}
+
+/* Finds the oldest item of the sample. */
+static void kv_search_run(struct kv_search *search, uint32_t vnode)
+{
+    const struct kv_store *kv = search->kv;
+    const uint32_t segment = search->sample.segment;
+    const uint32_t first = kv_home_of_spread(kv, search->sample.first);
+    const uint32_t last = kv_home_of_spread(kv, search->sample.last);
+    search->version = UINT64_MAX;
+    for (uint32_t home = first; home <= last; home++) {
+        const uint32_t parts = kv_home_parts(kv, vnode, home);
+        const bool inside = home != first && home != last;
+        for (uint32_t part = 0; part < parts; part++)
+            if (segment == KV_ANY_SEGMENT || part == (segment & (parts - 1)))
+                kv_search_home(search, kv_home_part(kv, vnode, home, part), inside);
+    }
+    kv_search_judge(search);
+}
+
+/* Finds one that was written long ago. False: the vnode has no item but `except`. */
+static bool kv_search_old(
+    struct kv_search *search, uint32_t vnode, uint64_t sequence, uint64_t except)
+{
+    const uint64_t keys = search->kv->vnode[vnode].keys;
+    const uint64_t draw = kv_draw(sequence, keys);
+    /* There are 2^bits ranges, so that a sample has KV_SAMPLE_KEYS or more. */
+    const uint64_t samples = keys / (KV_SAMPLE_KEYS * KV_SEGMENTS_MAX);
+    uint32_t bits = samples == 0 ? 0 : 63 - (uint32_t)__builtin_clzll(samples);
+    uint32_t segment = samples == 0 ? KV_ANY_SEGMENT : (uint32_t)draw % KV_SEGMENTS_MAX;
+    for (;;) {
+        const uint64_t range = UINT64_MAX >> bits;
+        search->sample = (struct kv_sample){
+            .first = draw & ~range, .last = draw | range, .segment = segment, .except = except};
+        kv_search_run(search, vnode);
+        if (search->version != UINT64_MAX)
+            return true;
+        if (segment != KV_ANY_SEGMENT)
+            segment = KV_ANY_SEGMENT;
+        else if (bits == 0)
+            return false;
+        else
+            bits -= bits < KV_SAMPLE_GROW ? bits : KV_SAMPLE_GROW;
+    }
+}
+
+bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t except)
+{
+    struct kv_search search;
+    struct kv_bucket *home;
+    search.kv = kv;
+    search.count = 0;
+    search.oldest = (struct kv_spot){0}; /* gcc 14 does not see that a search sets it */
+    if (MUTANT(evicts_the_written))
+        except = 0;
+    const struct kv_due due = kv_due_next(kv, vnode, &home);
+    if (due.expiry != 0 && due.version != except)
+        kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), sequence);
+    else if (kv_search_old(&search, vnode, sequence, except))
+        kv_take_out(kv, vnode, search.oldest.home, search.oldest.slot, sequence);
+    else
+        return false;
+    kv->evictions[vnode].keys++;
+    return true;
+}
+
+void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_t sequence)
+{
+    struct kv_store *kv = kv_of(service);
+    const struct kv_vnode *owner = &kv->vnode[vnode];
+    kv->evictions[vnode].on = evicts;
+    while (evicts && sequence != 0 && owner->blocks_used > owner->quota)
+        if (!kv_evict_one(kv, vnode, sequence, 0))
+            return;
+}

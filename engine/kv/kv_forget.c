@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The keys of a bucket that was removed, a share at a time. Members may have different numbers of
+ * home buckets, so a key's hash decides when it goes, not where it lies.
+ */
+#include "engine/kv/kv_store.h"
+
+static void kv_forget_home(
+    struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct torc_forget *forget)
+{
+    struct kv_slot slot = {.bucket = home};
+    while (slot.bucket != NULL) {
+        if (slot.index == KV_BUCKET_SLOTS || slot.bucket->tag[slot.index] == 0) {
+            slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
+            continue;
+        }
+        const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+        const uint64_t hash = item->bucket == forget->bucket ? kv_item_hash(kv, item) : 0;
+        const uint64_t spread = hash * TORC_HASH_SPREAD;
+        if (item->bucket == forget->bucket && spread >= forget->first && spread <= forget->last) {
+            kv_take_out(kv, vnode, home, slot, forget->sequence);
+            /* Begin again: the last item moved to this slot, and its bucket may be gone. */
+            slot = (struct kv_slot){.bucket = home};
+        } else {
+            slot.index++;
+        }
+    }
+}
+
+void kv_forget(struct torc_service *service, uint32_t vnode, const struct torc_forget *forget)
+{
+    struct kv_store *kv = kv_of(service);
+    const uint32_t last = kv_home_of_spread(kv, forget->last);
+    for (uint32_t home = kv_home_of_spread(kv, forget->first); home <= last; home++)
+        for (uint32_t part = 0; part < kv_home_parts(kv, vnode, home); part++)
+            kv_forget_home(kv, vnode, kv_home_part(kv, vnode, home, part), forget);
+}

@@ -1,0 +1,545 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Frozen snapshots: the state of a vnode at one moment, read in pieces while commands continue.
+ *
+ * Nothing is copied. When a command changes or removes an item, the old blocks go to the snapshot,
+ * and the key gets new ones. Up to kv->kept_max blocks, beyond the sum of all quotas, are reserved
+ * for this.
+ *
+ * Home buckets are read in order, and the items of each by version. Versions are unique in a vnode,
+ * and each write after the freeze has a later one than the freeze. So the snapshot's items of a
+ * home bucket are those in it with an earlier version, and those that were kept. A reader's
+ * position (home, version) stays valid whatever happens to the bucket.
+ *
+ *   homes   0 ......... swept ...... done ........... homes
+ *           given back        | to be given back | kept when changed
+ *
+ * A delta is read in the same way, without the items that have not changed since the reader's
+ * state. A removed key leaves no item. So a home bucket that has lost one since then is sent
+ * completely. Whole snapshots contain the removals, too, since the member that restores one may
+ * have to send a delta later.
+ */
+#include "engine/kv/kv_store.h"
+
+#define KV_FROZEN_LOOKS      512u /* home buckets and unchanged items that one read looks at */
+#define KV_FROZEN_SCAN_LOOKS 128u /* the same of a scan, which looks at all items */
+#define KV_PART_BYTES_MIN    32u  /* of a value, in a record that does not hold the whole */
+#define KV_SWEEP_GIVE        16u  /* cost of freeing a block, compared with reading a home bucket */
+#define KV_SWEEP_DONE        128u /* steps of one frozen_done */
+static_assert(TORC_FROZEN_BYTES_MIN >= sizeof(struct kv_record) + KV_EXPIRY_BYTES +
+                                           TORC_KEY_BYTES_MAX + KV_PART_BYTES_MIN,
+    "a record always fits");
+
+/* ---- positions ---- */
+
+static bool kv_position_before(const struct kv_position *a, uint32_t home, uint64_t version)
+{
+    return a->home != home ? a->home < home : a->version < version;
+}
+
+static struct kv_position kv_position_of(const struct torc_cursor *cursor)
+{
+    struct kv_position position;
+    memcpy(&position, cursor, sizeof position);
+    return position;
+}
+
+/* ---- kept items ---- */
+
+static uint32_t *kv_kept_first(
+    const struct kv_store *kv, const struct kv_frozen *frozen, uint32_t home)
+{
+    uint32_t number = (uint32_t)(frozen - kv->frozen);
+    return &kv->kept_first[(home + number * UINT32_C(0x9E3779B9)) & kv->kept_mask];
+}
+
+static bool kv_kept_is(const struct kv_store *kv, const struct kv_kept *kept,
+    const struct kv_frozen *frozen, uint32_t home)
+{
+    return kept->home == home && &kv->frozen[kept->frozen] == frozen;
+}
+
+static void kv_kept_add(struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint32_t item)
+{
+    struct kv_pool *pool = &kv->keeps;
+    uint32_t *first = kv_kept_first(kv, frozen, home);
+    uint32_t number = pool->unused != 0 ? pool->unused : ++pool->fresh;
+    TORC_ASSERT(number <= pool->count); /* no more items than blocks */
+    if (pool->unused != 0)
+        pool->unused = kv->kept[number].next;
+    __builtin_prefetch(&kv->kept[pool->unused], 1); /* for the next one */
+    kv->kept[number] = (struct kv_kept){
+        .item = item, .home = home, .frozen = (uint32_t)(frozen - kv->frozen), .next = *first};
+    *first = number;
+    frozen->kept++;
+}
+
+/* Removes and returns a kept item of this home bucket with a lower version; 0 if there is none. */
+static uint32_t kv_kept_take(
+    struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint64_t version)
+{
+    uint32_t *link = kv_kept_first(kv, frozen, home);
+    for (; *link != 0; link = &kv->kept[*link].next) {
+        uint32_t number = *link;
+        struct kv_kept *kept = &kv->kept[number];
+        if (!kv_kept_is(kv, kept, frozen, home) || kv_item_at(kv, kept->item)->version >= version)
+            continue;
+        *link = kept->next;
+        kept->next = kv->keeps.unused;
+        kv->keeps.unused = number;
+        frozen->kept--;
+        return kept->item;
+    }
+    return 0;
+}
+
+/* Frees one block, or looks for the next one. Returns the cost, or 0 if nothing is left to free. */
+static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
+{
+    if (frozen->dropping != 0) {
+        frozen->dropping = kv_chain_shorten(kv, frozen->dropping);
+        kv->kept_blocks--;
+        return KV_SWEEP_GIVE;
+    }
+    if (frozen->kept == 0)
+        frozen->swept = frozen->done.home;
+    bool last = frozen->swept == frozen->done.home;
+    uint64_t before = last ? frozen->done.version : UINT64_MAX;
+    frozen->dropping = kv_kept_take(kv, frozen, frozen->swept, before);
+    if (frozen->dropping != 0)
+        return KV_SWEEP_GIVE;
+    if (last)
+        return 0;
+    frozen->swept++;
+    return 1;
+}
+
+/* Frees kept items before `done`, in up to `budget` steps. True if none is left there. */
+static bool kv_sweep(struct kv_store *kv, struct kv_frozen *frozen, uint32_t budget)
+{
+    uint64_t left = (uint64_t)budget * KV_SWEEP_GIVE;
+    while (left != 0) {
+        uint32_t cost = kv_sweep_step(kv, frozen);
+        if (cost == 0)
+            return true;
+        left -= cost < left ? cost : left;
+    }
+    return false;
+}
+
+/* ---- commands that change a frozen vnode ---- */
+
+static void kv_frozen_stop(struct kv_store *kv, const struct kv_frozen *frozen)
+{
+    struct kv_vnode *owner = &kv->vnode[frozen->vnode];
+    kv->special -= owner->frozen != 0;
+    owner->frozen = 0;
+}
+
+static void kv_frozen_fail(struct kv_store *kv, struct kv_frozen *frozen)
+{
+    frozen->broken = true;
+    kv_frozen_stop(kv, frozen);
+}
+
+/* Returns how many blocks this snapshot may keep now. Blocks that older snapshots may still need do
+ * not count. Otherwise two snapshots could make each other fail again and again. A snapshot that
+ * yields to others may keep all that are free. */
+static uint64_t kv_frozen_free(const struct kv_store *kv, const struct kv_frozen *frozen)
+{
+    uint64_t blocks = kv->kept_max - kv->kept_blocks;
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields; i++) {
+        const struct kv_frozen *other = &kv->frozen[i];
+        if (!other->used || other->broken || other->thawing || other->yields ||
+            other->age >= frozen->age)
+            continue;
+        blocks -= other->may_keep < blocks ? other->may_keep : blocks;
+    }
+    return blocks;
+}
+
+/* Takes memory back from snapshots that yield until this one may keep so many blocks. False: they
+ * have too little. */
+static bool kv_frozen_take(struct kv_store *kv, const struct kv_frozen *frozen, uint32_t blocks)
+{
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields; i++) {
+        struct kv_frozen *other = &kv->frozen[i];
+        if (!other->used || !other->yields || MUTANT(scans_do_not_yield))
+            continue;
+        if (!other->broken)
+            kv_frozen_fail(kv, other);
+        other->done = (struct kv_position){.home = kv->homes};
+        while (kv_frozen_free(kv, frozen) < blocks && kv_sweep_step(kv, other) != 0)
+            ;
+    }
+    return kv_frozen_free(kv, frozen) >= blocks;
+}
+
+bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item)
+{
+    struct kv_frozen *frozen = &kv->frozen[kv->vnode[vnode].frozen - 1];
+    uint64_t version = kv_item_at(kv, item)->version;
+    uint32_t blocks = kv_item_blocks(kv_item_at(kv, item));
+    if (version > frozen->sequence)
+        return false;
+    if (home < frozen->done.home || (home == frozen->done.home && version < frozen->done.version))
+        return false;
+    if (blocks > kv_frozen_free(kv, frozen) && !kv_frozen_take(kv, frozen, blocks)) {
+        kv_frozen_fail(kv, frozen);
+        return false;
+    }
+    TORC_ASSERT(blocks <= frozen->may_keep);
+    frozen->may_keep -= blocks;
+    kv->kept_blocks += blocks;
+    kv_kept_add(kv, frozen, home, item);
+    return true;
+}
+
+bool kv_frozen_replace(struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+{
+    struct kv_slot slot;
+    const struct kv_item *item = kv_index_find(kv, vnode, command, &slot);
+    TORC_ASSERT(item != NULL);
+    if (!kv_frozen_keep(
+            kv, vnode, kv_home_number(kv, command->hash), slot.bucket->block[slot.index]))
+        return false;
+    slot.bucket->block[slot.index] = kv_item_create(kv, command);
+    return true;
+}
+
+void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahead, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t number = kv->vnode[ahead[i].vnode].frozen;
+        if (number == 0)
+            continue;
+        const struct kv_frozen *frozen = &kv->frozen[number - 1];
+        __builtin_prefetch(kv_kept_first(kv, frozen, kv_home_number(kv, ahead[i].hash)), 1);
+    }
+}
+
+/* ---- freeze and thaw ---- */
+
+static struct kv_frozen *kv_frozen_of(struct kv_store *kv, uint32_t vnode)
+{
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST; i++)
+        if (kv->frozen[i].used && kv->frozen[i].vnode == vnode)
+            return &kv->frozen[i];
+    return NULL;
+}
+
+void kv_frozen_break(struct kv_store *kv, uint32_t vnode)
+{
+    struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    if (frozen != NULL)
+        kv_frozen_fail(kv, frozen);
+}
+
+int kv_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence)
+{
+    struct kv_store *kv = kv_of(service);
+    uint32_t number = 0;
+    TORC_ASSERT(sequence < UINT64_MAX);
+    if (kv_frozen_of(kv, vnode) != NULL)
+        return -TORC_EINUSE;
+    while (number < TORC_FROZEN_MOST && kv->frozen[number].used)
+        number++;
+    if (number == TORC_FROZEN_MOST)
+        return -TORC_EAGAIN;
+    kv->frozen[number] = (struct kv_frozen){.used = true,
+        .vnode = vnode,
+        .sequence = sequence,
+        .may_keep = kv->vnode[vnode].blocks_used,
+        .age = kv->freezes++};
+    kv->vnode[vnode].frozen = number + 1;
+    kv->special++;
+    return 0;
+}
+
+void kv_frozen_yields(struct torc_service *service, uint32_t vnode)
+{
+    struct kv_frozen *frozen = kv_frozen_of(kv_of(service), vnode);
+    if (frozen != NULL)
+        frozen->yields = true;
+}
+
+int kv_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since)
+{
+    struct kv_store *kv = kv_of(service);
+    struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    if (frozen == NULL || since == 0 || since > frozen->sequence ||
+        since < kv->vnode[vnode].restored)
+        return -TORC_EINVAL;
+    frozen->since = since;
+    return 0;
+}
+
+bool kv_thaw(struct torc_service *service, uint32_t vnode, uint32_t budget)
+{
+    struct kv_store *kv = kv_of(service);
+    struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    if (frozen == NULL)
+        return true;
+    kv_frozen_stop(kv, frozen);
+    frozen->thawing = true;
+    frozen->done = (struct kv_position){.home = kv->homes};
+    if (!kv_sweep(kv, frozen, budget))
+        return false;
+    TORC_ASSERT(frozen->kept == 0);
+    frozen->used = false;
+    return true;
+}
+
+int kv_frozen_done(struct torc_service *service, uint32_t vnode, const struct torc_cursor *before)
+{
+    struct kv_store *kv = kv_of(service);
+    struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    struct kv_position position = kv_position_of(before);
+    if (frozen == NULL || frozen->thawing || position.home > kv->homes)
+        return -TORC_EINVAL;
+    position.from = 0;
+    if (kv_position_before(&frozen->done, position.home, position.version))
+        frozen->done = position;
+    kv_sweep(kv, frozen, KV_SWEEP_DONE);
+    return 0;
+}
+
+/* ---- reading ---- */
+
+struct kv_reader {
+    const struct kv_store *kv;
+    const struct kv_frozen *frozen;
+    struct kv_position position; /* what comes next */
+    uint64_t has; /* the reader has the items of this home bucket up to that version */
+    uint8_t *out;
+    uint32_t free_bytes;
+    uint32_t looks;
+    const struct torc_command *scan; /* NULL: all is read, to restore it elsewhere */
+    uint32_t keys;                   /* that a scan found */
+};
+
+static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint32_t number)
+{
+    uint64_t version = kv_item_at(reader->kv, number)->version;
+    if (version <= reader->has) {
+        reader->looks++;
+        return;
+    }
+    const bool later = version > reader->frozen->sequence;
+    if (version < reader->position.version ||
+        (later && (reader->scan == NULL || !MUTANT(frozen_scan_of_now))))
+        return;
+    uint32_t at = found->count;
+    if (at == KV_FROZEN_FOUND && version >= found->version[--at])
+        return;
+    for (; at > 0 && found->version[at - 1] > version; at--) {
+        found->version[at] = found->version[at - 1];
+        found->item[at] = found->item[at - 1];
+    }
+    found->version[at] = version;
+    found->item[at] = number;
+    found->count += found->count < KV_FROZEN_FOUND;
+}
+
+/* Finds the snapshot's items of a home bucket from the position on. */
+static void kv_reader_find(struct kv_reader *reader, struct kv_found *found)
+{
+    const struct kv_store *kv = reader->kv;
+    uint32_t home = reader->position.home;
+    struct kv_walk walk = {.vnode = reader->frozen->vnode, .home = home};
+    found->count = 0;
+    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
+        kv_found_add(found, reader, number);
+    reader->looks += kv_home_parts(kv, walk.vnode, home) - 1;
+    uint32_t kept = *kv_kept_first(kv, reader->frozen, home);
+    for (; kept != 0; kept = kv->kept[kept].next)
+        if (kv_kept_is(kv, &kv->kept[kept], reader->frozen, home))
+            kv_found_add(found, reader, kv->kept[kept].item);
+}
+
+int kv_frozen_find(
+    struct kv_store *kv, uint32_t vnode, struct kv_position position, struct kv_found *found)
+{
+    struct kv_reader reader = {.kv = kv, .frozen = kv_frozen_of(kv, vnode), .position = position};
+    if (reader.frozen == NULL || reader.frozen->thawing)
+        return -TORC_EINVAL;
+    if (reader.frozen->broken)
+        return -TORC_ENOMEM;
+    kv_home_prefetch(kv, vnode, position.home + 1);
+    kv_reader_find(&reader, found);
+    return 0;
+}
+
+/* Takes bytes of the output, which the caller has checked are free. Returns where they begin. */
+static uint8_t *kv_reader_take(struct kv_reader *reader, uint32_t bytes)
+{
+    reader->free_bytes -= bytes;
+    reader->out += bytes;
+    return reader->out - bytes;
+}
+
+/* Writes the item at the position, or as much of it as fits. True if it is written to its end. */
+static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item)
+{
+    struct kv_position *position = &reader->position;
+    uint32_t left = item->value_bytes - position->from;
+    const uint64_t expiry = kv_item_expiry(item);
+    uint32_t key_bytes = position->from == 0 ? kv_item_key_bytes(item) : 0;
+    uint32_t expiry_bytes = position->from == 0 && expiry != 0 ? KV_EXPIRY_BYTES : 0;
+    uint32_t head = (uint32_t)sizeof(struct kv_record) + expiry_bytes + key_bytes;
+    if (reader->free_bytes < head + (left < KV_PART_BYTES_MIN ? left : KV_PART_BYTES_MIN))
+        return false;
+    uint32_t part = left < reader->free_bytes - head ? left : reader->free_bytes - head;
+    struct kv_record record = {.version = item->version,
+        .value_bytes = item->value_bytes,
+        .from = position->from,
+        .key_bytes = item->key_bytes,
+        .bytes = (uint16_t)part,
+        .bucket = item->bucket};
+    memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
+    memcpy(kv_reader_take(reader, expiry_bytes), &expiry, expiry_bytes);
+    kv_item_copy(reader->kv, item, kv_item_key_bytes(item) - key_bytes + position->from,
+        kv_reader_take(reader, key_bytes + part), key_bytes + part);
+    position->from += part;
+    return position->from == item->value_bytes;
+}
+
+/* True if the position is within an item that does not exist. */
+static bool kv_reader_astray(const struct kv_reader *reader, const struct kv_found *found)
+{
+    const struct kv_position *position = &reader->position;
+    if (position->from == 0)
+        return false;
+    return found->count == 0 || found->version[0] != position->version ||
+           position->from >= kv_item_at(reader->kv, found->item[0])->value_bytes;
+}
+
+/* Writes an item as the scan wants it, or skips it. False if not all of it fits. */
+static bool kv_reader_give(struct kv_reader *reader, const struct kv_item *item)
+{
+    const uint8_t wanted = reader->scan->key[0]; /* the first field */
+    const uint16_t key_bytes = (uint16_t)kv_item_key_bytes(item);
+    const bool first = reader->position.from == 0;
+    bool whole = true;
+    reader->looks++;
+    if (!kv_scan_asks_for(reader->kv, reader->scan, item))
+        return true;
+    if (wanted == TORC_SCAN_RECORDS) {
+        whole = kv_reader_write(reader, item);
+    } else if (wanted == TORC_SCAN_KEYS) {
+        if (reader->free_bytes < sizeof key_bytes + key_bytes)
+            return false;
+        memcpy(kv_reader_take(reader, sizeof key_bytes), &key_bytes, sizeof key_bytes);
+        kv_item_copy(reader->kv, item, 0, kv_reader_take(reader, key_bytes), key_bytes);
+    }
+    reader->keys += first && (whole || reader->position.from != 0);
+    return whole;
+}
+
+/*
+ * Decides which items of a home bucket the reader already has, and writes the last removal. False
+ * if there is no space. A removal after the freeze counts, too. Then a delta may send the bucket
+ * without need, which does no harm.
+ */
+static bool kv_reader_begin(struct kv_reader *reader)
+{
+    const struct kv_frozen *frozen = reader->frozen;
+    struct kv_position *position = &reader->position;
+    const uint64_t removed = kv_removed(reader->kv, frozen->vnode, position->home);
+    /* The first home bucket of a whole state always has a record: removals are included. */
+    const bool first = frozen->since == 0 && position->home == 0;
+    reader->has = removed > frozen->since ? 0 : frozen->since;
+    if (position->version != 0 || (removed <= frozen->since && !first))
+        return true;
+    const struct kv_record record = {
+        .version = removed < frozen->sequence ? removed : frozen->sequence,
+        .value_bytes = reader->kv->homes,
+        .from = position->home};
+    if (reader->free_bytes < sizeof record)
+        return false;
+    memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
+    position->version = 1; /* behind this record */
+    return true;
+}
+
+/* Writes the items of a home bucket. Returns 1 after the last one, 0 if there is no space left, and
+ * -TORC_EINVAL if the position is wrong. */
+static int kv_reader_home(struct kv_reader *reader)
+{
+    struct kv_position *position = &reader->position;
+    struct kv_found found;
+    kv_home_prefetch(reader->kv, reader->frozen->vnode, position->home + 1);
+    if (reader->scan == NULL && !kv_reader_begin(reader))
+        return 0;
+    do {
+        kv_reader_find(reader, &found);
+        if (kv_reader_astray(reader, &found))
+            return -TORC_EINVAL;
+        for (uint32_t i = 0; i < found.count; i++) {
+            position->version = found.version[i];
+            const struct kv_item *item = kv_item_at(reader->kv, found.item[i]);
+            if (reader->scan != NULL ? !kv_reader_give(reader, item)
+                                     : !kv_reader_write(reader, item))
+                return 0;
+            position->version++;
+            position->from = 0;
+        }
+    } while (found.count == KV_FROZEN_FOUND);
+    *position = (struct kv_position){.home = position->home + 1};
+    return 1;
+}
+
+/* Reads from *from on, and says where it ended. 0, or an error as of frozen_read. */
+static int kv_reader_start(struct kv_reader *reader, struct kv_store *kv, uint32_t vnode,
+    const struct torc_cursor *from, struct torc_frozen_piece *piece)
+{
+    const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    const uint32_t free_bytes = reader->free_bytes;
+    reader->kv = kv;
+    reader->frozen = frozen;
+    reader->position = kv_position_of(from);
+    if (frozen == NULL || frozen->thawing)
+        return -TORC_EINVAL;
+    if (frozen->broken)
+        return -TORC_ENOMEM;
+    if (reader->position.home > kv->homes ||
+        kv_position_before(&reader->position, frozen->done.home, frozen->done.version))
+        return -TORC_EINVAL;
+    int result = 1;
+    for (; result == 1 && reader->looks < KV_FROZEN_LOOKS && reader->position.home < kv->homes;
+         reader->looks++)
+        result = kv_reader_home(reader);
+    if (result < 0)
+        return result;
+    memcpy(&piece->next, &reader->position, sizeof piece->next);
+    piece->bytes = free_bytes - reader->free_bytes;
+    piece->ended = reader->position.home == kv->homes;
+    return 0;
+}
+
+int kv_frozen_read(struct torc_service *service, uint32_t vnode, const struct torc_cursor *from,
+    uint8_t *out, uint32_t out_bytes, struct torc_frozen_piece *piece)
+{
+    /* a record's length is 16 bits */
+    struct kv_reader reader = {
+        .out = out, .free_bytes = out_bytes < UINT16_MAX ? out_bytes : UINT16_MAX};
+    if (out_bytes < TORC_FROZEN_BYTES_MIN)
+        return -TORC_EINVAL;
+    return kv_reader_start(&reader, kv_of(service), vnode, from, piece);
+}
+
+int kv_frozen_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *scan,
+    uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head)
+{
+    struct torc_scan_frozen frozen;
+    memcpy(&frozen, scan->key, sizeof frozen);
+    struct kv_reader reader = {.out = out,
+        .free_bytes = out_bytes,
+        .scan = scan,
+        .looks = KV_FROZEN_LOOKS - KV_FROZEN_SCAN_LOOKS};
+    struct torc_frozen_piece piece = {0};
+    const int result = kv_reader_start(&reader, kv, vnode, &frozen.from, &piece);
+    *head = (struct torc_scan_frozen_head){
+        .next = piece.next, .keys = reader.keys, .ended = piece.ended};
+    return result < 0 ? result : (int)piece.bytes;
+}

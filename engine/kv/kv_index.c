@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_store.h"
+
+struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct kv_slot *slot)
+{
+    uint16_t tag = kv_tag(command->hash);
+    struct kv_bucket *bucket = kv_home(kv, vnode, command->hash);
+    do {
+        for (uint32_t match = kv_bucket_match(bucket, tag); match != 0; match &= match - 1) {
+            uint32_t index = (uint32_t)__builtin_ctz(match);
+            struct kv_item *item = kv_item_at(kv, bucket->block[index]);
+            if (bucket->tag[index] != tag ||
+                (item->bucket != command->bucket && !MUTANT(buckets_share_keys)) ||
+                !kv_item_is(kv, item, command->key, command->key_bytes))
+                continue;
+            if (slot != NULL)
+                *slot = (struct kv_slot){.bucket = bucket, .index = index};
+            return item;
+        }
+        bucket = kv_bucket_next(kv, bucket);
+    } while (bucket != NULL);
+    return NULL;
+}
+
+uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item)
+{
+    uint8_t key[TORC_KEY_BYTES_MAX];
+    const uint32_t key_bytes = kv_item_key_bytes(item);
+    kv_item_copy(kv, item, 0, key, key_bytes);
+    return kv->service.hash(item->bucket, key, key_bytes);
+}
+
+struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version)
+{
+    struct kv_slot slot = {.bucket = home};
+    while (
+        slot.bucket != NULL && kv_item_at(kv, slot.bucket->block[slot.index])->version != version)
+        if (++slot.index == KV_BUCKET_SLOTS)
+            slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
+    TORC_ASSERT(slot.bucket != NULL);
+    return slot;
+}
+
+static uint32_t kv_bucket_used(const struct kv_bucket *bucket)
+{
+    uint32_t used = 0;
+    while (used < KV_BUCKET_SLOTS && bucket->tag[used] != 0)
+        used++;
+    return used;
+}
+
+static struct kv_bucket *kv_overflow_take(struct kv_store *kv, struct kv_bucket *after)
+{
+    struct kv_pool *pool = &kv->overflows;
+    uint32_t number = pool->unused;
+    if (number == 0)
+        number = ++pool->fresh;
+    TORC_ASSERT(number <= pool->count);
+    struct kv_bucket *bucket = &kv->overflow[number];
+    if (pool->unused != 0)
+        pool->unused = bucket->next;
+    memset(bucket, 0, sizeof *bucket);
+    after->next = number;
+    return bucket;
+}
+
+static void kv_overflow_give(struct kv_store *kv, struct kv_bucket *after)
+{
+    uint32_t number = after->next;
+    after->next = kv->overflow[number].next;
+    kv->overflow[number].next = kv->overflows.unused;
+    kv->overflows.unused = number;
+}
+
+/* The end of a home bucket's chain: where the next slot is. */
+struct kv_tail {
+    struct kv_bucket *bucket;
+    uint32_t used;
+};
+
+static struct kv_tail kv_tail_of(const struct kv_store *kv, struct kv_bucket *home)
+{
+    while (home->next != 0)
+        home = kv_bucket_next(kv, home);
+    return (struct kv_tail){.bucket = home, .used = kv_bucket_used(home)};
+}
+
+static void kv_tail_add(struct kv_store *kv, struct kv_tail *tail, uint16_t tag, uint32_t number)
+{
+    if (tail->used == KV_BUCKET_SLOTS)
+        *tail = (struct kv_tail){.bucket = kv_overflow_take(kv, tail->bucket)};
+    tail->bucket->tag[tail->used] = tag;
+    tail->bucket->block[tail->used++] = number;
+}
+
+void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number)
+{
+    struct kv_tail tail = kv_tail_of(kv, kv_home(kv, vnode, hash));
+    kv_tail_add(kv, &tail, kv_tag(hash), number);
+}
+
+void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket *low,
+    struct kv_bucket *high, uint32_t bit)
+{
+    struct kv_bucket rest = *from;
+    memset(from->tag, 0, sizeof from->tag);
+    from->next = 0;
+    struct kv_tail tail[2] = {kv_tail_of(kv, low), kv_tail_of(kv, high)};
+    for (;;) {
+        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && rest.tag[i] != 0; i++) {
+            const bool is_high = (kv_tag_segment(rest.tag[i]) & bit) != 0;
+            if (!is_high || !MUTANT(kv_split_loses))
+                kv_tail_add(kv, &tail[is_high], rest.tag[i], rest.block[i]);
+        }
+        if (rest.next == 0)
+            return;
+        const struct kv_bucket next = *kv_bucket_next(kv, &rest);
+        kv_overflow_give(kv, &rest);
+        rest = next;
+    }
+}
+
+void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot slot)
+{
+    struct kv_bucket *before = NULL;
+    struct kv_bucket *last = home;
+    while (last->next != 0) {
+        before = last;
+        last = kv_bucket_next(kv, last);
+    }
+    uint32_t index = kv_bucket_used(last) - 1;
+    slot.bucket->tag[slot.index] = last->tag[index];
+    slot.bucket->block[slot.index] = last->block[index];
+    last->tag[index] = 0;
+    if (index == 0 && before != NULL)
+        kv_overflow_give(kv, before);
+}
+
+uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    for (uint32_t part = 0; part < kv_home_parts(kv, vnode, home); part++) {
+        struct kv_bucket *first = kv_home_part(kv, vnode, home, part);
+        /* Empty the second bucket before the first, which saves the walk to the last one. */
+        struct kv_bucket *bucket = first->next != 0 ? kv_bucket_next(kv, first) : first;
+        const uint32_t used = kv_bucket_used(bucket);
+        if (used == 0)
+            continue;
+        bucket->tag[used - 1] = 0;
+        if (used == 1 && bucket != first)
+            kv_overflow_give(kv, first);
+        return bucket->block[used - 1];
+    }
+    return 0;
+}
+
+uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk)
+{
+    while (walk->bucket == NULL || walk->index == KV_BUCKET_SLOTS ||
+           walk->bucket->tag[walk->index] == 0) {
+        walk->index = 0;
+        if (walk->bucket != NULL && walk->bucket->next != 0)
+            walk->bucket = kv_bucket_next(kv, walk->bucket);
+        else if (walk->part < kv_home_parts(kv, walk->vnode, walk->home))
+            walk->bucket = kv_home_part(kv, walk->vnode, walk->home, walk->part++);
+        else
+            return 0;
+    }
+    return walk->bucket->block[walk->index++];
+}
+
+void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    const uint32_t parts = home < kv->homes ? kv_home_parts(kv, vnode, home) : 0;
+    for (uint32_t part = 0; part < parts; part++) {
+        const struct kv_bucket *bucket = kv_home_part(kv, vnode, home, part);
+        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
+            __builtin_prefetch(kv_item_at(kv, bucket->block[i]));
+            __builtin_prefetch((const uint8_t *)kv_item_at(kv, bucket->block[i]) + 64);
+        }
+    }
+}

@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Restores a vnode from the records of a snapshot, which is a whole state or a delta to an older
+ * one. Also clears a vnode.
+ *
+ * Records come from another node or a disk, and are checked. An item of several records is put
+ * together in its final blocks, and enters the index with its last byte.
+ */
+#include "engine/kv/kv_store.h"
+
+/* ---- restore ---- */
+
+static bool kv_record_is_sane(const struct kv_record *record, uint64_t sequence)
+{
+    if (record->version == 0 || record->version > sequence)
+        return false;
+    if ((record->key_bytes & ~KV_EXPIRES) > TORC_KEY_BYTES_MAX ||
+        (record->key_bytes & ~KV_EXPIRES) == 0 || record->value_bytes > TORC_VALUE_BYTES_MAX)
+        return false;
+    if (record->from > record->value_bytes || record->bytes > record->value_bytes - record->from)
+        return false;
+    return record->bytes != 0 || record->value_bytes == 0;
+}
+
+/* Adds bytes to the incomplete item. If they complete it, puts it into the index. */
+static void kv_restore_fill(
+    struct kv_store *kv, uint32_t vnode, const uint8_t *from, uint32_t bytes)
+{
+    struct kv_restoring *restoring = &kv->restoring[vnode];
+    struct kv_item *item = kv_item_at(kv, restoring->filling);
+    kv_item_fill(kv, item, restoring->filled, from, bytes);
+    restoring->filled += bytes;
+    if (restoring->filled != kv_item_key_bytes(item) + item->value_bytes)
+        return;
+    kv_segments_look(kv, vnode);
+    kv_index_add(kv, vnode, restoring->filling_hash, restoring->filling);
+    if (kv_item_expires(item) && !MUTANT(due_forgotten))
+        kv_due_add(kv, vnode, kv_home(kv, vnode, restoring->filling_hash), item);
+    kv->vnode[vnode].keys++;
+    restoring->filling = 0;
+}
+
+/* True if an item of the home bucket has this version. Snapshots need versions to be unique. */
+static bool kv_restore_has(
+    const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t version)
+{
+    struct kv_walk walk = {.vnode = vnode, .home = home};
+    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
+        if (kv_item_at(kv, number)->version == version)
+            return true;
+    return false;
+}
+
+/* Takes the record of a home bucket that lost keys. A delta empties the bucket, since the remaining
+ * items follow. */
+static int kv_restore_removed(
+    struct kv_store *kv, uint32_t vnode, const struct kv_record *record, uint64_t sequence)
+{
+    struct kv_restoring *restoring = &kv->restoring[vnode];
+    if (restoring->filling != 0 || record->bytes != 0 || record->from >= record->value_bytes ||
+        record->version > sequence ||
+        (restoring->since != 0 && record->version <= restoring->since))
+        return -TORC_EINVAL;
+    if (record->value_bytes != kv->homes) /* a log on disk may be older than the configuration */
+        return restoring->since == 0 ? 0 : -TORC_EINVAL;
+    const uint32_t home = record->from;
+    if (restoring->since == 0 &&
+        kv_walk_next(kv, &(struct kv_walk){.vnode = vnode, .home = home}) != 0)
+        return -TORC_EINVAL;
+    uint32_t number, expired = 0;
+    while ((number = kv_index_pop(kv, vnode, home)) != 0) {
+        expired += kv_item_expires(kv_item_at(kv, number));
+        kv->vnode[vnode].keys--;
+        kv->vnode[vnode].blocks_used -= kv_item_blocks(kv_item_at(kv, number));
+        kv_item_destroy(kv, number);
+    }
+    for (uint32_t part = 0; expired != 0 && part < kv_home_parts(kv, vnode, home); part++)
+        kv_due_look(kv, kv_home_part(kv, vnode, home, part));
+    for (; expired != 0; expired--)
+        kv_due_drop(kv, vnode, kv_home_part(kv, vnode, home, 0), UINT64_MAX);
+    *kv_removed_at(kv, vnode, home) = record->version;
+    restoring->anew = 1 + home;
+    if (restoring->since == 0 && home == 0) {
+        restoring->has_removals = true;
+        kv->vnode[vnode].restored = 0;
+    }
+    return 0;
+}
+
+/* Removes the older item of a key that a delta brings. Its version may be the same, from a delta
+ * that broke off. False if the record contradicts the vnode's state. */
+static bool kv_restore_replaces(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+{
+    const uint64_t since = kv->restoring[vnode].since;
+    const uint32_t home = kv_home_number(kv, command->hash);
+    struct kv_slot slot;
+    if (since != 0 && command->sequence <= since && kv->restoring[vnode].anew != 1 + home)
+        return false; /* the state had it */
+    const struct kv_item *older = kv_index_find(kv, vnode, command, &slot);
+    if (older == NULL)
+        return true;
+    if (since == 0 || older->version > command->sequence)
+        return false;
+    /* The key comes back at once, so the last removal from its home bucket stays the same. */
+    kv_take_out(
+        kv, vnode, kv_home(kv, vnode, command->hash), slot, *kv_removed_at(kv, vnode, home));
+    return true;
+}
+
+/* Takes the first record of an item. `body` has its expiry, if any, its key, and bytes of its
+ * value. */
+static int kv_restore_first(
+    struct kv_store *kv, uint32_t vnode, const struct kv_record *record, const uint8_t *body)
+{
+    struct kv_restoring *restoring = &kv->restoring[vnode];
+    struct torc_command command = {.key_bytes = record->key_bytes & (KV_EXPIRES - 1),
+        .value_bytes = record->value_bytes,
+        .sequence = record->version,
+        .bucket = record->bucket};
+    if ((record->key_bytes & KV_EXPIRES) != 0) {
+        command.flags = TORC_COMMAND_EXPIRES;
+        memcpy(&command.expiry_ms, body, sizeof command.expiry_ms);
+        body += sizeof command.expiry_ms;
+        if (command.expiry_ms == 0)
+            return -TORC_EINVAL;
+    }
+    command.key = body;
+    command.hash = kv->service.hash(record->bucket, body, command.key_bytes);
+    if (restoring->filling != 0 || !kv_restore_replaces(kv, vnode, &command) ||
+        kv_restore_has(kv, vnode, kv_home_number(kv, command.hash), record->version))
+        return -TORC_EINVAL;
+    const uint32_t blocks = kv_command_blocks(&command);
+    if (!kv_quota_restore(kv, &kv->vnode[vnode], blocks))
+        return -TORC_ENOMEM;
+    restoring->filling = kv_item_begin(kv, &command);
+    restoring->filling_hash = command.hash;
+    restoring->filled = command.key_bytes;
+    kv_restore_fill(kv, vnode, body + command.key_bytes, record->bytes);
+    return 0;
+}
+
+/* Another record of the item that lacks its end. */
+static int kv_restore_next(
+    struct kv_store *kv, uint32_t vnode, const struct kv_record *record, const uint8_t *body)
+{
+    const struct kv_restoring *restoring = &kv->restoring[vnode];
+    if (restoring->filling == 0)
+        return -TORC_EINVAL;
+    const struct kv_item *item = kv_item_at(kv, restoring->filling);
+    if (record->version != item->version || record->key_bytes != item->key_bytes ||
+        record->value_bytes != item->value_bytes || record->bucket != item->bucket ||
+        record->from != restoring->filled - kv_item_key_bytes(item))
+        return -TORC_EINVAL;
+    kv_restore_fill(kv, vnode, body, record->bytes);
+    return 0;
+}
+
+void kv_restore_since(struct torc_service *service, uint32_t vnode, uint64_t since)
+{
+    struct kv_store *kv = kv_of(service);
+    struct kv_restoring *restoring = &kv->restoring[vnode];
+    restoring->since = since;
+    restoring->anew = 0;
+    if (restoring->filling == 0)
+        return;
+    kv->vnode[vnode].blocks_used -= kv_item_blocks(kv_item_at(kv, restoring->filling));
+    kv_item_destroy(kv, restoring->filling);
+    restoring->filling = 0;
+}
+
+/* Records that begin with `head` bytes of a struct kv_record. */
+static int kv_restore_records(struct kv_store *kv, uint32_t vnode, uint64_t sequence,
+    const uint8_t *records, uint32_t bytes, uint32_t head)
+{
+    struct kv_record record = {0};
+    int result = kv->vnode[vnode].frozen == 0 ? 0 : -TORC_EINVAL;
+    if (kv->restoring[vnode].since == 0 && !kv->restoring[vnode].has_removals)
+        kv->vnode[vnode].restored = sequence;
+    while (result == 0 && bytes != 0) {
+        if (bytes < head)
+            return -TORC_EINVAL;
+        memcpy(&record, records, head);
+        const bool expires = (record.key_bytes & KV_EXPIRES) != 0;
+        uint32_t body = record.bytes;
+        if (record.from == 0)
+            body += (record.key_bytes & ~KV_EXPIRES) + (expires ? KV_EXPIRY_BYTES : 0);
+        if (bytes - head < body || record.reserved != 0 || (expires && head == KV_RECORD_FORMER) ||
+            (record.key_bytes != 0 && !kv_record_is_sane(&record, sequence)))
+            return -TORC_EINVAL;
+        if (record.key_bytes == 0)
+            result = kv_restore_removed(kv, vnode, &record, sequence);
+        else if (record.from == 0)
+            result = kv_restore_first(kv, vnode, &record, records + head);
+        else
+            result = kv_restore_next(kv, vnode, &record, records + head);
+        records += head + body;
+        bytes -= head + body;
+    }
+    return result;
+}
+
+int kv_restore(struct torc_service *service, uint32_t vnode, uint64_t sequence,
+    const uint8_t *records, uint32_t bytes)
+{
+    return kv_restore_records(
+        kv_of(service), vnode, sequence, records, bytes, (uint32_t)sizeof(struct kv_record));
+}
+
+int kv_restore_former(struct torc_service *service, uint32_t vnode, uint64_t sequence,
+    const uint8_t *records, uint32_t bytes)
+{
+    return kv_restore_records(kv_of(service), vnode, sequence, records, bytes, KV_RECORD_FORMER);
+}
+
+int kv_restore_end(struct torc_service *service, uint32_t vnode)
+{
+    struct kv_restoring *restoring = &kv_of(service)->restoring[vnode];
+    restoring->since = 0;
+    restoring->has_removals = false;
+    return restoring->filling == 0 ? 0 : -TORC_EINVAL;
+}
+
+/* ---- clear ---- */
+
+/* Takes out an item, whose blocks are then to be given back, or goes on to the next home bucket. */
+static void kv_clear_next(struct kv_store *kv, uint32_t vnode)
+{
+    struct kv_restoring *restoring = &kv->restoring[vnode];
+    if (restoring->filling != 0) {
+        restoring->dropping = restoring->filling;
+        restoring->filling = 0;
+        return;
+    }
+    TORC_ASSERT(restoring->cleared < kv->homes); /* for there are keys */
+    restoring->dropping = kv_index_pop(kv, vnode, restoring->cleared);
+    if (restoring->dropping != 0) {
+        kv->vnode[vnode].keys--;
+        return;
+    }
+    const uint32_t parts =
+        kv->expiring[vnode] != 0 ? kv_home_parts(kv, vnode, restoring->cleared) : 0;
+    for (uint32_t part = 0; part < parts; part++)
+        kv_due_look(kv, kv_home_part(kv, vnode, restoring->cleared, part));
+    *kv_removed_at(kv, vnode, restoring->cleared++) = 0;
+}
+
+bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)
+{
+    struct kv_store *kv = kv_of(service);
+    struct kv_vnode *owner = &kv->vnode[vnode];
+    struct kv_restoring *restoring = &kv->restoring[vnode];
+    kv_frozen_break(kv, vnode);
+    for (; owner->blocks_used != 0 || restoring->cleared < kv->homes; budget--) {
+        if (budget == 0)
+            return false;
+        if (restoring->dropping == 0) {
+            kv_clear_next(kv, vnode);
+        } else {
+            restoring->dropping = kv_chain_shorten(kv, restoring->dropping);
+            owner->blocks_used--;
+        }
+    }
+    TORC_ASSERT(owner->keys == 0 && restoring->dropping == 0);
+    kv_due_clear(kv, vnode);
+    kv_segments_clear(kv, vnode);
+    restoring->cleared = 0;
+    restoring->since = 0;
+    restoring->has_removals = false;
+    owner->restored = 0;
+    return true;
+}

@@ -1,0 +1,589 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Shared by the files of the key-value store: commands (kv.c), items (kv_item.c), the index
+ * (kv_index.c), quotas and the growth of the index (kv_segments.c), expiry (kv_due.c), eviction
+ * (kv_evict.c), frozen snapshots (kv_frozen.c), restoring and clearing a vnode (kv_restore.c),
+ * scans (kv_scan.c) and digests (kv_digest.c).
+ *
+ *   index   home buckets, chosen by hash ──► overflow bucket ──► ...     per vnode
+ *             slot: 16-bit tag, block ─┐
+ *   item    first block ◄──────────────┘──► block ──► block ──► ...      from the worker's pool
+ *             version, lengths, then the bytes of the key and of the value, on through the blocks
+ *
+ * Two cache misses a command, both of which the prefetches take away: the home bucket, and the
+ * first block, which holds a small item whole.
+ */
+#ifndef KV_KV_STORE_H
+#define KV_KV_STORE_H
+
+#include <assert.h>
+#include <string.h>
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/kv/kv.h"
+
+/*
+ * A block. `next` is the one after it, `jump` one further on, by which kv_item_seek reaches any
+ * block of n in O(log n) steps (kv_item.c says where it points). 0: none.
+ */
+struct kv_block {
+    uint32_t next;
+    uint32_t jump;
+    uint8_t bytes[120];
+} __attribute__((aligned(128)));
+static_assert(sizeof(struct kv_block) == KV_BLOCK_BYTES, "block");
+#define KV_BLOCK_PAYLOAD 120u
+
+/* The first block of an item, which is its head too. */
+struct kv_item {
+    uint32_t next;
+    uint32_t jump;
+    uint64_t version;
+    uint32_t value_bytes;
+    uint16_t key_bytes; /* and KV_EXPIRES */
+    uint16_t bucket;
+    uint8_t bytes[104]; /* with KV_EXPIRES, the last 8 hold the expiry instead */
+} __attribute__((aligned(128)));
+static_assert(sizeof(struct kv_item) == KV_BLOCK_BYTES, "item");
+#define KV_ITEM_PAYLOAD 104u
+#define KV_EXPIRY_BYTES 8u
+static_assert(TORC_KEY_BYTES_MAX < KV_EXPIRES, "the length of a key leaves the bit alone");
+
+/*
+ * A cache line of the index. Used slots come first, and only the last bucket of a chain may have
+ * an unused one, so that keys that share a home need no more overflow buckets than a tenth of them.
+ * Tag 0: unused.
+ */
+#define KV_BUCKET_SLOTS 10u
+struct kv_bucket {
+    uint16_t tag[KV_BUCKET_SLOTS];
+    uint32_t next; /* overflow bucket, 0: none. Unused overflow buckets: the next unused one */
+    uint32_t block[KV_BUCKET_SLOTS];
+} __attribute__((aligned(64)));
+static_assert(sizeof(struct kv_bucket) == 64, "one cache line");
+#define KV_BUCKET_LOAD 7u /* slots used of a home bucket, on average, at most */
+
+/* A pool of objects numbered from 1. Freed ones are used again, last in first out, before fresh
+ * ones. */
+struct kv_pool {
+    uint32_t unused; /* the first; each names the next */
+    uint32_t fresh;  /* highest number ever taken */
+    uint32_t count;
+};
+
+/* The item of a home bucket that expires first. */
+struct kv_due {
+    uint64_t expiry; /* 0: none expires */
+    uint64_t version;
+};
+
+struct kv_vnode {
+    uint64_t keys;
+    uint64_t blocks_used;
+    uint32_t frozen;   /* 1 + number of the snapshot that items are kept for; 0: none */
+    uint32_t quota;    /* blocks it may use; 0: it is not in use */
+    uint64_t restored; /* removals up to this entry are unknown; 0: all are known */
+};
+static_assert(sizeof(struct kv_vnode) == 32, "two in a cache line");
+
+/*
+ * Which segments hold the home buckets of a vnode: kv_segments.c. Each vnode has a segment of its
+ * own, and borrows those of vnodes that are not in use.
+ */
+#define KV_SEGMENTS_MAX 16u
+struct kv_segments {
+    uint32_t split; /* home buckets before it are in twice as many segments as `count` */
+    uint16_t count; /* 1, 2, 4, ... */
+    uint16_t user;  /* vnode that has the own segment of this one */
+    bool spare;     /* nobody has it */
+    bool returns;   /* it is giving some back, and takes none */
+    uint16_t segment[KV_SEGMENTS_MAX]; /* vnodes whose own segments they are, the first: this one */
+};
+
+/* Eviction in a vnode. */
+struct kv_evictions {
+    uint64_t keys; /* evicted in total */
+    bool on;
+};
+
+/* Progress of a vnode that is being restored or cleared. */
+struct kv_restoring {
+    uint64_t since; /* the records are a delta to the state after this entry; 0: a whole state */
+    uint64_t filling_hash;
+    uint32_t filling;  /* item that lacks its end, not in the index yet; 0: none */
+    uint32_t filled;   /* bytes of its key and value that are there */
+    uint32_t dropping; /* chain of blocks still to free, counted as used */
+    uint32_t cleared;  /* home buckets that kv_clear has emptied */
+    uint32_t anew;     /* 1 + the last home bucket that a delta gave anew; 0: none */
+    bool has_removals; /* the whole state includes records of removals */
+};
+
+/* A position in a frozen snapshot, which is ordered by home bucket, then by version. This is what a
+ * struct torc_cursor contains. */
+struct kv_position {
+    uint64_t version; /* the item with this version, or the next; 0: the first */
+    uint32_t home;
+    uint32_t from; /* byte of that item's value */
+};
+static_assert(sizeof(struct kv_position) == sizeof(struct torc_cursor), "position");
+
+/* An item as it was at the freeze, that is in the index no more. */
+struct kv_kept {
+    uint32_t item;
+    uint32_t home;
+    uint32_t frozen; /* of which snapshot */
+    uint32_t next;   /* in its list of kept_first, or of unused ones; 0: none */
+};
+
+struct kv_frozen {
+    struct kv_position done; /* nothing before it is asked for, or kept, any more */
+    uint64_t sequence;       /* items with a later version are not of the snapshot */
+    uint64_t since;          /* the reader has the state after this entry; 0: none */
+    uint64_t may_keep;       /* blocks that it may still come to need, at most */
+    uint64_t age;            /* the lower, the older */
+    uint32_t vnode;
+    uint32_t kept;     /* items */
+    uint32_t swept;    /* nothing is kept of home buckets before it */
+    uint32_t dropping; /* chain of blocks of what was kept */
+    bool used;
+    bool broken;
+    bool thawing;
+    bool yields; /* it breaks if other snapshots need its blocks */
+};
+
+struct kv_store {
+    struct torc_service service;
+    struct kv_bucket *home;     /* per vnode: homes */
+    struct kv_bucket *overflow; /* numbered from 1 */
+    struct kv_block *block;     /* numbered from 1 */
+    struct kv_vnode *vnode;
+    uint64_t *removed; /* per vnode: homes; the last entry that took a key out of a home bucket */
+    struct kv_segments *segments; /* per vnode */
+    uint32_t vnodes;
+    uint32_t homes;      /* of a segment */
+    uint32_t quota;      /* blocks that a segment is meant for; a vnode's first quota */
+    uint32_t spare;      /* segments that nobody has */
+    uint64_t quotas;     /* their sum, */
+    uint64_t quotas_max; /* and how much of it there are blocks for */
+    /* The vnode that was restored last, and the blocks that were left for it. */
+    const struct kv_vnode *restored;
+    uint64_t restore_free;
+    uint32_t special;   /* counts vnodes that are frozen, borrow segments, or have keys that expire;
+                           while it is 0, commands skip these cases */
+    uint32_t *expiring; /* per vnode: items with an expiry */
+    struct kv_due *due; /* per home bucket, of all segments */
+    uint32_t *due_first;            /* per segment: homes; the tournament of kv_due.c */
+    struct kv_evictions *evictions; /* per vnode */
+    uint8_t *value;                 /* buffer for one value, for kv_expire */
+    struct kv_pool blocks;
+    struct kv_pool overflows;
+    struct kv_restoring *restoring; /* per vnode */
+    struct kv_kept *kept;           /* numbered from 1 */
+    uint32_t *kept_first;           /* by home bucket and snapshot, as kv_kept_first says */
+    uint32_t kept_mask;
+    uint32_t kept_blocks; /* in use, of kept_max */
+    uint32_t kept_max;
+    struct kv_pool keeps; /* of `kept` */
+    uint64_t freezes;     /* ever */
+    struct kv_frozen frozen[TORC_FROZEN_MOST];
+};
+
+extern const struct torc_service_ops kv_ops;
+
+static inline struct kv_store *kv_of(struct torc_service *service)
+{
+    return (struct kv_store *)service; /* its first member */
+}
+
+/* ---- items ---- */
+
+static inline struct kv_block *kv_block_at(const struct kv_store *kv, uint32_t number)
+{
+    return &kv->block[number];
+}
+
+static inline struct kv_item *kv_item_at(const struct kv_store *kv, uint32_t number)
+{
+    return (struct kv_item *)&kv->block[number];
+}
+
+/* Blocks that so many bytes of key and value take. */
+static inline uint32_t kv_blocks_of(uint32_t bytes)
+{
+    if (TORC_LIKELY(bytes <= KV_ITEM_PAYLOAD))
+        return 1;
+    return 1 + (bytes - KV_ITEM_PAYLOAD + KV_BLOCK_PAYLOAD - 1) / KV_BLOCK_PAYLOAD;
+}
+
+static inline bool kv_item_expires(const struct kv_item *item)
+{
+    return (item->key_bytes & KV_EXPIRES) != 0;
+}
+
+/* Returns the expiry in ms since 1970; 0: never. */
+static inline uint64_t kv_item_expiry(const struct kv_item *item)
+{
+    uint64_t expiry = 0;
+    if (kv_item_expires(item))
+        memcpy(&expiry, item->bytes + KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES, sizeof expiry);
+    return expiry;
+}
+
+static inline uint32_t kv_item_key_bytes(const struct kv_item *item)
+{
+    return item->key_bytes & (KV_EXPIRES - 1);
+}
+
+/* Bytes of key and value in its first block. */
+static inline uint32_t kv_item_payload(const struct kv_item *item)
+{
+    return KV_ITEM_PAYLOAD - (kv_item_expires(item) ? KV_EXPIRY_BYTES : 0);
+}
+
+static inline uint32_t kv_item_blocks(const struct kv_item *item)
+{
+    return kv_blocks_of(
+        KV_ITEM_PAYLOAD - kv_item_payload(item) + kv_item_key_bytes(item) + item->value_bytes);
+}
+
+/* Blocks of the item that a command writes. */
+static inline uint32_t kv_command_blocks(const struct torc_command *command)
+{
+    const uint32_t expiry = (command->flags & TORC_COMMAND_EXPIRES) != 0 ? KV_EXPIRY_BYTES : 0;
+    return kv_blocks_of(expiry + command->key_bytes + command->value_bytes);
+}
+
+/* Has the item this key, which is longer than a first block? */
+bool kv_item_is_long(const struct kv_store *kv, const struct kv_item *item, const uint8_t *key);
+
+/* Has the item this key? */
+static inline bool kv_item_is(
+    const struct kv_store *kv, const struct kv_item *item, const uint8_t *key, uint32_t key_bytes)
+{
+    if (item->key_bytes != key_bytes && item->key_bytes != (key_bytes | KV_EXPIRES))
+        return false;
+    if (TORC_UNLIKELY(key_bytes > KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES))
+        return kv_item_is_long(kv, item, key);
+    if (key_bytes == sizeof(uint64_t)) /* the most common length, without a call */
+        return memcmp(item->bytes, key, sizeof(uint64_t)) == 0;
+    return memcmp(item->bytes, key, key_bytes) == 0;
+}
+
+/* A new item with a key and value, and its number. The caller has counted its blocks. */
+uint32_t kv_item_create(struct kv_store *kv, const struct torc_command *command);
+/* The same, but its value is still to be filled in. */
+uint32_t kv_item_begin(struct kv_store *kv, const struct torc_command *command);
+/* Fills in bytes of key and value as one, from byte `first` on: the item is that long. */
+void kv_item_fill(const struct kv_store *kv, struct kv_item *item, uint32_t first,
+    const uint8_t *from, uint32_t bytes);
+/* Gives an item the command's value and number. The caller has counted its blocks. */
+void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command);
+void kv_item_destroy(struct kv_store *kv, uint32_t number);
+/* Gives one block back, the first of a chain, and tells which comes next. */
+uint32_t kv_chain_shorten(struct kv_store *kv, uint32_t first);
+/* Copies bytes of key and value as one, from byte `first` on; all of them are there. */
+void kv_item_copy(const struct kv_store *kv, const struct kv_item *item, uint32_t first,
+    uint8_t *out, uint32_t bytes);
+/* Copies `bytes` of the value, from byte `from` on; all of them are there. */
+void kv_item_read(const struct kv_store *kv, const struct kv_item *item, uint32_t from,
+    uint8_t *out, uint32_t bytes);
+
+/* ---- numbers: kv_number.c ---- */
+
+#define KV_NUMBER_BYTES 20u /* of the longest */
+
+/* Reads the item's value as a number; false: it is none. */
+bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number);
+/* Writes a number, and returns its length. */
+uint32_t kv_number_write(int64_t number, uint8_t text[KV_NUMBER_BYTES]);
+
+/* ---- index ---- */
+
+/* A slot of the index. */
+struct kv_slot {
+    struct kv_bucket *bucket;
+    uint32_t index;
+};
+
+/* Number of a hash's home bucket among those of a vnode. */
+static inline uint32_t kv_home_of_spread(const struct kv_store *kv, uint64_t spread)
+{
+    return (uint32_t)((spread >> 32) * kv->homes >> 32);
+}
+static inline uint32_t kv_home_number(const struct kv_store *kv, uint64_t hash)
+{
+    /* the upper bits say which partition it is, and so are the same for all keys of a vnode */
+    return kv_home_of_spread(kv, hash * TORC_HASH_SPREAD);
+}
+
+static inline struct kv_bucket *kv_home_at(
+    const struct kv_store *kv, uint32_t vnode, uint32_t number)
+{
+    return &kv->home[(size_t)vnode * kv->homes + number];
+}
+
+static inline uint64_t *kv_removed_at(const struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    return &kv->removed[(size_t)vnode * kv->homes + home];
+}
+
+/* The last entry that took a key out of a home bucket, or may have. */
+static inline uint64_t kv_removed(const struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    const uint64_t removed = *kv_removed_at(kv, vnode, home);
+    return removed > kv->vnode[vnode].restored ? removed : kv->vnode[vnode].restored;
+}
+
+static inline uint16_t kv_tag(uint64_t hash)
+{
+    return (uint16_t)(hash ^ hash >> 16) | 1;
+}
+
+/* The segment of a key, if its vnode has KV_SEGMENTS_MAX; of fewer, the lower bits say it. */
+#define KV_SEGMENT_SHIFT 12
+static inline uint32_t kv_tag_segment(uint16_t tag)
+{
+    return tag >> KV_SEGMENT_SHIFT;
+}
+
+/* In how many segments the keys of a home bucket are, and where in one of them. */
+static inline uint32_t kv_home_parts(const struct kv_store *kv, uint32_t vnode, uint32_t number)
+{
+    const struct kv_segments *segments = &kv->segments[vnode];
+    return (uint32_t)segments->count << (number < segments->split);
+}
+
+static inline struct kv_bucket *kv_home_part(
+    const struct kv_store *kv, uint32_t vnode, uint32_t number, uint32_t part)
+{
+    return kv_home_at(kv, part == 0 ? vnode : kv->segments[vnode].segment[part], number);
+}
+
+/* Where a hash's key is looked for, if no vnode is special. */
+static inline struct kv_bucket *kv_home_plain(
+    const struct kv_store *kv, uint32_t vnode, uint64_t hash)
+{
+    return kv_home_at(kv, vnode, kv_home_number(kv, hash));
+}
+
+/* Where a hash's key is looked for. */
+static inline struct kv_bucket *kv_home(const struct kv_store *kv, uint32_t vnode, uint64_t hash)
+{
+    if (TORC_LIKELY(kv->special == 0))
+        return kv_home_plain(kv, vnode, hash);
+    const uint32_t number = kv_home_number(kv, hash);
+    const uint32_t last = kv_home_parts(kv, vnode, number) - 1;
+    return kv_home_part(kv, vnode, number, kv_tag_segment(kv_tag(hash)) & last);
+}
+
+static inline struct kv_bucket *kv_bucket_next(
+    const struct kv_store *kv, const struct kv_bucket *bucket)
+{
+    return bucket->next == 0 ? NULL : &kv->overflow[bucket->next];
+}
+
+/* Bit i: the tag of slot i, shifted right by so many bits, is `wanted`. */
+static inline uint32_t kv_bucket_match_shifted(
+    const struct kv_bucket *bucket, int shift, uint16_t wanted)
+{
+    uint32_t match = 0;
+#ifdef __SSE2__
+    const __m128i *tags = (const __m128i *)(const void *)bucket->tag;
+    const __m128i all = _mm_set1_epi16((short)wanted);
+    __m128i low = _mm_load_si128(tags), high = _mm_load_si128(tags + 1); /* two tags, and no tags */
+    if (shift != 0) {
+        low = _mm_srli_epi16(low, shift);
+        high = _mm_srli_epi16(high, shift);
+    }
+    match = (uint32_t)_mm_movemask_epi8(
+        _mm_packs_epi16(_mm_cmpeq_epi16(low, all), _mm_cmpeq_epi16(high, all)));
+    match &= (1u << KV_BUCKET_SLOTS) - 1;
+#else
+    for (uint32_t i = 0; i < KV_BUCKET_SLOTS; i++)
+        match |= (uint32_t)(bucket->tag[i] >> shift == wanted) << i;
+#endif
+    return match;
+}
+
+/* Bit i: slot i has the tag. */
+static inline uint32_t kv_bucket_match(const struct kv_bucket *bucket, uint16_t tag)
+{
+    return kv_bucket_match_shifted(bucket, 0, tag);
+}
+
+/* The first item below a home bucket that has the hash's tag; NULL: none. */
+static inline struct kv_item *kv_bucket_guess(
+    const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t hash)
+{
+    uint32_t match;
+    while (TORC_UNLIKELY((match = kv_bucket_match(bucket, kv_tag(hash))) == 0))
+        if ((bucket = kv_bucket_next(kv, bucket)) == NULL)
+            return NULL;
+    return kv_item_at(kv, bucket->block[__builtin_ctz(match)]);
+}
+
+/* The hash that commands on an item's key carry. */
+uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item);
+/* Returns the slot of the item with this version. The home bucket must have it. */
+struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version);
+/* Returns the item of a command's key, or NULL. Sets *slot, unless `slot` is NULL. */
+struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct kv_slot *slot);
+void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number);
+/* `home` is the slot's home bucket. */
+void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot slot);
+/* Removes and returns any item of a home bucket, in any segment; 0: it is empty. Until it is empty,
+ * no key may be looked up in it. */
+uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home);
+/* Moves the items of `from` to the ends of two home buckets: to `high` those whose segment number
+ * has `bit`, to `low` the others. Either may be `from`. */
+void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket *low,
+    struct kv_bucket *high, uint32_t bit);
+
+/* Visits the items of a home bucket in all its segments. The index must not change meanwhile. */
+struct kv_walk {
+    uint32_t vnode, home; /* the caller sets these, and leaves the others 0 */
+    uint32_t part;        /* the next one */
+    uint32_t index;
+    const struct kv_bucket *bucket;
+};
+/* Returns the number of the next item; 0: there is none. */
+uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk);
+/* Starts loading the items of a home bucket. Does nothing behind the last one. */
+void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home);
+
+/* ---- expiry: kv_due.c ---- */
+
+/* Call the first when an item with an expiry has entered this home bucket, the second when one has
+ * left it or has changed. */
+void kv_due_add(
+    struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct kv_item *item);
+void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t version);
+/* Call when the items of the home bucket have changed in another way. */
+void kv_due_look(struct kv_store *kv, const struct kv_bucket *home);
+/* Call when the vnode is empty, after kv_due_look on each of its home buckets. */
+void kv_due_clear(struct kv_store *kv, uint32_t vnode);
+/* Returns the item that expires next (expiry 0: none), and sets *home unless `home` is NULL. */
+struct kv_due kv_due_next(const struct kv_store *kv, uint32_t vnode, struct kv_bucket **home);
+
+/* ---- quotas, and segments of the index ---- */
+
+/* include/torc/service.h; in blocks. */
+bool kv_limit(struct torc_service *service, uint32_t vnode, uint64_t limit);
+/* A step on the way to as many segments as the vnode's quota is worth, if there are some. */
+void kv_segments_grow(struct kv_store *kv, uint32_t vnode);
+/* A vnode that has no keys any more gives back what it borrowed. */
+void kv_segments_clear(struct kv_store *kv, uint32_t vnode);
+
+/* Call before adding a key. The index grows by a step, if it lags behind the quota. */
+static inline void kv_segments_look(struct kv_store *kv, uint32_t vnode)
+{
+    if (TORC_UNLIKELY(kv->vnode[vnode].quota > kv->quota))
+        kv_segments_grow(kv, vnode);
+}
+
+/* Counts that an item of `before` blocks gets `after`. False if that exceeds the quota. A vnode
+ * above a lowered quota may keep what it has. */
+static inline bool kv_quota(struct kv_vnode *owner, uint32_t before, uint32_t after)
+{
+    uint64_t used = owner->blocks_used - before + after;
+    if (used > owner->quota && (after > before || MUTANT(kv_shrunk_refuses)))
+        return false;
+    owner->blocks_used = used;
+    return true;
+}
+
+/* The same for a restored item, which may exceed the quota. False if other vnodes could need the
+ * blocks. */
+bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t blocks);
+
+/* ---- frozen snapshots: the calls of include/torc/service.h, and what commands do ---- */
+
+/*
+ * Call before an item of a frozen vnode changes or leaves the index; `home` is the number of its
+ * home bucket. True: the item now belongs to the snapshot. False: the snapshot does not need it, or
+ * broke for lack of blocks.
+ */
+bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item);
+/* Instead of kv_item_set, on a frozen vnode: gives the key another item, if the one it has is to be
+ * kept. False: it is not. */
+bool kv_frozen_replace(struct kv_store *kv, uint32_t vnode, const struct torc_command *command);
+/* Starts loading what kv_frozen_keep will touch. */
+void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahead, uint32_t count);
+/* Breaks the vnode's snapshot, if there is one. */
+void kv_frozen_break(struct kv_store *kv, uint32_t vnode);
+
+#define KV_FROZEN_FOUND 32u /* items that one look at a home bucket finds, at most */
+/* Items of the snapshot, the ones with the lowest versions first. */
+struct kv_found {
+    uint32_t count;
+    uint32_t item[KV_FROZEN_FOUND];
+    uint64_t version[KV_FROZEN_FOUND];
+};
+
+/* Finds the snapshot's items in a home bucket, from `position` on. Returns 0, or an error of
+ * frozen_read. */
+int kv_frozen_find(
+    struct kv_store *kv, uint32_t vnode, struct kv_position position, struct kv_found *found);
+
+int kv_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence);
+int kv_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since);
+int kv_frozen_read(struct torc_service *service, uint32_t vnode, const struct torc_cursor *from,
+    uint8_t *out, uint32_t out_bytes, struct torc_frozen_piece *piece);
+int kv_frozen_done(struct torc_service *service, uint32_t vnode, const struct torc_cursor *before);
+bool kv_thaw(struct torc_service *service, uint32_t vnode, uint32_t budget);
+void kv_frozen_yields(struct torc_service *service, uint32_t vnode);
+
+#define KV_RECORD_FORMER 20u /* bytes of one of disk format 1, which had no more than `bytes` */
+
+/*
+ * A record without a key stands before the items of a home bucket: `version` is the last entry that
+ * took a key out of it, `from` its number, `value_bytes` how many home buckets there are. In a
+ * delta it says that the bucket is given anew: all of its items follow, else those that changed. In
+ * a whole snapshot the first bucket always has one, perhaps with version 0, the others if they lost
+ * a key.
+ */
+
+/* ---- scans: TORC_OPERATION_SCAN of include/torc/service.h ---- */
+
+void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *command, uint8_t *out,
+    uint32_t out_bytes, struct torc_answer *answer);
+
+/* Is the item's key one that the scan asks for, by its bucket, its prefix and its expiry? */
+bool kv_scan_asks_for(
+    const struct kv_store *kv, const struct torc_command *scan, const struct kv_item *item);
+
+/* A piece of the vnode's snapshot, as a frozen scan wants it. Returns its bytes behind the head, or
+ * an error as of frozen_read. */
+int kv_frozen_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *scan,
+    uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head);
+
+/* ---- removing keys ---- */
+
+/* Takes an item out of the index: the entry `sequence` removes it. */
+void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
+    uint64_t sequence);
+void kv_forget(struct torc_service *service, uint32_t vnode, const struct torc_forget *forget);
+/* kv_evict.c: removes a key to free blocks, but not the item with the version `except`.
+ * `sequence`: of the entry that removes it. False: there is no other. */
+bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t except);
+void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_t sequence);
+
+/* ---- whole states ---- */
+
+int kv_restore(struct torc_service *service, uint32_t vnode, uint64_t sequence,
+    const uint8_t *records, uint32_t bytes);
+int kv_restore_former(struct torc_service *service, uint32_t vnode, uint64_t sequence,
+    const uint8_t *records, uint32_t bytes);
+void kv_restore_since(struct torc_service *service, uint32_t vnode, uint64_t since);
+int kv_restore_end(struct torc_service *service, uint32_t vnode);
+bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget);
+bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
+int kv_frozen_digest(
+    struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
+
+#endif

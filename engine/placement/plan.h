@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The claim of a cluster whose members come and go.
+ *
+ *   chains as they are, members --> plan_target --> chains as they should be
+ *   chains as they are, target  --> plan_next   --> the steps that are allowed now
+ *
+ * Control commits the steps, a chain's joiner catches up and is promoted, and control asks again,
+ * until there are no more steps. The target may be kept, or computed anew from the chains at any
+ * moment between: both end, and in the same balance.
+ *
+ * What a target is, in order of weight:
+ *   1. every chain has min(N, usable) distinct usable members; if capacities do not suffice,
+ *      all capacity is used, and the lengths of chains differ by one at most;
+ *   2. they stand in as many racks as there are, up to one each;
+ *   3. replicas within one of even over the usable members, as far as 1 and 2 leave it open;
+ *   4. of all such, one with the fewest replicas that move;
+ *   5. heads and tails within one of even, as far as replicas are, by choice of who joins, who
+ *      leaves and, since a chain is reordered only by leaving and joining behind the tail, by
+ *      members of a chain that leave it and join it again: rotations, as few as were found;
+ *   6. in chains of three, two members behind the same head are second about equally often, so
+ *      that the heads of a lost member spread.
+ *
+ * Everything here is a pure function of its arguments: no clock, no random source, no allocation.
+ * Members are named by their index. Context: control, or any thread of a tool.
+ */
+#ifndef PLACEMENT_PLAN_H
+#define PLACEMENT_PLAN_H
+
+#include "engine/ring/ring.h"
+
+#define PLAN_LENGTH_MAX (TORC_REPLICAS_MAX + 1u) /* full members of a chain that changes */
+
+enum plan_state {
+    PLAN_GONE = 0,     /* dead or removed: what it holds does not count */
+    PLAN_USABLE = 1,   /* may hold replicas */
+    PLAN_DRAINING = 2, /* serves what it holds, and is to be rid of it */
+};
+
+struct plan_member {
+    uint8_t state;     /* enum plan_state */
+    uint16_t rack;     /* any number; alike for all where racks do not matter */
+    uint32_t capacity; /* vnodes that it can hold, joiners included; UINT32_MAX: any number */
+};
+
+/* A chain: its full members, head first, and the joiner behind its tail. */
+struct plan_chain {
+    uint8_t length;  /* full members, 0..PLAN_LENGTH_MAX */
+    uint16_t joiner; /* or RING_NO_MEMBER */
+    uint16_t member[PLAN_LENGTH_MAX];
+};
+
+struct plan_input {
+    uint32_t partitions; /* Q, 1..TORC_PARTITIONS_MAX */
+    uint16_t members;    /* 1..TORC_NODES_MAX, in whatever state */
+    uint8_t replicas;    /* N, 1..TORC_REPLICAS_MAX; may be more than there are members */
+    uint8_t claim;       /* enum torc_claim: of a cluster that has no chains yet */
+    const struct plan_member *member; /* [members] */
+    const struct plan_chain *chain;   /* [partitions]; distinct members, indexes below `members` */
+};
+
+struct plan_report {
+    uint16_t usable;       /* members that may hold replicas */
+    uint16_t racks;        /* in which they stand */
+    uint16_t replicas;     /* min(N, usable): what every chain should have */
+    uint32_t joins;        /* replicas that move: members of target chains not in the chain now */
+    uint32_t leaves;       /* members of chains now that are not in the target chain */
+    uint32_t rotations;    /* members that leave a chain to join it again behind its tail */
+    uint32_t short_chains; /* partitions with fewer than `replicas`, for want of capacity */
+    uint32_t missing;      /* replicas that they lack in all */
+    uint32_t
+        rack_faults; /* chains in fewer racks than min(replicas, racks), for want of capacity */
+};
+
+/* Bytes of scratch memory for the calls below, 64-byte aligned; about 40 a partition. */
+size_t plan_scratch_bytes(uint32_t partitions, uint16_t members);
+
+/*
+ * The chains as they should be, into target[Q] (no joiners; may not be in->chain). Where no chain
+ * has a member yet the target is that of ring_claim and ring_chains over the usable members (but
+ * for the second members), as long as racks and capacities agree with it. A target that was reached
+ * is its own target. With no usable member all chains are empty.
+ *
+ * Partitions that could not be given all replicas are those whose target is shorter than
+ * report->replicas.
+ */
+void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *target,
+    struct plan_report *report);
+
+/* Returns how many members of the target, from its head on, are full members already and in this
+ * order. They need not join again. */
+int plan_settled(const struct plan_chain *chain, const struct plan_chain *target);
+
+enum plan_action {
+    PLAN_JOIN = 1,  /* the member becomes the joiner behind the tail */
+    PLAN_LEAVE = 2, /* the member, full or joiner, is no longer in the chain */
+};
+
+struct plan_step {
+    uint32_t partition;
+    uint16_t member;
+    uint8_t action; /* enum plan_action */
+};
+
+struct plan_limits {
+    uint32_t joins;        /* joiners in the cluster at a time, those there are included */
+    uint32_t joins_member; /* of these at one member: as joiners, and as tails that feed one */
+    uint32_t reorders;     /* chains in rotation at a time; 0: leave the order as it comes */
+    uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
+};
+
+/* The fewest full members that a rotation leaves in a chain: even heads are never worth the risk of
+ * a single copy. */
+static inline uint8_t plan_rotation_minimum(uint8_t min_members)
+{
+    return min_members > 2 ? min_members : 2;
+}
+
+/* What is between the chains now and the target. All 0: it is reached. */
+struct plan_progress {
+    uint32_t joining;    /* chains with a joiner */
+    uint32_t joins;      /* members of target chains that are not full members yet */
+    uint32_t leaves;     /* members of chains that are not in the target chain */
+    uint32_t rotations;  /* members that must leave and join again, whatever the limits */
+    uint32_t below;      /* chains with fewer full members, not gone, than their target has */
+    uint32_t sourceless; /* of these, chains without a full member that is not gone: no joins */
+};
+
+/*
+ * The steps towards the target that are allowed now, at most one a chain, into step[steps_max];
+ * returns their number. All may be committed at once. Steps that lengthen the shortest chains come
+ * first.
+ *
+ *  - A member joins only a chain that has a full member to learn from, one joiner a chain.
+ *  - A member leaves a chain only if N full members (or as many as the target has, if no usable
+ *    member is outside the chain) stay; a member that is gone, as soon as another is not.
+ *  - For rotations of a chain without a spare member, another member joins for the time being. Only
+ *    if none can, a member leaves a chain of N: one chain at a time, while no other chain is short
+ *    of its target, and never below plan_rotation_minimum. A chain whose target has fewer than N
+ *    members is not rotated.
+ *  - A joiner that the target does not want, and no rotation needs, leaves.
+ *
+ * The same chains, members, target and limits give the same steps; so do steps that were asked for
+ * and not committed. `progress` may be NULL.
+ */
+uint32_t plan_next(const struct plan_input *in, const struct plan_chain *target,
+    const struct plan_limits *limits, void *scratch, struct plan_step *step, uint32_t steps_max,
+    struct plan_progress *progress);
+
+#endif

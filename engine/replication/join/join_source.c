@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The tail's side of a join (rules 7 and 8). It compares its log with the joiner's. If the joiner
+ * lacks more than the log has, the tail freezes its state, and the joiner reads this snapshot piece
+ * by piece. The tail reports when the joiner has caught up. If the joiner falls behind,
+ * vnode_joiner_look makes it begin again: at once, or when it has all of a long snapshot, so that
+ * it needs only what changed since.
+ */
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
+
+#define SNAPSHOT_THAW_BUDGET 256u
+#define SNAPSHOT_TX_KEPT     8u  /* send buffers that pieces leave to others */
+#define SNAPSHOT_LONG        64u /* pieces: a shorter snapshot is sent again, without a delta */
+#define SNAPSHOT_LAST_NS     (4 * VNODE_FETCH_WAIT_NS) /* to request the last piece again */
+static_assert(WIRE_SNAPSHOT_BYTES_MAX >= TORC_FROZEN_BYTES_MIN, "a piece fits a packet");
+
+/* ---- frozen vnodes ---- */
+
+struct vnode_frozen *vnode_frozen_of(
+    const struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
+{
+    for (const struct vnode_frozen *at = set->frozen; at < set->frozen + VNODE_FROZEN; at++)
+        if (at->id != 0 && at->vnode == vnode && !at->thawing && at->for_whom == for_whom)
+            return (struct vnode_frozen *)at;
+    return NULL;
+}
+
+void vnode_frozen_give(struct vnode_set *set, struct vnode_frozen *frozen)
+{
+    if (!frozen->thawing && !vnode_frozen_yields(frozen->for_whom))
+        session_thaw(set->sessions, frozen->vnode);
+    frozen->thawing = true;
+    if (set->service->ops->thaw(set->service, frozen->vnode, SNAPSHOT_THAW_BUDGET))
+        frozen->id = 0;
+}
+
+void vnode_frozen_end(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
+{
+    struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, for_whom);
+    if (frozen != NULL)
+        vnode_frozen_give(set, frozen);
+}
+
+/* True if joiners may take one slot only: they are slow, or the log must free segments now. */
+static bool disk_needs_slot(const struct vnode_set *set)
+{
+    return join_is_limited(set) ||
+           (set->disk != NULL && journal_is_nearly_full(set->disk->journal) &&
+               set->disk->journal->cleans && !MUTANT(joiners_take_all_slots));
+}
+
+/*
+ * Returns a free slot for such a snapshot. NULL: there is none, or the vnode is frozen. One slot is
+ * for scans, the others for joiners and the disk. A scan's snapshot makes way, since its client can
+ * begin again.
+ */
+static struct vnode_frozen *frozen_place(
+    struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
+{
+    const bool scans = for_whom == VNODE_FOR_SCAN;
+    struct vnode_frozen *place = NULL, *of_scan = NULL;
+    uint32_t used = 0;
+    for (uint32_t i = 0; i < VNODE_FROZEN; i++) {
+        struct vnode_frozen *other = &set->frozen[i];
+        if (other->id == 0) {
+            place = other;
+            continue;
+        }
+        if (other->vnode == vnode) {
+            if (other->for_whom == VNODE_FOR_SCAN && !scans)
+                vnode_frozen_give(set, other);
+            return NULL; /* it can be frozen again once it has thawed */
+        }
+        of_scan = other->for_whom == VNODE_FOR_SCAN ? other : of_scan;
+        if (for_whom == VNODE_FOR_JOINER && other->for_whom == for_whom && disk_needs_slot(set))
+            return NULL;
+        used += vnode_frozen_yields(other->for_whom) == scans;
+    }
+    /*
+     * The first snapshot of a vnode on disk may take any slot. A joiner acknowledges only after
+     * that one, and its tail keeps a slot until then. Otherwise two workers that feed each other
+     * would wait for each other.
+     */
+    if (for_whom != VNODE_FOR_DISK || set->disk->vnode[vnode].has_snapshot ||
+        MUTANT(first_snapshot_waits_for_joins))
+        return used < (scans ? 1 : VNODE_FROZEN - 1) ? place : NULL;
+    if (place == NULL && of_scan != NULL)
+        vnode_frozen_give(set, of_scan);
+    return place;
+}
+
+struct vnode_frozen *vnode_frozen_begin(
+    struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
+{
+    vnode_digest_make_way(set, vnode, for_whom);
+    struct vnode_frozen *frozen = frozen_place(set, vnode, for_whom);
+    const uint64_t number = set->chains.chain[vnode].applied;
+    const uint64_t known = vnode_service_number(set, vnode, number);
+    const struct torc_service_ops *ops = set->service->ops;
+    if (frozen == NULL || ops->freeze == NULL || ops->freeze(set->service, vnode, known) != 0)
+        return NULL;
+    if (for_whom != VNODE_FOR_SCAN && session_freeze(set->sessions, vnode) != 0) {
+        while (!ops->thaw(set->service, vnode, SNAPSHOT_THAW_BUDGET))
+            ;
+        return NULL;
+    }
+    *frozen = (struct vnode_frozen){.id = ++set->snapshot_id,
+        .vnode = vnode,
+        .for_whom = (uint8_t)for_whom,
+        .number = number,
+        .touched_ns = set->chains.now_ns,
+        .history = set->chains.cold[vnode].history,
+        .limits = set->limits[vnode],
+        .time_ms = set->chains.chain[vnode].time_ms,
+        .ahead = set->chains.chain[vnode].ahead,
+        .raised = set->raised[vnode]};
+    history_cut(&frozen->history, number);
+    if (for_whom == VNODE_FOR_JOINER)
+        COUNT(set->counters->snapshots_begun);
+    return frozen;
+}
+
+/* ---- the common prefix ---- */
+
+static void join_send(struct vnode_set *set, uint32_t vnode, enum wire_join_verdict verdict,
+    uint64_t number, uint64_t snapshot)
+{
+    struct vnode_datagram datagram;
+    struct wire_join_agreed *agreed =
+        vnode_datagram_start(set, vnode, set->chains.chain[vnode].link[CHAIN_DOWN],
+            WIRE_FRAME_JOIN_AGREED, sizeof *agreed, &datagram);
+    if (agreed == NULL)
+        return;
+    agreed->serial = set->chains.cold[vnode].serial;
+    agreed->number = number;
+    agreed->snapshot = snapshot;
+    agreed->verdict = verdict;
+    agreed->reserved = 0;
+    vnode_datagram_send(set, &datagram);
+}
+
+static void join_send_snapshot(struct vnode_set *set, const struct vnode_frozen *frozen)
+{
+    join_send(set, frozen->vnode, frozen->delta ? WIRE_JOIN_DELTA : WIRE_JOIN_SNAPSHOT,
+        frozen->number, frozen->id);
+}
+
+/* Tells the joiner to begin again. Repeated until the joiner asks anew. */
+static void join_again(struct vnode_set *set, uint32_t vnode)
+{
+    join_send(set, vnode, WIRE_JOIN_AGAIN, 0, 0);
+}
+
+/* Ends the agreement, and frees the log that was kept for the joiner. */
+static void join_release(struct vnode_set *set, uint32_t vnode)
+{
+    COUNT(set->counters->joins_again);
+    chain_join_cancel(&set->chains, vnode);
+    log_release(set->chains.log, vnode, chain_releasable(&set->chains, vnode));
+}
+
+/* Ends the transfer, and frees the log and the snapshot that were kept for it. */
+static void join_cancel(struct vnode_set *set, uint32_t vnode)
+{
+    join_release(set, vnode);
+    vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
+    join_again(set, vnode);
+}
+
+void vnode_frozen_tidy(struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < VNODE_FROZEN; i++) {
+        struct vnode_frozen *frozen = &set->frozen[i];
+
+        if (frozen->id == 0)
+            continue;
+        if (frozen->thawing) {
+            vnode_frozen_give(set, frozen);
+        } else if (frozen->for_whom == VNODE_FOR_SCAN) {
+            vnode_frozen_scan_tidy(set, frozen);
+        } else if (frozen->for_whom == VNODE_FOR_JOINER &&
+                   set->chains.now_ns - frozen->touched_ns > VNODE_FROZEN_IDLE_NS) {
+            const struct chain_cold *cold = &set->chains.cold[frozen->vnode];
+
+            /* End the agreement, too: a repeated JOIN_ASK would get WIRE_JOIN_LOG otherwise. */
+            if (cold->agreed && !cold->heard)
+                join_cancel(set, frozen->vnode);
+            else
+                vnode_frozen_give(set, frozen);
+        }
+    }
+}
+
+/*
+ * Finds the last entry of the longest prefix that the joiner's log and this one have in common.
+ * False if the joiner applied entries of another history. Otherwise all that it applied was
+ * committed in this chain, and so is in this log, too.
+ */
+static bool join_common(
+    struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask, uint64_t *common)
+{
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    struct epoch_history history;
+    uint64_t last = log_last(set->chains.log, vnode);
+    if (ask->applied > last ||
+        !history_take(&history, (const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last))
+        return false;
+    uint64_t theirs = history_epoch(&history, ask->applied);
+    uint64_t ours = history_epoch(&cold->history, ask->applied);
+    if (ask->applied > 0 && theirs != 0 && ours != 0 && theirs != ours)
+        return false;
+    uint64_t end = ask->last < last ? ask->last : last;
+    *common =
+        MUTANT(suffix_kept) ? end : history_common(&cold->history, &history, ask->applied, end);
+    return true;
+}
+
+/*
+ * True if the joiner may keep its state, and gets only what changed since. The last entry that it
+ * applied must have the same epoch in both histories: then all earlier entries are equal, too. And
+ * the service must know what changed.
+ */
+static bool join_builds_on(
+    const struct vnode_set *set, const struct vnode_frozen *frozen, const struct wire_join_ask *ask)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    const struct wire_epoch_start *start = (const struct wire_epoch_start *)(ask + 1);
+    struct epoch_history history;
+    if (ops->frozen_since == NULL || ask->applied == 0 || ask->applied > frozen->number ||
+        !history_take(&history, start, ask->marks, ask->last))
+        return false;
+    const uint64_t epoch = history_epoch(&history, ask->applied);
+    if ((epoch == 0 || epoch != history_epoch(&frozen->history, ask->applied)) &&
+        !MUTANT(delta_base_unchecked))
+        return false;
+    /* Versions were raised after the joiner's state, so its service has other numbers. */
+    if (ask->applied < frozen->raised && !MUTANT(delta_over_raise))
+        return false;
+    const uint64_t since = vnode_service_number(set, frozen->vnode, ask->applied);
+    return ops->frozen_since(set->service, frozen->vnode, since) == 0;
+}
+
+/* True if the worker's log is nearly full, and a snapshot of this vnode would free a segment. */
+static bool disk_awaits_snapshot(struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].durable && journal_is_nearly_full(set->disk->journal) &&
+           journal_oldest(set->disk->journal) == vnode;
+}
+
+/* Answers a new JOIN_ASK: the joiner continues from the log, or gets a snapshot. */
+static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask)
+{
+    struct chain_set *chains = &set->chains;
+    const struct log_stream *log = chains->log;
+    uint64_t common;
+
+    /* What the joiner lacks may fill half a window. Beyond that, vnode_joiner_look cancels. */
+    if (join_common(set, vnode, ask, &common) && common >= log_released(log, vnode) &&
+        log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
+        !vnode_digest_wants_snapshot(set, vnode, common)) {
+        chain_join_agree(chains, vnode, ask->serial, common);
+        join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
+        return;
+    }
+    /* The disk goes first, or a joiner that keeps beginning again would stop all writes. */
+    const bool waits = disk_awaits_snapshot(set, vnode) && !MUTANT(joiner_before_full_log);
+    struct vnode_frozen *frozen = waits ? NULL : vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
+    if (frozen == NULL) {
+        chains->cold[vnode].blocked_by = TRANSFER_SOURCE_BUSY;
+        return; /* other snapshots are being read: the joiner asks again */
+    }
+    frozen->delta = join_builds_on(set, frozen, ask);
+    chain_join_agree(chains, vnode, ask->serial, frozen->number);
+    join_send_snapshot(set, frozen);
+}
+
+enum chain_result vnode_join_ask(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_ask *ask)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    if ((chain->special & CHAIN_JOINED) == 0 || chain->link[CHAIN_DOWN] != from) {
+        COUNT(set->counters->drop_not_neighbour);
+        return CHAIN_TAKEN;
+    }
+    if (set->vnode[vnode].differs && !MUTANT(differing_is_source)) {
+        cold->blocked_by = TRANSFER_DIFFERS;
+        return CHAIN_TAKEN; /* the joiner asks the next tail, once this one has left */
+    }
+    if (ask->serial < cold->serial || (ask->serial > cold->serial && cold->counted))
+        return CHAIN_TAKEN;            /* an old one; or commits already wait for this joiner */
+    if (ask->serial == cold->serial) { /* a repetition gets the last answer again */
+        const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
+
+        if (!cold->agreed)
+            join_again(set, vnode);
+        else if (frozen != NULL)
+            join_send_snapshot(set, frozen);
+        else if (!cold->heard)
+            join_send(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
+        return CHAIN_TAKEN;
+    }
+    cold->blocked_by = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
+    if (cold->blocked_by != TRANSFER_MOVES)
+        return CHAIN_TAKEN; /* the joiner asks again */
+    vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
+    if (cold->agreed)
+        chain_join_cancel(&set->chains, vnode);
+    join_answer(set, vnode, ask);
+    return CHAIN_TAKEN;
+}
+
+/* ---- pieces ---- */
+
+/* Sends the piece, and moves `piece` on. False if nothing was sent, or this was the last one. */
+static bool piece_send(
+    struct vnode_set *set, struct vnode_frozen *frozen, struct vnode_piece *piece)
+{
+    struct vnode_datagram datagram;
+    struct wire_snapshot_piece *frame =
+        vnode_datagram_start(set, frozen->vnode, set->chains.chain[frozen->vnode].link[CHAIN_DOWN],
+            WIRE_FRAME_SNAPSHOT_PIECE, (uint32_t)sizeof *frame + piece->read.bytes, &datagram);
+    if (frame == NULL)
+        return false;
+    frame->snapshot = frozen->id;
+    memcpy(frame->cursor, &piece->cursor, sizeof frame->cursor);
+    memcpy(frame->next, &piece->read.next, sizeof frame->next);
+    frame->part = piece->part;
+    frame->next_part = piece->next_part;
+    frame->bytes = (uint16_t)piece->read.bytes;
+    frame->reserved = 0;
+    memcpy(frame + 1, piece->out, piece->read.bytes);
+    vnode_datagram_send(set, &datagram);
+    frozen->pieces++;
+    frozen->ended |= piece->next_part == WIRE_SNAPSHOT_END;
+    COUNT(set->counters->snapshot_pieces);
+    COUNT_ADD(*(frozen->delta ? &set->counters->delta_bytes : &set->counters->snapshot_bytes),
+        piece->read.bytes);
+    piece->part = piece->next_part;
+    piece->cursor = piece->read.next;
+    return piece->part != WIRE_SNAPSHOT_END;
+}
+
+enum chain_result vnode_snapshot_ask(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_ask *ask)
+{
+    const struct torc_burst *burst = set->outbox.burst;
+    const struct chain *chain = &set->chains.chain[vnode];
+    uint8_t bytes[WIRE_SNAPSHOT_BYTES_MAX];
+    struct vnode_piece piece = {.part = ask->part, .out = bytes, .capacity = sizeof bytes};
+    if ((chain->special & CHAIN_JOINED) == 0 || chain->link[CHAIN_DOWN] != from) {
+        COUNT(set->counters->drop_not_neighbour);
+        return CHAIN_TAKEN;
+    }
+    struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
+    if (frozen == NULL || frozen->id != ask->snapshot) {
+        if (!set->chains.cold[vnode].agreed)
+            join_again(set, vnode); /* the snapshot was idle for too long, and has ended */
+        return CHAIN_TAKEN;
+    }
+    if (ask->pieces == 0 && !set->chains.cold[vnode].heard) { /* the joiner declines it */
+        join_cancel(set, vnode);
+        return CHAIN_TAKEN;
+    }
+    memcpy(&piece.cursor, ask->cursor, sizeof piece.cursor);
+    frozen->touched_ns = set->chains.now_ns;
+    vnode_piece_passed(set, frozen, piece.part, &piece.cursor);
+    for (uint32_t i = 0; i < ask->pieces && i < VNODE_FETCH_PIECES; i++) {
+        if (burst->tx_used + SNAPSHOT_TX_KEPT > burst->tx_count)
+            return CHAIN_TAKEN;
+        int result = vnode_piece_read(set, frozen, &piece);
+        if (result == -TORC_ENOMEM && !set->chains.cold[vnode].counted)
+            join_cancel(set, vnode); /* more changed meanwhile than a snapshot can keep */
+        if (result != 0 || !piece_send(set, frozen, &piece))
+            return CHAIN_TAKEN;
+    }
+    return CHAIN_TAKEN;
+}
+
+/* ---- progress of the joiner ---- */
+
+/*
+ * True if a joiner that fell behind is to read its snapshot to the end, without the entries that
+ * follow it. Its next attempt then fetches only what changed. So each attempt is shorter than the
+ * one before, as long as the transfer is faster than the writes.
+ */
+static bool snapshot_goes_on(struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
+    return frozen != NULL && (!frozen->ended || MUTANT(snapshot_awaits_disk)) &&
+           set->service->ops->frozen_since != NULL &&
+           (frozen->pieces >= SNAPSHOT_LONG || join_is_limited(set)) &&
+           !MUTANT(long_snapshot_dropped);
+}
+
+void vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    const struct log_stream *log = set->chains.log;
+    if (cold->heard && !cold->agreed && vnode_feeds(set, vnode))
+        join_again(set, vnode); /* for what changed since */
+    if (cold->heard)
+        vnode_frozen_end(set, vnode, VNODE_FOR_JOINER); /* the joiner has the whole snapshot */
+    if (chain_join_caught_up(&set->chains, vnode))
+        vnode_report(set, vnode);
+    if (!cold->agreed || cold->counted ||
+        log_last(log, vnode) - log_released(log, vnode) <= (log->mask + 1) / 2 ||
+        cold->joined >= set->chains.chain[vnode].committed)
+        return;
+    /* The joiner fell behind, and holds back the log's memory. */
+    if (snapshot_goes_on(set, vnode))
+        join_release(set, vnode);
+    else
+        join_cancel(set, vnode);
+}
+
+/* True if a slow snapshot keeps the disk from taking the one that it needs to free space. */
+static bool snapshot_blocks_disk(struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->vnode[vnode].durable || (set->chains.cold[vnode].agreed && !join_is_limited(set)))
+        return false;
+    return set->no_space || disk_awaits_snapshot(set, vnode);
+}
+
+void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
+    /* With `disk`, a joiner acknowledges only after it has written the snapshot. Do not wait for
+     * that. */
+    const bool is_read = frozen != NULL && frozen->ended &&
+                         set->chains.now_ns - frozen->touched_ns > SNAPSHOT_LAST_NS;
+    if (is_read && !cold->agreed && !MUTANT(snapshot_awaits_disk))
+        vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
+    else if (frozen != NULL && !cold->counted && snapshot_blocks_disk(set, vnode))
+        join_cancel(set, vnode);
+    if (!cold->agreed && cold->serial != 0 && !vnode_feeds(set, vnode))
+        join_again(set, vnode);
+    vnode_joiner_look(set, vnode);
+}

@@ -1,0 +1,526 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The joiner's side of a join (rule 7). It asks the tail where their logs begin to differ. If the
+ * tail's log does not have all that the joiner lacks, the joiner fetches a snapshot piece by piece,
+ * at its own pace. New entries wait in its log meanwhile. Once the snapshot is complete, the joiner
+ * acknowledges and applies entries like a full member.
+ *
+ * The snapshot may be a delta: what changed since the joiner's state. For any other snapshot, the
+ * joiner first clears its state. docs/MEMBERSHIP.md has a table of the states (enum vnode_join).
+ */
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
+
+#define JOIN_ASK_NS    2000000u   /* until a JOIN_ASK is repeated */
+#define JOIN_PAUSE_NS  10000000u  /* until a joiner looks again whether transfers are paused */
+#define JOIN_FAILED_NS 100000000u /* until it asks again after a restore failed */
+#define JOIN_CLEAR_NS  20000u     /* between two steps of clearing the old state */
+#define JOIN_TRIES     4u /* how often a joiner that begins again doubles its share of time */
+
+struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode)
+{
+    for (uint32_t i = 0; i < VNODE_FETCHES; i++)
+        if (set->fetch[i].vnode == vnode)
+            return (struct vnode_fetch *)&set->fetch[i];
+    return NULL;
+}
+
+/* Gives the joiner a fetch and a new serial, unless it has a fetch. False: others use them all. */
+static bool fetch_reserve(struct vnode_set *set, uint32_t vnode)
+{
+    if (vnode_fetch_of(set, vnode) != NULL)
+        return true;
+    struct vnode_fetch *fetch = vnode_fetch_of(set, VNODE_NONE);
+    if (fetch == NULL)
+        return false;
+    *fetch = (struct vnode_fetch){.vnode = vnode};
+    set->chains.cold[vnode].serial = ++set->join_serial;
+    return true;
+}
+
+static void fetch_end(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    if (fetch != NULL)
+        fetch->vnode = VNODE_NONE;
+}
+
+static void join_at(struct vnode_set *set, uint32_t vnode, uint64_t ns)
+{
+    set->vnode[vnode].join_ns = ns;
+    if (ns < set->join_ns)
+        set->join_ns = ns;
+}
+
+static void join_unlist(struct vnode_set *set, uint32_t vnode)
+{
+    uint32_t *place = &set->join_first;
+    while (*place != VNODE_NONE && *place != vnode)
+        place = &set->vnode[*place].join_next;
+    if (*place == vnode)
+        *place = set->vnode[vnode].join_next;
+}
+
+/* ---- beginning and end ---- */
+
+/*
+ * Continues after a delta that broke off. Some keys are newer than the old state now. Another delta
+ * for the old state gives them again, so the joiner asks as if it still had that state. False if
+ * there was no delta: the joiner has to begin with nothing.
+ */
+static bool join_mend(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    if (fetch == NULL || fetch->since == 0 || state->join == VNODE_JOIN_CLEAR)
+        return false;
+    struct wire_epoch_start mixed = fetch->mixed;
+    if (fetch->part > WIRE_SNAPSHOT_HISTORY)
+        mixed = (struct wire_epoch_start){
+            .epoch = history_epoch(&fetch->history, fetch->number), .first = fetch->number};
+    *fetch = (struct vnode_fetch){.vnode = vnode,
+        .since = fetch->since,
+        .since_history = fetch->since_history,
+        .mixed = mixed};
+    chain_join_drop(&set->chains, vnode, ++set->join_serial, fetch->since);
+    cold->agreed = false;
+    chain_set_history(&set->chains, vnode, &fetch->since_history);
+    chain->applied = fetch->since;
+    state->join = VNODE_JOIN_MEND;
+    return true;
+}
+
+/* Begins a join, or begins it again, with as much of the joiner's state as is still of use. */
+void vnode_join_begin(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    join_unlist(set, vnode);
+    if (!join_mend(set, vnode)) {
+        bool whole = state->join == VNODE_JOIN_NONE || state->join == VNODE_JOIN_ASK;
+        fetch_end(set, vnode);
+        state->join = VNODE_JOIN_ASK;
+        if (!whole) { /* drop an incomplete snapshot, and the entries that were to follow it */
+            chain_join_drop(&set->chains, vnode, set->chains.cold[vnode].serial, 0);
+            vnode_disk_void(set, vnode);
+            set->chains.cold[vnode].agreed = false;
+            set->chains.chain[vnode].applied = 0;
+            state->join = VNODE_JOIN_CLEAR;
+        }
+    }
+    state->join_next = set->join_first;
+    set->join_first = vnode;
+    join_at(set, vnode, set->chains.now_ns);
+}
+
+void vnode_join_end(struct vnode_set *set, uint32_t vnode)
+{
+    fetch_end(set, vnode);
+    join_unlist(set, vnode);
+}
+
+/* The joiner has everything up to the agreed number: from now on it acknowledges. */
+static void join_whole(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    vnode_join_end(set, vnode);
+    state->join = VNODE_JOIN_NONE;
+    state->join_next = VNODE_NONE;
+    vnode_disk_wants(set, vnode);
+    vnode_advance(set, vnode);
+}
+
+/* Begins again, since the tail ended the transfer or sent something wrong. */
+static void join_anew(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    cold->agreed = cold->whole = false;
+    if (state->join_tries < JOIN_TRIES && !join_is_paused(set))
+        state->join_tries++;
+    COUNT(set->counters->joins_again);
+    vnode_join_begin(set, vnode);
+}
+
+/* Begins again without the old state, which no delta fits. */
+static void join_with_nothing(struct vnode_set *set, uint32_t vnode)
+{
+    set->vnode[vnode].join = VNODE_JOIN_CLEAR;
+    join_anew(set, vnode);
+}
+
+/* Tells the tail that the snapshot will not be read, so that other joiners get its slot. If the
+ * frame is lost, the snapshot ends after VNODE_FROZEN_IDLE_NS. */
+static void join_decline(struct vnode_set *set, uint32_t vnode, uint64_t snapshot)
+{
+    struct vnode_datagram datagram;
+    if (MUTANT(snapshot_not_declined))
+        return;
+    struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
+        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
+    if (ask == NULL)
+        return;
+    *ask = (struct wire_snapshot_ask){
+        .frame = ask->frame, .snapshot = snapshot, .part = WIRE_SNAPSHOT_HISTORY};
+    vnode_datagram_send(set, &datagram);
+}
+
+/* Begins again after a pause, since a piece could not be restored. */
+static void join_failed(struct vnode_set *set, const struct vnode_fetch *fetch, int error)
+{
+    const uint32_t vnode = fetch->vnode;
+    struct vnode *state = &set->vnode[vnode];
+    const uint8_t tries = state->join_tries;
+    join_decline(set, vnode, fetch->snapshot);
+    join_with_nothing(set, vnode);
+    state->join_tries = tries; /* they count how often it fell behind */
+    state->join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
+    set->chains.cold[vnode].blocked_by =
+        error == -TORC_ENOMEM ? TRANSFER_NO_MEMORY : TRANSFER_REFUSED;
+    set->out_of_memory |= error == -TORC_ENOMEM && !MUTANT(kept_despite_failed_join);
+}
+
+/* ---- asking ---- */
+
+/* True if transfers are paused: the joiner requests nothing, and tries again later. */
+static bool join_pauses(struct vnode_set *set, uint32_t vnode)
+{
+    const bool pauses = join_is_paused(set);
+    set->chains.cold[vnode].blocked_by = pauses ? TRANSFER_PAUSED : TRANSFER_MOVES;
+    if (pauses)
+        join_at(set, vnode, set->chains.now_ns + JOIN_PAUSE_NS);
+    return pauses;
+}
+
+static void join_ask(struct vnode_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    struct vnode_datagram datagram;
+    if (set->chains.now_ns < set->vnode[vnode].join_retry_ns && !MUTANT(failed_join_at_once)) {
+        join_at(set, vnode, set->vnode[vnode].join_retry_ns);
+        return; /* the next snapshot is likely to fail like the last one */
+    }
+    if (join_pauses(set, vnode))
+        return;
+    join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
+    const bool has_memory = vnode_limits_admit(set, vnode);
+    cold->blocked_by = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
+    if (!has_memory && !MUTANT(fetch_held_for_memory)) {
+        /* Other vnodes have to give memory back first, which may need a fetch. This one may hold
+         * a fetch from a time when there was memory. */
+        if (set->vnode[vnode].join == VNODE_JOIN_MEND)
+            join_with_nothing(set, vnode); /* the fetch describes its mixed state */
+        else if (!MUTANT(fetch_kept_without_memory))
+            fetch_end(set, vnode);
+        return;
+    }
+    if (!fetch_reserve(set, vnode) || !has_memory)
+        return;
+    cold->blocked_by = TRANSFER_MOVES;
+    uint32_t epochs = cold->history.count;
+    struct wire_join_ask *ask = vnode_datagram_start(set, vnode,
+        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_JOIN_ASK,
+        (uint32_t)(sizeof *ask + epochs * sizeof(struct wire_epoch_start)), &datagram);
+    if (ask == NULL)
+        return;
+    ask->serial = cold->serial;
+    ask->last = log_last(set->chains.log, vnode);
+    ask->applied = set->chains.chain[vnode].applied;
+    ask->marks = epochs;
+    ask->reserved = 0;
+    memcpy(ask + 1, cold->history.start, epochs * sizeof(struct wire_epoch_start));
+    vnode_datagram_send(set, &datagram);
+}
+
+static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
+{
+    if (agreed->number < set->chains.chain[vnode].applied ||
+        agreed->number > log_last(set->chains.log, vnode)) {
+        COUNT(set->counters->drop_bad_sync);
+        return;
+    }
+    set->vnode[vnode].empty = false;
+    bool cut = agreed->number < log_last(set->chains.log, vnode);
+    chain_join_keep(&set->chains, vnode, agreed->serial, agreed->number);
+    if (cut)
+        vnode_disk_cut(set, vnode, agreed->number);
+    COUNT(set->counters->joins_by_log);
+    join_whole(set, vnode);
+}
+
+/* Drops the joiner's log, and prepares to fetch the snapshot or delta that the tail offers. */
+static void join_begin_fetch(
+    struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
+{
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
+    TORC_ASSERT(fetch != NULL);
+    *fetch = (struct vnode_fetch){.vnode = vnode,
+        .snapshot = agreed->snapshot,
+        .number = agreed->number,
+        .mixed = fetch->mixed,
+        .wait_ns = VNODE_FETCH_WAIT_NS,
+        .begun_ns = set->chains.now_ns,
+        .part = WIRE_SNAPSHOT_HISTORY};
+    if (agreed->verdict == WIRE_JOIN_DELTA) {
+        fetch->since = chain->applied;
+        fetch->since_history = set->chains.cold[vnode].history;
+        history_cut(&fetch->since_history, fetch->since);
+    }
+    chain_join_drop(&set->chains, vnode, agreed->serial, agreed->number);
+    vnode_disk_void(set, vnode);
+    chain->applied = agreed->number; /* nothing is applied before the snapshot is complete */
+    state->join = VNODE_JOIN_EMPTY;
+    join_at(set, vnode, set->chains.now_ns);
+}
+
+/* False if the delta is for a state that this joiner lacks, or its service takes no deltas. */
+static bool join_can_build(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
+{
+    const uint64_t applied = set->chains.chain[vnode].applied;
+    return applied != 0 && applied <= agreed->number && set->service->ops->restore_since != NULL;
+}
+
+enum chain_result vnode_join_agreed(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_agreed *agreed)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    struct vnode *state = &set->vnode[vnode];
+    if ((chain->special & CHAIN_JOINER) == 0 || chain->link[CHAIN_UP] != from) {
+        COUNT(set->counters->drop_not_neighbour);
+        return CHAIN_TAKEN;
+    }
+    if (agreed->serial != cold->serial)
+        return CHAIN_TAKEN;
+    const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    if (fetch == NULL && state->join != VNODE_JOIN_NONE) { /* it gave up this attempt */
+        if (agreed->snapshot != 0)
+            join_decline(set, vnode, agreed->snapshot);
+        return CHAIN_TAKEN;
+    }
+    if (agreed->verdict == WIRE_JOIN_AGAIN) {
+        join_anew(set, vnode);
+        return CHAIN_TAKEN;
+    }
+    const bool mends = state->join == VNODE_JOIN_MEND, log = agreed->verdict == WIRE_JOIN_LOG;
+    if (fetch == NULL || (state->join != VNODE_JOIN_ASK && !mends))
+        return CHAIN_TAKEN; /* a repetition */
+    if (mends && (log || agreed->number < fetch->mixed.first))
+        join_with_nothing(set, vnode); /* a mixed state takes no entries and no older snapshot */
+    else if (log)
+        join_keep(set, vnode, agreed);
+    else if (agreed->verdict == WIRE_JOIN_SNAPSHOT || join_can_build(set, vnode, agreed))
+        join_begin_fetch(set, vnode, agreed);
+    else
+        COUNT(set->counters->drop_bad_sync);
+    return CHAIN_TAKEN;
+}
+
+/* ---- pieces that arrive out of order ---- */
+
+static struct vnode_early *early_of(const struct vnode_set *set, const struct vnode_fetch *fetch)
+{
+    return &set->early[(size_t)(fetch - set->fetch) * VNODE_FETCH_PIECES];
+}
+
+static bool is_next(const struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
+{
+    return piece->part == fetch->part &&
+           memcmp(piece->cursor, fetch->cursor, sizeof fetch->cursor) == 0;
+}
+
+/* Keeps a piece that is not the next one: it is early, or a duplicate. The next request clears all
+ * kept pieces. */
+static void early_keep(
+    struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
+{
+    struct vnode_early *early = early_of(set, fetch);
+    uint32_t i = 0;
+    while (i < VNODE_FETCH_PIECES && early[i].used != 0)
+        i++;
+    if (i == VNODE_FETCH_PIECES || piece->bytes > WIRE_SNAPSHOT_BYTES_MAX)
+        return; /* it will be requested again */
+    early[i].used = 1;
+    memcpy(early[i].frame, piece, sizeof *piece + piece->bytes);
+    join_at(set, fetch->vnode, set->chains.now_ns + VNODE_FETCH_GAP_NS);
+}
+
+/* Returns the next piece if it has been kept, else NULL. */
+static const struct wire_snapshot_piece *early_next(
+    const struct vnode_set *set, const struct vnode_fetch *fetch)
+{
+    struct vnode_early *early = early_of(set, fetch);
+    for (uint32_t i = 0; i < VNODE_FETCH_PIECES; i++) {
+        const struct wire_snapshot_piece *piece =
+            (const struct wire_snapshot_piece *)early[i].frame;
+        if (early[i].used == 0 || !is_next(fetch, piece))
+            continue;
+        early[i].used = 0;
+        return piece;
+    }
+    return NULL;
+}
+
+/* ---- fetching ---- */
+
+static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    struct vnode_datagram datagram;
+    uint32_t vnode = fetch->vnode;
+    if (join_pauses(set, vnode)) {
+        fetch->asked_ns = 0;
+        return;
+    }
+    struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
+        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
+    join_at(set, vnode, set->chains.now_ns + fetch->wait_ns);
+    for (uint32_t i = 0; i < VNODE_FETCH_PIECES; i++)
+        early_of(set, fetch)[i].used = 0;
+    if (ask == NULL)
+        return;
+    ask->snapshot = fetch->snapshot;
+    memcpy(ask->cursor, fetch->cursor, sizeof ask->cursor);
+    ask->part = fetch->part;
+    ask->pieces = join_pace_pieces(set, fetch);
+    ask->reserved = 0;
+    fetch->asked_ns = set->chains.now_ns;
+    fetch->expected = ask->pieces;
+    vnode_datagram_send(set, &datagram);
+}
+
+/* Requests the next pieces, now or when the limits allow it. */
+static void fetch_pace(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    const uint64_t next_ns = join_pace_next_ns(set, fetch);
+    fetch->wait_ns = VNODE_FETCH_WAIT_NS;
+    if (next_ns <= set->chains.now_ns) {
+        fetch_ask(set, fetch);
+        return;
+    }
+    fetch->asked_ns = 0;
+    join_at(set, fetch->vnode, next_ns);
+}
+
+/* True if the keys that an earlier delta brought belong to the same history as this delta. */
+static bool fetch_mends(const struct vnode_fetch *fetch)
+{
+    const struct wire_epoch_start *mixed = &fetch->mixed;
+    return fetch->since == 0 || mixed->first == 0 || fetch->part != WIRE_SNAPSHOT_HISTORY ||
+           (mixed->epoch != 0 && history_epoch(&fetch->history, mixed->first) == mixed->epoch) ||
+           MUTANT(delta_mended_blindly);
+}
+
+/* Restores the next piece. False if no further piece is expected, of the snapshot or of this
+ * request. */
+static bool fetch_take(
+    struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
+{
+    uint32_t vnode = fetch->vnode;
+    const int error = vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
+        piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
+    if (error != 0) {
+        COUNT(set->counters->drop_bad_snapshot);
+        join_failed(set, fetch, error);
+        return false;
+    }
+    if (!fetch_mends(fetch)) {
+        join_with_nothing(set, vnode);
+        return false;
+    }
+    fetch->part = piece->next_part;
+    memcpy(fetch->cursor, piece->next, sizeof fetch->cursor);
+    fetch->wait_ns = VNODE_FETCH_WAIT_NS;
+    join_at(set, vnode, set->chains.now_ns + VNODE_FETCH_WAIT_NS);
+    if (fetch->part == WIRE_SNAPSHOT_END) {
+        chain_join_whole(&set->chains, vnode, &fetch->history);
+        COUNT(*(fetch->since != 0 ? &set->counters->joins_by_delta
+                                  : &set->counters->joins_by_snapshot));
+        join_whole(set, vnode);
+        return false;
+    }
+    if (--fetch->expected > 0)
+        return true;
+    fetch_pace(set, fetch);
+    return false;
+}
+
+enum chain_result vnode_snapshot_piece(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_piece *piece)
+{
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    if (fetch == NULL || set->chains.chain[vnode].link[CHAIN_UP] != from ||
+        set->vnode[vnode].join != VNODE_JOIN_FETCH || piece->snapshot != fetch->snapshot)
+        return CHAIN_TAKEN; /* of another snapshot */
+    join_pace_received(set, fetch, piece->frame.length);
+    if (!is_next(fetch, piece)) {
+        early_keep(set, fetch, piece);
+        return CHAIN_TAKEN;
+    }
+    while (piece != NULL && fetch_take(set, fetch, piece))
+        piece = early_next(set, fetch);
+    return CHAIN_TAKEN;
+}
+
+/* ---- timers ---- */
+
+static void fetch_timer(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    TORC_ASSERT(fetch != NULL);
+    if (fetch->asked_ns != 0 && join_is_limited(set) && set->join_paid_ns > set->chains.now_ns) {
+        fetch->asked_ns = 0; /* a repetition keeps to the bandwidth, too */
+        join_at(set, vnode, set->join_paid_ns);
+        return;
+    }
+    if (fetch->asked_ns != 0 && fetch->wait_ns < 20 * VNODE_FETCH_WAIT_NS)
+        fetch->wait_ns *= 2; /* no answer */
+    fetch_ask(set, fetch);
+}
+
+static void join_clear(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    struct vnode_fetch *fetch = state->join == VNODE_JOIN_EMPTY ? vnode_fetch_of(set, vnode) : NULL;
+    const bool builds = fetch != NULL && fetch->since != 0;
+    if (!(builds ? vnode_clear_sessions(set, vnode) : vnode_clear(set, vnode))) {
+        join_at(set, vnode, set->chains.now_ns + JOIN_CLEAR_NS);
+        return;
+    }
+    state->join = fetch != NULL ? VNODE_JOIN_FETCH : VNODE_JOIN_ASK;
+    state->empty = fetch == NULL;
+    if (builds)
+        set->service->ops->restore_since(
+            set->service, vnode, vnode_service_number(set, vnode, fetch->since));
+    if (fetch != NULL)
+        fetch_pace(set, fetch);
+    else
+        join_ask(set, vnode);
+}
+
+void vnode_join_timers(struct vnode_set *set)
+{
+    set->join_ns = UINT64_MAX;
+    for (uint32_t vnode = set->join_first, next; vnode != VNODE_NONE; vnode = next) {
+        const struct vnode *state = &set->vnode[vnode];
+
+        next = state->join_next;
+        if (set->chains.now_ns >= state->join_ns) {
+            if (state->join == VNODE_JOIN_ASK || state->join == VNODE_JOIN_MEND)
+                join_ask(set, vnode);
+            else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY)
+                join_clear(set, vnode);
+            else
+                fetch_timer(set, vnode);
+        }
+        if (state->join_ns < set->join_ns)
+            set->join_ns = state->join_ns;
+    }
+}

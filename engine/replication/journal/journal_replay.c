@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Recovers a vnode from its records on disk: a snapshot, then the later records in order. The vnode
+ * ends with the state, log and commit index that it had. If a record is missing, it ends with what
+ * came before, and its log is suspect.
+ *
+ * A disk may have changed the records, so nothing in them may trip an assertion.
+ */
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/replication/journal/disk_format1.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
+
+uint32_t vnode_restore_begin(
+    struct vnode_set *set, uint16_t partition, const struct vnode_base *base)
+{
+    uint32_t vnode;
+    if (base->class != 0)
+        set->served_by[base->class] = base->served_by;
+    do
+        vnode =
+            vnode_take(set, base->class, partition, base->class == 0 ? partition : RING_NO_PLACE);
+    while (vnode == VNODE_NONE && set->free_first != VNODE_NONE);
+    if (vnode == VNODE_NONE)
+        return VNODE_NONE;
+    struct chain *chain = &set->chains.chain[vnode];
+    if (base->former)
+        vnode_limits_former(set, vnode);
+    set->vnode[vnode].use = VNODE_KEPT;
+    set->vnode[vnode].empty = false;
+    chain->applied = chain->committed = chain->sent = base->number;
+    chain->special = CHAIN_CLOSED;
+    chain_set_position(chain, 0, 2, 2); /* as a head, since a tail would answer clients */
+    chain->epoch = base->epoch;
+    set->chains.cold[vnode].begun = base->begun;
+    log_begin(set->chains.log, vnode, base->number);
+    set->disk->journal->vnode[vnode].place = base->place;
+    if (base->class == 0) {
+        set->disk->kept[partition] = vnode;
+        set->by_place[partition] = VNODE_NONE; /* no frame may reach it yet */
+    } else {
+        set->disk->unplaced++;
+    }
+    vnode_limits_rest(set, vnode);
+    return vnode;
+}
+
+void vnode_restore_place_all(struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < set->chains.vnodes && set->disk->unplaced > 0; i++) {
+        const struct chain *chain = &set->chains.chain[i];
+        if (set->vnode[i].use != VNODE_KEPT || set->vnode[i].place != RING_NO_PLACE)
+            continue;
+        const uint32_t place = ring_place(set->ring, chain->class, chain->partition);
+        if (place == RING_NO_PLACE)
+            continue; /* a later ring has its class */
+        set->vnode[i].place = place;
+        set->disk->kept[place] = i;
+        set->disk->unplaced--;
+    }
+}
+
+void vnode_restore_adopt(struct vnode_set *set, uint32_t vnode)
+{
+    const uint32_t place = set->vnode[vnode].place;
+    TORC_ASSERT(set->disk->kept[place] == vnode);
+    set->disk->kept[place] = VNODE_NONE;
+    set->by_place[place] = vnode;
+    vnode_limits_wake(set, vnode);
+}
+
+int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
+    const struct journal_head *head, uint32_t bytes)
+{
+    const struct journal_piece *piece = (const struct journal_piece *)head;
+    struct epoch_history history = set->chains.cold[vnode].history;
+    bytes -= (uint32_t)sizeof *piece;
+    const int result = base->former
+                           ? former_piece_restore(set, vnode, base->number, piece, bytes, &history)
+                           : vnode_piece_restore(set, vnode, base->number, piece->part,
+                                 piece->ends != 0, piece + 1, bytes, &history);
+    if (result == 0 && piece->part == WIRE_SNAPSHOT_HISTORY)
+        chain_set_history(&set->chains, vnode, &history);
+    return result;
+}
+
+/* Commits the entries up to `number`, as far as the log has them. */
+static void restore_committed(struct vnode_set *set, uint32_t vnode, uint64_t number)
+{
+    struct chain *chain = &set->chains.chain[vnode];
+    const uint64_t last = log_last(set->chains.log, vnode);
+    if (number > last)
+        number = last;
+    if (number <= chain->committed)
+        return;
+    chain->committed = number;
+    vnode_advance(set, vnode);
+}
+
+/* Notes that a record is missing: the log ends here. */
+static void restore_damaged(struct vnode_set *set, uint32_t vnode)
+{
+    set->disk->vnode[vnode].gap = !MUTANT(gap_unseen);
+}
+
+static int restore_entry(
+    struct vnode_set *set, uint32_t vnode, const struct journal_head *head, uint32_t bytes)
+{
+    const struct wire_entry *entry = (const struct wire_entry *)(head + 1);
+    const struct chain *chain = &set->chains.chain[vnode];
+    const uint64_t last = log_last(set->chains.log, vnode);
+    bytes -= (uint32_t)sizeof *head;
+    if (entry->kind == JOURNAL_FORMER_KIND)
+        entry = former_entry_read(set, (const struct journal_former *)(head + 1), &bytes);
+    if (entry == NULL || bytes < sizeof *entry || wire_entry_check(entry, bytes) != WIRE_TAKEN ||
+        entry->partition != chain->partition || entry->class != chain->class)
+        return -TORC_EINVAL;
+    restore_committed(set, vnode, head->number);
+    if (entry->sequence <= last)
+        return 0; /* written again behind a snapshot that came later */
+    if (entry->sequence != last + 1 || entry->epoch < chain->last_epoch) {
+        restore_damaged(set, vnode);
+        return 0;
+    }
+    if (!vnode_limits_replay(set, bytes))
+        return -TORC_ENOMEM;
+    set->disk->restored++;
+    return chain_restore_entry(&set->chains, vnode, entry);
+}
+
+int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
+    const struct journal_head *head, uint32_t bytes)
+{
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    struct journal_vnode *journal = &set->disk->journal->vnode[vnode];
+    if (on_disk->gap || on_disk->ended)
+        return 0;
+    if (head->place != ++journal->place) {
+        restore_damaged(set, vnode);
+        return 0;
+    }
+    switch ((enum journal_kind)kind) {
+    case JOURNAL_ENTRY:
+        return restore_entry(set, vnode, head, bytes);
+    case JOURNAL_COMMITTED:
+        restore_committed(set, vnode, head->number);
+        return 0;
+    case JOURNAL_CUT:
+        if (head->number < set->chains.chain[vnode].committed)
+            restore_damaged(set, vnode); /* committed entries are never cut */
+        else if (head->number < log_last(set->chains.log, vnode) && !MUTANT(cut_unread))
+            chain_cut(&set->chains, vnode, head->number);
+        return 0;
+    case JOURNAL_DOUBT:
+        on_disk->suspect = on_disk->suspect_written =
+            (uint8_t)(head->number & (JOURNAL_TORN | JOURNAL_DAMAGED | JOURNAL_DIFFERS));
+        return 0;
+    case JOURNAL_ANEW: /* the snapshot that began here is incomplete */
+        on_disk->ended = !MUTANT(anew_goes_on);
+        return 0;
+    default:
+        return 0; /* of snapshots */
+    }
+}
+
+void vnode_restore_check_count(
+    struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch)
+{
+    struct journal_vnode *journal = &set->disk->journal->vnode[vnode];
+    if (set->disk->vnode[vnode].ended)
+        return;
+    if (place != journal->place && !MUTANT(places_unread))
+        restore_damaged(set, vnode);
+    if (!set->disk->vnode[vnode].gap)
+        journal->batch = batch; /* no earlier lost batch had its records */
+}
+
+void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
+    bool same_stream, uint8_t suspect)
+{
+    struct vnode_disk *disk = set->disk;
+    struct vnode_on_disk *on_disk = &disk->vnode[vnode];
+    const uint64_t last = log_last(set->chains.log, vnode);
+    vnode_limits_rest(set, vnode);
+    on_disk->suspect |= (uint8_t)(suspect | (on_disk->gap ? JOURNAL_DAMAGED : 0));
+    const bool damaged = (on_disk->suspect & JOURNAL_DAMAGED) != 0;
+    const bool anew = !same_stream || damaged || on_disk->ended;
+    set->vnode[vnode].differs = (on_disk->suspect & JOURNAL_DIFFERS) != 0;
+    on_disk->gap = on_disk->ended = false;
+    on_disk->known = same_stream;
+    if (anew)
+        vnode_disk_void(set, vnode); /* it gets a snapshot, in the stream of this worker */
+    if (same_stream)
+        disk->journal->vnode[vnode].base[0] = base->batch; /* until then this one is needed */
+    else
+        journal_from_elsewhere(disk->journal, vnode);
+    /*
+     * Write nothing of a damaged vnode, and remove no segment that may have its records, until its
+     * chain has replaced the loss or an operator has accepted it. So a restart finds the same.
+     */
+    if (damaged)
+        journal_pin(disk->journal, vnode);
+    if (anew) {
+        vnode_disk_wants(set, vnode);
+        return;
+    }
+    on_disk->based = on_disk->has_snapshot = true;
+    on_disk->committed = set->chains.chain[vnode].committed;
+    set->chains.cold[vnode].written = last;
+    chain_mark_durable(&set->chains, vnode, last);
+    if (on_disk->suspect != on_disk->suspect_written)
+        chain_unwritten(&set->chains, vnode); /* later batches would hide the reason */
+}

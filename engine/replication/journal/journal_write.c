@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Writes the records of vnodes to the worker's journal, and acts on what it has synced. Entries
+ * wait in the log's memory until the journal takes them. So a slow disk fills the log, and heads
+ * answer BUSY.
+ *
+ * The newest commit indexes of all vnodes are written before any entry. So recovery never holds
+ * more uncommitted entries than this worker held in memory.
+ */
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
+
+#define WRITTEN_SAVE_NS   20000u /* between two loops while a snapshot is to be written */
+#define WRITTEN_TIDY_NS   10000000u
+#define WRITTEN_PLACES_NS 1000000000u
+#define WRITTEN_RETRY_NS  100000000u /* between two attempts on a full disk */
+
+struct vnode_disk *vnode_disk_create(
+    struct arena *arena, const struct journal_config *config, uint32_t partitions)
+{
+    struct vnode_disk *disk = ARENA_ARRAY(arena, struct vnode_disk, 1);
+    struct vnode_on_disk *vnode = ARENA_ARRAY(arena, struct vnode_on_disk, config->vnodes);
+    uint32_t *kept = ARENA_ARRAY(arena, uint32_t, partitions);
+    struct journal *journal = journal_create(arena, config);
+    if (disk == NULL)
+        return NULL;
+    *disk = (struct vnode_disk){
+        .journal = journal, .vnode = vnode, .kept = kept, .committed_first = VNODE_NONE};
+    for (uint32_t i = 0; i < config->vnodes; i++)
+        vnode[i] = (struct vnode_on_disk){.cut = VNODE_NO_CUT};
+    for (uint32_t i = 0; i < partitions; i++)
+        kept[i] = VNODE_NONE;
+    return disk;
+}
+
+struct journal_head *vnode_disk_add(
+    struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint32_t bytes)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct wire_frame of = {.class = chain->class, .partition = chain->partition};
+    struct journal_head *head = journal_add(set->disk->journal, vnode, kind, &of, bytes);
+    set->disk->vnode[vnode].known |= head != NULL;
+    return head;
+}
+
+bool vnode_disk_note(struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint64_t number)
+{
+    struct journal_head *head = vnode_disk_add(set, vnode, kind, (uint32_t)sizeof *head);
+
+    if (head != NULL)
+        head->number = number;
+    return head != NULL;
+}
+
+/* ---- what was synced ---- */
+
+void vnode_disk_synced(struct vnode_set *set)
+{
+    struct vnode_disk *disk = set->disk;
+    uint32_t vnode;
+    uint64_t number;
+    while (journal_synced(disk->journal, &vnode, &number)) {
+        struct vnode_on_disk *on_disk = &disk->vnode[vnode];
+        if (on_disk->whole != 0 && on_disk->whole <= disk_writer_synced(disk->journal->writer)) {
+            on_disk->whole = 0;
+            journal_snapshot_whole(disk->journal, vnode);
+        }
+        chain_mark_durable(&set->chains, vnode, number);
+        if (set->vnode[vnode].use == VNODE_IN_CHAIN)
+            vnode_advance(set, vnode);
+    }
+}
+
+/* ---- what is written ---- */
+
+void vnode_disk_committed(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_disk *disk = set->disk;
+    struct vnode_on_disk *on_disk = &disk->vnode[vnode];
+    if (on_disk->listed || !on_disk->known)
+        return;
+    on_disk->listed = true;
+    on_disk->next = disk->committed_first;
+    disk->committed_first = vnode;
+}
+
+static bool written_cut(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if (on_disk->cut == VNODE_NO_CUT || MUTANT(cut_unwritten))
+        return true;
+    if (!vnode_disk_note(set, vnode, JOURNAL_CUT, on_disk->cut))
+        return false;
+    on_disk->cut = VNODE_NO_CUT;
+    if (on_disk->has_snapshot)
+        journal_touch(set->disk->journal, vnode, set->chains.cold[vnode].written);
+    return true;
+}
+
+/* Writes the commit indexes that have grown. False: there is no buffer for all of them. */
+static bool written_all_committed(struct vnode_set *set)
+{
+    struct vnode_disk *disk = set->disk;
+
+    while (disk->committed_first != VNODE_NONE) {
+        const uint32_t vnode = disk->committed_first;
+        const uint64_t committed = set->chains.chain[vnode].committed;
+        struct vnode_on_disk *on_disk = &disk->vnode[vnode];
+
+        if (on_disk->based && committed > on_disk->committed) {
+            if (!written_cut(set, vnode) ||
+                !vnode_disk_note(set, vnode, JOURNAL_COMMITTED, committed))
+                return false;
+            on_disk->committed = committed;
+        }
+        on_disk->listed = false;
+        disk->committed_first = on_disk->next;
+    }
+    return true;
+}
+
+static bool written_suspect(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if (TORC_LIKELY(on_disk->suspect == on_disk->suspect_written))
+        return true;
+    if (!vnode_disk_note(set, vnode, JOURNAL_DOUBT, on_disk->suspect))
+        return false;
+    on_disk->suspect_written = on_disk->suspect;
+    on_disk->suspect_batch = disk_writer_batch(set->disk->journal->writer);
+    return true;
+}
+
+static bool written_entry(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+{
+    const uint32_t bytes = wire_entry_bytes(entry);
+    struct journal_head *head =
+        vnode_disk_add(set, vnode, JOURNAL_ENTRY, (uint32_t)sizeof *head + bytes);
+    if (head == NULL)
+        return false;
+    head->number = set->chains.chain[vnode].committed;
+    memcpy(head + 1, entry, bytes);
+    return true;
+}
+
+bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    struct log_stream *log = set->chains.log;
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if (!on_disk->based)
+        return true; /* its snapshot comes first */
+    const uint32_t place = set->disk->journal->vnode[vnode].place;
+    bool fits = written_suspect(set, vnode) && written_cut(set, vnode);
+    while (fits && cold->written < log_last(log, vnode)) {
+        fits = written_entry(set, vnode, log_entry(log, vnode, cold->written + 1));
+        cold->written += fits;
+    }
+    if (on_disk->has_snapshot && set->disk->journal->vnode[vnode].place != place)
+        journal_touch(set->disk->journal, vnode, cold->written);
+    if (set->vnode[vnode].use == VNODE_IN_CHAIN)
+        log_release(log, vnode, vnode_releases(set, vnode));
+    return fits;
+}
+
+static void written_entries(struct vnode_set *set)
+{
+    struct chain_set *chains = &set->chains;
+    while (chains->unwritten != CHAIN_NO_ITEM) {
+        const uint32_t vnode = chains->unwritten;
+        if (!vnode_disk_entries(set, vnode)) {
+            COUNT(set->counters->disk_waits);
+            return;
+        }
+        chains->cold[vnode].unwritten = false;
+        chains->unwritten = chains->cold[vnode].unwritten_next;
+    }
+}
+
+/* ---- places ---- */
+
+static bool written_counts(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct journal_vnode *state = &set->disk->journal->vnode[vnode];
+    return set->disk->vnode[vnode].has_snapshot && state->base[0] != JOURNAL_NOTHING &&
+           !state->pinned;
+}
+
+/* Writes PLACES now and then, if anything was written since. If a batch is lost later, this record
+ * shows that an idle vnode had nothing in it. */
+static void written_places(struct vnode_set *set)
+{
+    struct vnode_disk *disk = set->disk;
+    struct journal *journal = disk->journal;
+    uint32_t count = 0;
+    if (set->chains.now_ns < disk->places_ns || journal->records == disk->placed)
+        return;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        count += written_counts(set, i);
+    struct journal_head *head = count == 0 ? NULL : journal_add_places(journal, count);
+    if (head == NULL)
+        return;
+    struct journal_place *place = (struct journal_place *)(head + 1);
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (written_counts(set, i))
+            *place++ = (struct journal_place){.class = set->chains.chain[i].class,
+                .partition = set->chains.chain[i].partition,
+                .place = journal->vnode[i].place};
+    disk->placed = journal->records;
+    disk->places_ns = set->chains.now_ns + WRITTEN_PLACES_NS;
+}
+
+/* ---- the disk itself ---- */
+
+void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
+{
+    struct vnode_disk *disk = set->disk;
+    if (TORC_UNLIKELY(disk_writer_state(disk->journal->writer) != DISK_WRITER_FINE)) {
+        if (set->chains.now_ns >= disk->retry_ns) {
+            disk->retry_ns = set->chains.now_ns + WRITTEN_RETRY_NS;
+            disk_writer_retry(disk->journal->writer);
+        }
+        if (disk->retry_ns < *wake_ns)
+            *wake_ns = disk->retry_ns;
+    }
+    if (set->chains.unwritten != CHAIN_NO_ITEM && !journal_full(disk->journal) &&
+        written_all_committed(set))
+        written_entries(set);
+    vnode_save_step(set);
+    if ((disk->save.frozen != NULL || disk->unbased > 0) &&
+        set->chains.now_ns + WRITTEN_SAVE_NS < *wake_ns)
+        *wake_ns = set->chains.now_ns + WRITTEN_SAVE_NS;
+    if (set->chains.now_ns >= disk->tidy_ns) {
+        disk->tidy_ns = set->chains.now_ns + WRITTEN_TIDY_NS;
+        journal_tidy(disk->journal);
+        written_places(set);
+        __atomic_store_n(
+            &set->counters->disk_batches, disk->journal->writer->batches, __ATOMIC_RELAXED);
+        __atomic_store_n(
+            &set->counters->disk_bytes, disk->journal->writer->bytes, __ATOMIC_RELAXED);
+    }
+    const uint64_t again_ns = journal_group_commit(disk->journal, set->chains.now_ns);
+    if (again_ns < *wake_ns)
+        *wake_ns = again_ns;
+}
+
+/* ---- what happens to a vnode ---- */
+
+void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
+{
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    if (set->disk == NULL || !set->disk->vnode[vnode].based)
+        return; /* its records on disk are not continued */
+    if (!MUTANT(journal_void_ignored))
+        journal_void(set->disk->journal, vnode);
+    chain_clear_durable(&set->chains, vnode);
+    set->disk->vnode[vnode].cut = number;
+    if (cold->written > number)
+        cold->written = number;
+    chain_unwritten(&set->chains, vnode);
+}
+
+void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_disk *disk = set->disk;
+    if (disk == NULL)
+        return;
+    vnode_save_end(set, vnode);
+    journal_void(disk->journal, vnode);
+    journal_forget(disk->journal, vnode);
+    disk->vnode[vnode].whole = 0;
+    chain_clear_durable(&set->chains, vnode);
+    disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
+    disk->vnode[vnode].cut = VNODE_NO_CUT;
+    set->chains.cold[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
+}
+
+void vnode_disk_differs(struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->vnode[vnode].durable || MUTANT(differing_unwritten))
+        return;
+    set->disk->vnode[vnode].suspect |= JOURNAL_DAMAGED | JOURNAL_DIFFERS;
+    chain_unwritten(&set->chains, vnode);
+}
+
+bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->vnode[vnode].durable || MUTANT(differing_unwritten) || MUTANT(differing_unsynced))
+        return true;
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    return (on_disk->suspect_written & JOURNAL_DIFFERS) != 0 &&
+           on_disk->suspect_batch <= disk_writer_synced(set->disk->journal->writer);
+}
+
+bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_disk *disk = set->disk;
+    if (disk == NULL)
+        return true;
+    if (disk->vnode[vnode].known &&
+        !vnode_disk_note(set, vnode, JOURNAL_LEFT, set->chains.chain[vnode].epoch) &&
+        disk_writer_state(disk->journal->writer) != DISK_WRITER_DEAD)
+        return false;
+    disk->vnode[vnode].known = false;
+    journal_let_go(disk->journal, vnode);
+    return true;
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Vnodes with durability `disk`: what they write to the worker's journal
+ * (engine/storage/journal.h), and how they are recovered from it.
+ *
+ *   journal_write.c     entries, commit indexes and cuts; what was synced
+ *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
+ *                       ones hold segments
+ *   disk_full.c         heads that wait for a disk to have space again
+ *   journal_replay.c    at start
+ *
+ * Context: the worker that owns the vnodes; during recovery, the thread that starts the node.
+ */
+#ifndef JOURNAL_VNODE_JOURNAL_H
+#define JOURNAL_VNODE_JOURNAL_H
+
+#include "engine/replication/vnode.h"
+#include "engine/storage/journal.h"
+
+#define VNODE_NO_CUT UINT64_MAX
+
+struct vnode_on_disk {
+    uint64_t committed;     /* commit index that was written last */
+    uint64_t cut;           /* a truncation that is not written yet; VNODE_NO_CUT: none */
+    uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
+    uint64_t full_ns;       /* at a head: when the last DISK_FULL came */
+    uint64_t suspect_batch; /* batch that has `suspect_written` */
+    uint32_t kept;          /* recovered: its index in shared.kept */
+    uint32_t next;          /* in the list that begins at committed_first */
+    bool listed;
+    bool based;        /* the stream has the BEGIN of a snapshot, so entries may follow */
+    bool has_snapshot; /* it has the WHOLE, too, so synced entries count as durable */
+    bool gap;          /* in recovery: records are missing, so all later ones are ignored */
+    bool ended;        /* in recovery: later records belong to an incomplete snapshot */
+    uint8_t suspect;   /* enum journal_suspect: from recovery until it is complete in a chain */
+    uint8_t suspect_written; /* the same, as written last */
+    bool known;              /* the stream has records of it, so it needs a LEFT when it leaves */
+};
+
+/* The snapshot that is being written; the journal takes one at a time. */
+struct vnode_save {
+    struct vnode_frozen *frozen; /* NULL: none */
+    uint64_t pieces;
+    struct torc_cursor cursor;
+    uint16_t part;
+};
+
+/* The disk state of all vnodes of a worker. */
+struct vnode_disk {
+    struct journal *journal;
+    struct vnode_on_disk *vnode; /* [vnodes] */
+    uint32_t *kept;    /* [places] recovered vnodes that are in no chain yet, or VNODE_NONE */
+    uint32_t unplaced; /* recovered vnodes whose class is in no ring yet */
+    struct vnode_save save;
+    uint64_t restored;        /* entries */
+    uint32_t committed_first; /* list of vnodes whose commit index is not written yet */
+    uint32_t look;            /* next vnode to check for a missing snapshot */
+    uint32_t unbased;         /* rounds of this check that are left */
+    uint64_t retry_ns;        /* when to look whether there is space again */
+    uint64_t tidy_ns;         /* when to look for segments that are no longer needed */
+    uint64_t oldest_ns;       /* when to look for the vnode that needs the oldest segment */
+    uint64_t places_ns;       /* when to write PLACES */
+    uint64_t placed;          /* journal.records at the last PLACES */
+};
+
+/* NULL when the arena only counts. */
+struct vnode_disk *vnode_disk_create(
+    struct arena *arena, const struct journal_config *config, uint32_t partitions);
+
+/* In each loop: acts on what was synced; writes what there is to be written. */
+void vnode_disk_synced(struct vnode_set *set);
+void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns);
+
+/* True if each complete vnode has a synced snapshot that is as new as journal_renew demands. */
+bool vnode_disk_renewed(const struct vnode_set *set);
+
+/* ---- what happens to a vnode; all do nothing where durability is memory ---- */
+
+/* The vnode is a full member, or a complete joiner: schedules a snapshot if it has none. */
+void vnode_disk_wants(struct vnode_set *set, uint32_t vnode);
+/* Its log was cut to `number`. */
+void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number);
+/* Its data on disk is void: it begins again with another snapshot. */
+void vnode_disk_void(struct vnode_set *set, uint32_t vnode);
+/* Records that the replica differs from the others. After a restart it then joins with nothing. */
+void vnode_disk_differs(struct vnode_set *set, uint32_t vnode);
+/* True once the disk has synced that. */
+bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode);
+/* Its commit index has grown. */
+void vnode_disk_committed(struct vnode_set *set, uint32_t vnode);
+/* Records that the vnode has left this worker. False: there is no buffer now. */
+bool vnode_disk_left(struct vnode_set *set, uint32_t vnode);
+
+/* ---- journal_replay.c: at start ---- */
+
+/* A complete snapshot on disk, on which later records build. */
+struct vnode_base {
+    uint64_t life, epoch, begun, number;
+    uint64_t batch;  /* in which it begins, */
+    uint64_t offset; /* and where in the segment */
+    uint32_t place;  /* of its BEGIN among the vnode's records, */
+    uint32_t places; /* and how many there are up to its WHOLE */
+    uint16_t class;
+    uint8_t served_by; /* service_number */
+    bool former;       /* its pieces are laid out as in disk format 1 */
+};
+
+/* Takes a slot for the vnode. VNODE_NONE: there is none. */
+uint32_t vnode_restore_begin(
+    struct vnode_set *set, uint16_t partition, const struct vnode_base *base);
+/* Call it with each new ring: finds the places of recovered vnodes of other classes than 0. */
+void vnode_restore_place_all(struct vnode_set *set);
+/* Restore a record after the BEGIN: all PIECEs in one pass, then all others. They return 0,
+ * -TORC_EINVAL or -TORC_ENOMEM. */
+int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
+    const struct journal_head *head, uint32_t bytes);
+int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
+    const struct journal_head *head, uint32_t bytes);
+/* A PLACES record in `batch` has this place for the vnode's last record. */
+void vnode_restore_check_count(
+    struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch);
+/* Makes a recovered vnode an ordinary one, before it joins or leaves its chain. */
+void vnode_restore_adopt(struct vnode_set *set, uint32_t vnode);
+/* Ends the vnode's recovery. `same_stream`: it came from the stream that this worker continues. */
+void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
+    bool same_stream, uint8_t suspect);
+
+/* disk_full.c: handles DISK_FULL; now and then, repeats it or ends its effect. */
+enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_t from);
+void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode);
+
+/* Adds a record of the vnode, as journal_add does. */
+struct journal_head *vnode_disk_add(
+    struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint32_t bytes);
+
+/* Adds a record that has only a number. False: there is no buffer now. */
+bool vnode_disk_note(
+    struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint64_t number);
+/* Writes the vnode's new entries. False: there is no buffer for all of them. */
+bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode);
+/* Writes a bounded number of bytes of snapshots. */
+void vnode_save_step(struct vnode_set *set);
+void vnode_save_end(struct vnode_set *set, uint32_t vnode);
+
+#endif

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Changes a vnode's quota. The quota decides which writes are refused as FULL, so all members of a
+ * chain must change it at the same entry. When the ring has another quota than the vnode, the head
+ * appends a LIMITS entry (vnode_limits_scan). Snapshots contain the argument of the last such
+ * entry.
+ *
+ * The leader chooses a quota for which each member has memory (cluster/quota.h). A member cannot
+ * refuse a committed LIMITS entry, but a head appends none for which its own worker lacks memory.
+ */
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/placement/quota_fit.h"
+#include "engine/replication/vnode_internal.h"
+
+#define LIMITS_STEP 1024u /* blocks that one entry evicts at most, but for the last key: 0.5 ms */
+
+/*
+ * Returns the vnode's quota in blocks: that of its last LIMITS entry, or else the one with which
+ * its class began. Before there is a ring, only that of class 0 is known. It serves for other
+ * classes, too, since vnodes without a LIMITS entry have no keys there.
+ */
+static uint64_t limits_blocks(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t first = set->first_blocks[set->chains.chain[vnode].class];
+
+    if (set->limits[vnode] != 0)
+        return set->limits[vnode] & WIRE_LIMITS_BLOCKS;
+    return first != 0 ? first : set->first_blocks[0];
+}
+
+bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    set->limits[vnode] = limits;
+    if (limits != 0)
+        set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
+    if (ops->limit == NULL || set->vnode[vnode].rests)
+        return true;
+    if (!ops->limit(set->service, vnode, limits_blocks(set, vnode)))
+        return false;
+    if (ops->evict != NULL)
+        ops->evict(set->service, vnode, (limits & WIRE_LIMITS_EVICTS) != 0, 0);
+    return true;
+}
+
+void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    vnode_limits_set(set, vnode, entry->request.argument);
+    if ((entry->request.argument & WIRE_LIMITS_EVICTS) != 0 && ops->evict != NULL)
+        ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));
+}
+
+/* Returns the blocks that the vnode uses, or its quota if the service cannot tell. */
+static uint64_t limits_used(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->service->ops->usage == NULL)
+        return limits_blocks(set, vnode);
+    return (vnode_usage(set, vnode).bytes + QUOTA_BLOCK_BYTES - 1) / QUOTA_BLOCK_BYTES;
+}
+
+void vnode_limits_rest(struct vnode_set *set, uint32_t vnode)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    set->vnode[vnode].rests = true;
+    if (ops->limit != NULL)
+        (void)ops->limit(set->service, vnode, 1); /* the vnode keeps the memory that it uses */
+}
+
+void vnode_limits_wake(struct vnode_set *set, uint32_t vnode)
+{
+    set->vnode[vnode].rests = false;
+    vnode_limits_set(set, vnode, set->limits[vnode]);
+}
+
+bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes)
+{
+    const uint64_t blocks = bytes / QUOTA_BLOCK_BYTES + 2;
+    if (set->replay_free_blocks < blocks) {
+        uint64_t reserved = 0, used = 0;
+        for (uint32_t i = 0; i < set->chains.vnodes; i++) {
+            if (set->vnode[i].use == VNODE_FREE)
+                continue;
+            reserved += limits_blocks(set, i);
+            used += limits_used(set, i);
+        }
+        set->replay_free_blocks = used < set->service_blocks ? set->service_blocks - used : 0;
+        if (reserved <= set->service_blocks)
+            set->replay_free_blocks += blocks; /* the service refuses as FULL what does not fit */
+    }
+    if (set->replay_free_blocks < blocks)
+        return false;
+    set->replay_free_blocks -= blocks;
+    return true;
+}
+
+void vnode_limits_free(struct vnode_set *set, uint32_t vnode)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    set->limits[vnode] = 0;
+    if (ops->limit != NULL)
+        ops->limit(set->service, vnode, 0);
+}
+
+void vnode_limits_first(struct vnode_set *set, uint16_t class, uint64_t blocks)
+{
+    if (blocks == 0 || blocks == set->first_blocks[class])
+        return;
+    set->first_blocks[class] = blocks;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (set->vnode[i].use != VNODE_FREE && set->limits[i] == 0 &&
+            set->chains.chain[i].class == class)
+            vnode_limits_set(set, i, 0);
+}
+
+void vnode_limits_formed(struct vnode_set *set, uint64_t blocks)
+{
+    set->former_blocks = set->first_blocks[0] > blocks ? set->first_blocks[0] : blocks;
+    vnode_limits_first(set, 0, blocks);
+}
+
+void vnode_limits_former(struct vnode_set *set, uint32_t vnode)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    if (ops->limit != NULL && set->former_blocks > set->first_blocks[0] &&
+        !MUTANT(former_quota_lost))
+        (void)ops->limit(set->service, vnode, set->former_blocks);
+}
+
+bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
+{
+    if (TORC_LIKELY((set->limits[vnode] & WIRE_LIMITS_EVICTS) == 0) || MUTANT(evicted_is_clean))
+        return false;
+    /* A service may make a long record of a short command. */
+    const uint64_t max = 2 * (uint64_t)(TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX);
+    const uint64_t entries = log_last(set->chains.log, vnode) - set->chains.chain[vnode].applied;
+    const struct torc_usage usage = vnode_usage(set, vnode);
+    return usage.bytes + entries * max > usage.quota;
+}
+
+/* True if the log has a LIMITS entry that is not applied yet. */
+static bool limits_in_flight(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct log_stream *log = set->chains.log;
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++)
+        if (log_entry(log, vnode, i)->request.operation == WIRE_OP_LIMITS)
+            return !MUTANT(limit_repeated);
+    return false;
+}
+
+static bool limits_may_change(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
+    /* A chain that is too short for clients' writes may have to lower its quota to grow. */
+    const uint8_t refuses =
+        chain->refuses & (uint8_t) ~(CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_NO_QUOTA);
+    return set->ring != NULL && set->service->ops->limit != NULL && state->gave_up == 0 &&
+           chain_is_head(chain) &&
+           (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
+}
+
+/* Returns the blocks that a vnode may use: its own quota or the ring's, whichever is higher, since
+ * a LIMITS entry may be on its way. */
+static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->vnode[vnode].rests)
+        return limits_used(set, vnode);
+    const uint64_t has = limits_blocks(set, vnode);
+    const uint64_t gets =
+        set->vnode[vnode].use == VNODE_IN_CHAIN ? vnode_class(set, vnode)->kv_blocks : 0;
+    return has > gets ? has : gets;
+}
+
+/* Returns the blocks that all other vnodes of the worker may use. */
+static uint64_t limits_of_others(const struct vnode_set *set, uint32_t except)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (i != except && set->vnode[i].use != VNODE_FREE)
+            sum += limits_reserved(set, i);
+    return sum;
+}
+
+/* True if the worker has memory for all its vnodes when this one has that quota. */
+static bool limits_fit(const struct vnode_set *set, uint32_t vnode, uint64_t blocks)
+{
+    return limits_of_others(set, vnode) + blocks <= set->service_blocks ||
+           MUTANT(limit_beyond_memory);
+}
+
+bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->ring == NULL || set->service->ops->limit == NULL)
+        return true;
+    const uint64_t blocks = vnode_class(set, vnode)->kv_blocks;
+    /* A vnode that came back with a higher quota frees memory once it has joined. Others may wait
+     * for that. */
+    const bool has_them = set->limits[vnode] != 0 && !set->vnode[vnode].rests &&
+                          limits_blocks(set, vnode) >= blocks && !MUTANT(joiners_block_others);
+    return has_them || limits_fit(set, vnode, blocks) || MUTANT(joins_beyond_memory);
+}
+
+bool vnode_limits_all_fit(const struct vnode_set *set)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes && set->service->ops->limit != NULL; i++)
+        if (set->vnode[i].use != VNODE_FREE && set->vnode[i].use != VNODE_CLEARING)
+            sum += limits_reserved(set, i);
+    return sum <= set->service_blocks;
+}
+
+bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
+{
+    if (set->service->ops->limit == NULL || MUTANT(class_begins_beyond_memory))
+        return true;
+    if (set->unreserved == VNODE_UNRESERVED_UNKNOWN) {
+        const uint64_t reserved = limits_of_others(set, VNODE_NONE);
+        set->unreserved = reserved < set->service_blocks ? set->service_blocks - reserved : 0;
+    }
+    if (set->unreserved < blocks)
+        return false;
+    set->unreserved -= blocks;
+    return true;
+}
+
+bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t blocks = set->ring != NULL ? vnode_class(set, vnode)->kv_blocks : 0;
+    return blocks == 0 || set->service->ops->limit == NULL || limits_blocks(set, vnode) <= blocks;
+}
+
+/*
+ * Returns the argument of the next LIMITS entry. A vnode that evicts gets a lower quota in steps,
+ * since each entry evicts all that is too much. If eviction is turned off, the vnode first evicts
+ * down to the new quota, since other vnodes may get the memory.
+ */
+static uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t wanted = vnode_limits_wanted(set, vnode_class(set, vnode));
+    const uint64_t blocks = wanted & WIRE_LIMITS_BLOCKS;
+    const bool shrinks = (set->limits[vnode] & WIRE_LIMITS_EVICTS) != 0 &&
+                         limits_blocks(set, vnode) > blocks && !MUTANT(shrinks_without_evicting);
+    if ((wanted & WIRE_LIMITS_EVICTS) == 0 && !shrinks)
+        return wanted;
+    const uint64_t used = limits_used(set, vnode);
+    const uint64_t step = used > LIMITS_STEP ? used - LIMITS_STEP : 0;
+    return (blocks > step ? blocks : step) | WIRE_LIMITS_EVICTS;
+}
+
+void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
+{
+    if (!limits_may_change(set, vnode))
+        return;
+    const uint64_t limits = limits_next(set, vnode);
+    const uint64_t blocks = limits & WIRE_LIMITS_BLOCKS;
+    const uint64_t has = limits_blocks(set, vnode);
+    const bool is_alike =
+        blocks == has && ((limits ^ set->limits[vnode]) & WIRE_LIMITS_EVICTS) == 0;
+    /* A log on disk is read before there is a ring, so it must contain its quota. */
+    const bool is_logged = set->limits[vnode] != 0 || !set->vnode[vnode].durable;
+    if (TORC_LIKELY(is_alike && is_logged) || blocks == 0 || limits_in_flight(set, vnode) ||
+        (blocks > has && !limits_fit(set, vnode, blocks)) || !vnode_may_append(set, vnode))
+        return;
+    if (MUTANT(limit_at_once) || (MUTANT(evicts_at_once) && blocks == has)) {
+        vnode_limits_set(set, vnode, limits);
+        return;
+    }
+    struct wire_request request = {
+        .length = sizeof request, .operation = WIRE_OP_LIMITS, .argument = limits};
+    vnode_append_own(set, vnode, &request);
+}

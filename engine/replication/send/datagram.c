@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/replication/send/datagram.h"
+
+bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram)
+{
+    struct torc_burst *burst = set->outbox.burst;
+    chain_end_packet(&set->chains, &set->chains.link[link]);
+    if (burst->tx_used == burst->tx_count) {
+        COUNT(set->counters->tx_short);
+        return false;
+    }
+    datagram->link = &set->chains.link[link];
+    datagram->tx = &burst->tx[burst->tx_used++];
+    struct wire_packet header = set->chains.outlet->header;
+    header.receiver_incarnation = set->chains.outlet->incarnation[datagram->link->member];
+    link_packet_start(datagram->link, &datagram->builder, datagram->tx->data,
+        set->chains.outlet->packet_bytes, &header, set->chains.now_ns);
+    return true;
+}
+
+void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
+    enum wire_frame_type type, uint32_t bytes, struct vnode_datagram *datagram)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (link == CHAIN_NO_LINK || !vnode_datagram_open(set, link, datagram))
+        return NULL;
+    struct wire_frame *frame = wire_add(&datagram->builder, type, bytes);
+    frame->class = chain->class;
+    frame->partition = chain->partition;
+    frame->epoch = chain->epoch;
+    return frame;
+}
+
+void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram)
+{
+    datagram->tx->bytes = wire_seal(&datagram->builder, set->chains.outlet->cluster);
+    datagram->tx->to = datagram->link->address;
+    link_packet_sent(datagram->link, set->chains.now_ns);
+    COUNT(set->counters->tx_packets);
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Datagrams: frames to peers that no link repeats, since the protocol asks again after a loss. Each
+ * is sent at once, in a packet of its own.
+ *
+ * Context: the worker.
+ */
+#ifndef SEND_DATAGRAM_H
+#define SEND_DATAGRAM_H
+
+#include "engine/replication/vnode.h"
+
+struct vnode_datagram {
+    struct wire_builder builder;
+    struct torc_tx *tx;
+    struct link *link;
+};
+
+/* Begins an empty packet to the link's peer. False, counted: there is no send buffer. */
+bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram);
+
+/* Begins a packet with one frame of the vnode, and returns it. NULL: no link, or no buffer. */
+void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
+    enum wire_frame_type type, uint32_t bytes, struct vnode_datagram *datagram);
+
+void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram);
+
+#endif

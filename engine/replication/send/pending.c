@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Which vnodes have something to send: each link has a list for each rank of frames. The vnodes
+ * wait there until the link fills packets (send.c).
+ */
+#include "engine/replication/chain_internal.h"
+#include "engine/replication/send/packet.h"
+
+void chain_activate(struct chain_set *set, uint32_t number)
+{
+    struct link *link = &set->link[number];
+    if (link->queued)
+        return;
+    link->queued = true;
+    link->next = set->active;
+    set->active = number;
+}
+
+__attribute__((noinline)) void chain_pend(
+    struct chain_set *set, uint32_t vnode, enum chain_direction direction)
+{
+    chain_list(set, &set->chain[vnode], direction);
+}
+
+/* Takes one item out of its link's list. Call it before the vnode's position changes. */
+static void chain_unpend_item(struct chain_set *set, uint32_t vnode, enum chain_direction direction)
+{
+    struct chain *chain = &set->chain[vnode];
+    struct link *link = &set->link[chain->link[direction]];
+    const uint32_t item = chain_item(vnode, direction), rank = chain_rank(chain, direction);
+    uint32_t *place = &link->pending_first[rank];
+    while (*place != item)
+        place = &set->chain[*place / 2].pending_next[*place % 2];
+    *place = chain_item_done(chain, direction);
+    if (*place == CHAIN_NO_ITEM)
+        link->pending_end[rank] = place;
+    chain_list_from(link, rank, link->pending_first[rank]);
+}
+
+void chain_unpend(struct chain_set *set, uint32_t vnode)
+{
+    for (uint32_t direction = 0; direction < 2; direction++)
+        if (set->chain[vnode].pending[direction])
+            chain_unpend_item(set, vnode, (enum chain_direction)direction);
+    chain_durable_cancel(set, vnode);
+}
+
+void chain_unpend_link(struct chain_set *set, uint32_t number)
+{
+    struct link *link = &set->link[number];
+    chain_durable_cancel_link(set, number);
+    while (link->pending_ranks != 0) {
+        const uint32_t rank = (uint32_t)__builtin_ctz(link->pending_ranks);
+        const uint32_t item = link->pending_first[rank];
+        chain_list_from(
+            link, rank, chain_item_done(&set->chain[item / 2], (enum chain_direction)(item % 2)));
+    }
+}
+
+/* ---- chains that are stuck ---- */
+
+void chain_scan(struct chain_set *set, uint32_t vnode)
+{
+    struct chain *chain = &set->chain[vnode];
+    struct chain_cold *cold = &set->cold[vnode];
+    const bool waiting = chain->link[CHAIN_DOWN] != CHAIN_NO_LINK && chain_sends(set, vnode) &&
+                         log_last(set->log, vnode) > chain_passed(set, vnode);
+    uint64_t awaited = waiting ? chain_passed(set, vnode) + 1 : CHAIN_NOTHING_AWAITED;
+    if (awaited != cold->scan_awaited) {
+        cold->scan_awaited = awaited;
+        cold->scan_ns = set->now_ns;
+    }
+    if (!waiting || set->now_ns - cold->scan_ns < CHAIN_STUCK_NS ||
+        set->link[chain->link[CHAIN_DOWN]].dead)
+        return;
+    COUNT(set->counters->chains_resent);
+    cold->scan_ns = set->now_ns;
+    chain->sent = chain_passed(set, vnode);
+    cold->fragments_sent = 0;
+    chain_pend(set, vnode, CHAIN_DOWN);
+}

@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: BSD-3-Clause
+engine_sources += files('publish.c')

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * All state that workers and control share: the published ring, mailboxes, and numbers that one
+ * side writes and the other reads. Neither includes the other's code.
+ */
+#ifndef SHARED_SHARED_H
+#define SHARED_SHARED_H
+
+#include "engine/base/counters.h"
+#include "engine/base/durations.h"
+#include "engine/base/mailbox.h"
+#include "engine/ring/ring.h"
+#include "engine/shared/publish.h"
+#include "engine/wire/wire.h"
+
+#define SHARED_MAILBOX_SLOTS 64u
+
+/*
+ * The lease of this node, written by control under a sequence lock: `serial` is odd while it
+ * writes. In force at a worker whose ring's epoch is at least `epoch`, until `until_ns` of the
+ * host's clock as it is handed to the steps (before the engine makes it monotonic).
+ */
+struct shared_lease {
+    uint64_t serial;
+    uint64_t epoch;
+    uint64_t until_ns; /* 0: none */
+};
+
+/* Control's thread alone. */
+static inline void shared_lease_write(struct shared_lease *lease, uint64_t epoch, uint64_t until_ns)
+{
+    uint64_t serial = __atomic_load_n(&lease->serial, __ATOMIC_RELAXED);
+    __atomic_store_n(&lease->serial, serial + 1, __ATOMIC_RELAXED);
+    __atomic_thread_fence(__ATOMIC_RELEASE);
+    __atomic_store_n(&lease->epoch, epoch, __ATOMIC_RELAXED);
+    __atomic_store_n(&lease->until_ns, until_ns, __ATOMIC_RELAXED);
+    __atomic_store_n(&lease->serial, serial + 2, __ATOMIC_RELEASE);
+}
+
+/* Any thread. False: control is just writing; the caller keeps what it had, or tries again. */
+static inline bool shared_lease_read(const struct shared_lease *lease, struct shared_lease *copy)
+{
+    copy->serial = __atomic_load_n(&lease->serial, __ATOMIC_ACQUIRE);
+    copy->epoch = __atomic_load_n(&lease->epoch, __ATOMIC_RELAXED);
+    copy->until_ns = __atomic_load_n(&lease->until_ns, __ATOMIC_RELAXED);
+    __atomic_thread_fence(__ATOMIC_ACQUIRE);
+    return (copy->serial & 1) == 0 &&
+           __atomic_load_n(&lease->serial, __ATOMIC_RELAXED) == copy->serial;
+}
+
+/*
+ * What a worker says of one of its vnodes. Each number is written alone (release) and read alone
+ * (acquire); chain_epoch first to 0, then the others, then chain_epoch, when a vnode changes. So:
+ * caught_up == E and place == p read after it say that in chain epoch E the tail reported p's
+ * joiner. All three epochs are of rings, so they name one chain of p for ever.
+ */
+struct shared_report {
+    uint64_t place;       /* of its partition in the ring; SHARED_NO_PLACE: the slot is free */
+    uint64_t chain_epoch; /* that the vnode is in */
+    uint64_t caught_up;   /* as tail: chain epoch in which the joiner was reported; 0: none */
+    uint64_t gave_up;     /* as leaver: chain epoch in which it gave the chain up; 0: none */
+    uint64_t cleared;     /* as head: the removed bucket that has no keys any more; 0: none */
+    uint64_t differs;     /* chain epoch in which it asks to be taken out, as it differs; 0: none */
+    uint64_t last, committed, applied; /* refreshed now and then; for people */
+    uint64_t keys, bytes, quota;       /* likewise: struct torc_usage */
+    uint64_t evicted;                  /* likewise */
+} __attribute__((aligned(64)));
+#define SHARED_NO_PLACE UINT64_MAX
+
+/*
+ * What a worker reports of a vnode that is a joiner, or its tail. Only for operators: each number
+ * is written and read alone, so they may be of different moments.
+ */
+struct shared_transfer {
+    uint64_t chain_epoch;    /* of the transfer */
+    uint32_t why;            /* enum transfer_why */
+    uint32_t tries;          /* joiner: times that it began again, up to 4 */
+    uint64_t bytes;          /* of keys and values that the vnode holds */
+    uint64_t copied;         /* joiner: bytes of the snapshot that it is fetching, */
+    uint64_t copy_ns;        /* and for how long it has been fetching it */
+    uint64_t mark, moved_ns; /* the worker's own: struct vnode_transfer, and when it changed last */
+} __attribute__((aligned(64)));
+
+/*
+ * What came back from the disk of a partition, and is in no chain yet. Written before the first
+ * step; later its worker alone sets `is_present` to 0, once it takes part in a chain or is dropped.
+ */
+struct shared_kept {
+    uint64_t last;       /* number of the last entry */
+    uint32_t is_present; /* 1: there is something */
+    uint16_t worker;     /* that has it */
+    uint16_t
+        suspect; /* enum wire_kept_suspect; DAMAGED without `is_present`: a snapshot may be lost */
+};
+
+/*
+ * A worker's part in comparisons of replicas, each of which a number names (struct wire_digest).
+ * The worker writes the fields behind `serial` under a sequence lock.
+ */
+struct shared_digest {
+    uint64_t mark;    /* written by control: the head here is to append this comparison's entry */
+    uint64_t differs; /* likewise: this comparison found that the replica differs */
+    uint64_t serial;  /* odd while the worker writes */
+    uint64_t comparison;
+    uint64_t what; /* enum wire_digest_what, of answers */
+    uint64_t number, sum, keys;
+};
+
+/* Values of `silent`: 0 if the worker has no traffic with a member, SHARED_ANSWERS if the member
+ * answers, and otherwise SHARED_ANSWERS plus the ms of its silence. */
+#define SHARED_ANSWERS 1u
+
+/* One worker's side. Written by the worker but for the mailboxes' other ends. */
+struct shared_worker {
+    struct mailbox to_control; /* PRESENT, CONTROL, INFO and CHUNK packets, as they came */
+    uint64_t adopted;          /* revision of the ring that this worker uses; 0: none */
+    uint64_t quiet;            /* while draining: nothing under way */
+    uint64_t reports;          /* grows when a caught_up or a gave_up below changed */
+    uint64_t disk;             /* where durability is disk: enum disk_writer_state of its log */
+    uint64_t disk_failed;      /* segments given up, as a write failed; below, its errno */
+    uint64_t disk_live;        /* bytes that the newest snapshots of its vnodes take */
+    uint64_t disk_sync_ms;     /* that a sync takes, or the oldest one has been under way */
+    uint64_t disk_free_bytes;  /* written by the host: bytes left there, + 1; 0: it said nothing */
+    uint64_t renewed;          /* the last `renew` that was carried out */
+    uint64_t elsewhere;        /* vnodes that are on disk only in logs of former workers */
+    uint64_t newer_epoch; /* newest chain epoch of a peer's frame, if newer than ours; for tests */
+    uint64_t evicted[RING_CLASSES_MAX]; /* keys, by class, of chains whose head was here */
+    struct shared_report *report;       /* [report_count], set before the first step */
+    struct shared_transfer *transfer;   /* [report_count], likewise */
+    uint32_t report_count;
+    uint32_t silent_count; /* [members] by place in the ring; set before the first step */
+    uint32_t *silent;
+    struct shared_digest digest;
+    struct counters counters;
+    uint64_t drops[WIRE_DROP_COUNT];
+    struct durations durations;
+    struct account_refusals refusals;
+} __attribute__((aligned(64)));
+
+/* How far a node that is about to stop has left its chains (control/leader/leave.c). */
+enum shared_left {
+    SHARED_STAYS = 0,      /* not yet */
+    SHARED_LEFT = 1,       /* it is in no chain, and does not lead if anybody else can */
+    SHARED_NEEDED = 2,     /* likewise, but for chains that too few others are in */
+    SHARED_NO_LEADER = 3,  /* no leader answers who could take it out */
+    SHARED_NOT_LET_GO = 4, /* the leader answers, and does not take it out */
+};
+
+struct shared {
+    struct ring_slot ring;       /* written by control */
+    struct mailbox from_control; /* packets that worker 0 is to send */
+    uint64_t draining;           /* set by any thread, once */
+    uint64_t stopping;           /* likewise: the node leaves its chains, and then stops */
+    uint64_t left;               /* written by control: enum shared_left */
+    struct shared_lease lease;   /* written by control */
+    uint64_t wall_ns;   /* likewise: added to the host's clock, it gives the time since 1970
+                           that heads write into entries; 0: not known */
+    uint64_t renew;     /* written by control: grows when snapshots of all are wanted */
+    uint64_t bandwidth; /* likewise: of this node for transfers (shared/transfer.h) */
+    /* [places] What was kept of partitions of class 0, by partition; then of others, in the order
+     * of kept_name. NULL: no class is on disk. */
+    struct shared_kept *kept;
+    const uint32_t *kept_name; /* [kept_others] class << 16 and partition, in rising order */
+    uint32_t kept_others;
+    uint16_t kept_else; /* `suspect` of partitions without an entry: enum wire_kept_suspect */
+    uint32_t workers;
+    struct shared_worker *worker; /* [workers] */
+    /* By slot, written by all workers: the time up to which an account has used its rate. */
+    uint64_t account_used_ns[ACCOUNTS_MAX] __attribute__((aligned(64)));
+} __attribute__((aligned(64)));
+
+#endif

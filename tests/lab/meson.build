@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# Real processes over loopback, each cluster in a network of its own.
+lab_env = {'TORC_BUILD': meson.project_build_root(), 'TORCD': torcd.full_path()}
+lab_tests = {
+  # A node as a library, as a program that embeds it sees it; services of the program, and their commands.
+  'cluster-node': executable('cluster-node', 'node_test.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-calls': executable('cluster-calls', 'calls_test.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-own-scan': executable('cluster-own-scan', 'own_scan_test.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-torcd': executable('cluster-torcd', 'torcd_test.c', 'torcd_process.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_dep, net_dep, cmocka]),
+  'cluster-torcd-data': executable('cluster-torcd-data', 'torcd_data_test.c', 'torcd_process.c',
+    c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
+  'cluster-torcd-keys': executable('cluster-torcd-keys', 'torcd_keys_test.c', 'torcd_process.c',
+    c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
+  'cluster-memory-sum': [files('memory_sum.py'), torc.full_path(), torcd.full_path()],
+  'cluster-notify': [files('notify.py'), torcd.full_path(), torc.full_path()],
+  'lab-socket': files('lab_socket'),
+  'lab-live': files('lab_live'),
+  'lab-disk': files('lab_disk'),
+  'lab-disk-trouble': files('lab_disk_trouble'),
+  'lab-disk-hangs': files('lab_disk_hangs'),
+  'lab-members': files('lab_members'),
+  'lab-grow': files('lab_grow'),
+  'lab-plan': files('lab_plan'),
+  'lab-double': files('lab_double'),
+  'lab-backup': files('lab_backup'),
+  'lab-services': files('lab_services'),
+  'lab-compare': files('lab_compare'),
+  'lab-keys': files('lab_keys'),
+  'lab-full': files('lab_full'),
+  'lab-http': files('../http/lab_http'),
+  'client-cli': files('client_cli'),
+  'client-scan': files('client_scan'),
+  'client-bucket': files('client_bucket'),
+}
+foreach name, program : lab_tests
+  test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
+    suite: ['cluster', 'lab'], timeout: 300)
+endforeach
+if get_option('bench')
+  test('lab-bench', files('lab_bench'), env: lab_env,
+    depends: [torcd, torc, torc_check_history], suite: 'bench', is_parallel: false,
+    timeout: 120)
+endif
+if get_option('b_sanitize') == 'none'
+  test('lab-cache', files('lab_cache'), env: lab_env, depends: [torcd, torc],
+    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+  # These need time rather than a sanitizer, which has seen the same nodes above.
+  test('lab-pause', files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
+    suite: ['cluster', 'timing'], is_parallel: false, timeout: 180)
+  test('lab-join', files('lab_join'), env: lab_env, depends: [torcd, torc], suite: ['bench', 'long'],
+    is_parallel: false, timeout: 300)
+  test('lab-stop', files('lab_stop'), env: lab_env, depends: [torcd, torc, torc_check_history],
+    suite: ['bench', 'timing'], is_parallel: false, timeout: 300)
+  # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
+  test('examples', files('examples'), env: lab_env,
+    depends: [libtorc.get_shared_lib(), libtorc.get_static_lib(), libtorc_node, torcd, torc],
+    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+  test('client-install', files('client_install'), env: lab_env,
+    depends: [libtorc.get_shared_lib(), libtorc.get_static_lib(), libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
+endif

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Members with memory for keys and values: the quota of each partition follows it, and no member
+ * ever gets more vnodes than it can hold under the quota.
+ */
+#include "tests/harness/group.h"
+#include "tests/unit/engine/control/membership_story.h"
+
+/* 16 partitions and one more, of 1,000 blocks each. */
+#define BLOCKS 17000u
+
+static uint32_t quota_of(const struct sim *sim)
+{
+    return sim_newest(sim)->shape.class.kv_blocks;
+}
+
+/* What a member has promised to hold: vnodes and joiners, each up to the quota. */
+static void check_memory(const struct sim *sim)
+{
+    const struct state *state = sim_newest(sim);
+    for (uint16_t slot = 0; slot < state->slots; slot++) {
+        const struct state_member *member = &state->member[slot];
+        if (member->state != STATE_UP)
+            continue;
+        uint64_t vnodes = state_replicas_of(state, slot);
+        const uint32_t blocks = sim->node[member->id - 1].blocks;
+        if (vnodes * state->shape.class.kv_blocks > blocks)
+            fail_msg("member %u has %lu vnodes of up to %u blocks, and memory for %u", member->id,
+                (unsigned long)vnodes, state->shape.class.kv_blocks, blocks);
+    }
+}
+
+#define CAPACITY_UNTIL(sim, condition, limit_ns)                                                   \
+    SIM_UNTIL(sim, (check_memory(sim), (condition)), limit_ns)
+
+static struct sim *begin(uint32_t members, const uint32_t *blocks)
+{
+    struct sim *sim = sim_begin(members, members, 7, 3);
+    for (uint32_t i = 0; i < 7; i++)
+        sim->node[i].blocks = blocks[i];
+    sim_boot(sim);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    return sim;
+}
+
+static const uint32_t alike[7] = {BLOCKS, BLOCKS, BLOCKS, BLOCKS, BLOCKS, BLOCKS, BLOCKS};
+
+static void add(struct sim *sim, uint32_t index)
+{
+    sim_start(sim, index);
+    assert_int_equal(sim_ask(sim, WIRE_VERB_ADD, index + 1, 0), TORC_STATUS_OK);
+}
+
+static void six_members_hold_nearly_twice_what_three_hold(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(3, alike);
+    assert_int_equal(quota_of(sim), 1000);
+    sim->filled = 900;
+    for (uint32_t i = 3; i < 6; i++)
+        add(sim, i);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 5000 * MS); /* 8 each, and one more */
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
+    sim_end(sim);
+}
+
+/* Replicas of a lost member come back elsewhere: each may hold less then, until it returns. */
+static void the_quota_makes_way_for_lost_replicas(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(6, alike);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    sim->filled = 1000;
+    sim_run(sim, 300 * MS);
+    sim_kill(sim, 5);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
+    sim_run(sim, 100 * MS);
+    assert_int_equal(quota_of(sim), BLOCKS / 9); /* it may return soon */
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) < BLOCKS / 9, 1000 * MS);
+    assert_int_equal(quota_of(sim), BLOCKS / 11); /* 48 replicas on 5 */
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
+    sim_start(sim, 5);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 2000 * MS);
+    sim_end(sim);
+}
+
+/* Partitions are too full for fewer members: the chains stay short, and it is said why. */
+static void the_quota_never_goes_below_what_partitions_hold(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(6, alike);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    sim->filled = 1700;
+    sim_run(sim, 300 * MS);
+    assert_true(story_says(sim, "memory.survives_loss", "no"));
+    assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, 6, 1), TORC_STATUS_FULL);
+    assert_non_null(strstr(sim->answer.text, "add a node"));
+    assert_int_equal(sim_ask(sim, WIRE_VERB_REMOVE, 6, 0), TORC_STATUS_FULL);
+    sim_kill(sim, 5);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
+    for (unsigned i = 0; i < 500; i++) {
+        sim_run(sim, MS);
+        assert_true(quota_of(sim) > 1700);
+    }
+    assert_true(story_says(sim, "chain.", "why=no_memory"));
+    sim->filled = 1000; /* keys were deleted */
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    sim_end(sim);
+}
+
+/* With one replica each, the partitions of a lost member are served by nobody: they cannot wait
+ * until it is known that the member stays away. */
+static void lost_partitions_find_room_at_once(void **state)
+{
+    (void)state;
+    struct sim *sim = sim_begin(98, 5, 5, 1);
+    sim->on_loss = COMMAND_LOSS_EMPTY;
+    for (uint32_t i = 0; i < 5; i++)
+        sim->node[i].blocks = BLOCKS;
+    sim_boot(sim);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 1), 2000 * MS);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 5, 1000 * MS); /* 4 on one, and one more */
+    sim_kill(sim, 4);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 4), 100 * MS);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 1), 100 * MS);
+    sim_end(sim);
+}
+
+/* It comes back with less memory than the others have, and still has to hold a replica of each. */
+static void the_quota_waits_for_a_small_member(void **state)
+{
+    (void)state;
+    struct sim *sim = sim_begin(97, 3, 3, 3);
+    for (uint32_t i = 0; i < 3; i++)
+        sim->node[i].blocks = i == 2 ? BLOCKS : 2 * BLOCKS;
+    sim_boot(sim);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    sim_kill(sim, 2);
+    (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 2), 100 * MS);
+    sim_run(sim, 1500 * MS);
+    assert_int_equal(quota_of(sim), BLOCKS / 17);
+    sim_start(sim, 2);
+    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    sim_end(sim);
+}
+
+static void a_drained_member_is_emptied_under_a_lower_quota(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(6, alike);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    sim->filled = 1000;
+    sim_run(sim, 300 * MS);
+    assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, 6, 1), TORC_STATUS_OK);
+    (void)CAPACITY_UNTIL(sim, !sim_holds(sim, 5), 2000 * MS);
+    assert_int_equal(quota_of(sim), BLOCKS / 11);
+    sim_end(sim);
+}
+
+/* Each holds as many vnodes as its memory allows, and one that restarts with more gets more. */
+static void members_may_have_different_memory(void **state)
+{
+    (void)state;
+    const uint32_t blocks[7] = {BLOCKS, BLOCKS, BLOCKS, BLOCKS / 2, BLOCKS, 2 * BLOCKS, BLOCKS};
+    struct sim *sim = sim_begin(99, 6, 7, 3);
+    for (uint32_t i = 0; i < 7; i++)
+        sim->node[i].blocks = blocks[i];
+    sim_boot(sim);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) > BLOCKS / 10, 3000 * MS);
+    sim_run(sim, 300 * MS);
+    check_memory(sim);
+    const struct state *newest = sim_newest(sim);
+    const uint32_t small = state_replicas_of(newest, state_slot(newest, 4));
+    const uint32_t large = state_replicas_of(newest, state_slot(newest, 6));
+    assert_true(small < 8 && large >= 8);
+    const uint32_t before = quota_of(sim);
+    sim_kill(sim, 3);
+    sim->node[3].blocks = 2 * BLOCKS;
+    sim_start(sim, 3);
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) > before, 3000 * MS);
+    sim_end(sim);
+}
+
+/* Further classes take their memory off the first, as far as that can spare it. */
+static void a_class_needs_memory_on_the_members(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(6, alike);
+    struct ring_class wanted = {.partitions = 4,
+        .replicas = 2,
+        .hash = TORC_HASH_XXH3,
+        .min_members = 1,
+        .kv_blocks = BLOCKS};
+    uint16_t number;
+    const char *why;
+    (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
+    sim->filled = 1000;
+    sim_run(sim, 300 * MS);
+    struct membership *live = sim->node[sim_leader(sim)].control->membership;
+    assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_REFUSED);
+    assert_non_null(strstr(why, "raise memory.kv"));
+    wanted.kv_blocks = 1000;
+    assert_int_equal(class_choose(live, &wanted, "other", &number, &why), CLASS_REFUSED);
+    assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_PENDING);
+    assert_null(why);
+    sim_end(sim);
+}
+
+TEST_GROUP(membership_capacity)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(six_members_hold_nearly_twice_what_three_hold),
+        cmocka_unit_test(the_quota_makes_way_for_lost_replicas),
+        cmocka_unit_test(the_quota_never_goes_below_what_partitions_hold),
+        cmocka_unit_test(lost_partitions_find_room_at_once),
+        cmocka_unit_test(the_quota_waits_for_a_small_member),
+        cmocka_unit_test(a_drained_member_is_emptied_under_a_lower_quota),
+        cmocka_unit_test(members_may_have_different_memory),
+        cmocka_unit_test(a_class_needs_memory_on_the_members),
+    };
+    return GROUP_RUN(tests);
+}

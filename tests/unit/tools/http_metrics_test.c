@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A node's counters as Prometheus reads them.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/harness/group.h"
+#include "tools/daemon/http/metrics.h"
+
+static char *written(const char *stats, const char *status)
+{
+    char *text = NULL, *stats_copy = strdup(stats), *status_copy = strdup(status);
+    size_t bytes = 0;
+    FILE *out = open_memstream(&text, &bytes);
+    assert_non_null(out);
+    assert_int_equal(metrics_write(out, stats_copy, status_copy, "1.2.3"), 0);
+    assert_int_equal(fclose(out), 0);
+    free(stats_copy);
+    free(status_copy);
+    return text;
+}
+
+static void check_has(const char *text, const char *lines)
+{
+    if (strstr(text, lines) == NULL)
+        fail_msg("missing:\n%s\nin:\n%s", lines, text);
+}
+
+static void counters_of_all_workers_stand_together(void **state)
+{
+    (void)state;
+    char *text = written("node.id 3\nnode.state serving\nnode.workers 2\nworker.1.reads 7\n"
+                         "worker.0.reads 5\nworker.0.busy_log 2\nworker.1.busy_window 1\n",
+        "cluster.leader 3\n");
+    check_has(text, "# TYPE torc_reads_total counter\n"
+                    "torc_reads_total{worker=\"0\"} 5\ntorc_reads_total{worker=\"1\"} 7\n");
+    check_has(text, "torc_busy_total{worker=\"0\",reason=\"log\"} 2\n"
+                    "torc_busy_total{worker=\"1\",reason=\"window\"} 1\n");
+    check_has(text, "torc_is_leader 1\n");
+    check_has(text, "torc_node_state{state=\"serving\"} 1\n");
+    check_has(text, "torc_build_info{version=\"1.2.3\"} 1\n");
+    assert_null(strstr(text, "torc_keys")); /* the node did not say it */
+    free(text);
+}
+
+static void buckets_that_share_memory_are_a_group(void **state)
+{
+    (void)state;
+    char *text =
+        written("class.0.keys 5\nclass.0.evicted 0\nclass.1.keys 7\nclass.1.evicted 9\n", "");
+    check_has(text, "# TYPE torc_group_keys gauge\n"
+                    "torc_group_keys{group=\"0\"} 5\ntorc_group_keys{group=\"1\"} 7\n");
+    check_has(text, "torc_group_evicted_total{group=\"0\"} 0\n"
+                    "torc_group_evicted_total{group=\"1\"} 9\n");
+    assert_null(strstr(text, "torc_group_memory"));
+    free(text);
+}
+
+static void a_histogram_is_cumulative(void **state)
+{
+    (void)state;
+    char *text = written("duration.commit.counts 1000:1 4351:12 15000000000:2\n", "");
+    check_has(text, "# TYPE torc_commit_duration_seconds histogram\n"
+                    "torc_commit_duration_seconds_bucket{le=\"1e-06\"} 1\n"
+                    "torc_commit_duration_seconds_bucket{le=\"2e-06\"} 1\n"
+                    "torc_commit_duration_seconds_bucket{le=\"5e-06\"} 13\n");
+    check_has(text, "torc_commit_duration_seconds_bucket{le=\"10\"} 13\n"
+                    "torc_commit_duration_seconds_bucket{le=\"+Inf\"} 15\n");
+    check_has(text, "torc_commit_duration_seconds_count 15\n");
+    free(text);
+}
+
+static void members_are_counted_by_state(void **state)
+{
+    (void)state;
+    char *text = written("node.id 1\n",
+        "cluster.leader 2\nchains.short 4\nmember.1 name=a state=up role=voter\n"
+        "member.2 name=b state=up role=leader\nmember.3 name=c state=down\n");
+    check_has(text, "torc_members{state=\"up\"} 2\ntorc_members{state=\"down\"} 1\n");
+    check_has(text, "torc_partitions_short 4\n");
+    check_has(text, "torc_is_leader 0\n");
+    check_has(text, "torc_transfers_paused 0\n");
+    free(text);
+    text = written("node.id 1\n", "cluster.leader 2\ncluster.transfers paused\n");
+    check_has(text, "torc_transfers_paused 1\n");
+    free(text);
+}
+
+static void a_damaged_text_ends_all_the_same(void **state)
+{
+    (void)state;
+    char *text =
+        written("duration.commit.counts 5 6:x :7\nduration.pause.counts\n\nworker.\nworker.9\n"
+                "worker.0\nnode.workers 3\nworker.2.reads 1\n",
+            "member.\nmember.1\n");
+    check_has(text, "torc_members{state=\"up\"} 0\n");
+    free(text);
+}
+
+TEST_GROUP(http_metrics)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(counters_of_all_workers_stand_together),
+        cmocka_unit_test(buckets_that_share_memory_are_a_group),
+        cmocka_unit_test(a_histogram_is_cumulative),
+        cmocka_unit_test(members_are_counted_by_state),
+        cmocka_unit_test(a_damaged_text_ends_all_the_same),
+    };
+    return GROUP_RUN(tests);
+}

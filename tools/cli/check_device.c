@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The device that DPDK is to take, and what DPDK needs for it: IOMMU, rights, NUMA node, hugepages.
+ */
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/cli/check.h"
+
+#define CAP_NET_ADMIN  12u
+#define CAP_NET_RAW    13u
+#define HUGE_BASE_MIB  64u /* DPDK's own */
+#define HUGE_QUEUE_MIB 32u /* the buffers of a queue */
+
+static bool any_entry(const struct check *check, const char *path)
+{
+    char full[CHECK_PATH];
+    bool any = false;
+    snprintf(full, sizeof full, "%s%s", check->root, path);
+    DIR *folder = opendir(full);
+    if (folder == NULL)
+        return false;
+    for (const struct dirent *entry = readdir(folder); entry != NULL; entry = readdir(folder))
+        any = any || entry->d_name[0] != '.';
+    closedir(folder);
+    return any;
+}
+
+/*
+ * How the card at check->pci reaches memory. Without an IOMMU it gets physical addresses, which
+ * DPDK knows only of hugepages.
+ */
+enum card_memory {
+    CARD_IOMMU,
+    CARD_SHARED,   /* through the kernel's own driver */
+    CARD_UIO,      /* a UIO driver, which uses no IOMMU */
+    CARD_UNSAFE,   /* vfio-pci in its mode without an IOMMU */
+    CARD_MAY_BE,   /* no IOMMU; vfio-pci has that mode, but it is off */
+    CARD_NOT_VFIO, /* no IOMMU; this kernel's vfio-pci lacks that mode */
+};
+
+static enum card_memory card_memory(const struct check *check, const char *driver)
+{
+    char unsafe[8] = "";
+    if (strncmp(driver, "mlx", 3) == 0)
+        return CARD_SHARED;
+    if (strcmp(driver, "uio_pci_generic") == 0 || strcmp(driver, "igb_uio") == 0)
+        return CARD_UIO;
+    if (any_entry(check, "/sys/kernel/iommu_groups"))
+        return CARD_IOMMU;
+    /* Not every kernel is built with it (CONFIG_VFIO_NOIOMMU): Debian's is not. */
+    if (!check_text(
+            check, unsafe, sizeof unsafe, "/sys/module/vfio/parameters/enable_unsafe_noiommu_mode"))
+        return CARD_NOT_VFIO;
+    return unsafe[0] == 'Y' ? CARD_UNSAFE : CARD_MAY_BE;
+}
+
+static void check_iommu(struct check *check, const char *driver)
+{
+    switch (card_memory(check, driver)) {
+    case CARD_IOMMU:
+        check_say(check, "iommu", CHECK_OK, "vfio-pci can use the network card");
+        break;
+    case CARD_UNSAFE:
+        check_say(check, "iommu", CHECK_OK,
+            "there is none, and vfio-pci is set to work without it (unsafe_noiommu_mode)");
+        break;
+    case CARD_SHARED:
+    case CARD_UIO:
+        check_say(check, "iommu", CHECK_SKIPPED, "the driver %s needs no IOMMU", driver);
+        break;
+    case CARD_MAY_BE:
+        check_say(check, "iommu", CHECK_MISSING,
+            "vfio-pci has no IOMMU: enable it in the firmware (VT-d, AMD-Vi) and with "
+            "intel_iommu=on on the kernel's command line, or work without it, which is less safe");
+        check_mend(check, "echo Y > /sys/module/vfio/parameters/enable_unsafe_noiommu_mode");
+        break;
+    case CARD_NOT_VFIO:
+        check_say(check, "iommu", CHECK_MISSING,
+            "vfio-pci has no IOMMU: enable it in the firmware (VT-d, AMD-Vi) and with "
+            "intel_iommu=on on the kernel's command line, or use uio_pci_generic, which is less "
+            "safe");
+        check_mend(check, "modprobe uio_pci_generic && dpdk-devbind.py --bind=uio_pci_generic %s",
+            check->pci);
+        break;
+    }
+}
+
+/* A port on the PCI bus: there, and with a driver that lets DPDK have it. */
+static void check_pci(struct check *check)
+{
+    static const char *const usable[] = {
+        "vfio-pci", "uio_pci_generic", "igb_uio", "mlx4_core", "mlx5_core"};
+    char driver[64];
+    bool good = false;
+    if (!check_exists(check, "/sys/bus/pci/devices/%s", check->pci)) {
+        check_say(check, "device", CHECK_MISSING, "there is no PCI device %s", check->pci);
+        check_mend(check, "set net.dpdk.device to an address that lspci -D lists");
+        check_say(check, "iommu", CHECK_SKIPPED, "there is no network card that could need one");
+        return;
+    }
+    const bool bound =
+        check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", check->pci);
+    for (size_t i = 0; i < sizeof usable / sizeof usable[0]; i++)
+        good = good || strcmp(driver, usable[i]) == 0;
+    if (good) {
+        check_say(check, "device", CHECK_OK, "%s has the driver %s", check->pci, driver);
+    } else {
+        check_say(check, "device", CHECK_MISSING, "%s has %s%s, but DPDK needs vfio-pci",
+            check->pci, bound ? "the driver " : "no driver", driver);
+        check_mend(check, "modprobe vfio-pci && dpdk-devbind.py --bind=vfio-pci %s", check->pci);
+    }
+    check_iommu(check, driver);
+}
+
+/* A device that DPDK makes upon an interface of the kernel. */
+static void check_on_interface(struct check *check)
+{
+    char state[32] = "";
+    const char *name = check->interface;
+    check_text(check, state, sizeof state, "/sys/class/net/%s/operstate", name);
+    if (!check_exists(check, "/sys/class/net/%s", name)) {
+        check_say(check, "device", CHECK_MISSING, "there is no interface %s", name);
+        check_mend(check, "set iface in net.dpdk.device to an interface that ip link lists");
+    } else if (strcmp(state, "down") == 0) {
+        check_say(check, "device", CHECK_MISSING, "the interface %s is down", name);
+        check_mend(check, "ip link set dev %s up", name);
+    } else {
+        check_say(check, "device", CHECK_OK, "the interface %s exists", name);
+    }
+}
+
+static void check_port_device(struct check *check)
+{
+    if (!check->dpdk)
+        check_say(check, "device", CHECK_SKIPPED, "only net.driver: dpdk needs one");
+    else if (check->pci[0] != 0)
+        check_pci(check);
+    else if (check->interface[0] != 0)
+        check_on_interface(check);
+    else
+        check_say(check, "device", CHECK_OK, "DPDK makes %s", check->device.name);
+    if (check->pci[0] == 0)
+        check_say(check, "iommu", CHECK_SKIPPED, "only network cards on the PCI bus need one");
+}
+
+static void check_rights(struct check *check)
+{
+    const char *driver = check->device.driver;
+    const bool raw = strcmp(driver, "net_af_packet") == 0 && !check_capable(check, CAP_NET_RAW);
+    const bool admin = (strcmp(driver, "net_tap") == 0 || strcmp(driver, "net_af_xdp") == 0) &&
+                       !check_capable(check, CAP_NET_ADMIN);
+    if (!check->dpdk) {
+        check_say(check, "rights", CHECK_SKIPPED, "net.driver: socket needs no special rights");
+    } else if (raw || admin) {
+        const char *right = raw ? "cap_net_raw" : "cap_net_admin";
+        check_say(check, "rights", CHECK_MISSING,
+            "%s needs the capability %s, which this user does not have", check->device.name, right);
+        check_mend(check, "setcap %s+ep $(command -v torcd)", right);
+    } else {
+        check_say(check, "rights", CHECK_OK, "this user has all rights for %s", check->device.name);
+    }
+}
+
+/* ---- NUMA nodes, hugepages ---- */
+
+/* Returns the NUMA node of the port; -1 if it has none, or the kernel does not report it. */
+static int64_t numa_of_port(const struct check *check)
+{
+    if (check->pci[0] != 0)
+        return check_number(check, -1, "/sys/bus/pci/devices/%s/numa_node", check->pci);
+    if (check->interface[0] != 0)
+        return check_number(check, -1, "/sys/class/net/%s/device/numa_node", check->interface);
+    return -1;
+}
+
+static void check_numa(struct check *check)
+{
+    const int64_t node = numa_of_port(check);
+    const unsigned workers = check->self->workers;
+    char list[512];
+    struct check_cpus near, both;
+    if (node < 0 || !check_text(check, list, sizeof list,
+                        "/sys/devices/system/node/node%lld/cpulist", (long long)node)) {
+        check_say(check, "numa", CHECK_SKIPPED, "the network card belongs to no NUMA node");
+        return;
+    }
+    check_cpus_read(&near, list);
+    const unsigned local = check_cpus_both(&near, &check->allowed, &both);
+    if (local >= workers && local == check->cpus) {
+        check_say(check, "numa", CHECK_OK,
+            "the network card and all processors belong to NUMA node %lld", (long long)node);
+        return;
+    }
+    check_say(check, "numa", check->dpdk ? CHECK_MISSING : CHECK_ADVICE,
+        "the network card belongs to NUMA node %lld, but %u of the %u processors that torcd may "
+        "run on do not",
+        (long long)node, check->cpus - local, check->cpus);
+    check_mend(check, "taskset -c %s torcd --config FILE", list);
+}
+
+/* MiB of free hugepages under a folder of the kernel's, all sizes together. */
+static uint64_t huge_free(const struct check *check, const char *folder)
+{
+    static const unsigned kib[] = {2048, 1048576, 65536, 524288, 32768, 16384};
+    uint64_t total = 0;
+    for (size_t i = 0; i < sizeof kib / sizeof kib[0]; i++) {
+        const int64_t pages =
+            check_number(check, 0, "%s/hugepages-%ukB/free_hugepages", folder, kib[i]);
+        total += (uint64_t)pages * kib[i] / 1024;
+    }
+    return total;
+}
+
+/* True if the card takes physical addresses, for which DPDK needs hugepages. */
+static bool needs_hugepages(const struct check *check)
+{
+    char driver[64] = "";
+    if (check->pci[0] == 0 || !check_exists(check, "/sys/bus/pci/devices/%s", check->pci))
+        return false;
+    check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", check->pci);
+    const enum card_memory memory = card_memory(check, driver);
+    return memory != CARD_IOMMU && memory != CARD_SHARED;
+}
+
+static void check_hugepages(struct check *check)
+{
+    const uint64_t wanted = HUGE_BASE_MIB + HUGE_QUEUE_MIB * check->config->queues;
+    const int64_t node = numa_of_port(check);
+    char folder[128];
+    if (check->dpdk && check->config->dpdk.hugepages == 0 && needs_hugepages(check)) {
+        check_say(check, "hugepages", CHECK_MISSING,
+            "%s has no IOMMU and therefore needs hugepages, but the configuration does not use "
+            "them",
+            check->pci);
+        check_mend(check, "set hugepages: true under net.dpdk");
+        return;
+    }
+    if (!check->dpdk || check->config->dpdk.hugepages == 0) {
+        check_say(check, "hugepages", CHECK_SKIPPED, "the configuration does not use them");
+        return;
+    }
+    snprintf(folder, sizeof folder, "/sys/devices/system/node/node%lld/hugepages", (long long)node);
+    const bool near = node >= 0 && check_exists(check, "%s", folder);
+    if (!near)
+        snprintf(folder, sizeof folder, "/sys/kernel/mm/hugepages");
+    const uint64_t available = huge_free(check, folder);
+    const bool enough = available >= wanted;
+    char where[32] = "";
+    if (near)
+        snprintf(where, sizeof where, " on NUMA node %lld", (long long)node);
+    check_say(check, "hugepages", enough ? CHECK_OK : CHECK_MISSING,
+        "%llu MiB are free%s; %llu queues need %llu MiB", (unsigned long long)available, where,
+        (unsigned long long)check->config->queues, (unsigned long long)wanted);
+    if (!enough)
+        check_mend(check, "echo %llu > %s/hugepages-2048kB/nr_hugepages",
+            (unsigned long long)(wanted + 1) / 2, folder);
+}
+
+void check_device(struct check *check)
+{
+    check_port_device(check);
+    check_rights(check);
+    check_numa(check);
+    check_hugepages(check);
+    check_say(check, "hugetlbfs", CHECK_SKIPPED, "hugepages need not be mounted");
+}

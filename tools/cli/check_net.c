@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The port's address and, where it is a socket, its buffers.
+ */
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/wire/messages.h"
+#include "tools/cli/check.h"
+
+#define CAP_NET_ADMIN 12u
+#define SOCKET_BYTES  (4u << 20) /* what drivers/net/socket/socket.c asks for */
+#define IP_UDP_BYTES  28u
+#define PCI_BYTES     12u /* 0000:03:00.0 */
+
+/* ---- sockets ---- */
+
+/* Finds the interface that carries the node's address, and one that could. */
+static bool find_interface(struct check *check, char *other, size_t bytes)
+{
+    struct ifaddrs *list = NULL;
+    bool found = false;
+    snprintf(other, bytes, "eth0");
+    if (getifaddrs(&list) != 0)
+        return false;
+    for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
+        const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)i->ifa_addr;
+        if (in == NULL || in->sin_family != AF_INET)
+            continue;
+        const uint32_t ip = ntohl(in->sin_addr.s_addr);
+        const bool local = check->self->address.ip >> 24 == 127 && ip >> 24 == 127;
+        if (!found && (ip == check->self->address.ip || local)) {
+            snprintf(check->interface, sizeof check->interface, "%s", i->ifa_name);
+            found = true;
+        }
+        if ((i->ifa_flags & IFF_LOOPBACK) == 0)
+            snprintf(other, bytes, "%s", i->ifa_name);
+    }
+    freeifaddrs(list);
+    return found;
+}
+
+static void check_address(struct check *check)
+{
+    char other[64], ip[INET_ADDRSTRLEN];
+    inet_ntop(AF_INET, &(struct in_addr){htonl(check->self->address.ip)}, ip, sizeof ip);
+    if (check->dpdk) {
+        check_say(check, "address", CHECK_SKIPPED, "DPDK answers for %s itself", ip);
+    } else if (find_interface(check, other, sizeof other)) {
+        check_say(check, "address", CHECK_OK, "%s is on %s", ip, check->interface);
+    } else {
+        check_say(
+            check, "address", CHECK_MISSING, "no interface of this host has the address %s", ip);
+        check_mend(check, "ip address add %s/24 dev %s", ip, other);
+    }
+}
+
+static void check_mtu(struct check *check)
+{
+    const int64_t min_mtu = (int64_t)WIRE_PACKET_BYTES + IP_UDP_BYTES;
+    const int64_t mtu = check->interface[0] == 0
+                            ? -1
+                            : check_number(check, -1, "/sys/class/net/%s/mtu", check->interface);
+    if (mtu < 0) {
+        check_say(
+            check, "mtu", CHECK_SKIPPED, "the network card is not an interface of the kernel");
+    } else if (mtu >= min_mtu) {
+        check_say(check, "mtu", CHECK_OK, "%lld on %s", (long long)mtu, check->interface);
+    } else {
+        check_say(check, "mtu", CHECK_MISSING, "%lld on %s, but packets have up to %lld bytes",
+            (long long)mtu, check->interface, (long long)min_mtu);
+        check_mend(check, "ip link set dev %s mtu 1500", check->interface);
+    }
+}
+
+static void check_buffer(struct check *check, const char *name, const char *key)
+{
+    const int64_t limit = check_number(check, -1, "/proc/sys/net/core/%s", key);
+    if (check->dpdk) {
+        check_say(check, name, CHECK_SKIPPED, "only net.driver: socket uses them");
+    } else if (limit < 0) {
+        check_say(check, name, CHECK_SKIPPED, "this host does not report their limit");
+    } else if (limit >= SOCKET_BYTES || check_capable(check, CAP_NET_ADMIN)) {
+        check_say(check, name, CHECK_OK, "%u bytes are allowed", SOCKET_BYTES);
+    } else {
+        check_say(check, name, CHECK_MISSING,
+            "net.core.%s is %lld, but a worker's socket needs %u: with less, packets are lost in "
+            "bursts",
+            key, (long long)limit, SOCKET_BYTES);
+        check_mend(check, "sysctl -w net.core.%s=%u", key, SOCKET_BYTES);
+    }
+}
+
+/* ---- the port ---- */
+
+void check_net(struct check *check)
+{
+    check_address(check);
+    check_mtu(check);
+    check_buffer(check, "receive_buffers", "rmem_max");
+    check_buffer(check, "send_buffers", "wmem_max");
+    check_device(check);
+}
+
+void check_port(struct check *check)
+{
+    check->dpdk = strcmp(check->config->driver, "dpdk") == 0;
+    if (!check->dpdk || dpdk_device_parse(&check->device, check->config->dpdk.device) != NULL)
+        return;
+    snprintf(check->interface, sizeof check->interface, "%s", check->device.iface);
+    /* A PCI address is "03:00.0" or "0000:03:00.0": the EAL takes both. */
+    const char *name = check->device.name;
+    const size_t length = strlen(name);
+    if (check->device.driver[0] == 0 && length + 5 >= PCI_BYTES && name[length - 2] == '.')
+        snprintf(check->pci, sizeof check->pci, "%s%.40s", length < PCI_BYTES ? "0000:" : "", name);
+}

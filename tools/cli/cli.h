@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The command line: its verbs, and what they share.
+ *
+ *   main.c       finds the verb          cmd_*.c       one file for each family of verbs
+ *   options.c    parses its arguments    ring_view.c   a ring, from a cluster or computed
+ *   values.c     shared options          help.c        --help, from the verbs' tables
+ *   common.c     clients, errors, JSON   describe.c    the same tables as JSON
+ */
+#ifndef CLI_CLI_H
+#define CLI_CLI_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <torc/client.h>
+
+#include "engine/ring/ring.h"
+
+enum cli_exit {
+    CLI_DONE = 0,
+    CLI_NO = 1, /* not found, refused, or something was lost */
+    CLI_USAGE = 2,
+    CLI_UNKNOWN = 3,
+    CLI_UNREACHABLE = 4,
+};
+
+#define CLI_SEED_DEFAULT "127.0.0.1:7400"
+#define CLI_KEYS_DEFAULT "/etc/torc/keys"
+
+#define CLI_COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+/* Options, as bits: which ones a verb takes. */
+enum cli_option {
+    CLI_JSON = 1 << 0,
+    CLI_SEED = 1 << 1,
+    CLI_TIMEOUT = 1 << 2,
+    CLI_HEX = 1 << 3,
+    CLI_NODES = 1 << 4, /* and --partitions, --replicas, --hash, --claim */
+    CLI_KEYS = 1 << 5,  /* --verify, --clean, --timeline, ...: torc load alone */
+    CLI_CONFIG = 1 << 6,
+    CLI_LEVEL = 1 << 7,
+    CLI_MEMBER = 1 << 8, /* --address, --name, --workers, --rack, --capacity */
+    CLI_RESET = 1 << 9,
+    CLI_WATCH = 1 << 10,
+    CLI_LOAD = 1 << 11, /* --keys, --value, --window, --history, ...: torc load and torc bench */
+    CLI_NODE = 1 << 12,
+    CLI_RAW = 1 << 13,
+    CLI_CHECK = 1 << 14,
+    CLI_BUCKET = 1 << 15,
+    CLI_OFF = 1 << 16,
+    CLI_CLUSTER = CLI_JSON | CLI_SEED | CLI_TIMEOUT,
+};
+
+/* The parsed command line. */
+struct cli {
+    const char *verb;
+    int variant; /* as in struct cli_verb */
+    bool json, help, verify, clean, progress, raw, check, no_fill;
+    const char *seed;
+    const char *keys_file; /* that packets are signed with; "": none */
+    const char *config;    /* a file */
+    const char *bucket;    /* its name; NULL: the first */
+    uint64_t timeout_ns;
+    uint8_t *hex; /* the key that --hex gave; NULL: none */
+    size_t hex_bytes;
+    uint64_t version;                 /* that the key must have; 0: any */
+    uint64_t expiry;                  /* of the key, as the client library takes it */
+    bool has_ttl;                     /* --ttl was given */
+    int level;                        /* enum torc_read_level */
+    bool has_level;                   /* false: gets go by their bucket */
+    struct torc_addr address;         /* of a member to add; port 0: none was given */
+    const char *name;                 /* NULL: none */
+    uint64_t workers, rack, capacity; /* 0: not given */
+    bool off, accept_loss, watch;
+    bool frozen, overwrite;
+    uint64_t node;  /* 0: all */
+    uint64_t nodes; /* 0: ask a cluster */
+    uint64_t partitions, replicas;
+    uint64_t hash, claim; /* enum torc_hash, enum torc_claim */
+    uint64_t keys, value_bytes, window;
+    uint64_t seconds_ns, reads, clients; /* of a mixed load; seconds_ns 0: none */
+    const char *prefix;                  /* NULL: by default */
+    uint64_t cursor, keys_max;           /* of a scan; keys_max 0: all keys */
+    const char *history, *timeline;      /* files to write, or NULL */
+    const char **argument;
+    int arguments;
+    const char **literal; /* the first argument behind "--", or one past the last */
+};
+
+/* An option. A table of options ends with a row of zeros. */
+struct cli_row {
+    const char *name;
+    const char *value; /* what it is called in --help; NULL: none follows */
+    const char *what;
+    unsigned bit; /* enum cli_option: the verbs that take it; 0 in a verb's own table */
+    /* Stores the value. Returns what is wrong with it, or NULL. */
+    const char *(*take)(struct cli *cli, const char *value);
+};
+
+/* Defines the `take` of an option that is one assignment, which may name `cli` and `value`. */
+#define CLI_TAKE(name, assignment)                                                                 \
+    static const char *name(struct cli *cli, const char *value)                                    \
+    {                                                                                              \
+        (void)cli, (void)value;                                                                    \
+        assignment;                                                                                \
+        return NULL;                                                                               \
+    }
+/* Defines the `take` of an option that stores a number from `low` to `high` in `field`. */
+#define CLI_TAKE_NUMBER(name, field, low, high)                                                    \
+    static const char *name(struct cli *cli, const char *value)                                    \
+    {                                                                                              \
+        uint64_t number = 0;                                                                       \
+        const char *fault = cli_take_number(value, low, high, &number);                            \
+        (void)cli;                                                                                 \
+        (field) = (__typeof__(field))number;                                                       \
+        return fault;                                                                              \
+    }
+/* Defines the `take` of an option that stores the index of its value in the array `words`. */
+#define CLI_TAKE_WORD(name, field, words)                                                          \
+    static const char *name(struct cli *cli, const char *value)                                    \
+    {                                                                                              \
+        size_t index = 0;                                                                          \
+        const char *fault = cli_take_word(value, words, CLI_COUNT(words), &index);                 \
+        (void)cli;                                                                                 \
+        (field) = (__typeof__(field))index;                                                        \
+        return fault;                                                                              \
+    }
+
+/* A word of --help and what it means. Lists end with a row of zeros. */
+struct cli_item {
+    const char *name, *text;
+};
+#define CLI_ITEMS(...)                                                                             \
+    (const struct cli_item[])                                                                      \
+    {                                                                                              \
+        __VA_ARGS__,                                                                               \
+        {                                                                                          \
+            0                                                                                      \
+        }                                                                                          \
+    }
+
+/*
+ * A verb. Its help, its section of the manual and its completion are made from this table. Texts
+ * are paragraphs with an empty line between two, and are wrapped when they are printed.
+ */
+struct cli_verb {
+    const char *name;
+    const char *usage;               /* behind "torc NAME ": a line for each form */
+    const char *what;                /* one line, for the list of verbs */
+    const char *more;                /* NULL: `what` says it all */
+    const struct cli_item *words;    /* what its first argument may be; NULL: anything */
+    const struct cli_item *exits;    /* its exit statuses; NULL: those of all verbs */
+    const struct cli_item *fields;   /* of the object that --json prints */
+    const struct cli_item *examples; /* the command without "torc ", and what it does */
+    const char *also;                /* NULL, or words that people type for it: "set store" */
+    unsigned options;                /* enum cli_option */
+    const struct cli_row *own;       /* options that no other verb has; NULL: none */
+    int arguments_min, arguments_max;
+    int (*run)(struct cli *cli);
+    int variant; /* tells apart the verbs that share one `run` */
+};
+
+extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[],
+    cli_verbs_stats[], cli_verbs_load[], cli_verbs_check[], cli_verbs_member[], cli_verbs_log[],
+    cli_verbs_snapshot[], cli_verbs_compare[], cli_verbs_bench[], cli_verbs_call[],
+    cli_verbs_bucket[], cli_verbs_cluster[], cli_verbs_transfers[], cli_verbs_scan[],
+    cli_verbs_backup[], cli_verbs_key[], cli_verbs_account[];
+
+/* ---- options.c ---- */
+
+/* Returns option number `index` of a verb, its own options first; NULL after the last. */
+const struct cli_row *cli_option_at(const struct cli_verb *verb, size_t index);
+
+/* Parses arguments into *cli, and runs the verb or prints its help. Returns the exit status. */
+int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **values);
+
+/* Returns how many of the values are leading options and their values. */
+int cli_options_before(int count, char **values);
+
+/* For an option of redis-cli, such as -p: what torc has instead, after "; ". Otherwise "". */
+const char *cli_instead_of(const char *option);
+
+/* ---- values.c ---- */
+
+/* Options that several verbs take. */
+extern const struct cli_row cli_rows[];
+
+/* Indexed by enum torc_read_level, and by enum torc_hash. */
+extern const char *const cli_level_names[3], *const cli_hash_names[3];
+
+/* Parsers. Each returns what is wrong with the text, or NULL. `words` may have NULL entries. */
+const char *cli_take_word(const char *text, const char *const *words, size_t count, size_t *index);
+const char *cli_take_number(const char *text, uint64_t low, uint64_t high, uint64_t *out);
+const char *cli_take_signed(const char *text, int64_t *out);
+const char *cli_take_bytes(const char *text, uint64_t high, uint64_t *out);
+const char *cli_take_seconds(const char *text, uint64_t *out_ns); /* "2.5", "400ms" */
+const char *cli_take_expiry(const char *text, uint64_t *out);     /* "10s", "2h", "never" */
+
+/* Parses how long a key lives. False if the text is no time, or more than 1000 years. */
+bool cli_lifetime_us(const char *text, uint64_t *us);
+
+/* ---- help.c ---- */
+
+/* Exit statuses: the default; of verbs that read keys; of verbs that never exit with 3. */
+extern const struct cli_item cli_exits[], cli_exits_read[], cli_exits_show[];
+
+void cli_help(const struct cli_verb *verb);
+void cli_print_items(FILE *to, const struct cli_item *item);
+
+/* ---- describe.c ---- */
+
+/* Prints the help of all verbs as one JSON object. */
+void cli_describe(const struct cli_verb *const *families, size_t count);
+
+/* ---- common.c ---- */
+
+/* Prints one line on stderr, "torc VERB: ...". */
+__attribute__((format(printf, 2, 3))) void cli_say(const struct cli *cli, const char *format, ...);
+/* Prints such a line, and evaluates to the exit status `status`. */
+#define CLI_FAIL(cli, status, ...) (cli_say(cli, __VA_ARGS__), (status))
+
+/* Returns a client that has the ring. NULL after a line on stderr; *status is the exit status. */
+struct torc_client *cli_connect(const struct cli *cli, int *status);
+/* The same for verbs that an account may use only with the admin right. */
+struct torc_client *cli_connect_admin(const struct cli *cli, int *status);
+/* Returns the line that a failed cli_connect printed; NULL if no node answered at all. */
+const char *cli_connect_error(void);
+/* cli_connect with options that the public header lacks (drivers/client/client_host.h). */
+struct client_extras;
+struct torc_client *cli_connect_with(
+    const struct cli *cli, const struct client_extras *extras, int *status);
+
+/* Looks up a bucket's id. False after a line on stderr. */
+bool cli_find_bucket(
+    const struct cli *cli, struct torc_client *client, const char *name, uint16_t *id);
+/* Parses the number of a node. False after a line on stderr. */
+bool cli_node(const struct cli *cli, const char *text, uint32_t *node);
+
+/* torc_client_status, torc_client_stats, and the other questions that a node answers with text. */
+typedef int cli_question(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);
+/* Returns the node's answer, which is valid until the next call. NULL: *code is the error. */
+char *cli_ask(cli_question *question, struct torc_client *client, uint32_t node,
+    uint64_t timeout_ns, int *code);
+
+/* Returns what a call waited for until its deadline, if the status only asks for a retry; else
+ * NULL. */
+const char *cli_waited_for(enum torc_status status);
+/* Returns that text, or else the text of the status. */
+const char *cli_reason(enum torc_status status);
+/* Returns "done", "refused" or "unknown". */
+const char *cli_outcome_name(enum torc_outcome outcome);
+/* Returns the exit status for the result of a call on one key. */
+int cli_exit_of(const struct torc_result *result);
+
+/* Prints and frees. */
+void cli_print_json(json_t *json);
+/* The same on one line and at once, for programs that read a line at a time. */
+void cli_print_json_line(json_t *json);
+/* Prints the last error as JSON, if the verb failed and has printed no JSON. */
+void cli_print_json_error(const struct cli *cli, int status);
+
+/* The key of the call: --hex, or the first argument (taken off). NULL after a line on stderr. */
+const void *cli_key(struct cli *cli, size_t *bytes);
+
+/* Opens a file to write; NULL path: none is wanted, and *file is NULL. False after a line on
+ * stderr. */
+bool cli_file_open(const struct cli *cli, const char *path, FILE **file);
+/* False after a line on stderr: something could not be written. */
+bool cli_file_close(const struct cli *cli, const char *path, FILE *file);
+
+uint64_t cli_now_ns(void);      /* monotonic */
+uint64_t cli_wall_ms(void);     /* since 1970 */
+void cli_sleep_ns(uint64_t ns); /* a signal may end it early */
+
+json_t *cli_json_hex(const void *bytes, size_t count);
+/* The bytes as a string where they are UTF-8 without a zero, else null. */
+json_t *cli_json_text(const void *bytes, size_t count);
+/* A number, or a decimal string if it is above 2^63 - 1, the limit of jansson and many parsers. */
+json_t *cli_json_u64(uint64_t value);
+
+/* Each sets a field of an object. NULL gives null. */
+void cli_set_number(json_t *json, const char *name, uint64_t value);
+void cli_set_text(json_t *json, const char *name, const char *text);
+/* Sets two fields: NAME as cli_json_text, and NAME_hex. */
+void cli_set_bytes(json_t *json, const char *name, const void *bytes, size_t count);
+
+/* ---- cmd_key.c ---- */
+
+/* Replaces a file in one step, by one with the owner and mode of `like`. If that is NULL, only this
+ * user can read the file. False, with errno: nothing was changed. */
+struct stat;
+bool cli_write_private(const char *path, const char *text, const struct stat *like);
+
+/* ---- ring_view.c ---- */
+
+/*
+ * A ring to look at: computed where --nodes was given, else the cluster's. The view owns what it
+ * points to, until cli_ring_close.
+ */
+struct cli_ring {
+    const struct ring *ring;
+    void *memory;
+    struct torc_client *client;
+};
+/* CLI_DONE, or the exit status after one line on stderr. */
+int cli_ring_open(const struct cli *cli, struct cli_ring *view);
+void cli_ring_close(struct cli_ring *view);
+
+#endif

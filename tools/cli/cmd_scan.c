@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * keys, scan, count, delete: all keys of a bucket, or those with a prefix, piece by piece.
+ */
+#include <torc/scan.h>
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/cli/scan.h"
+
+struct walk {
+    struct cli *cli;
+    struct torc_client *client;
+    struct torc_scan scan;      /* its cursor moves on */
+    uint64_t done;              /* keys printed, counted or deleted */
+    uint64_t failed;            /* calls for single keys that did not succeed */
+    struct torc_result failure; /* of the last of them */
+
+    /* The piece under way; its keys are in `bytes`, since they are used after its callback. */
+    struct torc_scanned piece;
+    bool came;
+    uint8_t bytes[TORC_VALUE_BYTES_MAX];
+};
+
+/* A call for one key of a piece. */
+struct key_call {
+    struct walk *walk;
+    struct torc_scanned_key key;
+};
+
+static void take_piece(void *context, const struct torc_scanned *piece)
+{
+    struct walk *walk = context;
+    walk->piece = *piece;
+    walk->came = true;
+    if (piece->result.value == NULL)
+        return;
+    memcpy(walk->bytes, piece->result.value, piece->result.value_bytes);
+    walk->piece.result.value = walk->bytes;
+}
+
+/* ---- what is done with a key ---- */
+
+void scan_print_key(const struct cli *cli, const struct torc_scanned_key *key)
+{
+    if (cli->json) {
+        json_t *json = json_object();
+        cli_set_bytes(json, "key", key->key, key->key_bytes);
+        cli_print_json_line(json);
+        return;
+    }
+    fwrite(key->key, 1, key->key_bytes, stdout);
+    putchar('\n');
+}
+
+void scan_print_item(const struct cli *cli, const struct torc_scanned_key *key, uint64_t version,
+    const void *value, size_t value_bytes)
+{
+    if (cli->json) {
+        json_t *json = json_object();
+        cli_set_bytes(json, "key", key->key, key->key_bytes);
+        cli_set_number(json, "version", version);
+        cli_set_bytes(json, "value", value, value_bytes);
+        cli_print_json_line(json);
+        return;
+    }
+    fwrite(key->key, 1, key->key_bytes, stdout);
+    putchar('\t');
+    fwrite(value, 1, value_bytes, stdout);
+    putchar('\n');
+}
+
+/* Takes the result of a get or delete. A key that was deleted since the scan is skipped. */
+static void take_result(void *context, const struct torc_result *result)
+{
+    const struct key_call *call = context;
+    struct walk *walk = call->walk;
+    if (result->outcome != TORC_DONE) {
+        walk->failed++;
+        walk->failure = *result;
+    } else if (result->status == TORC_STATUS_OK) {
+        walk->done++;
+        if (walk->cli->variant == SCAN_VALUES)
+            scan_print_item(
+                walk->cli, &call->key, result->version, result->value, result->value_bytes);
+    }
+}
+
+static int submit(struct key_call *call)
+{
+    const struct walk *walk = call->walk;
+    if (walk->cli->variant == SCAN_DELETE)
+        return torc_client_delete(walk->client, call->key.key, call->key.key_bytes,
+            walk->cli->timeout_ns, take_result, call);
+    return torc_client_get_at(walk->client, call->key.key, call->key.key_bytes, walk->scan.level,
+        walk->cli->timeout_ns, take_result, call);
+}
+
+/* One call for each key of the piece, many at a time. */
+static void call_each(struct walk *walk)
+{
+    struct key_call *calls = calloc(walk->piece.keys + 1, sizeof *calls);
+    struct torc_scanned_key key = {0};
+    for (struct key_call *call = calls; call != NULL && torc_scanned_next(&walk->piece, &key);
+         call++) {
+        *call = (struct key_call){.walk = walk, .key = key};
+        while (submit(call) == -TORC_EAGAIN)
+            torc_client_poll(walk->client, walk->cli->timeout_ns);
+    }
+    while (torc_client_pending(walk->client) > 0)
+        torc_client_poll(walk->client, walk->cli->timeout_ns);
+    if (calls == NULL)
+        walk->failed += walk->piece.keys;
+    free(calls);
+}
+
+/* ---- the walk ---- */
+
+static int say_failure(const struct walk *walk, const struct torc_result *result)
+{
+    cli_say(walk->cli, "stopped after %" PRIu64 " keys: %s; to continue, add --from %" PRIu64,
+        walk->done, cli_reason(result->status), walk->scan.cursor);
+    if (result->status == TORC_STATUS_TIMED_OUT)
+        return CLI_UNREACHABLE;
+    return result->outcome == TORC_REFUSED ? CLI_NO : CLI_UNKNOWN;
+}
+
+/* Fetches the next piece, and counts, prints or deletes its keys. */
+static int walk_on(struct walk *walk)
+{
+    struct torc_scanned_key key = {0};
+    walk->came = false;
+    const int code = torc_client_scan(walk->client, &walk->scan, take_piece, walk);
+    if (code == -TORC_EINVAL)
+        return CLI_FAIL(walk->cli, CLI_USAGE,
+            "--from %" PRIu64 ": this bucket has no such cursor; begin without it",
+            walk->scan.cursor);
+    while (code == 0 && !walk->came)
+        torc_client_poll(walk->client, walk->cli->timeout_ns);
+    if (code != 0 || walk->piece.result.outcome != TORC_DONE)
+        return say_failure(walk, &walk->piece.result);
+    if (walk->scan.count)
+        walk->done += walk->piece.keys;
+    else if (walk->cli->variant != SCAN_KEYS)
+        call_each(walk);
+    else
+        for (; torc_scanned_next(&walk->piece, &key); walk->done++)
+            scan_print_key(walk->cli, &key);
+    if (walk->failed != 0)
+        return say_failure(walk, &walk->failure);
+    walk->scan.cursor = walk->piece.cursor;
+    return CLI_DONE;
+}
+
+void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor)
+{
+    if (cli->json) {
+        json_t *json = json_object();
+        cli_set_number(json, "keys", keys);
+        cli_set_number(json, "cursor", cursor);
+        cli_print_json_line(json);
+    } else if (cli->variant == SCAN_COUNT || cli->variant == SCAN_DELETE) {
+        printf("%" PRIu64 "\n", keys);
+    }
+    if (keys == 0 && cursor == 0 && cli->prefix != NULL && strchr(cli->prefix, '*') != NULL)
+        cli_say(cli, "no key begins with %s; a * in a prefix is no wildcard: leave it out",
+            cli->prefix);
+    if (cursor != 0)
+        cli_say(cli, "there are more keys; to continue, add --from %" PRIu64, cursor);
+}
+
+static int run_scan(struct cli *cli)
+{
+    const char *prefix = cli->prefix != NULL ? cli->prefix : "";
+    int status = CLI_USAGE;
+    if (cli->frozen)
+        return scan_frozen(cli);
+    if (strlen(prefix) > TORC_SCAN_PREFIX_BYTES_MAX)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_PREFIX_BYTES_MAX);
+    struct walk *walk = calloc(1, sizeof *walk);
+    struct torc_client *client = walk != NULL ? cli_connect(cli, &status) : NULL;
+    if (client != NULL) {
+        walk->cli = cli;
+        walk->client = client;
+        walk->scan = (struct torc_scan){.cursor = cli->cursor,
+            .prefix = prefix,
+            .prefix_bytes = strlen(prefix),
+            .level = (enum torc_read_level)cli->level,
+            .count = cli->variant == SCAN_COUNT,
+            .timeout_ns = cli->timeout_ns};
+        do
+            status = walk_on(walk);
+        while (status == CLI_DONE && walk->scan.cursor != 0 &&
+               (cli->keys_max == 0 || walk->done < cli->keys_max));
+        if (status == CLI_DONE)
+            scan_print_end(cli, walk->done, walk->scan.cursor);
+    }
+    torc_client_close(client);
+    free(walk);
+    return status;
+}
+
+static int run_delete(struct cli *cli)
+{
+    if (cli->prefix != NULL && cli->arguments == 0)
+        return run_scan(cli);
+    return CLI_FAIL(cli, CLI_USAGE, "%s; torc del KEY deletes one key",
+        cli->arguments != 0 ? "too many arguments: this deletes all keys with a --prefix"
+                            : "--prefix is missing: it says which keys to delete");
+}
+
+/* ---- options and help ---- */
+
+CLI_TAKE(take_prefix, cli->prefix = value)
+CLI_TAKE(take_frozen, cli->frozen = true)
+CLI_TAKE_NUMBER(take_cursor, cli->cursor, 0, (UINT64_C(1) << 53) - 1)
+CLI_TAKE_NUMBER(take_max, cli->keys_max, 1, UINT64_MAX)
+
+#define FROZEN_ROW                                                                                 \
+    {                                                                                              \
+        "--frozen", NULL, "read each partition from a snapshot, so that later writes do not show", \
+            0, take_frozen                                                                         \
+    }
+#define PREFIX_ROW                                                                                 \
+    {                                                                                              \
+        "--prefix", "TEXT", "only keys that begin with TEXT", 0, take_prefix                       \
+    }
+#define FROM_ROW                                                                                   \
+    {                                                                                              \
+        "--from", "CURSOR", "continue at the cursor that an earlier command printed", 0,           \
+            take_cursor                                                                            \
+    }
+
+static const struct cli_row keys_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW,
+    {"--max", "N", "stop soon after N keys, and print the cursor (no limit)", 0, take_max}, {0}};
+static const struct cli_row count_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW, {0}};
+static const struct cli_row walk_rows[] = {PREFIX_ROW, FROM_ROW, {0}};
+
+#define ONCE_TEXT                                                                                  \
+    "A key that exists during the whole scan is listed exactly once, even if nodes fail or join. " \
+    "Keys are in no particular order."
+#define END_FIELDS                                                                                 \
+    {"keys", "in the last line: how many keys there were"},                                        \
+    {                                                                                              \
+        "cursor",                                                                                  \
+            "in the last line: the value for --from to continue with; 0: the scan is complete"     \
+    }
+
+const struct cli_verb cli_verbs_scan[] = {
+    {.name = "keys",
+        .usage = "[--prefix TEXT]",
+        .what = "print the keys of a bucket, a line for each",
+        .more = ONCE_TEXT " --json prints an object a line.",
+        .exits = cli_exits_read,
+        .fields =
+            CLI_ITEMS({"key, key_hex", "the key; key is null if it is not UTF-8"}, END_FIELDS),
+        .examples = CLI_ITEMS({"keys --prefix user:", "prints all keys that begin with user:"},
+            {"keys --bucket carts --max 1000", "prints about 1000 keys, and where to continue"}),
+        .also = "list ls",
+        .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
+        .own = keys_rows,
+        .arguments_max = 0,
+        .run = run_scan,
+        .variant = SCAN_KEYS},
+    {.name = "scan",
+        .usage = "[--prefix TEXT]",
+        .what = "print the keys of a bucket with their values",
+        .more = "A line has a key, a tab and the value. " ONCE_TEXT " --json prints an object a "
+                "line.",
+        .exits = cli_exits_read,
+        .fields = CLI_ITEMS(
+            {"key, key_hex, version, value, value_hex", "as torc get prints them"}, END_FIELDS),
+        .examples = CLI_ITEMS({"scan --json > all.json", "writes all keys and values to a file"}),
+        .also = "dump export",
+        .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
+        .own = keys_rows,
+        .arguments_max = 0,
+        .run = run_scan,
+        .variant = SCAN_VALUES},
+    {.name = "count",
+        .usage = "[--prefix TEXT]",
+        .what = "print how many keys a bucket has",
+        .exits = cli_exits_read,
+        .fields = CLI_ITEMS(END_FIELDS),
+        .examples = CLI_ITEMS({"count --prefix user:", "counts the keys that begin with user:"}),
+        .also = "size dbsize",
+        .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
+        .own = count_rows,
+        .arguments_max = 0,
+        .run = run_scan,
+        .variant = SCAN_COUNT},
+    {.name = "delete",
+        .usage = "--prefix TEXT",
+        .what = "delete all keys that begin with TEXT, and print how many",
+        .more = "An empty TEXT deletes all keys of the bucket. Keys that are written meanwhile may "
+                "remain.",
+        .fields = CLI_ITEMS(END_FIELDS),
+        .examples =
+            CLI_ITEMS({"delete --prefix session:", "deletes all keys that begin with session:"}),
+        .also = "flushdb flushall",
+        .options = CLI_CLUSTER | CLI_BUCKET,
+        .own = walk_rows,
+        .arguments_max = 1, /* run_delete refuses it, and names torc del */
+        .run = run_delete,
+        .variant = SCAN_DELETE},
+    {0}};

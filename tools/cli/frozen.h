@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Frozen scans of whole buckets, for verbs: each partition comes complete, as it was at one moment.
+ * If the cluster drops the snapshot of a partition, the partition is read again before the caller
+ * gets it. A worker keeps one snapshot for clients, so each worker serves one reader at a time.
+ */
+#ifndef CLI_FROZEN_H
+#define CLI_FROZEN_H
+
+#include <torc/scan.h>
+
+#include "tools/cli/cli.h"
+
+/* What pieces of a scan had, one behind the other. */
+#define FROZEN_CHUNK_BYTES 262144u
+struct frozen_chunk {
+    struct frozen_chunk *next;
+    uint32_t bytes;
+    uint8_t data[FROZEN_CHUNK_BYTES];
+};
+
+struct frozen_partition {
+    uint32_t number;
+    uint64_t keys;
+    struct frozen_chunk *first; /* NULL: it has no keys, or they were counted */
+};
+
+struct frozen_scan {
+    struct cli *cli;
+    struct torc_client *client;
+    struct torc_scan scan; /* `frozen` is set; in the client's bucket */
+    /* Gets each partition once. False after a line on stderr: the scan ends. */
+    bool (*take)(void *context, const struct frozen_partition *partition);
+    /* The client's bucket was removed: lets it use another one with the same partitions. False: all
+     * are gone, and the scan ends well. NULL: the scan fails. */
+    bool (*removed)(void *context);
+    void *context;
+    uint32_t partitions, done; /* filled in by frozen_run */
+};
+
+/* Reads all partitions. CLI_DONE, or the exit status after a line on stderr. */
+int frozen_run(struct frozen_scan *scan);
+
+#endif

@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# What several programs share.
+jansson = dependency('jansson')
+# A node's status as JSON, for torcd and torc.
+status_json = static_library('torc_status_json', files('status_json.c'), c_args: '-D_GNU_SOURCE',
+  include_directories: [include, root], dependencies: jansson)
+status_json_dep = declare_dependency(link_with: status_json, dependencies: jansson)

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/daemon/http/metrics.h"
+
+#include <inttypes.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <torc/error.h>
+#include <torc/types.h>
+
+#include "engine/base/counters.h"
+#include "engine/base/durations.h"
+
+/* ---- lines of `name value` ---- */
+
+struct fact {
+    const char *name, *value;
+};
+
+struct facts {
+    struct fact *fact; /* [count] by name */
+    size_t count;
+};
+
+static int compare(const void *one, const void *other)
+{
+    return strcmp(((const struct fact *)one)->name, ((const struct fact *)other)->name);
+}
+
+/* Takes `text` apart, which the facts then point into. False: not enough memory. */
+static bool facts_read(struct facts *facts, char *text)
+{
+    size_t lines = 1;
+    for (const char *c = text; *c != 0; c++)
+        lines += *c == '\n';
+    *facts = (struct facts){.fact = calloc(lines, sizeof *facts->fact)};
+    if (facts->fact == NULL)
+        return false;
+    char *next = NULL;
+    for (char *line = strtok_r(text, "\n", &next); line != NULL;
+         line = strtok_r(NULL, "\n", &next)) {
+        char *value = line + strcspn(line, " ");
+        if (*value != 0)
+            *value++ = 0;
+        facts->fact[facts->count++] = (struct fact){line, value};
+    }
+    qsort(facts->fact, facts->count, sizeof *facts->fact, compare);
+    return true;
+}
+
+/* The value of that name, or NULL. */
+static const char *facts_find(const struct facts *facts, const char *name)
+{
+    const struct fact wanted = {.name = name};
+    const struct fact *found = bsearch(&wanted, facts->fact, facts->count, sizeof wanted, compare);
+    return found != NULL ? found->value : NULL;
+}
+
+static uint64_t facts_number(const struct facts *facts, const char *name)
+{
+    const char *value = facts_find(facts, name);
+    return value != NULL ? strtoull(value, NULL, 10) : 0;
+}
+
+/* ---- metrics ---- */
+
+static void head(FILE *out, const char *name, const char *type, const char *help)
+{
+    fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+}
+
+/* A metric that has the value of one fact. */
+struct metric {
+    const char *fact, *name, *type, *help; /* fact NULL ends a table */
+};
+
+/* Leaves out the metrics whose fact is missing. */
+static void write_metrics(FILE *out, const struct facts *facts, const struct metric *metric)
+{
+    for (; metric->fact != NULL; metric++) {
+        const char *value = facts_find(facts, metric->fact);
+        if (value == NULL || *value < '0' || *value > '9')
+            continue;
+        head(out, metric->name, metric->type, metric->help);
+        fprintf(out, "%s %s\n", metric->name, value);
+    }
+}
+
+/* Counters of workers. Names that begin alike become one metric with a reason. */
+static const struct family {
+    const char *prefix, *name, *help;
+} families[] = {
+    {"busy_", "torc_busy_total", "Requests that were answered BUSY: clients repeat them."},
+    {"refused_", "torc_refused_total", "Requests that were refused."},
+    {"drop_", "torc_dropped_total", "Packets or frames that were dropped."},
+};
+#define FAMILIES (sizeof families / sizeof families[0])
+
+static const struct family *family_of(const char *counter)
+{
+    for (size_t i = 0; i < FAMILIES; i++)
+        if (strncmp(counter, families[i].prefix, strlen(families[i].prefix)) == 0)
+            return &families[i];
+    return NULL;
+}
+
+/* What the worker counts under that name; NULL: nothing. */
+static const char *worker_value(const struct facts *facts, uint64_t worker, const char *counter)
+{
+    char name[96];
+    snprintf(name, sizeof name, "worker.%" PRIu64 ".%s", worker, counter);
+    return facts_find(facts, name);
+}
+
+/* Reads a name such as "worker.3.busy_log". Returns what follows the number, or NULL if the name
+ * has another prefix. */
+static const char *numbered(const char *name, const char *prefix, uint64_t *number)
+{
+    char *end = NULL;
+    if (strncmp(name, prefix, strlen(prefix)) != 0)
+        return NULL;
+    *number = strtoull(name + strlen(prefix), &end, 10);
+    return *end == '.' ? end + 1 : NULL;
+}
+
+static void write_family(FILE *out, const struct facts *facts, const struct family *family)
+{
+    head(out, family->name, "counter", family->help);
+    for (size_t i = 0; i < facts->count; i++) {
+        uint64_t worker;
+        const char *counter = numbered(facts->fact[i].name, "worker.", &worker);
+        if (counter != NULL && family_of(counter) == family)
+            fprintf(out, "%s{worker=\"%" PRIu64 "\",reason=\"%s\"} %s\n", family->name, worker,
+                counter + strlen(family->prefix), facts->fact[i].value);
+    }
+}
+
+static void write_counter(
+    FILE *out, const struct facts *facts, uint64_t workers, const char *counter, const char *help)
+{
+    char name[96];
+    if (family_of(counter) != NULL || worker_value(facts, 0, counter) == NULL)
+        return;
+    snprintf(name, sizeof name, "torc_%s_total", counter);
+    head(out, name, "counter", help);
+    for (uint64_t w = 0; w < workers; w++) {
+        const char *value = worker_value(facts, w, counter);
+        if (value != NULL)
+            fprintf(out, "%s{worker=\"%" PRIu64 "\"} %s\n", name, w, value);
+    }
+}
+
+static void write_workers(FILE *out, const struct facts *facts)
+{
+    const uint64_t workers = facts_number(facts, "node.workers");
+#define WRITE_COUNTER(name, help) write_counter(out, facts, workers, #name, help);
+    COUNTERS_STEADY(WRITE_COUNTER)
+    COUNTERS_LIVE(WRITE_COUNTER)
+#undef WRITE_COUNTER
+    for (size_t i = 0; i < FAMILIES; i++)
+        write_family(out, facts, &families[i]);
+}
+
+/* ---- durations ---- */
+
+/* Upper bounds of the histograms' buckets, in µs. The sum takes each duration as the end of the
+ * node's own bucket, which is at most a sixteenth too long. */
+static const uint32_t bounds_us[] = {1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000,
+    20000, 50000, 100000, 200000, 500000, 1000000, 10000000};
+#define BOUNDS (sizeof bounds_us / sizeof bounds_us[0])
+
+/* "4351:12 18431:3": 12 took at most 4351 ns. */
+static void write_duration(
+    FILE *out, const struct facts *facts, const char *duration, const char *help)
+{
+    char name[64], fact[64];
+    uint64_t count[BOUNDS + 1] = {0}, all = 0;
+    double sum = 0;
+    snprintf(fact, sizeof fact, "duration.%s.counts", duration);
+    snprintf(name, sizeof name, "torc_%s_duration_seconds", duration);
+    const char *at = facts_find(facts, fact);
+    if (at == NULL)
+        return;
+    while (*at != 0) {
+        char *end = NULL;
+        const uint64_t ns = strtoull(at, &end, 10);
+        const uint64_t some = *end == ':' ? strtoull(end + 1, &end, 10) : 0;
+        size_t bucket = 0;
+        while (bucket < BOUNDS && ns > bounds_us[bucket] * UINT64_C(1000))
+            bucket++;
+        count[bucket] += some;
+        all += some;
+        sum += (double)ns * (double)some / 1e9;
+        at = end + (*end == ' ');
+        if (*end != ' ' && *end != 0)
+            break;
+    }
+    head(out, name, "histogram", help);
+    uint64_t up_to = 0;
+    for (size_t i = 0; i < BOUNDS; i++) {
+        up_to += count[i];
+        fprintf(out, "%s_bucket{le=\"%g\"} %" PRIu64 "\n", name, bounds_us[i] / 1e6, up_to);
+    }
+    fprintf(out, "%s_bucket{le=\"+Inf\"} %" PRIu64 "\n%s_sum %.9g\n%s_count %" PRIu64 "\n", name,
+        all, name, sum, name, all);
+}
+
+/* ---- the node and its cluster ---- */
+
+static const struct metric cluster_metrics[] = {
+    {"chains.short", "torc_partitions_short", "gauge",
+        "Partitions with fewer replicas than configured."},
+    {"chains.waiting", "torc_partitions_waiting", "gauge",
+        "Partitions without a replica that serves them."},
+    {"digests.compared", "torc_comparisons_total", "counter",
+        "Comparisons of a partition's replicas that this node completed as leader."},
+    {"digests.no_majority", "torc_partitions_no_majority", "gauge",
+        "Partitions whose replicas differ without a majority; only the leader has it."},
+    {"digests.needs_restart", "torc_partitions_needs_restart", "gauge",
+        "Partitions in which min_members keeps a replica that differs; only the leader has it."},
+    {0},
+};
+
+static const struct metric node_metrics[] = {
+    {"store.keys", "torc_keys", "gauge", "Keys in all replicas on the node."},
+    {"store.bytes", "torc_memory_used_bytes", "gauge", "Memory that those keys use."},
+    {"store.quota", "torc_memory_limit_bytes", "gauge", "Memory that they may use, of memory.kv."},
+    {"store.fullest_percent", "torc_fullest_partition_percent", "gauge",
+        "How much of its share of memory the fullest partition uses."},
+    {"net.rx_bytes", "torc_net_received_bytes_total", "counter",
+        "Bytes that the network interface received."},
+    {"net.tx_bytes", "torc_net_sent_bytes_total", "counter",
+        "Bytes that the network interface sent."},
+    {"net.rx_missed", "torc_net_missed_packets_total", "counter",
+        "Packets that were lost because no receive buffer was free."},
+    {"disk.damaged_segments", "torc_disk_damaged_segments_total", "counter",
+        "Log segments with damage that were found on disk."},
+    {0},
+};
+
+static void write_state(FILE *out, const struct facts *stats, const char *version)
+{
+    static const char *const states[] = {"starting", "serving", "degraded", "refused"};
+    const char *state = facts_find(stats, "node.state");
+    head(out, "torc_build_info", "gauge", "Always 1; the label has the release.");
+    fprintf(out, "torc_build_info{version=\"%s\"} 1\n", version);
+    head(out, "torc_node_state", "gauge", "1 for the state that the node is in.");
+    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
+        fprintf(out, "torc_node_state{state=\"%s\"} %d\n", states[i],
+            state != NULL && strcmp(state, states[i]) == 0);
+}
+
+/* "name=n1 state=up ...": the word behind " state=". */
+static bool member_is(const char *member, const char *state)
+{
+    const char *found = strstr(member, "state=");
+    const size_t length = strlen(state);
+    return found != NULL && strncmp(found + 6, state, length) == 0 &&
+           (found[6 + length] == ' ' || found[6 + length] == 0);
+}
+
+static void write_members(FILE *out, const struct facts *status)
+{
+    static const char *const states[] = {"up", "down", "draining", "leaving", "severed"};
+    head(out, "torc_members", "gauge", "Members of the cluster, as this node knows them.");
+    for (size_t s = 0; s < sizeof states / sizeof states[0]; s++) {
+        unsigned count = 0;
+        for (size_t i = 0; i < status->count; i++)
+            count += strncmp(status->fact[i].name, "member.", 7) == 0 &&
+                     member_is(status->fact[i].value, states[s]);
+        fprintf(out, "torc_members{state=\"%s\"} %u\n", states[s], count);
+    }
+}
+
+static void write_cluster(FILE *out, const struct facts *stats, const struct facts *status)
+{
+    const uint64_t leader = facts_number(status, "cluster.leader");
+    head(out, "torc_is_leader", "gauge", "1 if this node leads the cluster's control.");
+    fprintf(out, "torc_is_leader %d\n", leader != 0 && leader == facts_number(stats, "node.id"));
+    head(out, "torc_has_leader", "gauge", "1 if this node knows a leader.");
+    fprintf(out, "torc_has_leader %d\n", leader != 0);
+    head(out, "torc_transfers_paused", "gauge",
+        "1 if transfers are paused: no replica is replaced.");
+    fprintf(out, "torc_transfers_paused %d\n", facts_find(status, "cluster.transfers") != NULL);
+    write_metrics(out, status, cluster_metrics);
+    write_members(out, status);
+}
+
+/* "class.1.keys": of buckets that share partitions. Each becomes a metric with the group's number.
+ */
+static void write_groups(FILE *out, const struct facts *stats)
+{
+    static const struct metric metrics[] = {
+        {"keys", "torc_group_keys", "gauge",
+            "Keys in each group of buckets, in partitions whose head is on this node."},
+        {"bytes", "torc_group_memory_used_bytes", "gauge", "Memory that those keys use."},
+        {"quota", "torc_group_memory_limit_bytes", "gauge", "Memory that they may use."},
+        {"evicted", "torc_group_evicted_total", "counter",
+            "Keys that were removed to make room for others."},
+    };
+    for (size_t m = 0; m < sizeof metrics / sizeof metrics[0]; m++) {
+        bool is_first = true;
+        for (size_t i = 0; i < stats->count; i++) {
+            uint64_t group;
+            const char *fact = numbered(stats->fact[i].name, "class.", &group);
+            if (fact == NULL || strcmp(fact, metrics[m].fact) != 0)
+                continue;
+            if (is_first)
+                head(out, metrics[m].name, metrics[m].type, metrics[m].help);
+            is_first = false;
+            fprintf(out, "%s{group=\"%" PRIu64 "\"} %s\n", metrics[m].name, group,
+                stats->fact[i].value);
+        }
+    }
+}
+
+int metrics_write(FILE *out, char *stats, char *status, const char *version)
+{
+    struct facts node, cluster = {0};
+    if (!facts_read(&node, stats) || !facts_read(&cluster, status)) {
+        free(node.fact);
+        return -TORC_ENOMEM;
+    }
+    write_state(out, &node, version);
+    write_cluster(out, &node, &cluster);
+    write_metrics(out, &node, node_metrics);
+    write_groups(out, &node);
+#define WRITE_DURATION(name, help) write_duration(out, &node, #name, help);
+    DURATIONS(WRITE_DURATION)
+#undef WRITE_DURATION
+    write_workers(out, &node);
+    free(node.fact);
+    free(cluster.fact);
+    return 0;
+}

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/daemon/http/tls.h"
+
+#include <stdio.h>
+
+#include "engine/base/mutant.h"
+
+#define CHAIN_MAX 16u
+
+/* The texts of the two files. */
+struct pem {
+    gnutls_datum_t chain, key;
+};
+
+static struct {
+    const struct http_options *options;
+    struct certificate_files files;
+    struct pem pem; /* of the last files that were valid */
+} tls;
+
+static void free_pem(struct pem *pem)
+{
+    if (pem->key.data != NULL)
+        gnutls_memset(pem->key.data, 0, pem->key.size);
+    gnutls_free(pem->key.data);
+    gnutls_free(pem->chain.data);
+    *pem = (struct pem){0};
+}
+
+/* Returns 0 if the texts are certificates and their key, else an error of GnuTLS. */
+static int check_pem(const struct pem *pem)
+{
+    gnutls_certificate_credentials_t credentials;
+    int result = gnutls_certificate_allocate_credentials(&credentials);
+    if (result != 0)
+        return result;
+    result = gnutls_certificate_set_x509_key_mem(
+        credentials, &pem->chain, &pem->key, GNUTLS_X509_FMT_PEM);
+    gnutls_certificate_free_credentials(credentials);
+    return result;
+}
+
+/* Replaces tls.pem. False: it stays as it was. */
+static bool load(char *error)
+{
+    struct pem pem = {0};
+    if (!certificate_readable(&tls.files, error))
+        return false;
+    int result = gnutls_load_file(tls.files.chain, &pem.chain);
+    if (result == 0)
+        result = gnutls_load_file(tls.files.key, &pem.key);
+    if (result == 0 && !MUTANT(bad_certificate_taken))
+        result = check_pem(&pem);
+    if (result != 0) {
+        snprintf(error, CERTIFICATE_ERROR_BYTES,
+            "%s, %s: expected certificates and their key as PEM, without a passphrase (%s)",
+            tls.files.chain, tls.files.key, gnutls_strerror(result));
+        free_pem(&pem);
+        return false;
+    }
+    free_pem(&tls.pem);
+    tls.pem = pem;
+    return true;
+}
+
+bool http_tls_open(const struct http_options *options, char error[CERTIFICATE_ERROR_BYTES])
+{
+    tls.options = options;
+    tls.files = (struct certificate_files){.chain = options->certificate, .key = options->key};
+    (void)certificate_changed(&tls.files);
+    return load(error);
+}
+
+void http_tls_close(void)
+{
+    free_pem(&tls.pem);
+}
+
+static void follow_files(void)
+{
+    char error[CERTIFICATE_ERROR_BYTES], line[CERTIFICATE_ERROR_BYTES + 64];
+    if (!certificate_changed(&tls.files) || MUTANT(certificate_not_renewed))
+        return;
+    if (load(error))
+        snprintf(line, sizeof line, "tls: %s: read again", tls.files.chain);
+    else
+        snprintf(line, sizeof line, "tls: %s; the former certificate stays in use", error);
+    tls.options->log(tls.options->node, line);
+}
+
+int http_tls_retrieve(gnutls_session_t session, const struct gnutls_cert_retr_st *request,
+    gnutls_pcert_st **chain, unsigned *length, gnutls_ocsp_data_st **staples,
+    unsigned *staples_length, gnutls_privkey_t *key, unsigned *flags)
+{
+    (void)session;
+    (void)request;
+    follow_files();
+    *staples = NULL;
+    *staples_length = 0;
+    *flags = GNUTLS_CERT_RETR_DEINIT_ALL;
+    *length = CHAIN_MAX;
+    *key = NULL;
+    *chain = gnutls_calloc(CHAIN_MAX, sizeof **chain);
+    if (*chain != NULL && gnutls_privkey_init(key) == 0 &&
+        gnutls_privkey_import_x509_raw(*key, &tls.pem.key, GNUTLS_X509_FMT_PEM, NULL, 0) == 0 &&
+        gnutls_pcert_list_import_x509_raw(*chain, length, &tls.pem.chain, GNUTLS_X509_FMT_PEM, 0) ==
+            0)
+        return 0;
+    gnutls_privkey_deinit(*key);
+    gnutls_free(*chain);
+    return -1;
+}

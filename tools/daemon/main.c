@@ -1,0 +1,346 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * torcd: one node as a process in the foreground. All it does is read its command line and wait
+ * for a signal; the node is the library of include/torc/node.h.
+ */
+#include <getopt.h>
+#include <poll.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <torc/error.h>
+#include <torc/node.h>
+
+#include "drivers/config/nearest.h"
+#include "drivers/host/host.h"
+#include "tools/common/notify.h"
+#include "tools/daemon/http/http.h"
+
+#define HTTP_PORT        7400u /* where the configuration names none */
+#define DRAIN_MS         5000u
+#define EXIT_USAGE       2
+#define SECOND_SIGNAL_MS 100
+#define COMPLAIN_MS      1000
+#define LOOK_NS          500000000u /* between two looks at the running node */
+#define STATE_BYTES      512u
+#define EXIT_SIGNALS     128 /* and the signal's number, as a shell has it */
+
+struct arguments {
+    const char *config;
+    bool check;
+    const char *const *eal; /* NULL-terminated, or NULL */
+};
+
+static void print_help(FILE *out)
+{
+    char drivers[128];
+    torc_node_drivers(drivers, sizeof drivers);
+    fprintf(out,
+        "usage: torcd [FILE] [--check] [-- EAL ARGUMENTS]\n"
+        "       torcd --config FILE [--check] [-- EAL ARGUMENTS]\n"
+        "\n"
+        "Runs one node of a torc cluster in the foreground and logs to standard error. SIGTERM\n"
+        "or SIGINT hands its partitions to the other nodes, finishes writes in progress and ends\n"
+        "the process with status 0; a second signal ends it at once. SIGHUP is ignored.\n"
+        "\n"
+        "All settings, such as port and memory, are in FILE, which is YAML. The torc.yaml of the\n"
+        "documentation explains each. Redis clients connect to torc-redis, not to torcd.\n"
+        "\n"
+        "  -c, --config FILE   the configuration (" HOST_CONFIG_DEFAULT ")\n"
+        "      --check         only check the configuration; status 0 if it is valid\n"
+        "  -h, --help          show this text\n"
+        "  -V, --version       show the version\n"
+        "\n"
+        "Drivers of this build: %s (net.driver).\n"
+        "Arguments after -- go to DPDK (its EAL options); none is needed.\n",
+        drivers);
+}
+
+static int usage(const char *what, const char *which)
+{
+    fprintf(stderr, "torcd: %s%s; torcd --help lists the options\n", what, which);
+    return EXIT_USAGE;
+}
+
+static const struct option known[] = {
+    {"config", required_argument, NULL, 'c'},
+    {"check", no_argument, NULL, 'k'},
+    {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'V'},
+    {NULL, 0, NULL, 0},
+};
+
+/* What getopt did not understand, as it was written. */
+static int bad_option(int kind, char **argv)
+{
+    const char letter[3] = {'-', (char)optopt, 0};
+    const char *written = argv[optind - 1];
+    const bool is_long = written[0] == '-' && written[1] == '-';
+    if (kind == ':')
+        return usage("a value is missing after ", is_long ? written : letter);
+    struct nearest nearest = {.typed = is_long ? written + 2 : ""};
+    for (const struct option *i = known; i->name != NULL; i++)
+        nearest_try(&nearest, i->name);
+    if (nearest.word == NULL)
+        return usage("unknown option ", is_long || optopt == 0 ? written : letter);
+    fprintf(stderr, "torcd: unknown option %s; did you mean --%s?\n", written, nearest.word);
+    return EXIT_USAGE;
+}
+
+/* The options and the name of the file, of arguments without what follows "--". As parse. */
+static int parse_own(int argc, char **argv, struct arguments *arguments)
+{
+    int option = 0;
+    while ((option = getopt_long(argc, argv, ":c:hV", known, NULL)) != -1) {
+        switch (option) {
+        case 'c':
+            arguments->config = optarg;
+            break;
+        case 'k':
+            arguments->check = true;
+            break;
+        case 'h':
+            print_help(stdout);
+            return EXIT_SUCCESS;
+        case 'V':
+            puts("torcd " TORC_VERSION);
+            return EXIT_SUCCESS;
+        default:
+            return bad_option(option, argv);
+        }
+    }
+    if (optind < argc && arguments->config == NULL)
+        arguments->config = argv[optind++];
+    return optind < argc ? usage("unexpected argument ", argv[optind]) : -1;
+}
+
+/* -1: run; else the process ends with it. */
+static int parse(int argc, char **argv, struct arguments *arguments)
+{
+    int own = 1;
+    while (own < argc && strcmp(argv[own], "--") != 0)
+        own++;
+    if (own + 1 < argc)
+        arguments->eal = (const char *const *)&argv[own + 1];
+    const int result = parse_own(own, argv, arguments);
+    if (result >= 0 || arguments->config != NULL)
+        return result;
+    arguments->config = HOST_CONFIG_DEFAULT;
+    if (access(arguments->config, F_OK) == 0)
+        return -1;
+    return usage("there is no " HOST_CONFIG_DEFAULT "; name the configuration: torcd FILE", "");
+}
+
+/* Prints an error. Drops it after a second if standard error is blocked. */
+static void complain(const char *error)
+{
+    struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
+    if (poll(&out, 1, COMPLAIN_MS) > 0)
+        fprintf(stderr, "torcd: %s\n", error);
+}
+
+/* What a signal finds the process doing. */
+enum phase { PROCESS_STARTING, PROCESS_RUNNING, PROCESS_STOPPING };
+
+struct signals {
+    sigset_t set;
+    sem_t stop; /* posted once, by the first signal after the start */
+    int phase;  /* enum phase, atomically */
+};
+
+/* False: the process is in another phase than `from`. */
+static bool phase_change(struct signals *signals, int from, int to)
+{
+    return __atomic_compare_exchange_n(
+        &signals->phase, &from, to, false, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE);
+}
+
+/*
+ * The thread that receives all signals. During the start, which may take minutes with a large log,
+ * a signal ends the process at once: nothing is in progress yet. Later the first signal begins an
+ * orderly stop, and a second one ends the process. A signal right after the first is ignored,
+ * because a process group and its leader are often both signalled.
+ */
+static void *watch_signals(void *argument)
+{
+    struct signals *signals = argument;
+    struct timespec first, now;
+    int number = 0;
+    while (sigwait(&signals->set, &number) != 0)
+        continue;
+    if (phase_change(signals, PROCESS_STARTING, PROCESS_STOPPING)) {
+        complain("stopped by a signal before the node had started");
+        _exit(EXIT_SUCCESS);
+    }
+    clock_gettime(CLOCK_MONOTONIC, &first);
+    sem_post(&signals->stop);
+    for (;;) {
+        if (sigwait(&signals->set, &number) != 0)
+            continue;
+        clock_gettime(CLOCK_MONOTONIC, &now);
+        const int64_t since_ms =
+            (int64_t)(now.tv_sec - first.tv_sec) * 1000 + (now.tv_nsec - first.tv_nsec) / 1000000;
+        if (since_ms >= SECOND_SIGNAL_MS)
+            _exit(EXIT_SIGNALS + number);
+    }
+}
+
+/* Blocks SIGTERM and SIGINT in all threads, for one that waits for them. 0 or an errno. */
+static int take_signals(struct signals *signals)
+{
+    pthread_t thread;
+    signal(SIGHUP, SIG_IGN);  /* logrotate's; there is no file to open again */
+    signal(SIGPIPE, SIG_IGN); /* the reader of the log may end before the node */
+    sigemptyset(&signals->set);
+    sigaddset(&signals->set, SIGTERM);
+    sigaddset(&signals->set, SIGINT);
+    pthread_sigmask(SIG_BLOCK, &signals->set, NULL);
+    sem_init(&signals->stop, 0, 0);
+    return pthread_create(&thread, NULL, watch_signals, signals);
+}
+
+/* ---- HTTP ---- */
+
+static void log_http(struct torc_node *node, const char *line)
+{
+    host_trace(&node->trace, "%s", line);
+}
+
+static struct http_options http_options(struct torc_node *node)
+{
+    const struct host_config *config = &node->config;
+    const bool has_tls = config->tls.certificate[0] != 0;
+    const struct torc_addr at = config->http.address;
+    return (struct http_options){.node = node,
+        .address = {at.ip, at.port != 0 ? at.port : HTTP_PORT},
+        .version = TORC_VERSION,
+        .certificate = has_tls ? config->tls.certificate : NULL,
+        .key = has_tls ? config->tls.key : NULL,
+        .needs_login = config->http_login != 0,
+        .log = log_http};
+}
+
+/* Starts the HTTP server. A failure is only logged: the node serves its clients without it. */
+static struct http *start_http(struct torc_node *node)
+{
+    const struct http_options options = http_options(node);
+    char why[STATE_BYTES], text[2 * STATE_BYTES];
+    if (options.address.ip == 0)
+        return NULL;
+    struct http *http = http_start(&options, why, sizeof why);
+    if (http != NULL)
+        return http;
+    snprintf(text, sizeof text,
+        "http: %s; the node runs without it: correct it, and start the node again", why);
+    complain(text);
+    return NULL;
+}
+
+/* ---- the service manager ---- */
+
+/* Reading large logs takes long. Each step restarts the timeout of the service manager. */
+static void notify_progress(void *context, const char *line)
+{
+    notify_send(context, "EXTEND_TIMEOUT_USEC=300000000");
+    notify_status(context, line);
+}
+
+/* Sends the state of the node, if it differs from `last`. */
+static void notify_state(const struct notify *notify, const struct torc_node *node, char *last)
+{
+    char state[STATE_BYTES], problem[STATE_BYTES - 32];
+    torc_node_trouble(node, problem, sizeof problem);
+    snprintf(state, sizeof state, "%s%s%s", torc_node_state_name(torc_node_state(node)),
+        problem[0] != 0 ? ": " : "", problem);
+    if (strcmp(state, last) == 0)
+        return;
+    memcpy(last, state, sizeof state);
+    notify_status(notify, state);
+}
+
+/*
+ * Returns when the process is to stop. Until then, feeds the service manager's watchdog while all
+ * threads make progress. If one hangs, the manager ends the process, and the other nodes take over.
+ */
+static void await_stop(
+    struct signals *signals, const struct notify *notify, const struct torc_node *node)
+{
+    char last[STATE_BYTES] = "";
+    struct timespec until;
+    do {
+        notify_state(notify, node, last);
+        if (notify->watchdog_ns > 0 && host_still_ns(node) < notify->watchdog_ns / 2)
+            notify_send(notify, "WATCHDOG=1");
+        const uint64_t often_ns = notify->watchdog_ns / 4;
+        const uint64_t pause_ns = often_ns > 0 && often_ns < LOOK_NS ? often_ns : LOOK_NS;
+        clock_gettime(CLOCK_MONOTONIC, &until);
+        until.tv_nsec += (long)pause_ns;
+        until.tv_sec += until.tv_nsec / 1000000000;
+        until.tv_nsec %= 1000000000;
+    } while (sem_clockwait(&signals->stop, CLOCK_MONOTONIC, &until) != 0);
+}
+
+static int run(struct torc_node *node)
+{
+    static struct signals signals;
+    static struct notify notify;
+    char error[TORC_NODE_ERROR_BYTES];
+    notify_open(&notify);
+    node->progress = notify_progress;
+    node->progress_context = &notify;
+    const int cause = take_signals(&signals);
+    if (cause != 0) {
+        snprintf(error, sizeof error, "the thread that waits for signals cannot be started: %s",
+            strerror(cause));
+        complain(error);
+        return EXIT_FAILURE;
+    }
+    if (torc_node_start(node, error) != 0) {
+        complain(error);
+        return EXIT_FAILURE;
+    }
+    (void)phase_change(&signals, PROCESS_STARTING, PROCESS_RUNNING); /* else the process ends */
+    struct http *http = start_http(node);
+    notify_send(&notify, "READY=1");
+    await_stop(&signals, &notify, node);
+    notify_send(&notify, "STOPPING=1\nSTATUS=hands its partitions to the other nodes");
+    torc_node_stop(node, DRAIN_MS);
+    http_stop(http);
+    return EXIT_SUCCESS;
+}
+
+int main(int argc, char **argv)
+{
+    struct arguments arguments = {0};
+    struct torc_node *node = NULL;
+    char error[TORC_NODE_ERROR_BYTES];
+    int result = parse(argc, argv, &arguments);
+    if (result >= 0)
+        return result;
+    struct torc_node_options options = {
+        .config_path = arguments.config, .eal_arguments = arguments.eal};
+    if (torc_node_create(&options, &node, error) != 0) {
+        complain(error);
+        return EXIT_FAILURE;
+    }
+    const struct http_options http = http_options(node);
+    if (!arguments.check) {
+        result = run(node);
+    } else if (host_services_check(node, error, sizeof error) != 0 ||
+               !http_check(&http, error, sizeof error)) {
+        complain(error);
+        result = EXIT_FAILURE;
+    } else {
+        printf(
+            "%s: good: node %u (%s)\n", arguments.config, torc_node_id(node), torc_node_name(node));
+        result = EXIT_SUCCESS;
+    }
+    torc_node_destroy(node);
+    return result;
+}

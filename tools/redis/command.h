@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The kinds of commands. commands.c has the table of all of them. Arity checks, the answers to
+ * COMMAND, torc-redis --help and the list in docs/REDIS.md follow from it.
+ */
+#ifndef REDIS_COMMAND_H
+#define REDIS_COMMAND_H
+
+#include "tools/redis/change.h"
+
+enum command_flag {
+    COMMAND_WRITE = 1,
+    COMMAND_READONLY = 2,
+    COMMAND_FAST = 4,
+    COMMAND_NO_AUTH = 8,  /* possible before AUTH */
+    COMMAND_AT_ONCE = 16, /* not queued by MULTI */
+    COMMAND_ALONE = 32,   /* nothing else of its connection runs at the same time */
+};
+
+/* What clients see of them. */
+#define COMMAND_SHOWN (COMMAND_WRITE | COMMAND_READONLY | COMMAND_FAST | COMMAND_NO_AUTH)
+
+/* How one answer follows from those of a command's keys. */
+enum command_join {
+    JOIN_NONE = 0, /* the command has one key */
+    JOIN_SUM,      /* the sum of their `count` */
+    JOIN_ARRAY,    /* an array with the reply for each key */
+    JOIN_OK,       /* OK if no key has an error */
+};
+
+/* What a command needs of its key's record. */
+enum command_needs {
+    NEEDS_VALUE = 0,
+    NEEDS_LOOK, /* expiry and length */
+    NEEDS_ALL,  /* value and expiry */
+};
+
+/* What the cluster is asked first. */
+enum command_begin {
+    BEGIN_READ = 0, /* for the record, as `needs` says */
+    BEGIN_CALL,     /* the call does all of the command at once */
+    BEGIN_ANSWERED, /* nothing: the reply is written, such as an error in the arguments */
+};
+
+struct command_kind {
+    const char *name; /* in small letters */
+    int arity;        /* words of a request, the name included; -n: at least n */
+    uint32_t flags;   /* enum command_flag */
+    /* Places of the first and the last key among the words, and the step from key to key; last -1:
+     * the last word. All 0: no key. */
+    int first, last, step;
+    enum command_join join;
+    enum command_needs needs;
+    const char *group;
+    const char *summary;
+
+    /* One of these. A command without keys is answered at once. */
+    void (*answer)(struct command *command);
+    /* What the command does to each of its keys. */
+    void (*change)(struct change *change);
+    /* Finds the one key that the command works on, and begins it by command_begin_on; or answers
+     * by connection_answered, at once or once the cluster has answered. */
+    void (*run)(struct command *command);
+
+    /* Where one call to the cluster does the same as `change`: fills in the call, which has the key
+     * already. `called` answers once the call has ended as DONE, or as REFUSED because of what the
+     * record is (MISMATCH, NOT_A_NUMBER, OUT_OF_RANGE). */
+    enum command_begin (*begin)(struct change *change, struct torc_call *call);
+    void (*called)(struct change *change, const struct torc_called *called);
+};
+
+/* All commands, sorted by name; the last one has no name. */
+extern const struct command_kind command_kinds[];
+
+/* Number of entries with a name. */
+uint32_t command_kinds_count(void);
+
+/* NULL: there is no such command. */
+const struct command_kind *command_find(struct word name);
+
+/*
+ * The error for a command that torc lacks, with the reason if the command is well known. It begins
+ * as in Redis, since clients look for these words.
+ */
+void command_reply_unknown(const struct words *words, struct reply *reply);
+
+/* The error for a command whose second word is not known. `name` is the command's. */
+void command_reply_unknown_verb(struct command *command, struct word name);
+
+/* False, after an error to `reply`: the request has too few or too many words. */
+bool command_fits(const struct command_kind *kind, const struct words *words, struct reply *reply);
+
+/* Number of keys in a request that fits. */
+uint32_t command_keys(const struct command_kind *kind, const struct words *words);
+
+/* Returns the number of the word that is a request's key number `i`. */
+static inline uint32_t command_key(const struct command_kind *kind, uint32_t i)
+{
+    return (uint32_t)kind->first + i * (uint32_t)kind->step;
+}
+
+#endif

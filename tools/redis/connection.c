@@ -1,0 +1,458 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Requests begin in the order in which they came. Commands that the cluster answers may be under
+ * way together as far as the order of their effects allows it. Answers leave in the order of the
+ * requests.
+ */
+#include "tools/redis/connection.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "tools/redis/commands.h"
+#include "tools/redis/errors.h"
+
+static void work(struct connection *connection);
+
+/* ---- opening and closing ---- */
+
+struct connection *connection_open(struct door *door, void *owner)
+{
+    struct connection *connection = calloc(1, sizeof *connection);
+    if (connection == NULL)
+        return NULL;
+    connection->door = door;
+    connection->owner = owner;
+    connection->id = ++door->counters.connections;
+    connection->parser.word.budget = &door->budget;
+    connection->out.budget = &door->budget;
+    connection->last = &connection->first;
+    connection->login = login_hold(door_open_login(door));
+    connection->link = &door->connections;
+    connection->next = door->connections;
+    if (connection->next != NULL)
+        connection->next->link = &connection->next;
+    door->connections = connection;
+    door->clients++;
+    return connection;
+}
+
+void connection_close(struct connection *connection)
+{
+    TORC_ASSERT(connection->first == NULL && !connection->is_touched);
+    if (connection->input != NULL)
+        input_release(connection->input);
+    transaction_free(connection->transaction);
+    connection_use(connection, NULL);
+    buffer_free(&connection->parser.word);
+    buffer_free(&connection->out);
+    *connection->link = connection->next;
+    if (connection->next != NULL)
+        connection->next->link = connection->link;
+    connection->door->clients--;
+    free(connection);
+}
+
+void connection_use(struct connection *connection, struct login *login)
+{
+    login_release(connection->door, connection->login);
+    connection->login = login_hold(login);
+}
+
+struct torc_bucket_info connection_bucket(const struct connection *connection)
+{
+    struct torc_bucket_info bucket;
+    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
+        if (bucket.id == connection->bucket)
+            return bucket;
+    return (struct torc_bucket_info){0};
+}
+
+void connection_touch(struct connection *connection)
+{
+    struct door *door = connection->door;
+    if (connection->is_touched)
+        return;
+    connection->is_touched = true;
+    connection->next_touched = door->touched;
+    door->touched = connection;
+}
+
+bool connection_is_over(const struct connection *connection)
+{
+    const bool is_sent = connection->is_lost || connection->sent == connection->out.used;
+    return connection->first == NULL && is_sent &&
+           (connection->has_finished || connection->is_ending);
+}
+
+/* ---- bytes in ---- */
+
+static bool wants_requests(const struct connection *connection)
+{
+    const size_t answers_max = connection->login != NULL ? CONNECTION_ANSWERS_MAX : INPUT_BYTES;
+    return !connection->is_ending && connection->commands < CONNECTION_COMMANDS_MAX &&
+           connection->out.used - connection->sent < answers_max;
+}
+
+bool connection_wants_bytes(const struct connection *connection)
+{
+    /* How long a request may be depends on how the login ends. */
+    const bool is_logging_in = connection->login == NULL && connection->is_exclusive;
+    return !connection->has_finished && !is_logging_in && wants_requests(connection);
+}
+
+/* Moves the request under way to an input that has `more` bytes more. False: no memory. */
+static bool enlarge(struct connection *connection, size_t more)
+{
+    const size_t buffered = connection->end - connection->begin;
+    /* Requests whose length is not known yet grow in ever larger steps. */
+    const size_t wanted = buffered + (more > buffered ? more : buffered);
+    struct input *input = input_create(&connection->door->budget, wanted);
+    if (input == NULL)
+        input = input_create(&connection->door->budget, buffered + more);
+    if (input == NULL)
+        return false;
+    if (connection->input != NULL && buffered != 0)
+        memcpy(input->bytes, connection->input->bytes + connection->begin, buffered);
+    if (connection->input != NULL)
+        input_release(connection->input);
+    connection->input = input;
+    connection->begin = 0;
+    connection->end = buffered;
+    return true;
+}
+
+uint8_t *connection_space(struct connection *connection, size_t *bytes)
+{
+    struct request_parser *parser = &connection->parser;
+    struct input *input = connection->input;
+    const size_t more = parser->wanted != 0 ? parser->wanted : 1;
+    *bytes = 0;
+    if (!connection_wants_bytes(connection))
+        return NULL;
+    if (input != NULL && input->holders == 1 && connection->begin == connection->end)
+        connection->begin = connection->end = 0;
+    const bool may_grow =
+        connection->login != NULL || connection->end - connection->begin + more <= INPUT_BYTES;
+    if ((input == NULL || input->capacity - connection->end < more) &&
+        !(may_grow && enlarge(connection, more))) {
+        if (may_grow)
+            request_refuse(parser);
+        else
+            request_refuse_anonymous(parser);
+        work(connection);
+        if (!enlarge(connection, 1))
+            return NULL;
+    }
+    *bytes = connection->input->capacity - connection->end;
+    return connection->input->bytes + connection->end;
+}
+
+void connection_received(struct connection *connection, size_t bytes)
+{
+    connection->end += bytes;
+    work(connection);
+}
+
+void connection_finish(struct connection *connection)
+{
+    connection->has_finished = true;
+    connection_touch(connection);
+}
+
+void connection_lose(struct connection *connection)
+{
+    connection->is_lost = connection->has_finished = true;
+    buffer_free(&connection->out);
+    connection->sent = 0;
+    work(connection); /* answers that waited for memory go nowhere */
+    connection_touch(connection);
+}
+
+void connection_taken(struct connection *connection, size_t bytes)
+{
+    connection->sent += bytes;
+    TORC_ASSERT(connection->sent <= connection->out.used);
+    if (connection->sent != connection->out.used)
+        return;
+    connection->sent = 0;
+    if (connection->out.capacity > BUFFER_SMALL_BYTES)
+        buffer_free(&connection->out);
+    connection->out.used = 0;
+    work(connection);
+}
+
+/* ---- requests become commands ---- */
+
+static struct command *add_command(struct connection *connection)
+{
+    struct door *door = connection->door;
+    struct command *command = calloc(1, sizeof *command);
+    if (command == NULL)
+        return NULL;
+    command->connection = connection;
+    command->deadline_ns = door->now_ns + DOOR_ANSWER_NS;
+    command->reply.buffer.budget = &door->budget;
+    *connection->last = command;
+    connection->last = &command->next;
+    if (connection->waiting == NULL)
+        connection->waiting = command;
+    connection->commands++;
+    door->counters.commands++;
+    return command;
+}
+
+/* Finds what the request asks for; a command without a type has its reply: an error. */
+static void identify(struct command *command)
+{
+    struct reply *reply = &command->reply;
+    const struct word name = word_at(&command->words, 0);
+    const struct command_kind *kind = command_find(name);
+    if (kind == NULL) {
+        command_reply_unknown(&command->words, reply);
+        /* A web page can make a browser send HTTP to this port, with commands in the body. */
+        command->connection->is_ending |= word_is(name, "post") || word_is(name, "host:");
+    } else if (command_fits(kind, &command->words, reply)) {
+        command->kind = kind;
+        if (kind->answer == answer_auth || kind->answer == answer_hello)
+            command->kind = auth_kind(command);
+    }
+}
+
+/* Reads the next request of the input. False: there is none yet. */
+static bool take_request(struct connection *connection)
+{
+    struct request_parser *parser = &connection->parser;
+    uint8_t *base = connection->input->bytes + connection->begin;
+    const enum request_state state =
+        request_parse(parser, base, connection->end - connection->begin);
+    if (state == REQUEST_PARTIAL) {
+        if (parser->dropping) {
+            connection->begin += parser->at;
+            parser->at = 0;
+        }
+        return false;
+    }
+    const bool is_empty = state == REQUEST_WHOLE && request_words(parser) == 0;
+    struct command *command = is_empty ? NULL : add_command(connection);
+    if (command == NULL && !is_empty) {
+        connection_lose(connection); /* not even memory to say so */
+        return false;
+    }
+    if (state == REQUEST_BROKEN) {
+        reply_error(&command->reply, "%s", parser->refusal);
+        connection->is_ending = true;
+        connection->begin = connection->end;
+        return false;
+    }
+    if (state == REQUEST_REFUSED)
+        reply_error(&command->reply, "%s", parser->refusal);
+    else if (!is_empty && !words_take(&command->words, parser, connection->input, base))
+        reply_error(&command->reply, "OOM torc-redis has no memory left for this request");
+    else if (!is_empty)
+        identify(command);
+    connection->begin += parser->at;
+    request_next(parser);
+    return true;
+}
+
+static void take_requests(struct connection *connection)
+{
+    while (wants_requests(connection) && connection->begin != connection->end &&
+           take_request(connection))
+        continue;
+    /* An idle connection holds no input. */
+    if (connection->input != NULL && connection->begin == connection->end &&
+        connection->commands == 0) {
+        input_release(connection->input);
+        connection->input = NULL;
+        connection->begin = connection->end = 0;
+    }
+}
+
+/* ---- order ---- */
+
+static bool is_write(const struct command *command)
+{
+    return (command->kind->flags & (COMMAND_WRITE | COMMAND_ALONE)) != 0;
+}
+
+/* True if two commands may use the same key. A command that has not exactly one key counts as using
+ * all. */
+static bool shares_key(const struct command *one, const struct command *other)
+{
+    return command_keys(one->kind, &one->words) != 1 ||
+           command_keys(other->kind, &other->words) != 1 ||
+           word_equals(word_at(&one->words, (uint32_t)one->kind->first),
+               word_at(&other->words, (uint32_t)other->kind->first));
+}
+
+static bool may_begin(const struct connection *connection, const struct command *command)
+{
+    if (connection->running == 0 || (!is_write(command) && connection->writing == 0))
+        return true;
+    if (connection->door->settings->order != DOOR_ORDER_KEY ||
+        (command->kind->flags & COMMAND_ALONE) != 0)
+        return false;
+    for (const struct command *i = connection->first; i != command; i = i->next)
+        if (i->state == COMMAND_RUNNING && (is_write(i) || is_write(command)) &&
+            shares_key(i, command))
+            return false;
+    return true;
+}
+
+static bool is_allowed(struct command *command)
+{
+    struct connection *connection = command->connection;
+    const struct login *login = connection->login;
+    if ((login != NULL && (login->state == LOGIN_VALID || MUTANT(revoked_stays_connected))) ||
+        (command->kind->flags & COMMAND_NO_AUTH) != 0)
+        return true;
+    reply_error(&command->reply, "%s",
+        login == NULL ? "NOAUTH Authentication required." : ERROR_ACCOUNT_GONE);
+    connection->is_ending |= login != NULL; /* its client connects again, and logs in */
+    return false;
+}
+
+static void begin_commands(struct connection *connection)
+{
+    while (connection->waiting != NULL && !connection->is_exclusive) {
+        struct command *command = connection->waiting;
+        const struct command_kind *kind = command->kind;
+        command->reply.is_resp3 = connection->is_resp3;
+        command->bucket = connection->bucket;
+        if (kind == NULL || !is_allowed(command)) {
+            transaction_break(connection);
+            command->state = COMMAND_DONE;
+        } else if (transaction_queue(command)) {
+            command->state = COMMAND_DONE;
+        } else if (kind->answer != NULL &&
+                   (connection->running == 0 || (kind->flags & COMMAND_ALONE) == 0)) {
+            kind->answer(command);
+            command->state = COMMAND_DONE;
+        } else if (kind->answer == NULL && may_begin(connection, command)) {
+            command->state = COMMAND_RUNNING;
+            connection->running++;
+            connection->writing += is_write(command);
+            connection->is_exclusive = (kind->flags & COMMAND_ALONE) != 0;
+        } else {
+            return;
+        }
+        connection->waiting = command->next;
+        if (command->state == COMMAND_RUNNING)
+            command_run(command);
+    }
+}
+
+void command_run(struct command *command)
+{
+    if (command->kind->answer != NULL) {
+        command->kind->answer(command);
+        connection_answered(command);
+    } else if (command->kind->run != NULL) {
+        command->kind->run(command);
+    } else {
+        command_begin(command);
+    }
+}
+
+void connection_answered(struct command *command)
+{
+    struct connection *connection = command->connection;
+    if (command->parent != NULL) {
+        transaction_part_answered(command);
+        return;
+    }
+    TORC_ASSERT(command->state == COMMAND_RUNNING);
+    command->state = COMMAND_DONE;
+    connection->running--;
+    connection->writing -= is_write(command);
+    connection->is_exclusive = false;
+    work(connection);
+}
+
+void command_refuse(struct command *command, const char *error)
+{
+    reply_error(&command->reply, "%s", error);
+    connection_answered(command);
+}
+
+void connection_answer_part(struct connection *connection, const struct command_kind *kind,
+    const struct words *words, struct reply *reply)
+{
+    struct command part = {
+        .connection = connection, .kind = kind, .words = *words, .reply = *reply};
+    kind->answer(&part);
+    *reply = part.reply;
+}
+
+/* ---- answers ---- */
+
+/* Moves the reply to what is sent. False: there is no memory until the client has taken more. */
+static bool send_reply(struct connection *connection, struct reply *reply)
+{
+    struct buffer *out = &connection->out;
+    if (reply->is_cut) {
+        reply_rewind(reply, 0);
+        reply_error(reply, "OOM torc-redis has no memory left for this answer");
+    }
+    if (connection->is_lost)
+        return true;
+    if (out->used != 0 || reply->buffer.used <= BUFFER_SMALL_BYTES)
+        return buffer_append(out, reply->buffer.bytes, reply->buffer.used);
+    const struct buffer empty = *out;
+    *out = reply->buffer;
+    reply->buffer = empty;
+    return true;
+}
+
+void command_free(struct command *command)
+{
+    command_end(command);
+    transaction_free(command->transaction);
+    scan_free(command->scan);
+    flush_free(command->flush);
+    buffer_free(&command->reply.buffer);
+    words_release(&command->words);
+    free(command);
+}
+
+/* False: no command ended. */
+static bool end_commands(struct connection *connection)
+{
+    struct command *command;
+    bool has_ended = false;
+    while ((command = connection->first) != NULL && command->state == COMMAND_DONE &&
+           send_reply(connection, &command->reply)) {
+        connection->first = command->next;
+        if (connection->first == NULL)
+            connection->last = &connection->first;
+        connection->commands--;
+        command_free(command);
+        connection_touch(connection);
+        has_ended = true;
+    }
+    return has_ended;
+}
+
+/* ---- all of it ---- */
+
+/* Does what can be done now. If a call from here leads here again, the outer one repeats its loop.
+ */
+static void work(struct connection *connection)
+{
+    connection->has_work = true;
+    if (connection->is_working)
+        return;
+    connection->is_working = true;
+    while (connection->has_work) {
+        connection->has_work = false;
+        take_requests(connection);
+        begin_commands(connection);
+        /* Commands that ended leave space for more requests. */
+        connection->has_work |= end_commands(connection) && connection->input != NULL;
+    }
+    connection->is_working = false;
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * One connection of a client: its requests in their order, and the answers in the same order.
+ */
+#ifndef REDIS_CONNECTION_H
+#define REDIS_CONNECTION_H
+
+#include "tools/redis/command.h"
+#include "tools/redis/door.h"
+#include "tools/redis/task.h"
+#include "tools/redis/transaction.h"
+
+#define CONNECTION_COMMANDS_MAX  64u        /* under way; then the door reads no more */
+#define CONNECTION_ANSWERS_MAX   (4u << 20) /* bytes that the client has not taken; likewise */
+#define CONNECTION_NAME_BYTES    64u
+#define CONNECTION_ADDRESS_BYTES 56u
+
+enum command_state {
+    COMMAND_WAITING = 0, /* for those before it */
+    COMMAND_RUNNING,
+    COMMAND_DONE, /* answered, but perhaps one before it is not */
+};
+
+struct command {
+    struct connection *connection;
+    struct command *next;            /* of the connection */
+    const struct command_kind *kind; /* NULL: refused, `reply` has the error */
+    enum command_state state;
+    uint16_t bucket;
+    uint64_t deadline_ns;
+    struct words words;
+    struct reply reply;
+    struct task_group tasks;
+    struct transaction *transaction; /* EXEC: that it runs */
+    struct scan *scan;               /* of SCAN, KEYS, DBSIZE */
+    struct flush *flush;             /* of FLUSHDB, FLUSHALL */
+    struct login *login;             /* that AUTH or HELLO waits for */
+    struct command *next_waiting;    /* of door->waiting */
+    void (*resume)(struct command *command);
+    struct command *parent; /* EXEC that this one is a part of, or NULL */
+};
+
+struct connection {
+    struct door *door;
+    void *owner; /* of server.c */
+    struct connection *next, **link;
+    struct connection *next_touched;
+    uint64_t id;
+    uint64_t origin; /* the same for all connections from one host */
+    /* Scripts without a key have computed for so long in the turn that began at script_turn_ns. */
+    uint64_t script_ns, script_turn_ns;
+    struct login *login; /* NULL: the client has to log in. Changes only while nothing runs */
+
+    /* What comes in: `input` holds the request under way from `begin` to `end`. */
+    struct input *input;
+    size_t begin, end;
+    struct request_parser parser;
+
+    /* Commands, oldest first; `waiting` is the first that has not begun. */
+    struct command *first, **last;
+    struct command *waiting;
+    uint32_t commands; /* in the list */
+    uint32_t running;  /* that wait for the cluster */
+    uint32_t writing;  /* of them */
+
+    struct transaction *transaction; /* WATCH or MULTI came, and no EXEC yet; or NULL */
+
+    struct buffer out; /* answers */
+    size_t sent;       /* bytes of `out` that the client has taken */
+
+    char name[CONNECTION_NAME_BYTES];
+    char reached_at[CONNECTION_ADDRESS_BYTES]; /* HOST:PORT of the door, if cluster.is_alone */
+    uint16_t bucket;
+    uint8_t database;
+    bool is_resp3;
+    bool is_exclusive; /* a command runs that must be alone */
+    bool is_ending;    /* takes no more requests; ends once all is answered */
+    bool has_finished; /* the client sends no more; ends once all that came is answered */
+    bool is_lost;      /* the client takes no answers any more */
+    bool is_touched;   /* on door->touched */
+    bool is_working;   /* work() runs */
+    bool has_work;     /* work() has to run once more */
+};
+
+/* Puts the connection on door->touched: server.c has something to do for it. */
+void connection_touch(struct connection *connection);
+
+/* NULL: no memory. */
+struct connection *connection_open(struct door *door, void *owner);
+
+/* From now on the connection's commands use this login, which may be NULL. */
+void connection_use(struct connection *connection, struct login *login);
+
+/*
+ * Returns where to receive bytes into, at least one. *bytes 0: the connection takes none at the
+ * moment; ask again once it was touched.
+ */
+uint8_t *connection_space(struct connection *connection, size_t *bytes);
+
+/* False: connection_space has none until the connection is touched. */
+bool connection_wants_bytes(const struct connection *connection);
+
+/* So many bytes came in there. */
+void connection_received(struct connection *connection, size_t bytes);
+
+/* The client will send no more. What it sent is still answered. */
+void connection_finish(struct connection *connection);
+
+/* The client is gone. */
+void connection_lose(struct connection *connection);
+
+/* The client took so many bytes of connection->out, behind connection->sent. */
+void connection_taken(struct connection *connection, size_t bytes);
+
+/* True: nothing is under way or left to send, and nothing will be: connection_close may follow. */
+bool connection_is_over(const struct connection *connection);
+
+void connection_close(struct connection *connection);
+
+/* Runs a command that is marked as running. connection_answered follows, perhaps at once. */
+void command_run(struct command *command);
+
+/* Frees an answered command and all that it holds. */
+void command_free(struct command *command);
+
+/* A command that was running has its reply. */
+void connection_answered(struct command *command);
+
+/* Answers a running command with an error. */
+void command_refuse(struct command *command, const char *error);
+
+/* Answers a command without keys that is a part of an EXEC or a script. */
+void connection_answer_part(struct connection *connection, const struct command_kind *kind,
+    const struct words *words, struct reply *reply);
+
+/* Describes the bucket of the connection's database. All 0 if the client's ring lacks it. */
+struct torc_bucket_info connection_bucket(const struct connection *connection);
+
+#endif

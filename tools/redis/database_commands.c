@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Commands about whole databases: SELECT, FLUSHDB and FLUSHALL.
+ */
+#include <torc/scan.h>
+
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/redis/commands.h"
+#include "tools/redis/connection.h"
+#include "tools/redis/errors.h"
+
+#define DATABASES     256u
+#define SELECT_NS     300000000u /* that SELECT waits for a ring with a bucket that was just made */
+#define LOOK_AGAIN_NS 20000000u  /* between two questions for such a ring */
+#define FLUSH_LAST_NS 200000000u /* that the last piece of a flush has at least */
+
+/* Database 0 is the bucket "default", database n the bucket "redis-n". False: the client's ring has
+ * no such bucket, or there is no ring yet. */
+static bool find_bucket(const struct torc_client *client, uint32_t database, uint16_t *bucket)
+{
+    struct torc_bucket_info info;
+    char name[TORC_BUCKET_NAME_BYTES];
+    *bucket = 0;
+    if (database == 0)
+        return true;
+    snprintf(name, sizeof name, "redis-%u", database);
+    for (uint32_t i = 0; torc_client_bucket_info(client, i, &info) == 0; i++) {
+        if (strcmp(info.name, name) == 0) {
+            *bucket = info.id;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- SELECT ---- */
+
+/* Asks the cluster for a newer ring, and does not wait for it. Not possible in a callback. */
+static void look_for_database(struct command *command)
+{
+    struct login *login = command->connection->login;
+    const uint64_t now_ns = command->connection->door->now_ns;
+    uint16_t none;
+    if (now_ns >= login->look_ns) {
+        login->look_ns = now_ns + LOOK_AGAIN_NS;
+        (void)torc_client_bucket(login->client, "", 0, &none);
+    }
+    run_select(command);
+}
+
+void run_select(struct command *command)
+{
+    struct connection *connection = command->connection;
+    const struct torc_client *client = connection->login->client;
+    struct torc_bucket_info first;
+    const bool has_ring = torc_client_bucket_info(client, 0, &first) == 0;
+    const uint64_t until_ns = command->deadline_ns - (has_ring ? DOOR_ANSWER_NS - SELECT_NS : 0);
+    uint16_t bucket;
+    int64_t number;
+    if (!word_number(word_at(&command->words, 1), &number)) {
+        reply_error(&command->reply, ERROR_NOT_A_NUMBER);
+    } else if (number < 0 || number >= DATABASES) {
+        reply_error(&command->reply, "ERR DB index is out of range");
+    } else if (find_bucket(client, (uint32_t)number, &bucket)) {
+        connection->database = (uint8_t)number;
+        connection->bucket = bucket;
+        answer_ok(command);
+    } else if (connection->door->now_ns < until_ns) {
+        door_wait(command, look_for_database);
+        return;
+    } else if (has_ring) {
+        reply_error(&command->reply,
+            "ERR DB index is out of range: \"torc bucket create redis-%u\" makes this database",
+            (unsigned)number);
+    } else {
+        reply_loading(&command->reply, client);
+    }
+    connection_answered(command);
+}
+
+/* ---- FLUSHDB, FLUSHALL ---- */
+
+/* A piece of a scan is listed, then its keys are deleted, and so on. */
+struct flush {
+    struct command *command;
+    uint32_t database, last_database;
+    struct torc_scan piece;     /* that is asked for next */
+    bool is_listed;             /* the last piece of the database came */
+    struct buffer keys;         /* of one piece: each a uint16_t with its length, and its bytes */
+    size_t submitted;           /* bytes of `keys` */
+    uint32_t deleting;          /* calls under way */
+    struct torc_result failure; /* the last one; outcome DONE: none */
+};
+
+static void go_on(struct command *command);
+
+void flush_free(struct flush *flush)
+{
+    if (flush == NULL)
+        return;
+    struct buffer_budget *budget = flush->keys.budget;
+    buffer_free(&flush->keys);
+    budget_return(budget, flush, sizeof *flush);
+}
+
+static void listed(void *context, const struct torc_scanned *piece)
+{
+    struct flush *flush = context;
+    struct torc_scanned_key key = {0};
+    bool is_whole = true;
+    flush->failure = piece->result;
+    flush->piece.cursor = piece->cursor;
+    flush->is_listed = piece->cursor == 0;
+    while (piece->result.outcome == TORC_DONE && is_whole && torc_scanned_next(piece, &key)) {
+        const uint16_t bytes = (uint16_t)key.key_bytes;
+        is_whole = buffer_append(&flush->keys, &bytes, sizeof bytes) &&
+                   buffer_append(&flush->keys, key.key, bytes);
+    }
+    if (is_whole)
+        go_on(flush->command);
+    else
+        command_refuse(flush->command, ERROR_NO_MEMORY);
+}
+
+static void deleted(void *context, const struct torc_called *called)
+{
+    struct flush *flush = context;
+    if (called->result.outcome != TORC_DONE)
+        flush->failure = called->result;
+    if (--flush->deleting == 0)
+        go_on(flush->command);
+}
+
+/* Submits as many deletes as the client takes. */
+static void delete_keys(struct flush *flush)
+{
+    struct command *command = flush->command;
+    while (flush->submitted < flush->keys.used) {
+        const uint8_t *at = flush->keys.bytes + flush->submitted;
+        uint16_t bytes;
+        memcpy(&bytes, at, sizeof bytes);
+        const struct torc_call call = {.operation = TORC_OPERATION_DELETE,
+            .bucket = command->bucket,
+            .key = at + sizeof bytes,
+            .key_bytes = bytes,
+            .timeout_ns = flush->piece.timeout_ns};
+        if (torc_client_call(command->connection->login->client, &call, deleted, flush) != 0)
+            break;
+        flush->submitted += sizeof bytes + bytes;
+        flush->deleting++;
+    }
+    if (flush->deleting == 0)
+        door_wait(command, go_on);
+}
+
+/* Moves on to the next database that exists. False: there is none. */
+static bool next_database(struct flush *flush)
+{
+    struct command *command = flush->command;
+    flush->is_listed = false;
+    while (flush->database++ < flush->last_database)
+        if (find_bucket(command->connection->login->client, flush->database, &command->bucket))
+            return true;
+    return false;
+}
+
+/* Called whenever no call of the flush is under way. */
+static void go_on(struct command *command)
+{
+    struct flush *flush = command->flush;
+    struct torc_client *client = command->connection->login->client;
+    const uint64_t now_ns = command->connection->door->now_ns;
+    const bool has_keys = flush->submitted < flush->keys.used;
+    if (flush->failure.outcome != TORC_DONE) {
+        reply_failure(&command->reply, command, NULL, &flush->failure);
+    } else if (!has_keys && flush->is_listed && !next_database(flush)) {
+        answer_ok(command);
+    } else if (now_ns + FLUSH_LAST_NS >= command->deadline_ns) {
+        reply_error(&command->reply,
+            "ERR torc-redis deletes keys for about a second, and some are left: send the command "
+            "again, or use torc delete --prefix");
+    } else {
+        flush->piece.timeout_ns = command->deadline_ns - now_ns;
+        if (has_keys) {
+            delete_keys(flush);
+            return;
+        }
+        flush->submitted = flush->keys.used = 0;
+        torc_client_use(client, command->bucket);
+        if (torc_client_scan(client, &flush->piece, listed, flush) != 0)
+            door_wait(command, go_on);
+        return;
+    }
+    connection_answered(command);
+}
+
+void run_flush(struct command *command)
+{
+    const struct words *words = &command->words;
+    struct buffer_budget *budget = command->reply.buffer.budget;
+    const bool is_all = word_is(word_at(words, 0), "flushall");
+    if (words->count > 2 || (words->count == 2 && !word_is(word_at(words, 1), "async") &&
+                                !word_is(word_at(words, 1), "sync"))) {
+        reply_error(&command->reply, ERROR_SYNTAX);
+    } else if (!command->connection->door->settings->may_flush) {
+        reply_error(&command->reply,
+            "ERR torc-redis empties databases only with the setting \"flush: true\"");
+    } else if ((command->flush = budget_take(budget, sizeof *command->flush)) == NULL) {
+        reply_error(&command->reply, ERROR_NO_MEMORY);
+    } else {
+        *command->flush = (struct flush){.command = command,
+            .last_database = is_all ? DATABASES - 1 : 0,
+            .keys.budget = budget,
+            .failure.outcome = TORC_DONE};
+        command->bucket = is_all ? 0 : command->bucket;
+        go_on(command);
+        return;
+    }
+    connection_answered(command);
+}

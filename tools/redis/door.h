@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The door: Redis connections in front of a torc cluster. It makes no system calls. server.c gives
+ * it the bytes that came in and the time, and sends what it answers.
+ *
+ *   request.c -> connection.c -> commands.c -> task.c -> torc_client_call
+ *   bytes        order           keys          one key
+ *
+ * Context: one thread, the one of the event loop. A door has a torc client for each user (login.h).
+ */
+#ifndef REDIS_DOOR_H
+#define REDIS_DOOR_H
+
+#include <torc/client.h>
+
+#include "tools/redis/buffer.h"
+#include "tools/redis/cluster.h"
+#include "tools/redis/login.h"
+
+/* A command is answered after this time at the latest: clients repeat what is not answered, some
+ * of them after 2 s. */
+#define DOOR_ANSWER_NS 1300000000u
+
+#define DOOR_REDIS_VERSION "7.2.4" /* whose commands and answers these are */
+
+enum door_order {
+    DOOR_ORDER_CONNECTION = 0, /* commands of a connection take effect one after the other */
+    DOOR_ORDER_KEY,            /* only those on the same key do */
+};
+
+struct door_settings {
+    enum door_order order;
+    bool exec_splits;     /* a MULTI with several keys runs command by command */
+    bool may_flush;       /* FLUSHDB and FLUSHALL work */
+    bool needs_login;     /* also without a password */
+    const char *password; /* of the user "default"; "": none */
+    const char *seeds;    /* for the clients of accounts: addresses, since a name would block */
+    uint32_t clients_max;
+    struct cluster cluster;
+    uint64_t memory_max;            /* bytes of requests and answers under way */
+    uint16_t port;                  /* that it listens on */
+    const char *version;            /* of torc */
+    uint64_t (*processor_ns)(void); /* time that this thread has computed: scripts have a limit */
+};
+
+struct door_counters {
+    uint64_t connections; /* that were accepted */
+    uint64_t refused;     /* over clients_max */
+    uint64_t commands;
+    uint64_t unknown; /* answers UNKNOWN */
+    uint64_t failed_logins;
+    uint64_t failed_handshakes; /* of TLS */
+};
+
+struct command;
+struct connection;
+struct scripts;
+
+struct door {
+    const struct door_settings *settings;
+    struct buffer_budget budget;
+    uint64_t now_ns; /* any clock that never goes back */
+    uint64_t now_ms; /* since 1970 */
+    uint64_t begun_ms;
+    struct door_counters counters;
+    struct connection *connections; /* all of them */
+    uint32_t clients;               /* how many */
+    struct scripts *scripts;        /* that clients loaded; NULL: none */
+    struct connection *touched;     /* with answers to send, or ended: for server.c */
+    struct command *waiting;        /* see door_wait */
+    struct login *logins;           /* all that have a client; `own` is the last */
+    struct login own;               /* of the user "default" */
+};
+
+/*
+ * `door` is all 0. The settings and the client are used until the end. The client serves the user
+ * "default". It is NULL if there is no such user: with needs_login, and without a password.
+ */
+void door_init(struct door *door, const struct door_settings *settings, struct torc_client *client);
+
+/* All connections are closed. */
+void door_end(struct door *door);
+
+/* Returns the login of a connection that has sent no AUTH, or NULL if connections need one. */
+struct login *door_open_login(struct door *door);
+
+/*
+ * Lets a running command wait for something that has no callback: a ring, a login, or a place for a
+ * call. The next door_step calls `resume`, outside of any callback of a torc client.
+ */
+void door_wait(struct command *command, void (*resume)(struct command *command));
+
+/* Call after the torc clients were polled: resumes commands and calls that had to wait. */
+void door_step(struct door *door);
+
+#endif

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * torc-redis: lets programs that know Redis use a torc cluster (docs/REDIS.md).
+ */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "drivers/config/endpoint.h"
+#include "tools/common/notify.h"
+#include "tools/redis/server.h"
+#include "tools/redis/settings.h"
+
+#define OTHER_FILES  (64u + LOGINS_MAX)      /* descriptors besides those of clients */
+#define CALLS_MAX    16384u                  /* to the cluster at a time; more wait in the door */
+#define LARGE_VALUES 32u                     /* of them with values that need several packets */
+#define ERROR_BYTES  CERTIFICATE_ERROR_BYTES /* the longest of all errors */
+
+/* Makes room for as many connections as are wanted, or lowers their number to what is allowed. */
+static void limit_clients(struct door_settings *door)
+{
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+        return;
+    const rlim_t wanted = (rlim_t)door->clients_max + OTHER_FILES;
+    if (files.rlim_cur < wanted) {
+        files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &files);
+    }
+    if (files.rlim_cur >= wanted)
+        return;
+    door->clients_max =
+        files.rlim_cur > 2 * OTHER_FILES ? (uint32_t)(files.rlim_cur - OTHER_FILES) : OTHER_FILES;
+    fprintf(stderr,
+        "torc-redis: this process may open %llu files, so it takes %u clients; raise the limit "
+        "with ulimit -n, or LimitNOFILE in the unit\n",
+        (unsigned long long)files.rlim_cur, door->clients_max);
+}
+
+/* A descriptor that becomes readable when the process is to end. -1, with errno. */
+static int take_signals(void)
+{
+    sigset_t ends;
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGHUP, SIG_IGN);
+    sigemptyset(&ends);
+    sigaddset(&ends, SIGTERM);
+    sigaddset(&ends, SIGINT);
+    sigprocmask(SIG_BLOCK, &ends, NULL);
+    return signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static int complain(const char *what)
+{
+    fprintf(stderr, "torc-redis: %s\n", what);
+    return EXIT_FAILURE;
+}
+
+static uint64_t processor_ns(void)
+{
+    struct timespec used;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
+}
+
+/* ---- settings ---- */
+
+/* Returns what is wrong with settings that depend on each other, or NULL. */
+static const char *check(const struct redis_settings *settings)
+{
+    struct cluster cluster;
+    const bool has_files = settings->tls_certificate[0] != 0 && settings->tls_key[0] != 0;
+    if (settings->password[0] == 0 && settings->login == 0 && !listen_is_local(settings->listen))
+        return "listen: other hosts reach this address, so set a password in the configuration "
+               "file: \"password: ...\"; or \"login: required\", for the cluster's accounts";
+    if (!cluster_read(settings->cluster, &cluster))
+        return "cluster: expected addresses such as 10.0.0.1:6379,10.0.0.2:6379, or true";
+    if (settings->port == settings->tls_port)
+        return settings->port == 0
+                   ? "port: 0 leaves no port for clients; set tls_port"
+                   : "tls_port: it is the same as port; set \"port: 0\" for TLS only";
+    if (settings->tls_port != 0 && !has_files)
+        return "tls_port: it needs tls_certificate and tls_key";
+    if (settings->tls_clients[0] != 0 && settings->port != 0 && !listen_is_local(settings->listen))
+        return "tls_clients: clients without a certificate could use the other port; set \"port: "
+               "0\"";
+    if (settings->tls_port == 0 && (settings->tls_certificate[0] != 0 ||
+                                       settings->tls_key[0] != 0 || settings->tls_clients[0] != 0))
+        return "tls_port: it is missing, so the other settings of TLS would have no effect";
+    return NULL;
+}
+
+/* Returns the file that the user "default" signs with, as torc_client_options.keys takes it. */
+static const char *find_keys(const struct redis_settings *settings)
+{
+    if (settings->keys[0] != 0)
+        return strcmp(settings->keys, "none") != 0 ? settings->keys : "";
+    const bool has_file = getenv("TORC_KEYS") == NULL && access(REDIS_KEYS_DEFAULT, R_OK) == 0;
+    return has_file ? REDIS_KEYS_DEFAULT : NULL;
+}
+
+/* Writes the seeds as addresses, so that no login waits for the resolver. False, with `error`. */
+static bool resolve_seeds(const char *seeds, char *out, size_t bytes, char *error)
+{
+    for (size_t used = 0;; seeds++) {
+        char seed[REDIS_TEXT_BYTES], why[ENDPOINT_ERROR_BYTES] = "there are too many";
+        struct endpoint endpoint;
+        seeds += strspn(seeds, " ");
+        snprintf(seed, sizeof seed, "%.*s", (int)strcspn(seeds, ","), seeds);
+        if (used >= bytes || !endpoint_read(seed, ENDPOINT_OF_SEED, &endpoint, why)) {
+            snprintf(error, ERROR_BYTES, "seed \"%s\": %s", seed, why);
+            return false;
+        }
+        const struct torc_addr at = endpoint.address;
+        used += (size_t)snprintf(out + used, bytes - used, "%s%u.%u.%u.%u:%u", used != 0 ? "," : "",
+            at.ip >> 24, at.ip >> 16 & 255, at.ip >> 8 & 255, at.ip & 255,
+            at.port != 0 ? at.port : TORC_PORT_DEFAULT);
+        seeds += strlen(seed);
+        if (*seeds == 0)
+            return true;
+    }
+}
+
+/* ---- serving ---- */
+
+static bool open_ports(const struct redis_settings *settings, struct listeners *out, char *error)
+{
+    const uint16_t plain = (uint16_t)settings->port, tls = (uint16_t)settings->tls_port;
+    return (plain == 0 || listen_open(settings->listen, plain, LISTEN_PLAIN, out, error)) &&
+           (tls == 0 || listen_open(settings->listen, tls, LISTEN_TLS, out, error));
+}
+
+static void tell_ready(const struct redis_settings *settings)
+{
+    char plain[16] = "", tls[24] = "", line[2 * REDIS_TEXT_BYTES + 80];
+    struct notify notify;
+    if (settings->port != 0)
+        snprintf(plain, sizeof plain, " port %u", (uint16_t)settings->port);
+    if (settings->tls_port != 0)
+        snprintf(tls, sizeof tls, " TLS port %u", (uint16_t)settings->tls_port);
+    snprintf(line, sizeof line, "listens on %s%s%s; torc is at %s", settings->listen, plain, tls,
+        settings->seed);
+    fprintf(stderr, "torc-redis: %s\n", line);
+    notify_open(&notify);
+    notify_status(&notify, line);
+    notify_send(&notify, "READY=1");
+}
+
+static int run(const struct redis_settings *settings, struct tls *tls)
+{
+    char seeds[REDIS_TEXT_BYTES], error[ERROR_BYTES];
+    struct door_settings door = {.order = (enum door_order)settings->order,
+        .exec_splits = settings->exec != 0,
+        .may_flush = settings->flush != 0,
+        .needs_login = settings->login != 0,
+        .password = settings->password,
+        .seeds = seeds,
+        .clients_max = (uint32_t)settings->clients,
+        .memory_max = settings->memory,
+        .port = (uint16_t)settings->port,
+        .version = TORC_VERSION,
+        .processor_ns = processor_ns};
+    const struct torc_client_options options = {
+        .requests = CALLS_MAX, .large_values = LARGE_VALUES, .keys = find_keys(settings)};
+    const bool has_default_user = !door.needs_login || settings->password[0] != 0;
+    struct listeners listeners = {0};
+    struct torc_client *client = NULL;
+    (void)cluster_read(settings->cluster, &door.cluster);
+    limit_clients(&door);
+    if (!resolve_seeds(settings->seed, seeds, sizeof seeds, error) ||
+        !open_ports(settings, &listeners, error))
+        return complain(error);
+    if (has_default_user &&
+        torc_client_create(seeds, &options, &client, error, sizeof error) != 0) {
+        listen_close(&listeners);
+        return complain(error);
+    }
+    const int stop = take_signals();
+    tell_ready(settings);
+    if (!server_run(&door, client, &listeners, tls, stop))
+        return complain(strerror(errno));
+    return EXIT_SUCCESS;
+}
+
+int main(int argc, char **argv)
+{
+    struct redis_settings settings;
+    char error[ERROR_BYTES];
+    int result = redis_settings_read(argc, argv, &settings);
+    if (result >= 0)
+        return result;
+    const char *wrong = check(&settings);
+    if (wrong != NULL)
+        return complain(wrong);
+    struct tls tls = {.files = {.chain = settings.tls_certificate,
+                          .key = settings.tls_key,
+                          .authority = settings.tls_clients[0] != 0 ? settings.tls_clients : NULL}};
+    if (settings.tls_port != 0 && !tls_open(&tls, error))
+        return complain(error);
+    if (settings.is_check != 0)
+        puts("torc-redis: the settings are valid");
+    result = settings.is_check != 0 ? EXIT_SUCCESS : run(&settings, &tls);
+    tls_close(&tls);
+    return result;
+}

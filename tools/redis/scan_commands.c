@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Commands that list or count keys.
+ *
+ *   begin -> ask for a piece -> take its keys -> enough, or too late? -> finish
+ *                  ^                                    | no
+ *                  +------------------------------------+
+ *
+ * A cursor of SCAN is libtorc's. So the door keeps nothing between two SCANs, and every door
+ * continues a scan that another one began.
+ */
+#include <torc/scan.h>
+
+#include <stdio.h>
+#include <xxhash.h>
+
+#include "tools/redis/commands.h"
+#include "tools/redis/connection.h"
+#include "tools/redis/errors.h"
+
+#define SCAN_COUNT       10u        /* keys that a SCAN looks for if its client does not say */
+#define SCAN_STEP_NS     100000000u /* after this time a SCAN answers with what it has */
+#define SCAN_KEYS_MAX    100000u    /* of one answer, and what the last piece has beyond */
+#define SCAN_PIECE_NS    100000000u /* that the last piece of a KEYS or DBSIZE has at least */
+#define SCAN_PATTERN_MAX 2048u      /* bytes. It bounds the time that the keys of a piece take */
+
+struct scan {
+    struct command *command;
+    void (*finish)(struct scan *scan);
+    struct torc_scan piece; /* that is asked for; its cursor moves on */
+    struct word pattern;    /* that keys must match; `at` NULL: all do */
+    uint64_t keys;          /* found so far */
+    uint64_t keys_wanted;   /* then it finishes, */
+    uint64_t until_ns;      /* or at this time */
+    struct reply found;     /* the keys */
+    bool may_be_partial;    /* a failure ends it with the keys that came before */
+    bool wraps;             /* once it is at the end, it goes on from the beginning */
+    bool takes_one;         /* of all keys of a piece, only the first */
+    bool has_moved;         /* a piece came */
+};
+
+void scan_free(struct scan *scan)
+{
+    if (scan == NULL)
+        return;
+    struct buffer_budget *budget = scan->found.buffer.budget;
+    buffer_free(&scan->found.buffer);
+    budget_return(budget, scan, sizeof *scan);
+}
+
+/* ---- pieces ---- */
+
+static void take_keys(struct scan *scan, const struct torc_scanned *piece)
+{
+    struct torc_scanned_key key = {0};
+    if (scan->piece.count) {
+        scan->keys += piece->keys;
+        return;
+    }
+    while (!(scan->takes_one && scan->keys != 0) && torc_scanned_next(piece, &key)) {
+        const struct word word = {key.key, key.key_bytes};
+        if (scan->pattern.at != NULL && !word_matches(word, scan->pattern))
+            continue;
+        reply_string(&scan->found, word.at, word.bytes);
+        scan->keys++;
+    }
+}
+
+static void fail(struct scan *scan, const struct torc_result *result)
+{
+    struct command *command = scan->command;
+    if (scan->may_be_partial && scan->has_moved)
+        scan->finish(scan);
+    else
+        reply_failure(&command->reply, command, NULL, result);
+    connection_answered(command);
+}
+
+static void ask(struct command *command);
+
+static void take_piece(void *context, const struct torc_scanned *piece)
+{
+    struct scan *scan = context;
+    const struct connection *connection = scan->command->connection;
+    if (piece->result.outcome != TORC_DONE) {
+        fail(scan, &piece->result);
+        return;
+    }
+    take_keys(scan, piece);
+    scan->piece.cursor = piece->cursor;
+    scan->has_moved = true;
+    const bool goes_on = piece->cursor != 0 || scan->wraps;
+    scan->wraps &= piece->cursor != 0;
+    if (goes_on && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
+        connection->door->now_ns < scan->until_ns && !connection->is_lost) {
+        ask(scan->command);
+        return;
+    }
+    scan->finish(scan);
+    connection_answered(scan->command);
+}
+
+/* Asks for the next piece, or lets the scan wait until the torc client takes it. */
+static void ask(struct command *command)
+{
+    struct scan *scan = command->scan;
+    const struct door *door = command->connection->door;
+    struct torc_client *client = command->connection->login->client;
+    struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
+    if (command->deadline_ns <= door->now_ns) {
+        fail(scan, &refused);
+        return;
+    }
+    scan->piece.timeout_ns = command->deadline_ns - door->now_ns;
+    torc_client_use(client, command->bucket);
+    const int status = torc_client_scan(client, &scan->piece, take_piece, scan);
+    if (status == -TORC_EAGAIN)
+        door_wait(command, ask);
+    else if (status != 0) /* the client of the door made the cursor up */
+        command_refuse(command, "ERR invalid cursor");
+}
+
+/* ---- beginning ---- */
+
+/* A scan of all keys that has as much time as the command. NULL, after the answer: no memory. */
+static struct scan *begin(struct command *command, void (*finish)(struct scan *scan))
+{
+    struct buffer_budget *budget = command->reply.buffer.budget;
+    struct scan *scan = budget_take(budget, sizeof *scan);
+    if (scan == NULL) {
+        command_refuse(command, ERROR_NO_MEMORY);
+        return NULL;
+    }
+    *scan = (struct scan){.command = command,
+        .finish = finish,
+        .keys_wanted = UINT64_MAX,
+        .until_ns = command->deadline_ns - SCAN_PIECE_NS,
+        .found = {.buffer.budget = budget, .is_resp3 = command->reply.is_resp3}};
+    command->scan = scan;
+    return scan;
+}
+
+/* Takes only keys that match. The cluster looks at what the pattern begins with. False, after an
+ * error: it is too long. */
+static bool match(struct scan *scan, struct word pattern)
+{
+    const size_t literal = word_literal_bytes(pattern);
+    if (pattern.bytes > SCAN_PATTERN_MAX) {
+        reply_error(&scan->command->reply, "ERR the pattern has %zu bytes; torc-redis takes %u",
+            pattern.bytes, SCAN_PATTERN_MAX);
+        return false;
+    }
+    scan->pattern = pattern;
+    scan->piece.prefix = pattern.at;
+    scan->piece.prefix_bytes =
+        literal < TORC_SCAN_PREFIX_BYTES_MAX ? literal : TORC_SCAN_PREFIX_BYTES_MAX;
+    return true;
+}
+
+/* ---- SCAN ---- */
+
+static void finish_scan(struct scan *scan)
+{
+    struct reply *reply = &scan->command->reply;
+    char cursor[24];
+    snprintf(cursor, sizeof cursor, "%llu", (unsigned long long)scan->piece.cursor);
+    reply_array(reply, 2);
+    reply_text(reply, cursor);
+    reply_array(reply, scan->keys);
+    reply_move(reply, &scan->found);
+}
+
+/* Reads MATCH, COUNT and TYPE. False, after an error. */
+static bool read_options(struct scan *scan, bool *has_other_type)
+{
+    const struct words *words = &scan->command->words;
+    struct reply *reply = &scan->command->reply;
+    for (uint32_t i = 2; i < words->count; i += 2) {
+        const struct word name = word_at(words, i);
+        const struct word value = i + 1 < words->count ? word_at(words, i + 1) : (struct word){0};
+        int64_t count = 1;
+        if (i + 1 < words->count && word_is(name, "match")) {
+            if (!match(scan, value))
+                return false;
+        } else if (i + 1 < words->count && word_is(name, "type")) {
+            *has_other_type = !word_is(value, "string");
+        } else if (i + 1 < words->count && word_is(name, "count") && !word_number(value, &count)) {
+            reply_error(reply, ERROR_NOT_A_NUMBER);
+            return false;
+        } else if (i + 1 == words->count || !word_is(name, "count") || count < 1) {
+            reply_error(reply, ERROR_SYNTAX);
+            return false;
+        } else {
+            scan->keys_wanted = count < SCAN_KEYS_MAX ? (uint64_t)count : SCAN_KEYS_MAX;
+        }
+    }
+    return true;
+}
+
+void run_scan(struct command *command)
+{
+    const struct door *door = command->connection->door;
+    struct scan *scan = begin(command, finish_scan);
+    int64_t cursor;
+    bool has_other_type = false;
+    if (scan == NULL)
+        return;
+    scan->keys_wanted = SCAN_COUNT;
+    scan->until_ns = door->now_ns + SCAN_STEP_NS;
+    scan->may_be_partial = true;
+    if (!word_number(word_at(&command->words, 1), &cursor) || cursor < 0) {
+        reply_error(&command->reply, "ERR invalid cursor");
+    } else if (read_options(scan, &has_other_type)) {
+        scan->piece.cursor = (uint64_t)cursor;
+        if (!has_other_type) {
+            ask(command);
+            return;
+        }
+        scan->piece.cursor = 0; /* all values are strings: there is nothing to find */
+        finish_scan(scan);
+    }
+    connection_answered(command);
+}
+
+/* ---- KEYS ---- */
+
+static void finish_keys(struct scan *scan)
+{
+    struct reply *reply = &scan->command->reply;
+    if (scan->piece.cursor != 0 && !scan->found.is_cut) {
+        reply_error(reply,
+            "ERR KEYS answers with up to %u keys, and looks for them for about a second: that is "
+            "not enough for this database. Use SCAN, which lists them step by step",
+            SCAN_KEYS_MAX);
+        return;
+    }
+    reply_array(reply, scan->keys);
+    reply_move(reply, &scan->found);
+}
+
+void run_keys(struct command *command)
+{
+    struct scan *scan = begin(command, finish_keys);
+    if (scan == NULL)
+        return;
+    scan->keys_wanted = SCAN_KEYS_MAX;
+    if (match(scan, word_at(&command->words, 1)))
+        ask(command);
+    else
+        connection_answered(command);
+}
+
+/* ---- DBSIZE ---- */
+
+static void finish_dbsize(struct scan *scan)
+{
+    struct reply *reply = &scan->command->reply;
+    if (scan->piece.cursor == 0)
+        reply_number(reply, (int64_t)scan->keys);
+    else
+        reply_error(reply, "ERR DBSIZE counts keys for about a second: that is not enough for this "
+                           "database. \"torc count\" takes its time and counts all");
+}
+
+void run_dbsize(struct command *command)
+{
+    struct scan *scan = begin(command, finish_dbsize);
+    if (scan == NULL)
+        return;
+    scan->piece.count = true;
+    ask(command);
+}
+
+/* ---- RANDOMKEY ---- */
+
+static void finish_randomkey(struct scan *scan)
+{
+    struct reply *reply = &scan->command->reply;
+    if (scan->keys != 0)
+        reply_move(reply, &scan->found);
+    else if (scan->piece.cursor == 0)
+        reply_null(reply);
+    else
+        reply_error(reply, "ERR RANDOMKEY found no key within about a second. Use SCAN");
+}
+
+/* Answers with the first key behind a random cursor. */
+void run_randomkey(struct command *command)
+{
+    const struct connection *connection = command->connection;
+    const uint32_t partitions = connection_bucket(connection).partitions;
+    struct scan *scan = begin(command, finish_randomkey);
+    if (scan == NULL)
+        return;
+    const uint64_t count = connection->door->counters.commands + command->deadline_ns;
+    const uint64_t random = XXH3_64bits(&count, sizeof count);
+    if (partitions != 0)
+        scan->piece.cursor = random % (partitions * TORC_SCAN_PARTITION);
+    scan->keys_wanted = 1;
+    scan->takes_one = scan->wraps = true;
+    ask(command);
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * WATCH, MULTI, EXEC. The commands of a MULTI that all work on one key are one change of its
+ * record: atomic, and only if no watched version has changed. A MULTI with several keys is refused,
+ * or, if the settings say so, run command by command.
+ */
+#ifndef REDIS_TRANSACTION_H
+#define REDIS_TRANSACTION_H
+
+#include "tools/redis/command.h"
+
+#define TRANSACTION_COMMANDS_MAX 10000u
+
+struct connection;
+
+struct queued {
+    struct queued *next;
+    const struct command_kind *kind;
+    struct words words;
+};
+
+struct watched {
+    struct watched *next;
+    uint64_t version; /* 0: the key did not exist */
+    uint16_t bucket, key_bytes;
+    uint8_t key[];
+};
+
+/* Of a connection from the first WATCH or MULTI on, then of the command EXEC. */
+struct transaction {
+    struct buffer_budget *budget;
+    bool is_open;   /* MULTI came: commands are queued */
+    bool is_broken; /* one of them was refused: EXEC will be, too */
+    struct queued *first, **last;
+    uint32_t count;
+    struct watched *watched;
+    struct words watched_key; /* for an EXEC whose commands have no key; holds no input */
+
+    struct command *part; /* the command under way, where they run one by one */
+    bool is_working;
+};
+
+/* True: the connection is in a MULTI, which took the command and answered it. */
+bool transaction_queue(struct command *command);
+
+/* A command of the MULTI was refused. */
+void transaction_break(struct connection *connection);
+
+/* A command that ran as a part of an EXEC has its reply. */
+void transaction_part_answered(struct command *part);
+
+/* Frees the connection's transaction, if it has one. */
+void transaction_discard(struct connection *connection);
+
+/* NULL is allowed. */
+void transaction_free(struct transaction *transaction);
+
+#endif
