@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/wire/operations.h"
 
 #define RATE_SAVED_NS  100000000u /* an idle account saves up the requests of this time */
 #define RATE_DELAY_US  25000u     /* after which a refused client asks again, at the earliest */
@@ -63,10 +64,8 @@ static bool has_rights(const struct account *account, const struct wire_frame *f
 {
     const struct wire_request *request = request_of(frame);
     unsigned needed = frame->type == WIRE_FRAME_READ ? ACCOUNT_READ : ACCOUNT_WRITE;
-    /* The engine's own operations, other than those of sessions and scans. */
-    if (request != NULL &&
-        ((request->operation > WIRE_OP_SESSION_CLOSE && request->operation < WIRE_OP_PUT) ||
-            request->operation > WIRE_OP_SCAN))
+    if (request != NULL && wire_operation_is_engines(request->operation) &&
+        wire_operations[request->operation].sender != WIRE_SENDER_CLIENT)
         needed = ACCOUNT_ADMIN;
     /* A restored record raises the versions of all keys of its partition. */
     if (request != NULL && (request->flags & WIRE_RESTORES) != 0 && !MUTANT(anybody_restores))

@@ -6,6 +6,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/tail.h"
+#include "engine/wire/operations.h"
 
 _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
                    TORC_COMMAND_EXPIRES == (int)WIRE_EXPIRES &&
@@ -106,6 +107,7 @@ static __attribute__((noinline)) void vnode_apply_own(
         vnode_limits_apply(set, vnode, entry);
         break;
     default:
+        TORC_ASSERT(wire_operation_is_reserved(request->operation)); /* each row has a case */
         answer.status = TORC_STATUS_NO_SERVICE;
     }
     tail_answer(set, &set->chains.chain[vnode], entry, &session, &answer);

@@ -8,6 +8,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/head.h"
+#include "engine/wire/operations.h"
 
 bool vnode_has_bucket_any(
     const struct ring *ring, const struct ring_class *class, const struct wire_request *request)
@@ -177,9 +178,8 @@ static uint16_t vnode_unknown(
         return TORC_STATUS_NO_BUCKET;
     if (request->bucket != 0 && request->operation < WIRE_OP_PUT)
         return TORC_STATUS_INVALID;
-    if (request->operation == WIRE_OP_NOOP || request->operation == WIRE_OP_TIME ||
-        request->operation == WIRE_OP_LIMITS || request->operation == WIRE_OP_CLEAR)
-        return TORC_STATUS_INVALID; /* only heads create these */
+    if (wire_operations[request->operation].sender == WIRE_SENDER_HEAD)
+        return TORC_STATUS_INVALID;
     if ((request->flags & WIRE_RESTORES) != 0)
         return vnode_restores_refusal(set, request);
     if (request->flags != 0) {
@@ -190,8 +190,8 @@ static uint16_t vnode_unknown(
             return TORC_STATUS_NOT_READY; /* without a clock, there is no expiry */
     }
     if (request->operation < WIRE_OP_PUT)
-        return request->operation <= WIRE_OP_SESSION_CLOSE ? TORC_STATUS_OK
-                                                           : TORC_STATUS_NO_SERVICE;
+        return wire_operation_is_reserved(request->operation) ? TORC_STATUS_NO_SERVICE
+                                                              : TORC_STATUS_OK;
     return head_accepts(set, vnode, request);
 }
 

@@ -10,6 +10,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/operations.h"
 
 /* Returns the status that refuses a linearizable read, or OK. */
 static uint16_t read_refusal_strict(
@@ -46,7 +47,8 @@ static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
         return TORC_STATUS_WRONG_EPOCH;
     if (!vnode_has_bucket(set->ring, vnode_class(set, vnode), request))
         return TORC_STATUS_NO_BUCKET;
-    if (request->operation > WIRE_OP_SCAN)
+    if (request->operation >= WIRE_OP_ENGINE_READS &&
+        wire_operation_is_reserved(request->operation))
         return TORC_STATUS_NO_SERVICE;
     if (!WIRE_OP_IS_READ(request->operation) || request->flags != 0 ||
         request->length > VNODE_WAIT_BYTES ||
@@ -133,8 +135,7 @@ static bool read_is_dirty(
         if (other->key_bytes == request->key_bytes &&
             memcmp(wire_request_key(other), wire_request_key(request), request->key_bytes) == 0)
             return true;
-        if (TORC_UNLIKELY(
-                other->operation == WIRE_OP_LIMITS && (other->argument & WIRE_LIMITS_EVICTS) != 0))
+        if (TORC_UNLIKELY(other->operation < WIRE_OP_PUT) && wire_request_holds_reads(other))
             return true;
     }
     return last > applied &&

@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/wire/crc.h"
 #include "engine/wire/frames.h"
+#include "engine/wire/operations.h"
 
 /* The length comes first, so that the rest is whole words if the request is. */
 static inline __attribute__((always_inline)) uint32_t check_request_crc(
@@ -29,39 +30,16 @@ static inline uint32_t check_entry_crc(const struct wire_entry *entry)
         WIRE_CRC_START, (const uint8_t *)entry + WIRE_ENTRY_CRC_START, WIRE_ENTRY_CRC_BYTES);
 }
 
-static inline bool check_no_session(const struct wire_session *session)
-{
-    return (session->epoch | session->number) == 0;
-}
-
 /* Checks an operation of the engine, each of which has one shape. Reserved operations have no key
  * either, and a vnode refuses them. */
 static inline bool check_engine_operation(const struct wire_request *request)
 {
     if (request->length != sizeof *request || request->key_bytes != 0)
         return false;
-    switch (request->operation) {
-    case WIRE_OP_SESSION_OPEN: /* {life, account} */
-        return request->session.number <= UINT16_MAX &&
-               (request->number | request->awaited_behind) == 0;
-    case WIRE_OP_NOOP:
-        return check_no_session(&request->session) &&
-               (request->number | request->awaited_behind) == 0;
-    case WIRE_OP_TIME:
-        return check_no_session(&request->session) &&
-               (request->number | request->awaited_behind | request->argument) == 0;
-    case WIRE_OP_CLEAR:
-        return request->bucket != 0 && check_no_session(&request->session) &&
-               (request->number | request->awaited_behind) == 0;
-    case WIRE_OP_LIMITS:
-        return wire_limits_are_sane(request->argument) && check_no_session(&request->session) &&
-               (request->number | request->awaited_behind) == 0;
-    case WIRE_OP_SESSION_CLOSE:
-        return request->session.number != 0 && request->argument == 0 &&
-               (request->number | request->awaited_behind) == 0;
-    default:
+    if (wire_operation_is_reserved(request->operation))
         return request->operation != 0;
-    }
+    return (request->number | request->awaited_behind) == 0 &&
+           wire_operations[request->operation].is_sound(request);
 }
 
 /* Checks key, value and session of a service's operation. If the key is longer than the request,
@@ -113,12 +91,10 @@ static inline enum wire_drop check_unusual_entry(const struct wire_entry *entry)
 {
     const struct wire_request *request = &entry->request;
     const uint8_t operation = request->operation;
-    const bool is_engines =
-        operation <= WIRE_OP_TIME || operation == WIRE_OP_LIMITS || operation == WIRE_OP_CLEAR;
-    const bool is_known = operation == WIRE_OP_CLEAR
-                              ? request->flags == 0
-                              : operation >= WIRE_OP_PUT && check_write_flags(request);
-    if ((operation < WIRE_OP_PUT && !is_engines) || entry->flags != 0 ||
+    const bool is_known = operation < WIRE_OP_PUT
+                              ? wire_operations[operation].has_bucket && request->flags == 0
+                              : check_write_flags(request);
+    if ((operation < WIRE_OP_PUT && wire_operation_is_reserved(operation)) || entry->flags != 0 ||
         (!wire_request_is_plain(request) && !is_known))
         return WIRE_DROP_bad_flags;
     const bool has_place = request->key_bytes != 0 || (entry->hash | entry->position) == 0;

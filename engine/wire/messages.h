@@ -153,10 +153,10 @@ struct WIRE_PACKED wire_frame {
 static_assert(sizeof(struct wire_frame) == 16, "frame head");
 
 /*
- * The one list of operations. 1 to 15 are the engine's, of one shape each, without key or value; 16
+ * The numbers of operations. 1 to 15 are the engine's, of one shape each, without key or value; 16
  * to 127 a service's writes and 128 to 239 its reads, with a key of 1..TORC_KEY_BYTES_MAX bytes and
  * a value of up to TORC_VALUE_BYTES_MAX; from 240 on reads of the engine. A service defines which
- * of its numbers exist. Reserved operations are refused.
+ * of its numbers exist. Reserved operations are refused. operations.h has the rules of each.
  */
 enum wire_operation {
     WIRE_OP_SESSION_OPEN = 1,  /* argument: a nonce of the client's; session: its life, and its

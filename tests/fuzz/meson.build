@@ -13,6 +13,7 @@ fuzz_args = ['-fsanitize=fuzzer,address,undefined', '-fno-sanitize-recover=all']
 fuzz_wire = executable('fuzz-wire',
   files('wire_fuzz.c', '../../engine/wire/build.c', '../../engine/wire/crc.c',
     '../../engine/wire/frames.c', '../../engine/wire/names.c', '../../engine/wire/open.c',
+    '../../engine/wire/operations.c',
     '../../engine/wire/refuse.c', '../../engine/wire/request.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: isal,
   c_args: fuzz_args, link_args: fuzz_args)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/storage/journal.h"
+#include "engine/wire/operations.h"
 #include "tools/cli/log.h"
 
 static const struct {
@@ -21,22 +22,6 @@ static const struct {
     [JOURNAL_PLACES] = {"places", sizeof(struct journal_head)},
     [JOURNAL_ANEW] = {"anew", sizeof(struct journal_head)}};
 
-static const char *operation_name(uint16_t operation)
-{
-    static const char *const names[] = {[WIRE_OP_SESSION_OPEN] = "session-open",
-        [WIRE_OP_SESSION_CLOSE] = "session-close",
-        [WIRE_OP_NOOP] = "none",
-        [WIRE_OP_LIMITS] = "limits",
-        [WIRE_OP_CLEAR] = "clear",
-        [WIRE_OP_PUT] = "put",
-        [WIRE_OP_DELETE] = "delete",
-        [WIRE_OP_CAS] = "cas",
-        [WIRE_OP_ADD] = "add",
-        [WIRE_OP_EXPIRE] = "expire",
-        [WIRE_OP_TIME] = "time"};
-    return operation < CLI_COUNT(names) && names[operation] != NULL ? names[operation] : "unknown";
-}
-
 static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t bytes)
 {
     const struct journal_former *former = (const struct journal_former *)entry;
@@ -48,7 +33,8 @@ static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t by
         return;
     cli_set_number(json, "sequence", entry->sequence);
     cli_set_number(json, "epoch", entry->epoch);
-    cli_set_text(json, "operation", operation_name(request->operation));
+    const char *name = wire_operations[request->operation].name;
+    cli_set_text(json, "operation", name != NULL ? name : "unknown");
     if (request->length < head + request->key_bytes ||
         request->length > bytes - (min_bytes - head) || request->key_bytes == 0)
         return;

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/wire/operations.h"
+
+static bool has_no_session(const struct wire_request *request)
+{
+    return (request->session.epoch | request->session.number) == 0;
+}
+
+/* In place of a session, it has the client's id and its account. */
+static bool session_open_is_sound(const struct wire_request *request)
+{
+    return request->session.number <= UINT16_MAX;
+}
+
+static bool session_close_is_sound(const struct wire_request *request)
+{
+    return request->session.number != 0 && request->argument == 0;
+}
+
+static bool time_is_sound(const struct wire_request *request)
+{
+    return has_no_session(request) && request->argument == 0;
+}
+
+static bool limits_is_sound(const struct wire_request *request)
+{
+    return has_no_session(request) && wire_limits_are_sane(request->argument);
+}
+
+static bool limits_may_evict(const struct wire_request *request)
+{
+    return (request->argument & WIRE_LIMITS_EVICTS) != 0;
+}
+
+static bool clear_is_sound(const struct wire_request *request)
+{
+    return has_no_session(request) && request->bucket != 0;
+}
+
+const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
+    [WIRE_OP_SESSION_OPEN] = {.name = "session-open",
+        .sender = WIRE_SENDER_CLIENT,
+        .is_sound = session_open_is_sound},
+    [WIRE_OP_SESSION_CLOSE] = {.name = "session-close",
+        .sender = WIRE_SENDER_CLIENT,
+        .is_sound = session_close_is_sound},
+    [WIRE_OP_NOOP] = {.name = "none", .sender = WIRE_SENDER_HEAD, .is_sound = has_no_session},
+    /* Any entry moves the time, so reads check for expiry by themselves. */
+    [WIRE_OP_TIME] = {.name = "time", .sender = WIRE_SENDER_HEAD, .is_sound = time_is_sound},
+    [WIRE_OP_LIMITS] = {.name = "limits",
+        .sender = WIRE_SENDER_HEAD,
+        .is_sound = limits_is_sound,
+        .holds_reads = limits_may_evict},
+    /* Its bucket was removed, so nobody reads its keys. */
+    [WIRE_OP_CLEAR] = {.name = "clear",
+        .sender = WIRE_SENDER_HEAD,
+        .is_sound = clear_is_sound,
+        .has_bucket = true},
+    [WIRE_OP_PUT] = {.name = "put"},
+    [WIRE_OP_DELETE] = {.name = "delete"},
+    [WIRE_OP_CAS] = {.name = "cas"},
+    [WIRE_OP_ADD] = {.name = "add"},
+    [WIRE_OP_EXPIRE] = {.name = "expire"},
+    [WIRE_OP_SCAN] = {.name = "scan", .sender = WIRE_SENDER_CLIENT},
+};

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the users of the table of operations rely on.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine/wire/operations.h"
+#include "tests/harness/group.h"
+
+static void each_row_is_complete(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i <= UINT8_MAX; i++) {
+        const struct wire_operation_rule *rule = &wire_operations[i];
+        const bool is_used = rule->sender != WIRE_SENDER_NOBODY;
+        const bool is_logged = is_used && !WIRE_OP_IS_READ(i);
+        if (wire_operation_is_engines((uint8_t)i))
+            assert_true((rule->name != NULL) == is_used);
+        else
+            assert_false(is_used);
+        assert_true((rule->is_sound != NULL) == is_logged);
+        assert_true(is_logged || (rule->holds_reads == NULL && !rule->has_bucket));
+        assert_true(is_logged || rule->sender != WIRE_SENDER_HEAD);
+    }
+}
+
+static void names_differ(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i <= UINT8_MAX; i++)
+        for (unsigned j = 0; j < i && wire_operations[i].name != NULL; j++)
+            if (wire_operations[j].name != NULL)
+                assert_string_not_equal(wire_operations[i].name, wire_operations[j].name);
+}
+
+/* A member of level 0 drops an entry with any other operation of the engine. */
+static void new_operations_of_the_engine_have_a_level(void **state)
+{
+    (void)state;
+    static const uint8_t first[] = {WIRE_OP_SESSION_OPEN, WIRE_OP_SESSION_CLOSE, WIRE_OP_NOOP,
+        WIRE_OP_TIME, WIRE_OP_LIMITS, WIRE_OP_CLEAR, WIRE_OP_SCAN};
+    for (unsigned i = 0; i <= UINT8_MAX; i++)
+        if (wire_operations[i].sender != WIRE_SENDER_NOBODY)
+            assert_true(
+                (wire_operations[i].level == 0) == (memchr(first, (int)i, sizeof first) != NULL));
+}
+
+TEST_GROUP(wire_operations)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_row_is_complete),
+        cmocka_unit_test(names_differ),
+        cmocka_unit_test(new_operations_of_the_engine_have_a_level),
+    };
+    return GROUP_RUN(tests);
+}
