@@ -8,7 +8,8 @@ HEADER is engine/base/mutant.h, whose RAFT_MUTANTS and TEST_MUTANTS these are. L
 then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a test under tests/, FOLDER/GROUP all tests
 of a file; door:NAME is tests/redis/NAME_test.c,
 storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
-scans:SEED one with a client that scans, plans:SEED one with an operator who plans, world:NAME that of tests/bugs/NAME.seed.
+scans:SEED one with a client that scans, plans:SEED one with an operator who plans, unequal:SEED one whose nodes differ,
+world:NAME that of tests/bugs/NAME.seed.
 
 A bug counts as seen if the program passes without it and fails with it. A program that does not end
 sees nothing: the test needs an assertion for that bug.

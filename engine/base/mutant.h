@@ -189,6 +189,7 @@
     X(gave_up_reads, "who gave a chain up goes on answering reads of it")                          \
     X(read_down_counted, "a read goes down the chain past a joiner that is counted")               \
     X(link_forgotten_unanswered, "what came on a link is not acknowledged before another has it")  \
+    X(link_outlives_worker, "a link goes on to a worker that its member does not have any more")   \
     X(link_given_away, "a chain's new successor may get the link of its new predecessor")          \
     X(suffix_kept, "a joiner keeps entries that the chain does not have")                          \
     X(delta_base_unchecked, "a joiner's state counts as one of this history, whatever it is")      \

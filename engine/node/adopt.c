@@ -2,7 +2,7 @@
  *
  * A worker adopts a ring. For each changed chain that has or had a replica here, a vnode begins,
  * changes or ends. Other chains are not disturbed. A link begins when a peer first appears, and
- * begins again when the peer has another incarnation.
+ * begins again when the peer has another incarnation. It is dead while the ring has no such peer.
  */
 #include <string.h>
 
@@ -34,6 +34,17 @@ static uint8_t worker_position(
 static size_t adopt_peer(const struct worker *worker, uint16_t member, uint16_t peer_worker)
 {
     return (size_t)member * worker->workers_max + peer_worker;
+}
+
+/*
+ * True if the ring has this worker of another node. A link outlives the node that it was made for:
+ * the member's slot may be free now, or belong to a node with fewer workers, or to this node.
+ */
+static bool is_peer(
+    const struct worker *worker, const struct ring *ring, uint16_t member, uint16_t peer_worker)
+{
+    return member < ring->members && ring->member[member].id != worker->self_id &&
+           (peer_worker < ring->member[member].workers || MUTANT(link_outlives_worker));
 }
 
 /* True if the link leads to a neighbour or the tail of any chain. */
@@ -121,8 +132,7 @@ uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worke
     uint32_t number = worker->link_by_peer[adopt_peer(worker, member, peer_worker)];
     if (TORC_LIKELY(number != WORKER_NO_LINK))
         return number;
-    if (member >= worker->ring->members || peer_worker >= worker->ring->member[member].workers ||
-        worker->ring->member[member].id == worker->self_id)
+    if (!is_peer(worker, worker->ring, member, peer_worker))
         return WORKER_NO_LINK;
     return link_to(worker, worker->ring, (struct ring_replica){member, peer_worker});
 }
@@ -187,12 +197,13 @@ static void adopt_members(struct worker *worker, const struct ring *ring)
     }
     for (uint32_t i = 0; i < chains->links; i++) {
         struct link *link = &chains->link[i];
-        bool is_member = link->member < ring->members, dead = link->dead;
+        const bool has_peer = is_peer(worker, ring, link->member, link->peer_worker);
+        const bool dead = link->dead;
         link->credit = worker->credit; /* the next LINK_ACK tells the peer */
-        link->dead = !is_member || !ring_member_serves(ring->member[link->member].state);
+        link->dead = !has_peer || !ring_member_serves(ring->member[link->member].state);
         if (dead && !link->dead)
             chain_activate(chains, i); /* its packets in flight have to time out now */
-        if (!is_member)
+        if (!has_peer)
             continue;
         link->address = ring->member[link->member].address;
         link->address.port = (uint16_t)(link->address.port + link->peer_worker);

@@ -11,6 +11,8 @@
  */
 #include <string.h>
 
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
 #include "engine/node/worker.h"
 #include "engine/replication/send/datagram.h"
 
@@ -53,8 +55,12 @@ void worker_check_silence(struct worker *worker)
     memset(worker->silent, 0, sizeof *worker->silent * worker->members);
     for (uint32_t i = 0; i < chains->links; i++) {
         const struct link *link = &chains->link[i];
-        if (link->dead || link->member >= worker->ring->members)
+        if (link->dead)
             continue;
+        /* A worker that does not exist never answers, and its healthy node would be isolated. */
+        TORC_ASSERT(link->member < worker->ring->members);
+        TORC_ASSERT(link->peer_worker < worker->ring->member[link->member].workers ||
+                    MUTANT(link_outlives_worker));
         const uint32_t silent = silence_look(worker, i);
         if (silent > worker->silent[link->member])
             worker->silent[link->member] = silent;

@@ -42,6 +42,7 @@ bugs_groups = [
   'link_numbers_begin_again',
   'link_oldest_of_another_turn',
   'link_taken_twice',
+  'link_to_absent_worker',
   'log_window_of_one',
   'no_link_for_a_successor',
   'older_log_believed',
