@@ -21,6 +21,15 @@ struct restore {
     size_t error_bytes;
 };
 
+/* Returns the number of workers that wrote the logs. */
+static uint32_t restore_writers(const struct restore *restore)
+{
+    uint32_t end = TORC_DISK_STREAMS_MAX;
+    while (end > TORC_DISK_STREAM_WORKER && restore->host[end - 1].stream.segments == 0)
+        end--;
+    return end - TORC_DISK_STREAM_WORKER;
+}
+
 static int restore_refused(const struct restore *restore, int error)
 {
     const struct node_restore_report *report = node_restore_report(restore->node->engine);
@@ -36,6 +45,14 @@ static int restore_refused(const struct restore *restore, int error)
             "shared object of this service to services",
             restore->node->config.data_dir, report->service);
         return -TORC_ECONFIG;
+    }
+    if (error == -TORC_ENOMEM && restore_writers(restore) < restore->node->workers) {
+        (void)snprintf(restore->error, restore->error_bytes,
+            "data_dir: the log of worker %" PRIu32 " does not fit into one of %u workers: set "
+            "workers back to %" PRIu32 " (and memory.kv, if it was higher). To add workers, drain "
+            "this node first",
+            worker, (unsigned)restore->node->workers, restore_writers(restore));
+        return error;
     }
     const char *what =
         error == -TORC_ECONFIG  ? disk_head_text(report->fault.head)
