@@ -51,7 +51,7 @@ if get_option('bench')
   # Its speed, all of it optimised together: takes long to link, so only when asked for.
   executable('bench-sim', 'sim/torc_sim.c', sim_sources, world_sources, net_sim_sources,
     c_args: ['-D_GNU_SOURCE'] + (engine_lto ? ['-flto=auto'] : []), link_args: engine_lto_args,
-    dependencies: [engine_dep, crypt_dep, disk_sim_dep, host_storage_dep], build_by_default: false)
+    dependencies: [engine_dep, crypt_dep, net_frame_dep, disk_sim_dep, host_storage_dep], build_by_default: false)
   test('bench-sim', torc_sim, args: ['--benchmark'], suite: 'bench', is_parallel: false)
   # Counts are alike everywhere with this compiler and these flags (docs/SIMULATOR.md, "Speed").
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
@@ -68,6 +68,7 @@ test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.0
 foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach
+test('sim-unequal', torc_sim, args: ['--unequal', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-golden', python, args: [sim_replay, 'golden', torc_sim], suite: 'sim', timeout: 60)
 test('sim-refuse', python, args: [sim_replay, 'refuse', torc_sim], suite: 'sim')
 test('sim-seeds', python, args: [sim_replay, 'seeds', torc_sim, meson.current_source_dir() / 'bugs'],

@@ -114,14 +114,6 @@ void world_stall(struct world *world, unsigned id, uint64_t ns)
     world_due(world, id);
 }
 
-void world_workers(struct world *world, unsigned id, unsigned workers)
-{
-    if (workers > world->config.workers || world->node[id].node != NULL)
-        abort();
-    world->plan->member[ring_member_by_id(world->plan, id)].workers = (uint16_t)workers;
-    world->member[id - 1].workers = (uint16_t)workers; /* what the node says of itself */
-}
-
 void world_start(struct world *world, unsigned id)
 {
     struct world_node *node = &world->node[id];
@@ -129,7 +121,7 @@ void world_start(struct world *world, unsigned id)
     node->incarnation = world_random(world, 0) | 1;
     node->config.incarnation = node->incarnation;
     world_live_start(node);
-    world_live_memory(world, node);
+    world_equip(world, id);
     uint64_t bytes = node_memory_bytes(&node->config, NULL, &why);
     if (bytes == 0) {
         fprintf(stderr, "node %u: %s\n", id, why);
@@ -215,8 +207,9 @@ static struct ring_spec world_plan(struct world *world)
 {
     const struct world_config *config = &world->config;
     for (unsigned i = 0; i < config->nodes; i++) {
-        world->member[i] = (struct ring_member){
-            .id = i + 1, .workers = (uint16_t)config->workers, .address = world_address(i + 1, 0)};
+        world->member[i] = (struct ring_member){.id = i + 1,
+            .workers = (uint16_t)world_first_workers(config, i + 1),
+            .address = world_address(i + 1, 0)};
         snprintf(world->member[i].name, sizeof world->member[i].name, "n%u", i + 1);
     }
     struct ring_spec spec = {.cluster = WORLD_CLUSTER,
@@ -294,6 +287,7 @@ struct world *world_create(const struct world_config *config)
     agenda_init(&world->agenda, config->nodes * (world->config.workers + 1));
     for (unsigned i = 0; i < WORLD_TX; i++)
         world_tx_blank(world, i);
+    world->train = config->cuts_trains ? world_train_create() : NULL;
     struct ring_spec spec = world_plan(world);
     for (unsigned id = 1; id <= config->nodes; id++)
         world_add_node(world, &spec, id);
@@ -319,6 +313,7 @@ void world_destroy(struct world *world)
     world_seals_destroy(world->seals);
     story_destroy(world->story);
     net_sim_destroy(world->net);
+    free(world->train);
     free(world->end);
     free(world->plan);
     free(world);

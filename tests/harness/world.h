@@ -66,6 +66,9 @@ struct world_config {
     uint32_t spare;   /* quotas that each worker has memory for beside one for each partition */
     uint32_t memory;  /* at each start a worker has memory for up to so many more quotas than there
                          are partitions, and quotas follow; 0: quotas stay as they are */
+    bool unequal;     /* nodes differ from each other, and change when they restart: `workers` is
+                         the most that one has, and `log_bytes` is a guide (world_hardware.c) */
+    bool cuts_trains; /* packets are joined and cut by the drivers' code (world_trains.c) */
 };
 
 struct net_sim;
@@ -93,6 +96,13 @@ struct world_protection {
     uint64_t changed;   /* times that all key files were changed */
 };
 struct world_protection world_protection(const struct world *world);
+
+/* Of packets that travel as trains (config.cuts_trains). */
+struct world_trains {
+    const char *broken; /* what did not hold; NULL: all did */
+    uint64_t cut;       /* trains of several packets */
+};
+struct world_trains world_trains(const struct world *world);
 
 struct node *world_node(struct world *world, unsigned id); /* from 1 */
 /* The newest that any node published; before there is one, the one that is to come. Valid until the
@@ -122,6 +132,8 @@ void world_disk_holds(struct world *world, unsigned id, uint64_t bytes);
 bool world_may_wipe(const struct world *world, unsigned id);
 /* A node that is down has so many workers, no more than config.workers, when it starts. */
 void world_workers(struct world *world, unsigned id, unsigned workers);
+/* The workers that the node has, or had when it ran last. */
+unsigned world_workers_of(const struct world *world, unsigned id);
 /* Its disk, for faults and for a look at what it did (drivers/disk/sim.h). */
 struct torc_disk *world_disk(struct world *world, unsigned id);
 /* The cluster state as that node has it; NULL: it is down. */

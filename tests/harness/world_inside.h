@@ -57,6 +57,7 @@ struct world_node {
     int64_t day_ahead_ms; /* its time of day is the world's and so much */
     /* its disk, and the log of Raft on it */
     struct torc_disk *disk;
+    bool has_run;        /* with this disk */
     uint64_t disk_bytes; /* that it holds; 0: no limit */
     struct host_storage *storage;
     struct membership_store store;
@@ -89,7 +90,9 @@ struct world {
     void *started_context;
     uint64_t hash;
     struct story *story;
-    struct world_seals *seals;   /* NULL: packets are not protected */
+    struct world_seals *seals; /* NULL: packets are not protected */
+    struct train *train;       /* NULL: packets travel singly */
+    struct world_trains trains;
     struct torc_tx tx[WORLD_TX]; /* each the data of a blank packet of `net` */
 };
 
@@ -125,11 +128,23 @@ uint64_t clock_at(const struct world_node *node, uint64_t world_ns);
 uint64_t clock_reaches(
     const struct world_node *node, uint64_t now_ns, uint64_t shown_ns, uint64_t then_ns);
 
+/* ---- world_hardware.c ---- */
+
+/* The workers that a node has at first. */
+unsigned world_first_workers(const struct world_config *config, unsigned id);
+/* Gives a node that is about to start its workers and its memory. */
+void world_equip(struct world *world, unsigned id);
+
+/* ---- world_trains.c ---- */
+
+struct train *world_train_create(void);
+/* Sends the first `count` packets of world->tx. */
+void world_send_trains(struct world *world, const struct world_end *end, unsigned count);
+
 /* ---- world_live.c ---- */
 
 void world_live_add(struct world *world, unsigned id);
 void world_live_start(struct world_node *node);
-void world_live_memory(struct world *world, struct world_node *node);
 void world_live_end(struct world_node *node);
 void world_live_disk(struct world *world, struct world_node *node);
 const struct ring *world_live_ring(const struct world *world);

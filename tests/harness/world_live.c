@@ -8,7 +8,6 @@
 #include <torc/error.h>
 
 #include "drivers/host/stream.h"
-#include "engine/base/prng.h"
 #include "engine/cluster/quota.h"
 #include "engine/node/internal.h"
 #include "tests/harness/world_inside.h"
@@ -84,7 +83,8 @@ static void live_report_disk_free(const struct world *world, const struct world_
     const uint64_t used = disk_sim_bytes(node->disk);
     if (node->disk_bytes != 0)
         node_set_disk_free(end->node, end->worker,
-            used < node->disk_bytes ? (node->disk_bytes - used) / world->config.workers : 0);
+            used < node->disk_bytes ? (node->disk_bytes - used) / world_workers_of(world, end->id)
+                                    : 0);
 }
 
 void world_live_complete(struct world *world, const struct world_end *end)
@@ -112,23 +112,6 @@ uint64_t world_live_request(struct world *world, const struct world_end *end)
 struct torc_disk *world_disk(struct world *world, unsigned id)
 {
     return world->node[id].disk;
-}
-
-/* Members have different amounts of memory, and more after a restart, or as much: a quota never
- * falls below what a vnode holds, so with less there might be no place for all replicas. */
-void world_live_memory(struct world *world, struct world_node *node)
-{
-    if (world->config.memory == 0)
-        return;
-    struct prng prng = {node->incarnation};
-    const uint32_t places = world->config.places;
-    const uint32_t min =
-        (places > world->config.partitions ? places : world->config.partitions) + 1;
-    const uint32_t quotas = min + prng_below(&prng, world->config.memory);
-    if (quotas > node->config.kv_vnodes)
-        node->config.kv_vnodes = quotas;
-    node->config.vnodes_max = node->config.membership.slots = min;
-    node->config.membership.kv_blocks = node->config.kv_vnodes * world->config.class.kv_blocks;
 }
 
 /* A process begins, with what the disk kept. */
@@ -166,6 +149,7 @@ void world_wipe(struct world *world, unsigned id)
     if (world->node[id].node != NULL)
         abort();
     disk_sim_wipe(world->node[id].disk);
+    world->node[id].has_run = false;
     world->node[id].config.disk.identity = world->node[id].disk->identity;
 }
 

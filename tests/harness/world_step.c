@@ -304,8 +304,11 @@ static void end_step(struct world *world, struct world_end *end)
         end_tell(world, end, &world->tx[i]);
     if (world->seals != NULL)
         world_seals_send(world->seals, end, &burst);
-    for (unsigned i = 0; i < burst.tx_used; i++)
-        world_send_tx(world, end, i);
+    if (TORC_UNLIKELY(world->train != NULL))
+        world_send_trains(world, end, burst.tx_used);
+    else
+        for (unsigned i = 0; i < burst.tx_used; i++)
+            world_send_tx(world, end, i);
     end_took(world, end, count);
     end->wake_ns = wake_ns > now_ns ? wake_ns : now_ns + WORLD_SOON_NS;
     if (TORC_UNLIKELY(end->count > 0))

@@ -49,7 +49,7 @@ static struct wire_admin word_add(const struct admin *admin, uint32_t id)
         .id = id,
         .ip = address.ip,
         .port = address.port,
-        .workers = (uint16_t)admin->plan->world.workers};
+        .workers = (uint16_t)world_workers_of(admin->world, id)};
     snprintf(word.name, sizeof word.name, "n%u", id);
     return word;
 }

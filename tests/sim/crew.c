@@ -61,10 +61,11 @@ struct crew {
         *over_ns; /* [values_capacity] when its key is gone at the latest; 0: it does not end */
     uint64_t values_capacity;
     unsigned pending, unread;
-    uint32_t final_next;   /* keys of crew_read_all still to be begun: from here, */
-    uint64_t final_ns;     /* from then on */
-    struct guests *guests; /* NULL: packets are not protected */
-    uint16_t account;      /* of clients with an odd number; 0: they have the cluster's key */
+    uint32_t final_next;    /* keys of crew_read_all still to be begun: from here, */
+    uint16_t final_buckets; /* in the first so many buckets, */
+    uint64_t final_ns;      /* from then on */
+    struct guests *guests;  /* NULL: packets are not protected */
+    uint16_t account;       /* of clients with an odd number; 0: they have the cluster's key */
     bool stopped, finals;
     char damage[256], broken[256];
 };
@@ -292,7 +293,8 @@ static void crew_step(void *context, struct torc_burst *burst)
     }
     const bool reads = crew->finals && client->number == 0;
     while (reads && burst->now_ns >= crew->final_ns && crew->final_next < crew->plan->keys &&
-           call_begin(client, crew->final_next, HISTORY_GET))
+           (buckets_id(crew->plan, crew->final_next) >= crew->final_buckets ||
+               call_begin(client, crew->final_next, HISTORY_GET)))
         crew->final_next++;
     client_core_step(client->core, burst);
     if (!crew->stopped && client->next_ns < burst->wake_ns)
@@ -406,8 +408,9 @@ uint64_t crew_over_ns(const struct crew *crew)
     return last_ns;
 }
 
-void crew_read_all(struct crew *crew)
+void crew_read_all(struct crew *crew, uint16_t buckets)
 {
+    crew->final_buckets = buckets;
     crew->finals = true;
     world_client(crew->world, 0, crew_step, &crew->client[0]);
 }

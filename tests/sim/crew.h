@@ -33,8 +33,8 @@ unsigned crew_place(const struct crew *crew, unsigned key);
 /* When all keys that end are gone; 0: there are none. */
 uint64_t crew_over_ns(const struct crew *crew);
 
-/* Reads every key of this era once. */
-void crew_read_all(struct crew *crew);
+/* Reads every key of the first so many buckets once. */
+void crew_read_all(struct crew *crew, uint16_t buckets);
 /* Of those reads: how many ended without an answer. */
 unsigned crew_unread(const struct crew *crew);
 

@@ -145,6 +145,9 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
         changes_tell(fate->trace, (world_now_ns(fate->world) - RUN_BEGIN_NS) / 1000,
             command_type(entry->data), &(struct changes_before){members, fate->before},
             &fate->state);
+    if (!state_sound(&fate->state))
+        broken(fate, "a command of type %u has broken an invariant of the cluster's state",
+            command_type(entry->data));
     if (!result.ring)
         return;
     fate->changed_ns = world_now_ns(fate->world);
@@ -157,7 +160,7 @@ static void copy(struct fate *fate, const struct membership *live)
     size_t bytes = state_image_bytes(&live->state);
     uint8_t *image = malloc(bytes);
     state_image_write(&live->state, image);
-    if (!state_image_read(&fate->state, image, bytes))
+    if (!state_image_read(&fate->state, image, bytes) || !state_sound(&fate->state))
         broken(fate, "a node's state is none");
     free(image);
     fate->applied = live->consensus.applied;

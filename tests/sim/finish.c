@@ -204,7 +204,8 @@ static void run_heal(struct run *run)
 /* A key's read may have to wait for what was left over to be committed. */
 static void run_read_all(struct run *run)
 {
-    crew_read_all(run->crew);
+    const bool has_all = !admin_is_crowded(run->admin); /* else a bucket found no memory */
+    crew_read_all(run->crew, has_all ? UINT16_MAX : fate_state(run->fate)->buckets);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 20 * S))
         run_fail(run, "liveness", "a read has no outcome although its deadline passed");
     if (crew_unread(run->crew) > 0)
@@ -249,8 +250,7 @@ void run_finish(struct run *run)
     const uint64_t over_ns = crew_over_ns(run->crew);
     if (over_ns > world_now_ns(run->world))
         world_run(run->world, over_ns - world_now_ns(run->world) + 1);
-    if (!admin_is_crowded(run->admin)) /* else some keys are in buckets that there are not */
-        run_read_all(run);
+    run_read_all(run);
     run_until_rest(run);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++)
         node_drain(world_node(run->world, id));

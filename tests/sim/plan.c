@@ -9,6 +9,7 @@
 #include "tests/sim/digests.h"
 
 #define PLAN_LARGE_BYTES_S 4000000ull /* of large values, so that no world takes for ever */
+#define PLAN_FRESH_SEEDS   10000u     /* tests record lower seeds, whose worlds must stay */
 #define MS                 1000000ull
 #define S                  1000000000ull
 
@@ -244,7 +245,7 @@ static void plan_for_scans(struct plan *plan)
 static void draw_onlookers(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x91a19dull};
-    const bool is_fresh = plan->seed >= 10000;
+    const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS;
     const bool scans = prng_below(&prng, 8) == 0 && is_fresh;
     const bool plans = prng_below(&prng, 5) == 0 && is_fresh;
     plan->scans = scans || options->scans;
@@ -258,6 +259,31 @@ static void draw_onlookers(struct plan *plan, const struct plan_options *options
         plan_for_scans(plan); /* snapshots that take a while */
 }
 
+/* Up to two or three workers; and in more worlds a quota that follows the members' memory. */
+static void draw_unequal(struct prng *prng, struct plan *plan, const struct plan_options *options)
+{
+    struct world_config *world = &plan->world;
+    world->unequal = true;
+    if (!plan->tight)
+        world->workers = draw(prng, 2, 3);
+    if (world->memory == 0 && plan->large == 0 && !is_rough(plan->seed, options) &&
+        prng_below(prng, 3) == 0)
+        world->memory = 1u << draw(prng, 1, 5);
+}
+
+/* In three worlds of four nodes differ from each other, and in one of two packets travel as trains.
+ * Drawn apart, like the onlookers. */
+static void draw_hardware(struct plan *plan, const struct plan_options *options)
+{
+    struct prng prng = {plan->seed ^ 0x4a2d3a2eull};
+    const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS && !options->uniform;
+    const bool unequal = prng_below(&prng, 4) != 0 && is_fresh;
+    const bool trains = prng_below(&prng, 2) == 0 && is_fresh;
+    plan->world.cuts_trains = trains || options->trains;
+    if (unequal || options->unequal)
+        draw_unequal(&prng, plan, options);
+}
+
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
 {
     if (options->benchmark)
@@ -265,6 +291,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     struct plan plan = draw_all(seed, options);
     draw_onlookers(&plan, options);
     draw_paths(&plan);
+    draw_hardware(&plan, options);
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
@@ -276,15 +303,17 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
 {
     const struct world_config *w = &plan->world;
     snprintf(text, bytes,
-        "%s%s%u nodes x %u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u dup "
+        "%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u dup "
         "%u "
-        "corrupt %u straggle %u of 1000, jitter %llu us%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+        "corrupt %u straggle %u of 1000, jitter %llu "
+        "us%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
-        plan->careful ? "careful, " : "", w->nodes, w->workers, w->partitions, w->replicas,
-        w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "", plan->clients, plan->keys,
-        (unsigned long long)plan->calls_per_s, w->loss, w->duplication, w->corruption, w->straggle,
-        (unsigned long long)w->jitter_ns / 1000, plan->cut_every_ns > 0 ? ", partitions" : "",
-        plan->pause_every_ns > 0 ? ", pauses" : "", plan->clock_every_ns > 0 ? ", clocks" : "",
+        plan->careful ? "careful, " : "", w->nodes, w->unequal ? "1 to " : "", w->workers,
+        w->partitions, w->replicas, w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "",
+        plan->clients, plan->keys, (unsigned long long)plan->calls_per_s, w->loss, w->duplication,
+        w->corruption, w->straggle, (unsigned long long)w->jitter_ns / 1000,
+        plan->cut_every_ns > 0 ? ", partitions" : "", plan->pause_every_ns > 0 ? ", pauses" : "",
+        plan->clock_every_ns > 0 ? ", clocks" : "",
         plan->crash_every_ns > 0 ? ", client crashes" : "",
         plan->restart_every_ns > 0 ? ", restarts" : "", plan->sever_every_ns > 0 ? ", no data" : "",
         plan->stall_every_ns > 0 ? ", stalls" : "", plan->hang_every_ns > 0 ? ", sick disks" : "",
@@ -295,5 +324,6 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->places > 0 ? ", several classes" : "",
         plan->strays > 0 ? ", frames of other epochs" : "", w->log_bytes > 0 ? ", small logs" : "",
         w->client_mtu > 0 ? ", clients behind a tunnel" : "", w->trains > 0 ? ", lost trains" : "",
-        plan->scans ? ", scans" : "", plan->planner_every_ns > 0 ? ", plans" : "");
+        w->cuts_trains ? ", cut trains" : "", plan->scans ? ", scans" : "",
+        plan->planner_every_ns > 0 ? ", plans" : "");
 }

@@ -80,6 +80,9 @@ struct plan_options {
     bool scans;     /* a client more, which scans all the time */
     bool digests;   /* replicas are compared, whatever the seed draws */
     bool plans;     /* an operator more, who plans changes and limits transfers */
+    bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */
+    bool trains;    /* packets travel as trains, likewise */
+    bool uniform;   /* neither is drawn: the worlds of older seed files */
     bool benchmark; /* three nodes, 1,000 calls a second, no faults */
 };
 

@@ -239,7 +239,7 @@ static struct wire_admin word_stage(struct planner *planner, const struct state 
     if (slot == STATE_NO_SLOT) {
         word.ip = address.ip;
         word.port = address.port;
-        word.workers = (uint16_t)planner->plan->world.workers;
+        word.workers = (uint16_t)world_workers_of(planner->world, id);
     } else if ((state->member[slot].flags & STATE_DRAINING) == 0) {
         word.verb =
             prng_below(&planner->prng, 3) == 0 ? WIRE_VERB_PLAN_REMOVE : WIRE_VERB_PLAN_DRAIN;

@@ -48,7 +48,7 @@ struct rules_ring {
 struct rules {
     struct world *world;
     const struct fate *fate;
-    unsigned nodes, workers;
+    unsigned nodes;
     uint32_t places;           /* partitions of all classes that there ever are */
     struct rules_ghost *ghost; /* [places] */
     struct rules_seen *seen;   /* [(nodes + 1) * places] */
@@ -69,7 +69,6 @@ struct rules *rules_create(
     rules->world = world;
     rules->fate = fate;
     rules->nodes = config->nodes;
-    rules->workers = config->workers;
     rules->places = places;
     rules->ghost = calloc(places, sizeof *rules->ghost);
     size_t vnodes = (size_t)places * (config->nodes + 1);
@@ -311,17 +310,22 @@ static void check_vnode(
     check_others(rules, id, vnode);
 }
 
-/* Vnodes that are gone from here. */
-static void forget_gone(
-    struct rules *rules, unsigned id, const struct vnode_set *set, unsigned worker)
+static bool has_vnode(const struct node *node, uint32_t place)
+{
+    for (uint32_t w = 0; w < node->shared.workers; w++)
+        if (node->worker[w]->vnodes.by_place[place] != VNODE_NONE)
+            return true;
+    return false;
+}
+
+/* Vnodes that are gone from all workers of the node. */
+static void forget_gone(struct rules *rules, unsigned id, const struct node *node)
 {
     for (uint32_t p = 0; p < rules->places; p++) {
         struct rules_seen *seen = seen_of(rules, p, id);
-        bool is_present = set->by_place[p] != VNODE_NONE;
-        if (!is_present && seen->epoch != 0 && rules->workers == 1)
+        if (seen->epoch != 0 && !has_vnode(node, p))
             forget_entries(seen, 0);
     }
-    (void)worker;
 }
 
 /*
@@ -386,7 +390,7 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
     const struct vnode_set *set = &node->worker[worker]->vnodes;
     uint32_t vnodes = inside_vnodes(node, worker);
     check_ring(rules, id);
-    forget_gone(rules, id, set, worker);
+    forget_gone(rules, id, node);
     for (uint32_t i = 0; i < vnodes; i++) {
         if (set->vnode[i].use != VNODE_IN_CHAIN)
             continue;
@@ -416,7 +420,7 @@ void rules_restarted(struct rules *rules, unsigned id)
 void rules_check_quiet(struct rules *rules)
 {
     for (unsigned id = 1; id <= rules->nodes; id++)
-        for (unsigned w = 0; w < rules->workers; w++)
+        for (unsigned w = 0; w < world_workers_of(rules->world, id); w++)
             check_quotas(rules, id, w);
     const struct ring *ring = world_ring(rules->world);
     for (uint32_t p = 0; p < rules->places; p++) {

@@ -35,6 +35,8 @@ void run_look(struct run *run)
         run_fail(run, "fate", fate_broken(run->fate));
     if (world_protection(run->world).broken != NULL)
         run_fail(run, "protection", world_protection(run->world).broken);
+    if (world_trains(run->world).broken != NULL)
+        run_fail(run, "train", world_trains(run->world).broken);
     if (admin_broken(run->admin) != NULL)
         run_fail(run, "operator", admin_broken(run->admin));
     if (echo_broken(run->echo) != NULL)
@@ -228,6 +230,7 @@ static void run_count(struct run *run)
     result->compared = run->digests.compared;
     result->repaired = run->digests.repaired;
     result->plans = planner_compared(run->planner);
+    result->trains = world_trains(run->world).cut;
     result->stalls = transfer_rules_stalls(run->transfers);
 }
 

@@ -30,7 +30,8 @@ struct options {
 static void usage(FILE *out)
 {
     fputs("usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
-          "                [--digests] [--plans] [--trace] [--json]\n"
+          "                [--digests] [--plans] [--unequal] [--trains] [--uniform] [--trace] "
+          "[--json]\n"
           "                [--protect HOW] [--mutant NAME|all|list [--search]] [--benchmark]\n"
           "\n"
           "  --seed N      the world to run; the same seed is the same world everywhere\n"
@@ -43,6 +44,10 @@ static void usage(FILE *out)
           "                on, some worlds have these two anyway\n"
           "  --digests     replicas are compared, and one is damaged; else in a quarter of the "
           "worlds\n"
+          "  --unequal     nodes differ in workers and memory, and change when they restart\n"
+          "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
+          "                10000 on, many worlds have these two anyway\n"
+          "  --uniform     no world has them anyway: older seed files have it\n"
           "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
           "                all the time. A stranger sends recorded packets again\n"
           "  --live        accepted, and changes nothing: older seed files have it\n"
@@ -169,6 +174,12 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --digests");
     if (options->run.plan.plans)
         printf(" --plans");
+    if (options->run.plan.unequal)
+        printf(" --unequal");
+    if (options->run.plan.trains)
+        printf(" --trains");
+    if (options->run.plan.uniform)
+        printf(" --uniform");
     if (options->protect != NULL)
         printf(" --protect %s", options->protect);
     if (options->run.plan.nodes > 0)
@@ -184,7 +195,7 @@ static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
     uint64_t compared = 0, repaired = 0;
-    uint64_t plans = 0, stalls = 0;
+    uint64_t plans = 0, stalls = 0, trains = 0;
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
         struct run_result r = run_seed(options->seed + i, &options->run);
@@ -198,6 +209,7 @@ static int run_all(const struct options *options)
         repaired += r.repaired;
         plans += r.plans;
         stalls += r.stalls;
+        trains += r.trains;
         if (options->json)
             print_json(options->seed + i, &r);
         else if (!r.passed)
@@ -214,6 +226,8 @@ static int run_all(const struct options *options)
     if (!options->json && options->run.plan.plans)
         printf("%" PRIu64 " plans compared with their results, %" PRIu64 " transfers stood still\n",
             plans, stalls);
+    if (!options->json && options->run.plan.trains)
+        printf("%" PRIu64 " trains were cut\n", trains);
     if (!options->json)
         printf("%" PRIu64 " seeds from %" PRIu64 ": %" PRIu64 " failed; %" PRIu64
                " calls, %.0f virtual s in %.2f s (%.0f times real time, %.0f times that of its "
@@ -238,6 +252,9 @@ enum {
     OPTION_SCANS,
     OPTION_DIGESTS,
     OPTION_PLANS,
+    OPTION_UNEQUAL,
+    OPTION_TRAINS,
+    OPTION_UNIFORM,
     OPTION_PROTECT,
     OPTION_HELP
 };
@@ -312,6 +329,15 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_DIGESTS:
         options->run.plan.digests = true;
         return 0;
+    case OPTION_UNEQUAL:
+        options->run.plan.unequal = true;
+        return 0;
+    case OPTION_TRAINS:
+        options->run.plan.trains = true;
+        return 0;
+    case OPTION_UNIFORM:
+        options->run.plan.uniform = true;
+        return 0;
     case OPTION_PROTECT:
         return take_protect(options, text);
     case OPTION_HELP:
@@ -356,7 +382,8 @@ int main(int argc, char **argv)
         {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
         {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
         {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
-        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
+        {"uniform", 0, NULL, OPTION_UNIFORM}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

@@ -8,6 +8,7 @@
 #include "engine/control/internal.h"
 #include "engine/control/leader/transfers.h"
 #include "engine/node/internal.h"
+#include "tests/harness/tamper.h"
 #include "tests/harness/world_inside.h"
 
 #define MS         UINT64_C(1000000)
@@ -71,7 +72,7 @@ static bool grew_beyond(uint32_t before, uint32_t now, uint32_t limit_before, ui
     return now > before && now > limit && now > limit_before;
 }
 
-/* True if the chain's leaver stops, or may have been found to differ from the others. */
+/* True if the chain's leaver stops, or was found to differ from the others. */
 static bool must_leave(
     const struct transfer_rules *rules, const struct state *state, uint32_t place)
 {
@@ -80,7 +81,7 @@ static bool must_leave(
     const struct node *node = world_node(rules->world, member->id);
     return node == NULL || node->shared.stopping != 0 ||
            world_incarnation(rules->world, member->id) != member->incarnation ||
-           rules->plan->world.compare_ns != 0;
+           tamper_is_reported(rules->world, member->id, place);
 }
 
 static void look_at_counts(struct transfer_rules *rules, const struct state *state)
@@ -141,7 +142,8 @@ static void take_piece(struct transfer_rules *rules, unsigned id, uint32_t bytes
 {
     struct watched_node *node = &rules->node[id];
     const uint64_t now_ns = world_now_ns(rules->world), bandwidth = node->limits.bandwidth - 1;
-    const uint64_t burst = (uint64_t)rules->plan->world.workers * BURST_PACKETS * WIRE_PACKET_BYTES;
+    const uint64_t burst =
+        (uint64_t)world_workers_of(rules->world, id) * BURST_PACKETS * WIRE_PACKET_BYTES;
     node->paid_ns =
         (node->paid_ns > now_ns ? node->paid_ns : now_ns) + bytes * (1000 * MS) / bandwidth;
     if (node->paid_ns - now_ns > burst * (1000 * MS) / bandwidth + OBEYED_NS)

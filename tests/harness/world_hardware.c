@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The workers and the memory that a node starts with. With config.unequal, nodes differ from each
+ * other. A node with an empty disk is another server, and one restart in two changes a node, too.
+ *
+ * A node must have memory for all that its logs on disk hold, or it refuses to start. So while it
+ * keeps these logs, neither the node nor any of its workers gets less memory for keys.
+ */
+#include <stdlib.h>
+
+#include "engine/base/prng.h"
+#include "engine/replication/log.h"
+#include "tests/harness/world_inside.h"
+
+#define QUOTAS_MAX 1024u /* of a worker; a node that would need more keeps its workers */
+
+unsigned world_workers_of(const struct world *world, unsigned id)
+{
+    return world->member[id - 1].workers;
+}
+
+void world_workers(struct world *world, unsigned id, unsigned workers)
+{
+    if (workers > world->config.workers || world->node[id].node != NULL)
+        abort();
+    world->plan->member[ring_member_by_id(world->plan, id)].workers = (uint16_t)workers;
+    world->member[id - 1].workers = (uint16_t)workers; /* what the node says of itself */
+}
+
+unsigned world_first_workers(const struct world_config *config, unsigned id)
+{
+    struct prng prng = {config->seed ^ 0xc07e5ull * id};
+    return config->unequal ? 1 + prng_below(&prng, config->workers) : config->workers;
+}
+
+/* The least that a log can have, or a few segments more. Where logs need not be small, the default
+ * half of the time. */
+static uint64_t draw_log_bytes(const struct world_config *config, struct prng *prng)
+{
+    const uint64_t small = log_bytes_min() + (uint64_t)prng_below(prng, 8) * LOG_SEGMENT_BYTES;
+    return config->log_bytes != 0 || prng_below(prng, 2) == 0 ? small : 0;
+}
+
+/* Changes the node's workers and logs. Returns the fewest quotas that each worker needs now. */
+static uint32_t change(struct world *world, unsigned id, bool is_first)
+{
+    struct world_node *node = &world->node[id];
+    struct prng prng = {node->incarnation ^ 0x4a2d3a2eull};
+    const uint32_t before = world_workers_of(world, id);
+    const uint32_t workers = is_first ? before : 1 + prng_below(&prng, world->config.workers);
+    if (node->has_run && prng_below(&prng, 2) == 0)
+        return node->config.kv_vnodes;
+    node->config.log_bytes = draw_log_bytes(&world->config, &prng);
+    node_config_defaults(&node->config);
+    /* One worker may inherit the vnodes of all that are gone. */
+    const uint32_t gone = workers < before ? before - workers : 0;
+    const uint32_t least = node->has_run && world->logs ? node->config.kv_vnodes * (1 + gone) : 0;
+    if (least > QUOTAS_MAX)
+        return node->config.kv_vnodes;
+    world_workers(world, id, workers);
+    return least;
+}
+
+/* Each worker gets memory for a drawn number of quotas, and for `least` at least. */
+static void draw_memory(const struct world_config *config, struct world_node *node, uint32_t least)
+{
+    struct prng prng = {node->incarnation};
+    const uint32_t slots =
+        (config->places > config->partitions ? config->places : config->partitions) + 1;
+    const uint32_t quotas = slots + prng_below(&prng, config->memory);
+    node->config.kv_vnodes = quotas > least ? quotas : least;
+    node->config.vnodes_max = node->config.membership.slots = slots;
+    node->config.membership.kv_blocks = node->config.kv_vnodes * config->class.kv_blocks;
+}
+
+void world_equip(struct world *world, unsigned id)
+{
+    struct world_node *node = &world->node[id];
+    const bool is_first = node->memory_bytes == 0;
+    const uint32_t least =
+        world->config.unequal ? change(world, id, is_first) : node->config.kv_vnodes;
+    if (world->config.memory != 0)
+        draw_memory(&world->config, node, least);
+    node->has_run = true;
+}
