@@ -281,7 +281,7 @@ static int submit(struct torc_client *client, struct client_call *call, size_t k
         return -TORC_EINVAL;
     if (key_bytes > TORC_KEY_BYTES_MAX || value_bytes > TORC_VALUE_BYTES_MAX)
         return -TORC_ETOOBIG;
-    if (client->slot_free == CLIENT_NO_SLOT)
+    if (!client_has_slot(client))
         return -TORC_EAGAIN;
     struct client_call_slot *slot = &client->slots[client->slot_free];
     slot->callback = callback;
@@ -410,13 +410,15 @@ int torc_client_cas(struct torc_client *client, const void *key, size_t key_byte
 
 uint32_t torc_client_pending(const struct torc_client *client)
 {
-    return client_core_pending(client->core);
+    return client_core_pending(client->core) - (client->unsettled.slot != NULL);
 }
 
 /* ---- turns ---- */
 
 void client_turn(struct torc_client *client)
 {
+    if (client->unsettled.is_kept)
+        client_drop_unsettled(client);
     const struct torc_net_ops *ops = client->net->ops;
     struct torc_rx rx[TORC_RX_BURST];
     const uint64_t before = client_now_ns();

@@ -74,9 +74,9 @@ static bool is_sound(const struct torc_call *call)
 static int submit_one(struct torc_client *client, struct client_call *call,
     torc_called_callback callback, void *context, uint32_t first, uint32_t left)
 {
-    const uint32_t number = client->slot_free;
-    if (number == CLIENT_NO_SLOT)
+    if (!client_has_slot(client))
         return -TORC_EAGAIN;
+    const uint32_t number = client->slot_free;
     struct client_call_slot *slot = &client->slots[number];
     struct client_call copied = *call;
     slot->called = callback;

@@ -44,6 +44,19 @@ struct client_accounts {
     struct account row[ACCOUNTS_MAX];
 };
 
+/* A waiting write whose outcome was unknown. Until the next call it stays in the core, so that its
+ * session keeps the answer for torc_settle. */
+struct client_unsettled {
+    bool is_kept;                  /* torc_settle may be called */
+    bool is_awaited;               /* it is running */
+    bool has_result;               /* one came since it began */
+    struct client_call_slot *slot; /* NULL: the write is not in the core */
+    int code;                      /* what torc_settle returns */
+    struct torc_result result;
+    int64_t number;                                          /* result.value points here */
+    uint8_t copy[TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX]; /* takes no memory until it is used */
+};
+
 struct torc_client {
     struct client_core *core;
     void *memory;
@@ -65,6 +78,7 @@ struct torc_client {
     uint64_t look_ns; /* the next look at it */
     struct torc_tx tx[TORC_TX_BURST];
     struct client_accounts accounts;
+    struct client_unsettled unsettled;
 };
 
 uint64_t client_now_ns(void);
@@ -99,6 +113,19 @@ int client_create(const char *seeds, const struct torc_client_options *options,
 
 /* 0, or the error that a synchronous call returns. */
 int client_error_of(const struct torc_result *result);
+
+/* Call in the callback of a waiting write whose outcome is unknown. */
+void client_keep_unsettled(struct torc_client *client, const struct torc_result *result);
+/* Gives up the write that client_keep_unsettled kept, unless torc_settle is running. */
+void client_drop_unsettled(struct torc_client *client);
+
+/* True if a call can be submitted. Its slot is `slot_free`. */
+static inline bool client_has_slot(struct torc_client *client)
+{
+    if (client->slot_free == CLIENT_NO_SLOT)
+        client_drop_unsettled(client);
+    return client->slot_free != CLIENT_NO_SLOT;
+}
 
 /* One receive, step, send. */
 void client_turn(struct torc_client *client);

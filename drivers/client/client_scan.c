@@ -123,7 +123,7 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     if (scan->prefix_bytes >
         (scan->frozen ? TORC_SCAN_FROZEN_PREFIX_BYTES_MAX : TORC_SCAN_PREFIX_BYTES_MAX))
         return -TORC_ETOOBIG;
-    if (client->slot_free == CLIENT_NO_SLOT || client_ring_table(client) == NULL)
+    if (!client_has_slot(client) || client_ring_table(client) == NULL)
         return -TORC_EAGAIN;
     const uint32_t partitions = client_bucket_partitions(client);
     const uint64_t partition = scan->cursor / TORC_SCAN_PLACES;

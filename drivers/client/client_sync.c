@@ -7,6 +7,7 @@
 #include "drivers/client/client_host.h"
 
 struct waiting {
+    struct torc_client *client;
     bool ended;
     struct torc_result result;
     struct torc_called called; /* of torc_call */
@@ -26,6 +27,8 @@ static void wake(void *context, const struct torc_result *result)
         waiting->result.value = waiting->buffer;
     }
     waiting->ended = true;
+    if (result->outcome == TORC_OUTCOME_UNKNOWN)
+        client_keep_unsettled(waiting->client, result);
 }
 
 int client_error_of(const struct torc_result *result)
@@ -44,6 +47,7 @@ int client_error_of(const struct torc_result *result)
 /* Polls until a submitted call has ended, which it does at its deadline at the latest. */
 static int await(struct torc_client *client, struct waiting *waiting, struct torc_result *result)
 {
+    waiting->client = client;
     client_poll_until(client, &waiting->ended, UINT64_MAX);
     if (result != NULL)
         *result = waiting->result;

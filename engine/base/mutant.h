@@ -289,6 +289,15 @@
     X(sessions_to_come_uncounted, "heads do not count sessions that are in the log only")          \
     X(mtu_unsearched, "a client sends packets that get lost for their length again and again")     \
     X(bucket_ttl_ignored, "keys of a bucket never end by themselves")                              \
+    X(kept_expiry_without_ttl, "a new key that is to keep its expiry gets none in a bucket")       \
+    X(settled_renumbered, "an unknown write is settled under another number")                      \
+    X(settled_unawaited, "a client says that it no longer awaits a write that it settles")         \
+    X(new_cluster_ignored, "a client never follows a cluster that was created again")              \
+    X(new_cluster_unproven, "an old ring of a removed node passes for a new cluster")              \
+    X(new_cluster_at_once, "a stray new cluster draws clients away from one that answers")         \
+    X(old_cluster_again, "a survivor of the former cluster draws a client back")                   \
+    X(bucket_numbers_kept, "a bucket's number names another bucket in a new cluster")              \
+    X(count_from_zero, "the counts of all senders begin alike")                                    \
     X(ring_asked_at_length,                                                                        \
         "a client that heard nobody asks for the ring with long packets alone")                    \
     /* the log on disk */                                                                          \

@@ -7,8 +7,8 @@
  *   submit -> step: ring known? -> partition -> head's or tail's core -> a packet shared by all
  * that goes there in this step -> ... -> reply -> done(), once, at the deadline at the latest
  *
- * Context: one thread; all calls on one core from that thread. done() is called from step and from
- * stop, never from submit; it may submit, and must not step or stop.
+ * Context: one thread; all calls on one core from that thread. done() is called from step,
+ * interrupt and stop, never from submit; it may submit, and must not step or stop.
  */
 #ifndef CLIENT_CLIENT_H
 #define CLIENT_CLIENT_H
@@ -119,6 +119,18 @@ int client_core_submit(struct client_core *core, const struct client_call *call)
  * also if there is no ring yet.
  */
 int client_core_scan(struct client_core *core, struct client_call *call, uint16_t partition);
+
+/*
+ * In done() of a write with an unknown outcome, before any submit: the same request goes on, so it
+ * still takes effect at most once, and done() is called again. If `copy` is not NULL, key and value
+ * are copied there; it has room for the longest of both.
+ * 0; -TORC_EFORGOTTEN: it can no longer take effect, and no node knows whether it did;
+ * -TORC_ESTOPPED; -TORC_EINVAL: there is no such write.
+ */
+int client_core_settle(struct client_core *core, uint8_t *copy, uint64_t deadline_ns);
+
+/* Ends the call with that context, as its deadline would. It must have begun. Not from done(). */
+void client_core_interrupt(struct client_core *core, const void *context);
 
 /* One loop: receives, sends, and ends calls. See struct torc_burst. */
 void client_core_step(struct client_core *core, struct torc_burst *burst);

@@ -90,16 +90,6 @@ __attribute__((noinline)) void client_park(
 
 /* ---- the end of a call ---- */
 
-static void count_outcome(struct client_core *core, enum torc_outcome outcome)
-{
-    if (outcome == TORC_DONE)
-        core->counters.done++;
-    else if (outcome == TORC_REFUSED)
-        core->counters.refused++;
-    else
-        core->counters.unknown++;
-}
-
 void client_finish(
     struct client_core *core, struct client_request *request, struct client_result *result)
 {
@@ -121,7 +111,14 @@ void client_finish(
         client_session_release(core, request);
     core->free_request[core->free_requests++] = client_index(core, request);
 
-    count_outcome(core, result->outcome);
+    if (result->outcome == TORC_DONE) {
+        core->counters.done++;
+    } else if (result->outcome == TORC_REFUSED) {
+        core->counters.refused++;
+    } else {
+        client_report_unknown(core, request, result);
+        return;
+    }
     request->done(request->context, result); /* which may use the slot for another call */
 }
 
@@ -193,7 +190,7 @@ static void begin(const struct client_core *core, struct client_request *restric
     request->large = CLIENT_NO_LARGE;
     request->packet_slot = 0;
     request->read = WIRE_OP_IS_READ(call->operation);
-    request->sent = request->opening = request->routed = false;
+    request->sent = request->opening = request->routed = request->bound = false;
     request->wants_large = payload > core->payload_max;
     request->unused = 0;
     request->state = CLIENT_SUBMITTED;
@@ -203,24 +200,6 @@ static void begin(const struct client_core *core, struct client_request *restric
         request->to = call->to & 3u;
         request->argument = call->argument << 32 | call->member;
     }
-}
-
-/* For a call in another bucket than 0: a write without an expiry gets the bucket's time to live. An
- * ADD does not extend the life of an existing key. */
-static __attribute__((noinline)) void begin_in_bucket(
-    struct client_core *core, struct client_request *request)
-{
-    const bool stores = request->operation == WIRE_OP_PUT || request->operation == WIRE_OP_CAS ||
-                        request->operation == WIRE_OP_ADD;
-    if (!stores || request->flags != 0 || core->ring == NULL || MUTANT(bucket_ttl_ignored))
-        return;
-    const struct ring_bucket *bucket =
-        ring_bucket_find(core->ring->bucket, core->ring->buckets, request->bucket);
-    if (bucket == NULL || bucket->ttl_ms == 0)
-        return;
-    core->expiry[client_index(core, request)] = WIRE_EXPIRY_IN | bucket->ttl_ms;
-    request->flags = WIRE_EXPIRES | (request->operation == WIRE_OP_ADD ? WIRE_KEEPS_EXPIRY : 0);
-    request->wants_large = client_payload(request) > core->payload_max;
 }
 
 int client_core_submit(struct client_core *core, const struct client_call *call)
@@ -235,8 +214,6 @@ int client_core_submit(struct client_core *core, const struct client_call *call)
         return -TORC_EAGAIN;
     const uint32_t index = core->free_request[--core->free_requests];
     begin(core, &core->requests[index], call);
-    if (TORC_UNLIKELY(call->bucket != 0))
-        begin_in_bucket(core, &core->requests[index]);
     core->submitted[core->submitted_put++ & core->submitted_mask] = index;
     core->counters.calls++;
     return 0;

@@ -32,6 +32,13 @@
 
 #define CLIENT_SENDERS 64u
 
+/* The write whose done() is running with an unknown outcome (settle.c). */
+struct client_unknown {
+    struct client_request *request; /* NULL: there is none */
+    enum torc_status status;
+    uint64_t calls; /* counters.calls when done() began */
+};
+
 struct client_core {
     struct client_config config;
     uint64_t now_ns;
@@ -53,12 +60,14 @@ struct client_core {
     uint32_t submitted_put, submitted_taken;
     uint32_t submitted_mask;
     struct client_list unrouted, large_waiting;
+    struct client_unknown unknown;
     struct client_wheel wheel;
     struct client_recent *recent; /* ring of recent_mask + 1 */
     uint64_t recent_put, recent_taken;
     uint64_t recent_mask;
 
     struct ring *ring; /* NULL: none yet; one of ring_memory */
+    bool is_plain;     /* there is one, and bucket 0 adds nothing to calls */
     void *ring_memory[2];
     size_t ring_capacity;
     uint32_t ring_used;             /* index of the one in use */
@@ -234,6 +243,17 @@ void client_finish(
 void client_end(struct client_core *core, struct client_request *request, enum torc_outcome outcome,
     enum torc_status status);
 
+/* ---- bucket.c ---- */
+
+/* Gives a request what its bucket adds. Call it once, before the request is first sent. */
+void client_bucket_bind(struct client_core *core, struct client_request *request);
+
+/* ---- settle.c ---- */
+
+/* Calls done() of a request that has just been freed, and lets done() settle it. */
+void client_report_unknown(
+    struct client_core *core, struct client_request *request, const struct client_result *result);
+
 /* ---- route.c ---- */
 
 /* Sends a request that is on no list, or puts it on the list of what it waits for. */
@@ -269,6 +289,8 @@ void client_session_opened(
 void client_session_lost(struct client_core *core, uint32_t partition);
 /* A request with this number has ended. */
 void client_session_release(struct client_core *core, struct client_request *request);
+/* Undoes client_session_release. Nothing may have been sent since. */
+void client_session_await(struct client_core *core, struct client_request *request);
 /* The request that carried the SESSION_OPEN has ended: another takes over. */
 void client_session_carrier_gone(struct client_core *core, uint32_t partition);
 void client_session_reset(struct client_session *session);

@@ -1,3 +1,4 @@
 # SPDX-License-Identifier: BSD-3-Clause
-engine_sources += files('admin.c', 'core.c', 'create.c', 'denied.c', 'fetch.c', 'get_fragments.c', 'large.c', 'mtu.c', 'put_fragments.c',
-  'receive.c', 'reply.c', 'retry.c', 'ring.c', 'route.c', 'scan.c', 'send.c', 'session.c', 'wheel.c')
+engine_sources += files('admin.c', 'bucket.c', 'core.c', 'create.c', 'denied.c', 'fetch.c', 'get_fragments.c', 'large.c', 'mtu.c', 'put_fragments.c',
+  'receive.c', 'reply.c', 'retry.c', 'ring.c', 'route.c', 'scan.c', 'send.c', 'session.c', 'settle.c',
+  'wheel.c')

@@ -200,6 +200,17 @@ static void over(struct client_core *core, struct client_request *request)
     client_end(core, request, 0, status);
 }
 
+void client_core_interrupt(struct client_core *core, const void *context)
+{
+    for (uint32_t i = 0; i < core->config.requests; i++) {
+        struct client_request *request = &core->requests[i];
+        if (request->state > CLIENT_SUBMITTED && request->context == context) {
+            over(core, request);
+            return;
+        }
+    }
+}
+
 static void fire(struct client_core *core, struct client_request *request)
 {
     if (core->now_ns >= request->deadline_ns) {

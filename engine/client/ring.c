@@ -286,6 +286,7 @@ void client_ring_adopt(struct client_core *core)
     build_destinations(core, ring);
     build_routes(core, ring);
     core->ring = ring;
+    core->is_plain = ring->bucket[0].ttl_ms == 0;
     client_session_limit(core, &ring->class[0]);
     core->ring_used = 1 - core->ring_used;
     core->ring_image = bytes;

@@ -215,6 +215,8 @@ static inline bool admit_write(struct client_core *core, struct client_request *
 /* Gives a request its partition, slot and number. False: it waits, or has ended. */
 static bool prepare(struct client_core *core, struct client_request *request)
 {
+    if (TORC_UNLIKELY(request->bucket != 0 || !core->is_plain) && !request->bound && !request->sent)
+        client_bucket_bind(core, request);
     const struct ring_bucket *bucket = bucket_of(core, request);
     if (TORC_UNLIKELY(
             request->bucket != 0 ? bucket == NULL : request->class >= core->ring->classes) &&
@@ -324,7 +326,7 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
     while (core->submitted_taken != end) {
         struct client_request *request = submitted_at(core, core->submitted_taken++);
         request->state = CLIENT_DELAYED; /* on no list */
-        if (TORC_LIKELY(core->ring != NULL && is_usual_write(request)))
+        if (TORC_LIKELY(core->is_plain && is_usual_write(request)))
             dispatch_write(core, request);
         else
             client_dispatch(core, request);

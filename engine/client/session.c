@@ -141,6 +141,17 @@ void client_session_release(struct client_core *core, struct client_request *req
     ready(core, session);
 }
 
+void client_session_await(struct client_core *core, struct client_request *request)
+{
+    struct client_session *session = client_session_of(core, request);
+    uint32_t *place = &session->numbers[request->number & core->session_mask];
+    TORC_ASSERT(session->state == CLIENT_SESSION_OPEN && *place == CLIENT_NONE);
+    *place = client_index(core, request);
+    if (request->number < session->lowest && !MUTANT(settled_unawaited))
+        session->lowest = request->number;
+    TORC_ASSERT(session->next - session->lowest <= core->session_mask + 1);
+}
+
 void client_session_carrier_gone(struct client_core *core, uint32_t partition)
 {
     struct client_session *session = &core->sessions[partition];

@@ -56,7 +56,8 @@ struct client_request {
     bool opening : 1;     /* carries its session's SESSION_OPEN; was not sent itself */
     bool routed : 1;      /* partition is of the ring in use */
     bool wants_large : 1; /* fits no packet */
-    uint8_t unused : 3;   /* set with the others, so that they are written at once */
+    bool bound : 1;       /* client_bucket_bind has seen it */
+    uint8_t unused : 2;   /* set with the others, so that they are written at once */
     uint8_t state;        /* enum client_state */
     uint8_t tries;        /* sent so many times before without an answer: backoff */
     uint8_t retries;      /* for the result */

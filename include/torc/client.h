@@ -242,7 +242,7 @@ int torc_client_call(struct torc_client *client, const struct torc_call *call,
  * the sum. Values hold numbers in decimal ASCII, as torc_client_get shows them and torc_client_put
  * may write them: "-5", "0", "12", but not "+5", "012" or " 12". Ends as REFUSED, and changes
  * nothing, with status NOT_A_NUMBER if the value is anything else, and with OUT_OF_RANGE if the sum
- * does not fit 64 bits. The key keeps its expiry.
+ * does not fit 64 bits. The key keeps its expiry; a new one gets its bucket's time to live.
  */
 int torc_client_add(struct torc_client *client, const void *key, size_t key_bytes, int64_t number,
     uint64_t timeout_ns, torc_callback callback, void *context);
@@ -257,7 +257,7 @@ int64_t torc_result_number(const struct torc_result *result);
  */
 #define TORC_EXPIRY_NEVER  UINT64_C(0)
 #define TORC_EXPIRY_IN(ms) (UINT64_C(1) << 63 | (uint64_t)(ms)) /* so long after the write */
-#define TORC_EXPIRY_KEPT   UINT64_MAX                           /* as before; a new key has none */
+#define TORC_EXPIRY_KEPT   UINT64_MAX                           /* as before; a new key: as NEVER */
 
 /* A put of a key that expires. A torc_client_put without expiry ends one that the key had. */
 int torc_client_put_until(struct torc_client *client, const void *key, size_t key_bytes,
@@ -275,6 +275,20 @@ struct torc_look {
 };
 /* Returns what the result of a torc_client_look that ended as OK says, in its callback. */
 struct torc_look torc_result_look(const struct torc_result *result);
+
+/*
+ * Settles a write whose outcome is UNKNOWN. Such a write may still take effect, also after a read
+ * has shown that it did not. Call this in the write's callback, before submitting other calls.
+ *
+ * The client goes on sending the same request for timeout_ns, so the write takes effect at most
+ * once, and usually does. The same callback then runs again: with DONE or REFUSED and the write's
+ * result, or with UNKNOWN, which may be settled again. Keep key and value until then.
+ *
+ * 0: the callback will run again. -TORC_EFORGOTTEN: the write can no longer take effect, but the
+ * cluster does not know whether it did, since its session or bucket has ended; a read now tells.
+ * -TORC_ESTOPPED: the client is being closed. -TORC_EINVAL: not called as described.
+ */
+int torc_client_settle(struct torc_client *client, uint64_t timeout_ns);
 
 /*
  * Sends and receives packets and runs callbacks until at least one call has ended or timeout_ns
@@ -303,7 +317,7 @@ uint64_t torc_client_wake_ns(const struct torc_client *client);
  *   -TORC_ENOTFOUND   done; the key does not exist
  *   -TORC_EREFUSED    refused; result->status has the reason
  *   -TORC_ETIMEDOUT   refused: the call was never sent, usually because no seed answered
- *   -TORC_EUNKNOWN    the call may have taken effect
+ *   -TORC_EUNKNOWN    the call may have taken effect, or may still do so: see torc_settle
  *   -TORC_EAGAIN, -TORC_ETOOBIG   as above
  */
 int torc_put(struct torc_client *client, const void *key, size_t key_bytes, const void *value,
@@ -344,6 +358,14 @@ int torc_get_at(struct torc_client *client, const void *key, size_t key_bytes,
  */
 int torc_call(struct torc_client *client, const struct torc_call *call, void *buffer,
     size_t capacity, struct torc_called *called);
+
+/*
+ * torc_client_settle, waiting, for the write that has just returned -TORC_EUNKNOWN. It must be the
+ * next call with this client; the client has a copy of key and value. Returns as the write would
+ * have, or -TORC_EFORGOTTEN. After -TORC_EUNKNOWN it may be called again. torc_result_number has
+ * the number that the write answered. -TORC_EINVAL: there is no such write.
+ */
+int torc_settle(struct torc_client *client, uint64_t timeout_ns, struct torc_result *result);
 
 /* ---- the ring ---- */
 

@@ -23,10 +23,12 @@ extern "C" {
     X(EVERSION, 10,                                                                                \
         "the other side speaks another protocol version; use the same release on both sides")      \
     X(EREFUSED, 11, "refused")                                                                     \
-    X(EUNKNOWN, 12, "the outcome is not known: the operation may have taken effect")               \
+    X(EUNKNOWN, 12,                                                                                \
+        "the outcome is not known: the operation may have taken effect, or may still do so")       \
     X(ETOOBIG, 13, "the key or the value is longer than the limit")                                \
     X(EPERM, 14, "not permitted: this process lacks the rights")                                   \
-    X(ESTOPPED, 15, "the node or client is stopping")
+    X(ESTOPPED, 15, "the node or client is stopping")                                              \
+    X(EFORGOTTEN, 16, "the write can no longer take effect, but may have done so; read the key")
 
 enum torc_error {
 #define TORC_ERROR_ENUM(name, number, text) TORC_##name = (number),

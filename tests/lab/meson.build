@@ -14,6 +14,8 @@ lab_tests = {
     dependencies: [libtorc_dep, net_dep, cmocka]),
   'cluster-torcd-data': executable('cluster-torcd-data', 'torcd_data_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
+  'client-process': executable('client-process', 'client_process_test.c', 'torcd_process.c',
+    c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'cluster-torcd-keys': executable('cluster-torcd-keys', 'torcd_keys_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'cluster-memory-sum': [files('memory_sum.py'), torc.full_path(), torcd.full_path()],

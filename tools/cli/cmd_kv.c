@@ -178,8 +178,8 @@ static void explain_late(const struct call *call, const char *why)
     if (call->result.outcome == TORC_OUTCOME_UNKNOWN && call->verb != KV_GET &&
         call->verb != KV_TTL)
         cli_say(call->cli,
-            "the outcome is not known after %g s: %s; the write may have taken effect: torc get "
-            "KEY shows it",
+            "the outcome is not known after %g s: %s; the write may have taken effect, or may "
+            "still do so after a get. Repeat it only if a second effect does no harm",
             seconds, why);
     else
         cli_say(call->cli, "not done within %g s: %s%s", seconds, why,

@@ -77,13 +77,44 @@ static void writes_get_the_expiry_of_their_bucket(void **state)
     assert_int_equal(sent(fake, 1, WIRE_OP_CAS, 0, 0).flags, WIRE_EXPIRES);
     assert_int_equal(sent(fake, 1, WIRE_OP_ADD, 0, 0).flags, WIRE_EXPIRES | WIRE_KEEPS_EXPIRY);
     assert_int_equal(sent(fake, 1, WIRE_OP_DELETE, 0, 0).flags, 0);
-    assert_int_equal(sent(fake, 1, WIRE_OP_PUT, WIRE_KEEPS_EXPIRY, 0).flags, WIRE_KEEPS_EXPIRY);
+    assert_int_equal(sent(fake, 1, WIRE_OP_EXPIRE, 0, 0).flags, 0);
+    assert_int_equal(sent(fake, 1, WIRE_OP_PUT, WIRE_RESTORES, 0).flags, WIRE_RESTORES);
+}
+
+static void a_write_that_keeps_an_expiry_gives_one_to_a_new_key(void **state)
+{
+    struct fake *fake = *state;
+    const uint8_t both = WIRE_EXPIRES | WIRE_KEEPS_EXPIRY;
+    assert_int_equal(sent(fake, 1, WIRE_OP_ADD, WIRE_KEEPS_EXPIRY, 0).flags, both);
+    assert_int_equal(sent(fake, 1, WIRE_OP_PUT, WIRE_KEEPS_EXPIRY, 0).flags, both);
+    assert_int_equal(sent(fake, 1, WIRE_OP_CAS, WIRE_KEEPS_EXPIRY, 0).flags, both);
+    assert_int_equal(sent(fake, 0, WIRE_OP_ADD, WIRE_KEEPS_EXPIRY, 0).flags, WIRE_KEEPS_EXPIRY);
+}
+
+static void the_default_bucket_has_a_ttl_also_for_a_call_before_the_first_ring(void **state)
+{
+    (void)state;
+    static const struct ring_bucket first = {.name = RING_BUCKET_FIRST_NAME, .ttl_ms = TTL_MS};
+    struct fake *fake = fake_new();
+    struct fake_result early;
+    fake->spec.bucket = &first;
+    fake->spec.buckets = 1;
+    fake_start(fake);
+    assert_null(client_core_ring(fake->core));
+    assert_int_equal(fake_put(fake, "key", "v", &early), 0);
+    fake_settle(fake);
+    assert_int_equal(fake_last(fake, WIRE_OP_PUT)->request.flags, WIRE_EXPIRES);
+    assert_int_equal(sent(fake, 0, WIRE_OP_PUT, 0, 0).flags, WIRE_EXPIRES);
+    fake_free(fake);
 }
 
 TEST_GROUP(client_bucket)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(writes_get_the_expiry_of_their_bucket, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_write_that_keeps_an_expiry_gives_one_to_a_new_key, setup, teardown),
+        cmocka_unit_test(the_default_bucket_has_a_ttl_also_for_a_call_before_the_first_ring),
     };
     return GROUP_RUN(tests);
 }

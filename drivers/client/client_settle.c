@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Settling writes whose outcome is unknown. The core can do that only in the write's callback
+ * (engine/client/settle.c). So the callback of a waiting write resumes it at once, and the
+ * program's next call decides: torc_settle waits for it, and any other call gives it up.
+ */
+#include "drivers/client/client_host.h"
+
+/* Resumes the write whose callback is running. Its slot was the last one to be given back. */
+static int resume(struct torc_client *client, uint8_t *copy, uint64_t deadline_ns)
+{
+    const int status = client_core_settle(client->core, copy, deadline_ns);
+    if (status != 0)
+        return status;
+    struct client_call_slot *slot = &client->slots[client->slot_free];
+    client->slot_free = slot->next_free;
+    slot->left = 1;
+    client->wake_ns = 0;
+    return 0;
+}
+
+int torc_client_settle(struct torc_client *client, uint64_t timeout_ns)
+{
+    if (client == NULL || !client->inside)
+        return -TORC_EINVAL;
+    return resume(client, NULL, client_deadline(timeout_ns));
+}
+
+/* ---- waiting ---- */
+
+/* Notes a result of the kept write, and resumes the write if that result is unknown. */
+static void take_result(struct torc_client *client, const struct torc_result *result, uint8_t *copy)
+{
+    struct client_unsettled *write = &client->unsettled;
+    const int status =
+        result->outcome == TORC_OUTCOME_UNKNOWN ? resume(client, copy, UINT64_MAX) : -TORC_EINVAL;
+    if (status != 0)
+        write->slot = NULL;
+    write->has_result = true;
+    write->code = status == -TORC_EFORGOTTEN ? status : client_error_of(result);
+    write->number = torc_result_number(result);
+    write->result = *result;
+    write->result.value = result->value != NULL ? &write->number : NULL;
+}
+
+static void kept_ended(void *context, const struct torc_result *result)
+{
+    struct torc_client *client = context;
+    client->ended--; /* the program has seen this call end before */
+    if (client->unsettled.is_kept)
+        take_result(client, result, NULL);
+    else
+        client->unsettled.slot = NULL;
+}
+
+static void kept_called(void *context, const struct torc_called *called)
+{
+    struct torc_result result = called->result;
+    result.value = called->has_number ? &called->number : NULL;
+    result.value_bytes = called->has_number ? sizeof called->number : 0;
+    kept_ended(context, &result);
+}
+
+void client_keep_unsettled(struct torc_client *client, const struct torc_result *result)
+{
+    struct client_unsettled *write = &client->unsettled;
+    struct client_call_slot *slot = &client->slots[client->slot_free];
+    write->slot = slot;
+    take_result(client, result, write->copy);
+    write->is_kept = write->slot != NULL || write->code == -TORC_EFORGOTTEN;
+    slot->callback = kept_ended;
+    slot->called = kept_called;
+    slot->context = client;
+}
+
+void client_drop_unsettled(struct torc_client *client)
+{
+    struct client_unsettled *write = &client->unsettled;
+    if (write->is_awaited || client->inside)
+        return;
+    write->is_kept = false;
+    if (write->slot != NULL)
+        client_core_interrupt(client->core, write->slot);
+}
+
+int torc_settle(struct torc_client *client, uint64_t timeout_ns, struct torc_result *result)
+{
+    if (client == NULL || client->inside || !client->unsettled.is_kept)
+        return -TORC_EINVAL;
+    struct client_unsettled *write = &client->unsettled;
+    if (write->slot != NULL) {
+        write->has_result = false;
+        write->is_awaited = true;
+        if (!client_poll_until(client, &write->has_result, client_deadline(timeout_ns)))
+            client_core_interrupt(client->core, write->slot); /* for the last status */
+        write->is_awaited = false;
+    }
+    write->is_kept = write->slot != NULL;
+    if (result != NULL)
+        *result = write->result;
+    return write->code;
+}

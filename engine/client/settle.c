@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Settles a write whose outcome is unknown, by repeating it under its number. The session answers
+ * with the first result if it has one, and else executes the write. So no copy of the request, in a
+ * log or on the network, can take effect afterwards (rule 11).
+ *
+ * A session forgets an answer as soon as a later request says that it is not awaited. So a write
+ * can only be settled from its done(): nothing was sent since it ended.
+ */
+#include <string.h>
+#include <torc/error.h>
+
+#include "engine/base/mutant.h"
+#include "engine/client/core.h"
+
+__attribute__((noinline)) void client_report_unknown(
+    struct client_core *core, struct client_request *request, const struct client_result *result)
+{
+    core->counters.unknown++;
+    core->unknown = (struct client_unknown){.request = client_is_read(request) ? NULL : request,
+        .status = result->status,
+        .calls = core->counters.calls};
+    request->done(request->context, result);
+    core->unknown.request = NULL;
+}
+
+/* True if the write's session or bucket has ended. Neither comes back. */
+static bool is_forgotten(const struct client_core *core, const struct client_request *request)
+{
+    const struct ring *ring = core->ring;
+    return core->unknown.status == TORC_STATUS_UNKNOWN_SESSION ||
+           ring_bucket_find(ring->bucket, ring->buckets, request->bucket) == NULL;
+}
+
+static void move_payload(struct client_request *request, uint8_t *copy)
+{
+    request->key = memcpy(copy, request->key, request->key_bytes);
+    if (request->value_bytes != 0)
+        request->value = memcpy(copy + request->key_bytes, request->value, request->value_bytes);
+}
+
+int client_core_settle(struct client_core *core, uint8_t *copy, uint64_t deadline_ns)
+{
+    struct client_request *request = core->unknown.request;
+    if (request == NULL || core->unknown.calls != core->counters.calls)
+        return -TORC_EINVAL;
+    if (core->stopped)
+        return -TORC_ESTOPPED;
+    if (is_forgotten(core, request))
+        return -TORC_EFORGOTTEN;
+    TORC_ASSERT(request->sent && request->number != 0 && request->state == CLIENT_FREE);
+    core->unknown.request = NULL;
+    core->free_requests--;
+    TORC_ASSERT(core->free_request[core->free_requests] == client_index(core, request));
+    if (MUTANT(settled_renumbered))
+        request->number = 0;
+    else
+        client_session_await(core, request);
+    if (copy != NULL)
+        move_payload(request, copy);
+    /* It ends in a later step, even if done() settles it again and again. */
+    request->deadline_ns = deadline_ns > core->now_ns ? deadline_ns : core->now_ns + 1;
+    request->state = CLIENT_DELAYED;
+    client_delay(core, request, 0);
+    core->counters.calls++;
+    return 0;
+}
