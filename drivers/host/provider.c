@@ -41,6 +41,7 @@ static void socket_provider_close(struct torc_net *net)
 
 /* The driver cuts trains of packets without including the engine's headers. */
 static_assert(TRAIN_MAGIC == WIRE_MAGIC && TRAIN_PACKET_MIN == WIRE_PACKET_MIN &&
+                  TRAIN_SIGNATURE == WIRE_AUTH_BYTES && TRAIN_SIGNATURE < TRAIN_PACKET_MIN &&
                   TRAIN_LENGTH_AT == offsetof(struct wire_packet, length),
     "what drivers/net/train.h knows of packets");
 

@@ -8,6 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "engine/base/mutant.h"
+
 #define TRAIN_BUFFER_BYTES (4 << 20)
 #define TRAIN_DUE_NS       1000000u /* port and socket get a train within microseconds */
 #define TRAIN_MACS_BYTES   (2u * FRAME_MAC_BYTES)
@@ -15,8 +17,8 @@
 /* ---- the packet socket ---- */
 
 /*
- * Has the kernel pass on only UDP to our address whose payload begins with a packet that is shorter
- * than the payload. A filter sees frames without their VLAN tag. X is the IPv4 header's length.
+ * Has the kernel pass on only UDP to our address whose payload train_is accepts. A filter sees
+ * frames without their VLAN tag. X is the IPv4 header's length.
  */
 static int train_filter(int fd, const struct frame_self *self)
 {
@@ -42,14 +44,14 @@ static int train_filter(int fd, const struct frame_self *self)
         /* M[0] = UDP length */
         BPF_STMT(BPF_LD | BPF_H | BPF_IND, UDP + 4),
         BPF_STMT(BPF_ST, 0),
-        /* X = length of the packet, which is little-endian, and of the UDP header */
+        /* X = length of the packet, which is little-endian, a signature and the UDP header */
         BPF_STMT(BPF_LD | BPF_B | BPF_IND, PAYLOAD + TRAIN_LENGTH_AT + 1),
         BPF_STMT(BPF_ALU | BPF_LSH | BPF_K, 8),
         BPF_STMT(BPF_ST, 1),
         BPF_STMT(BPF_LD | BPF_B | BPF_IND, PAYLOAD + TRAIN_LENGTH_AT),
         BPF_STMT(BPF_LDX | BPF_MEM, 1),
         BPF_STMT(BPF_ALU | BPF_ADD | BPF_X, 0),
-        BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, FRAME_UDP_BYTES),
+        BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, TRAIN_SIGNATURE + FRAME_UDP_BYTES),
         BPF_STMT(BPF_MISC | BPF_TAX, 0),
         BPF_STMT(BPF_LD | BPF_MEM, 0),
         BPF_JUMP(BPF_JMP | BPF_JGT | BPF_X, 0, 0, 1),
@@ -102,7 +104,7 @@ static uint32_t train_packet(const uint8_t *payload, uint32_t bytes)
 bool train_is(const uint8_t *payload, uint32_t bytes)
 {
     const uint32_t length = train_packet(payload, bytes);
-    return length > 0 && length < bytes;
+    return length > 0 && length + (MUTANT(signed_is_train) ? 0 : TRAIN_SIGNATURE) < bytes;
 }
 
 bool train_is_cut_off(const struct frame_self *self, const uint8_t *frame, uint32_t bytes)
@@ -187,12 +189,28 @@ bool train_read(
     return false;
 }
 
+/*
+ * Length of the first packet with its signature; 0 if it is damaged. It is signed unless the train
+ * ends or the next packet begins behind it. A signature never begins like a packet: its first word
+ * counts the packets that one thread signed within 4.3 s, and stays far below TRAIN_MAGIC.
+ */
+static uint32_t train_first(const uint8_t *payload, uint32_t bytes)
+{
+    const uint32_t length = train_packet(payload, bytes);
+    if (length == 0 || length > bytes)
+        return 0;
+    if (length == bytes || train_packet(payload + length, bytes - length) > 0 ||
+        MUTANT(train_cuts_signature))
+        return length;
+    return length + TRAIN_SIGNATURE <= bytes ? length + TRAIN_SIGNATURE : 0;
+}
+
 uint32_t train_take(struct train *train, struct torc_rx *rx, uint32_t max)
 {
     uint32_t taken = 0;
     while (taken < max && train->left > 0) {
-        const uint32_t length = train_packet(train->next, train->left);
-        if (length == 0 || length > train->left) {
+        const uint32_t length = train_first(train->next, train->left);
+        if (length == 0) {
             train->left = 0; /* damaged: where the next one begins is not known */
             break;
         }

@@ -6,7 +6,9 @@
  * the port receives trains and nothing else; the port's thread reads one for each that the port
  * showed.
  *
- *   Ethernet | IPv4 | UDP | packet | packet | packet ...        each packet names its own length
+ *   Ethernet | IPv4 | UDP | packet [signature] | packet [signature] | ...
+ *
+ * A packet's header has its length without the signature, and does not say whether there is one.
  */
 #ifndef NET_TRAIN_H
 #define NET_TRAIN_H
@@ -20,6 +22,8 @@
 #define TRAIN_MAGIC      0x43524f54u /* the first four bytes, little-endian */
 #define TRAIN_LENGTH_AT  10u         /* of the packet, two bytes */
 #define TRAIN_PACKET_MIN 48u
+#define TRAIN_SIGNATURE  24u /* bytes behind a signed or encrypted packet; fewer than a packet has \
+                              */
 
 #define TRAIN_PAYLOAD_AT 64u /* in `data`: aligned, with room for the headers in front */
 
@@ -40,7 +44,7 @@ struct train {
  */
 int train_open(unsigned interface, const struct frame_self *self);
 
-/* Does the UDP payload begin with a packet and go on behind it? */
+/* Does the UDP payload begin with a packet and go on behind its signature? */
 bool train_is(const uint8_t *payload, uint32_t bytes);
 
 /* Is the frame, of which only `bytes` arrived, the beginning of a longer train for us? */

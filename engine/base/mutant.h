@@ -446,6 +446,8 @@
     X(old_command_taken, "an operator's command counts whenever it comes")                         \
     X(refusal_measures_path, "a refusal that anybody may have sent counts as an answer")           \
     X(time_runs_away, "ends that take over each other's time speed it up")                         \
+    X(signed_is_train, "one signed packet is taken for a train of packets")                        \
+    X(train_cuts_signature, "the packets of a train lose their signatures")                        \
     /* accounts (engine/seal/account.h) */                                                         \
     X(account_as_member, "an account's key signs packets of any type")                             \
     X(account_sets_time, "nodes take over the time of an account's packets")                       \

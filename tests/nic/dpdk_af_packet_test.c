@@ -100,10 +100,11 @@ static void a_kernel_takes_the_udp_checksums_that_we_fill_in(void **state)
     exchange(KERNEL, 1001);
 }
 
-/* A packet as the wire has it: its header names its length, the rest is `fill`. */
-static void train_packet(uint8_t *data, uint32_t bytes, uint8_t fill)
+/* A packet as the wire has it: its header names its length without the signature. */
+static void train_packet(uint8_t *data, uint32_t bytes, uint32_t signature, uint8_t fill)
 {
-    const struct wire_packet header = {.magic = WIRE_MAGIC, .length = (uint16_t)bytes};
+    const struct wire_packet header = {
+        .magic = WIRE_MAGIC, .length = (uint16_t)(bytes - signature)};
     memset(data, fill, bytes);
     memcpy(data, &header, sizeof header);
 }
@@ -112,14 +113,14 @@ static void train_packet(uint8_t *data, uint32_t bytes, uint8_t fill)
  * The peer's kernel sends `count` packets of `bytes` as one, and a shorter one behind them; a veth
  * does not cut it. They arrive one by one.
  */
-static void train(int fd, uint32_t count, uint32_t bytes)
+static void train(int fd, uint32_t count, uint32_t bytes, uint32_t signature)
 {
     static uint8_t data[65000];
-    const uint32_t last = 64;
+    const uint32_t last = 72;
     uint32_t got = 0;
     for (uint32_t i = 0; i < count; i++)
-        train_packet(data + i * bytes, bytes, (uint8_t)i);
-    train_packet(data + count * bytes, last, (uint8_t)count);
+        train_packet(data + i * bytes, bytes, signature, (uint8_t)i);
+    train_packet(data + count * bytes, last, signature, (uint8_t)count);
     world_send(fd, US, NIC_PORT + 1, data, count * bytes + last);
     const uint64_t end = nic_now() + NIC_SECOND_NS;
     while (got <= count && nic_now() < end) {
@@ -140,14 +141,16 @@ static void trains_that_nothing_cut_arrive_packet_by_packet(void **state)
     (void)state;
     nic_open(&port, &config);
     const int fd = world_udp(KERNEL, 9002);
-    static const uint32_t shape[][2] = {{31, 1448}, {1, 200}, {5, 104}, {40, 72}, {10, 1448}};
+    static const uint32_t shape[][2] = {
+        {31, 1472}, {1, 200}, {0, 200}, {5, 104}, {40, 72}, {10, 1448}};
     uint64_t packets = 0;
     for (size_t i = 0; i < sizeof shape / sizeof *shape; i++) {
         const int each = (int)shape[i][1];
         if (setsockopt(fd, SOL_UDP, UDP_SEGMENT, &each, sizeof each) != 0)
             skip(); /* Linux before 4.18 */
-        train(fd, shape[i][0], shape[i][1]);
-        packets += shape[i][0] + 1;
+        train(fd, shape[i][0], shape[i][1], 0);
+        train(fd, shape[i][0], shape[i][1], WIRE_AUTH_BYTES);
+        packets += 2 * (shape[i][0] + 1);
     }
     const struct torc_net_stats stats = nic_stats(&port);
     assert_int_equal(stats.rx_packets, packets);
@@ -324,8 +327,8 @@ static void tagged_train(int fd, const struct frame_self *peer, uint64_t mac)
     uint8_t frame[512];
     uint8_t *payload = frame + peer->l2_bytes + FRAME_IP_UDP_BYTES;
     const uint32_t bytes = 240;
-    train_packet(payload, 136, 1);
-    train_packet(payload + 136, 104, 2);
+    train_packet(payload, 136, 0, 1);
+    train_packet(payload + 136, 104, WIRE_AUTH_BYTES, 2);
     frame_template_make(&template, peer, mac, config.ip, 9000);
     memcpy(frame, template.bytes + FRAME_HEADERS_MAX - (payload - frame), payload - frame);
     frame_template_fill(&template, payload, bytes, NIC_PORT);
