@@ -122,6 +122,16 @@ void train_expect(struct train *train, uint64_t now_ns)
     train->until_ns = now_ns + TRAIN_DUE_NS;
 }
 
+void train_after_burst(struct train *train, bool is_full)
+{
+    if (is_full) {
+        train->overflowed = true;
+    } else if (train->overflowed && train->due == 0) {
+        train->due = 1;
+        train->until_ns = 0; /* it is there already, or not at all */
+    }
+}
+
 /* ---- reading and cutting ---- */
 
 union train_control {
@@ -163,8 +173,10 @@ static bool train_receive(
         .msg_control = &control,
         .msg_controllen = sizeof control};
     const ssize_t bytes = recvmsg(train->fd, &message, MSG_DONTWAIT);
-    if (bytes < 0)
+    if (bytes < 0) {
+        train->overflowed = false;
         return false;
+    }
     train->due--;
     /* It never left this machine: its checksums need not be there. */
     return bytes > (ssize_t)TRAIN_MACS_BYTES && (message.msg_flags & MSG_TRUNC) == 0 &&

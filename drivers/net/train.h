@@ -22,8 +22,9 @@
 #define TRAIN_MAGIC      0x43524f54u /* the first four bytes, little-endian */
 #define TRAIN_LENGTH_AT  10u         /* of the packet, two bytes */
 #define TRAIN_PACKET_MIN 48u
-#define TRAIN_SIGNATURE  24u /* bytes behind a signed or encrypted packet; fewer than a packet has \
-                              */
+#define TRAIN_SIGNATURE                                                                            \
+    24u /* bytes behind a signed or encrypted packet; fewer than a packet has                      \
+         */
 
 #define TRAIN_PAYLOAD_AT 64u /* in `data`: aligned, with room for the headers in front */
 
@@ -32,6 +33,7 @@ struct train {
     int fd;              /* the port's packet socket; all queues read from it */
     uint32_t due;        /* trains that the port showed and that were not read yet */
     uint64_t until_ns;   /* when to stop waiting for those: the socket's buffer was full */
+    bool overflowed;     /* the socket may hold trains that the port dropped */
     const uint8_t *next; /* the first packet not handed out yet */
     uint32_t left;       /* bytes from there to the train's end */
     struct torc_addr from;
@@ -52,6 +54,13 @@ bool train_is_cut_off(const struct frame_self *self, const uint8_t *frame, uint3
 
 /* The port showed a train: it is to be read. */
 void train_expect(struct train *train, uint64_t now_ns);
+
+/*
+ * Call after each burst of the port, and after train_expect for its trains. `is_full`: the port
+ * gave all that it can give at once. It may then have dropped trains that the socket still holds.
+ * They are read once the port has caught up, or each later train would wait behind them.
+ */
+void train_after_burst(struct train *train, bool is_full);
 
 /*
  * Reads the next train that is due, once all packets of the last one were handed out. True if there

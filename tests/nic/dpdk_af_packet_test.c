@@ -158,6 +158,27 @@ static void trains_that_nothing_cut_arrive_packet_by_packet(void **state)
     close(fd);
 }
 
+/* The port's ring overflows sooner than the socket that reads trains. */
+static void trains_are_not_late_after_the_port_overflowed(void **state)
+{
+    (void)state;
+    const int each = 104;
+    uint8_t data[2 * 104];
+    config.device = "net_af_packet0,iface=e0,framecnt=16";
+    nic_open(&port, &config);
+    exchange(KERNEL, 1);
+    const int fd = world_udp(KERNEL, 9002);
+    if (setsockopt(fd, SOL_UDP, UDP_SEGMENT, &each, sizeof each) != 0)
+        skip();
+    train_packet(data, each, 0, 0xff);
+    train_packet(data + each, each, 0, 0xff);
+    for (unsigned i = 0; i < 40; i++)
+        world_send(fd, US, NIC_PORT, data, sizeof data);
+    assert_int_equal(nic_receive_until(&port, 80, 5 * NIC_SECOND_NS), 80);
+    train(fd, 3, each, 0);
+    close(fd);
+}
+
 static void pings_are_answered(void **state)
 {
     (void)state;
@@ -488,6 +509,7 @@ int main(void)
         T(a_kernel_that_fills_in_checksums_is_understood_too),
         T(a_kernel_takes_the_udp_checksums_that_we_fill_in),
         T(trains_that_nothing_cut_arrive_packet_by_packet),
+        T(trains_are_not_late_after_the_port_overflowed),
         T(pings_are_answered),
         T(the_unknown_is_asked_for_and_the_next_packet_arrives),
         T(we_announce_ourselves_at_start),

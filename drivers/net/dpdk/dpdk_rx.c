@@ -169,8 +169,8 @@ static uint32_t rx_all(struct dpdk_queue *queue, struct torc_rx *rx, uint32_t go
  * On a port that gets trains: leaves those out of rx[0..count) and adds packets of one that was
  * read whole. Returns how many there are then.
  */
-static __attribute__((noinline)) uint32_t rx_trains(
-    struct dpdk_queue *queue, struct torc_rx *rx, uint32_t count, uint32_t max, uint64_t now_ns)
+static __attribute__((noinline)) uint32_t rx_trains(struct dpdk_queue *queue, struct torc_rx *rx,
+    uint32_t count, uint32_t max, bool is_full, uint64_t now_ns)
 {
     struct train *train = queue->train;
     struct frame_view view;
@@ -184,6 +184,7 @@ static __attribute__((noinline)) uint32_t rx_trains(
         train_expect(train, now_ns);
         bytes -= rx[i].bytes; /* counted already, as one packet */
     }
+    train_after_burst(train, is_full);
     if (train_read(train, &queue->self, &view, now_ns))
         rx_from(queue, &view, now_ns);
     const uint32_t taken = train_take(train, rx + kept, max - kept);
@@ -212,10 +213,11 @@ uint32_t dpdk_receive(
         rte_eth_rx_burst(queue->port, queue->number, queue->packet, (uint16_t)burst);
     if (queue->unreleased == 0 && !trains)
         return 0;
+    const bool is_full = trains && queue->unreleased >= RTE_MIN(burst, queue->net->receive_packets);
     uint32_t count = rx_all(queue, rx, queue->unreleased, now_ns);
     if (TORC_UNLIKELY(queue->gaps))
         rx_close_gaps(queue);
-    return trains ? rx_trains(queue, rx, count, max, now_ns) : count;
+    return trains ? rx_trains(queue, rx, count, max, is_full, now_ns) : count;
 }
 
 /*
