@@ -8,7 +8,7 @@ program=$(basename "$0")
 export LC_ALL=C
 # What only root finds there is wanted by scripts that run as root without its PATH.
 export PATH=$PATH:/usr/sbin:/sbin
-# Labs are not signed, whatever key file an installed torc has on this machine.
+# Labs never use the key file of a torc that is installed on this machine.
 export TORC_KEYS=${TORC_KEYS-}
 
 say() { printf '%s: %s\n' "$program" "$*"; }

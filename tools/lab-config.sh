@@ -5,11 +5,12 @@
 
 lab_nodes=3 lab_net=auto lab_workers=1 lab_queues= lab_partitions=64 lab_replicas=
 lab_hash=xxh3 lab_claim=spread lab_kv=128MiB lab_log=16MiB lab_hugepages=false lab_idle=adaptive
-lab_bucket_partitions=0
+lab_bucket_partitions=0 lab_protect=none
 lab_membership=live lab_durability=memory lab_disk_log=512MiB lab_disk_driver=auto lab_on_loss=wait lab_heartbeat=10ms lab_lease=100ms
 lab_build=$root/build
 lab_patience_s=${TORC_LAB_PATIENCE:-30}
 lab_ports=()
+lab_nodes_max=200
 
 # want_number OPTION TEXT LEAST MOST
 want_number() {
@@ -26,6 +27,14 @@ want_one() {
     die_usage "up: $option needs one of: $*; not '$text'"
 }
 
+want_workers() {
+    local count
+    [[ $2 =~ ^[0-9]+(,[0-9]+)*$ ]] || die_usage "up: $1 needs a number from 1 to 64, or a list such as 1,2,4, not '$2'"
+    for count in ${2//,/ }; do
+        want_number "$1" "$count" 1 64
+    done
+}
+
 want_size() {
     [[ $2 =~ ^[1-9][0-9]*(KiB|MiB|GiB)$ ]] || die_usage "up: $1 needs a size such as 64MiB, not '$2'"
 }
@@ -36,9 +45,10 @@ want_time() {
 
 set_option() {
     case $1 in
-    --nodes) want_number "$1" "$2" 1 200 && lab_nodes=$2 ;;
+    --nodes) want_number "$1" "$2" 1 "$lab_nodes_max" && lab_nodes=$2 ;;
     --net) want_one "$1" "$2" dpdk socket && lab_net=$2 ;;
-    --workers) want_number "$1" "$2" 1 64 && lab_workers=$2 ;;
+    --protect) want_one "$1" "$2" none sign encrypt && lab_protect=$2 ;;
+    --workers) want_workers "$1" "$2" && lab_workers=$2 ;;
     --queues) want_number "$1" "$2" 1 64 && lab_queues=$2 ;;
     --partitions) want_number "$1" "$2" 1 65536 && lab_partitions=$2 ;;
     --bucket-partitions) want_number "$1" "$2" 0 65536 && lab_bucket_partitions=$2 ;;
@@ -74,7 +84,7 @@ parse_up() {
     : "${lab_replicas:=$((lab_nodes < 3 ? lab_nodes : 3))}"
     ((lab_replicas <= lab_nodes)) ||
         die_usage "up: --replicas $lab_replicas needs at least as many nodes, not $lab_nodes"
-    ((${lab_queues:-1} <= lab_workers)) ||
+    ((${lab_queues:-1} <= $(most_workers))) ||
         die_usage "up: --queues $lab_queues needs at least as many workers, not $lab_workers"
     local name
     for name in torcd torc; do
@@ -86,9 +96,19 @@ parse_up() {
 # What later commands need to know of the lab.
 save_lab() {
     local name
-    for name in lab_membership lab_nodes lab_net lab_workers lab_build lab_tag lab_ports; do
-        declare -p "$name"
+    for name in "${!lab_@}"; do
+        [[ $name =~ ^lab_(dir|patience_s)$ ]] || declare -p "$name"
     done | sed 's/^declare -\(.\) /declare -g\1 /; s/^declare -g- /declare -g /' >"$lab_dir/lab.env"
+}
+
+node_workers() {
+    local list
+    IFS=, read -ra list <<<"$lab_workers"
+    echo "${list[($1 - 1) % ${#list[@]}]}"
+}
+
+most_workers() {
+    tr , '\n' <<<"$lab_workers" | sort -n | tail -n 1
 }
 
 node_ip() {
@@ -103,22 +123,25 @@ config_members() {
     local node
     for ((node = 1; node <= lab_nodes; node++)); do
         printf '    - {id: %d, name: n%d, address: %s, port: %d, workers: %d}\n' \
-            "$node" "$node" "$(node_ip "$node")" "${lab_ports[node - 1]}" "$lab_workers"
+            "$node" "$node" "$(node_ip "$node")" "${lab_ports[node - 1]}" "$(node_workers "$node")"
     done
 }
 
-config_net() {
+config_net() { # NODE
+    local queues=${lab_queues:-1} workers
+    workers=$(node_workers "$1")
+    ((queues <= workers)) || queues=$workers
     if [ "$lab_net" = socket ]; then
         printf 'net:\n  driver: socket\n'
-        [ -z "$lab_queues" ] || printf '  queues: %d\n' "$lab_queues"
+        [ -z "$lab_queues" ] || printf '  queues: %d\n' "$queues"
         return
     fi
     local pairs=
-    ((${lab_queues:-1} > 1)) && pairs=,qpairs=$lab_queues
+    ((queues > 1)) && pairs=,qpairs=$queues
     cat <<END
 net:
   driver: dpdk
-  queues: ${lab_queues:-1}
+  queues: $queues
   dpdk:
     device: "net_af_packet0,iface=eth0$pairs"
     hugepages: $lab_hugepages
@@ -160,10 +183,23 @@ memory:
   kv: $lab_kv
   log: $lab_log
 $( ((lab_bucket_partitions == 0)) || echo "  partitions: $lab_bucket_partitions")
-$(config_net)
+$(config_net "$1")
 idle: $lab_idle
 $(config_data "$1")
 END
+}
+
+# Nodes read the file `keys` beside their configuration.
+keys_create() {
+    [ "$lab_protect" = none ] || "$lab_build/tools/torc" key new "$lab_dir/keys" --protect "$lab_protect" >/dev/null ||
+        die "the key file could not be created"
+}
+
+protection() {
+    case $lab_protect in
+    sign) echo 'signed packets, ' ;;
+    encrypt) echo 'encrypted packets, ' ;;
+    esac
 }
 
 config_write_all() {

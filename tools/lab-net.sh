@@ -59,11 +59,15 @@ add_client() {
         in_namespace "$lab_tag-client" ip address add "$lab_client_ip/24" dev eth0
 }
 
+add_node_namespace() {
+    add_namespace "$lab_tag-n$1" && add_port "n$1" "$lab_tag-n$1"
+}
+
 dpdk_create() {
     local node
     add_bridge && add_client || return 1
     for ((node = 1; node <= lab_nodes; node++)); do
-        add_namespace "$lab_tag-n$node" && add_port "n$node" "$lab_tag-n$node" || return 1
+        add_node_namespace "$node" || return 1
     done
 }
 
@@ -79,11 +83,12 @@ dpdk_obstacle() {
     unshare --net true 2>/dev/null || echo "no rights for network namespaces"
 }
 
+# free_ports NODES WORKERS PORT...: the first port of each node. The first nodes have theirs already.
 free_ports() {
-    python3 - "$1" "$2" <<'END'
+    python3 - "$@" <<'END'
 import random, socket, sys
-nodes, workers = int(sys.argv[1]), int(sys.argv[2])
-held, bases = [], []
+nodes, workers, *bases = map(int, sys.argv[1:])
+held = []
 
 def free(base):
     taken = []
@@ -100,7 +105,7 @@ def free(base):
 # Below the range from which the kernel gives ports to those who ask for any.
 for _ in range(10000):
     base = random.randrange(20000, 32000 - workers)
-    if len(bases) < nodes and free(base):
+    if len(bases) < nodes and all(abs(base - other) >= workers for other in bases) and free(base):
         bases.append(base)
 if len(bases) < nodes:
     sys.exit(1)
@@ -108,23 +113,23 @@ print("\n".join(map(str, bases)))
 END
 }
 
-socket_create() {
-    mapfile -t lab_ports < <(free_ports "$lab_nodes" "$lab_workers")
-    [ ${#lab_ports[@]} -eq "$lab_nodes" ] ||
-        die "found no $((lab_nodes * lab_workers)) free UDP ports from 20000 to 32000 on loopback"
+# ports_choose NODES: extends lab_ports to so many nodes.
+ports_choose() {
+    while [ "$lab_net" = dpdk ] && ((${#lab_ports[@]} < $1)); do
+        lab_ports+=("$lab_dpdk_port")
+    done
+    ((${#lab_ports[@]} == $1)) || mapfile -t lab_ports < <(free_ports "$1" "$(most_workers)" "${lab_ports[@]}")
+    ((${#lab_ports[@]} == $1)) || die "found no $(($1 * $(most_workers))) free UDP ports from 20000 to 32000 on loopback"
 }
 
-# Sets lab_net to what it became, and lab_ports.
+# Sets lab_net to what it became.
 net_create() {
-    local why node
+    local why
     if [ "$lab_net" != socket ]; then
         why=$(dpdk_obstacle)
         if [ -z "$why" ]; then
             if dpdk_create 2>"$lab_dir/network.log"; then
                 lab_net=dpdk
-                for ((node = 0; node < lab_nodes; node++)); do
-                    lab_ports[node]=$lab_dpdk_port
-                done
                 return
             fi
             why=$(tail -n 1 "$lab_dir/network.log")
@@ -133,7 +138,6 @@ net_create() {
         say "DPDK cannot be used here ($why): using sockets instead"
     fi
     lab_net=socket
-    socket_create
 }
 
 net_remove() {

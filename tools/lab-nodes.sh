@@ -4,31 +4,26 @@
 # Part of tools/lab: the processes. A node's pid file holds its pid and when that process started,
 # so that a number that was given out again is not mistaken for the node.
 
-# process_field PID FIELD: 3 is the state, 22 the start, as proc(5) counts.
-process_field() {
+# process_read PID: sets process_state and process_start, fields 3 and 22 of proc(5).
+process_read() {
     local stat fields
     { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 1
     # The name, in parentheses, may hold anything: count from its end.
     read -ra fields <<<"${stat##*) }"
-    echo "${fields[$2 - 3]}"
+    process_state=${fields[0]} process_start=${fields[19]}
 }
 
+# Also sets process_state.
 node_pid() {
     local pid started
     [ -f "$lab_dir/n$1.pid" ] || return 1
     read -r pid started <"$lab_dir/n$1.pid"
-    [ "$(process_field "$pid" 22)" = "$started" ] || return 1
-    [ "$(process_field "$pid" 3)" != Z ] && echo "$pid"
+    process_read "$pid" && [[ $process_start = "$started" && $process_state != [ZX] ]] && echo "$pid"
 }
 
 node_state() {
-    local pid
-    pid=$(node_pid "$1") || { echo dead; return; }
-    case $(process_field "$pid" 3) in
-    T | t) echo paused ;;
-    '' | X) echo dead ;;
-    *) echo running ;;
-    esac
+    node_pid "$1" >/dev/null || { echo dead; return; }
+    if [[ $process_state = [Tt] ]]; then echo paused; else echo running; fi
 }
 
 node_start() {
@@ -37,7 +32,8 @@ node_start() {
     setsid "${launch[@]}" "$lab_build/tools/torcd" --config "$lab_dir/n$node.yaml" \
         {lock_fd}>&- </dev/null >>"$log" 2>&1 &
     pid=$!
-    echo "$pid $(process_field "$pid" 22)" >"$lab_dir/n$node.pid"
+    process_read "$pid"
+    echo "$pid ${process_start-}" >"$lab_dir/n$node.pid"
     disown "$pid"
 }
 
@@ -114,23 +110,24 @@ live_address() {
     node_address 1
 }
 
-ask() { # SEED TORC-ARGUMENT...
-    local seed=$1
+# Runs torc with the lab's own keys, whatever the caller's TORC_KEYS names.
+lab_torc() { # SEED TORC-ARGUMENT...
+    local seed=$1 keys=
     shift
-    TORC_SEED=$seed in_client timeout 3 "$lab_build/tools/torc" "$@" >/dev/null 2>&1
+    [ "$lab_protect" = none ] || keys=$lab_dir/keys
+    TORC_SEED=$seed TORC_KEYS=$keys in_client "$lab_build/tools/torc" "$@"
 }
 
 all_nodes_answer() {
     local node
     for ((node = 1; node <= lab_nodes; node++)); do
-        ask "$(node_address "$node")" ring --json || return 1
+        lab_torc "$(node_address "$node")" ring --json --timeout 3 >/dev/null 2>&1 || return 1
     done
 }
 
 # Deleting what is not there is done, too, but exits as not found.
 writes() { # SEED
-    TORC_SEED=$1 in_client timeout 3 "$lab_build/tools/torc" del torc-lab-ready --json 2>/dev/null |
-        grep -q '"outcome": "done"'
+    lab_torc "$1" del torc-lab-ready --json --timeout 3 2>/dev/null | grep -q '"outcome": "done"'
 }
 
 # A cluster serves once each node has given its ring and a write went down a chain.
@@ -169,7 +166,7 @@ status_table() {
 status_json() {
     local node separator= namespace=null
     [ "$lab_net" = dpdk ] && namespace=\"$lab_tag\"
-    printf '{"net":"%s","namespace":%s,"nodes":[' "$lab_net" "$namespace"
+    printf '{"net":"%s","namespace":%s,"protect":"%s","nodes":[' "$lab_net" "$namespace" "$lab_protect"
     for ((node = 1; node <= lab_nodes; node++)); do
         printf '%s{"node":%d,"state":"%s","pid":%s,"address":"%s","log":"%s"}' "$separator" \
             "$node" "$(node_state "$node")" "$(node_pid "$node" || echo null)" \

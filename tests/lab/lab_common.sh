@@ -129,6 +129,9 @@ wrong_input() {
         refuses 'needs a number from 1 to 200' up --nodes 0 &&
         refuses 'needs one of: dpdk socket' up --net tcp &&
         refuses 'at least as many nodes' up --nodes 2 --replicas 3 &&
+        refuses 'needs one of: none sign encrypt' up --protect strong &&
+        refuses 'needs a number from 1 to 64' up --workers 2,0 &&
+        refuses 'or a list such as' up --workers 2,,1 &&
         refuses 'unknown option --color' up --color red &&
         refuses 'is no node of this lab' lab kill 4 &&
         refuses 'node 1 is running already' lab start 1 &&
