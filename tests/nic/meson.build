@@ -30,6 +30,8 @@ if get_option('dpdk')
     depends: [torcd, torc], suite: 'nic', is_parallel: false, timeout: 240)
   test('lab-dpdk', files('lab_dpdk'), env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 180)
+  test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic',
+    is_parallel: false, timeout: 300)
   test('lab-mtu', files('lab_mtu'), env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 180)
 endif
