@@ -241,7 +241,6 @@
     X(seconds_alike, "the heads of a lost member all go to the same one")                          \
     X(seconds_turn_for_ever, "chains are turned although that does not balance their successors")  \
     X(later_command_skipped, "a member skips a command that its release does not know")            \
-    X(older_refuses, "a leader proposes what members of an older release refuse")                  \
     X(plan_committed_unseen, "a commit carries out another plan than the operator saw")            \
     X(plan_acts_early, "a member that a plan adds gets replicas before the commit")                \
     X(plan_of_today, "a plan shows the chains without the staged changes")                         \
@@ -389,7 +388,6 @@
     X(digest_of_now, "a sum of a state that is not frozen goes on behind a write")                 \
     X(digest_without_expiry, "a digest leaves out when a key ends")                                \
     X(digest_holds_on, "a digest keeps its vnode frozen while a snapshot is wanted")               \
-    X(digest_of_older, "members of an older release are asked for digests")                        \
     X(digest_starves, "a chain is compared only if its workers happen to be free at once")         \
     X(half_is_majority, "half of the replicas decide which ones differ")                           \
     X(differing_builds_on, "a replica that differs joins with the state that it has")              \
@@ -466,7 +464,6 @@
     X(account_takes_all_assemblies, "one account may have all buffers for large values")           \
     X(account_holds_frozen_scan, "an account keeps its frozen scan by repeating a question")       \
     X(future_takes_all_places, "senders whose time is ahead may have all places")                  \
-    X(older_comes_up, "a release without accounts comes up in a cluster that has some")            \
     X(rights_unchecked, "every account may read and write")                                        \
     X(anybody_restores, "an account without the right admin may raise versions")                   \
     X(prefix_unchecked, "an account may use keys outside its prefixes")                            \
@@ -479,7 +476,6 @@
     X(anybody_administers, "every account has the right admin")                                    \
     X(accounts_make_accounts, "an account with the right admin may change accounts")               \
     X(old_renewal_taken, "a renewal that comes late brings its secret back")                       \
-    X(older_gets_accounts, "accounts are added while a member runs a release without them")        \
     X(time_unheard, "ends do not take over the time of whoever is ahead")
 
 #define MUTANT_NAME(name, what) MUTANT_##name,

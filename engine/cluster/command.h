@@ -47,11 +47,6 @@ enum command_type {
     COMMAND_QUOTA = 21, /* how much a vnode may hold */
 };
 
-/*
- * Older releases refuse MOVE, TUNE, PLAN, TRANSFERS, a staged ADD, UP with a lease and
- * CLAIM_SPREADS, so these are proposed only while there are no members of such a release
- * (control/peers/releases.c). They refuse REASON, too, which does no harm.
- */
 struct COMMAND_PACKED command_head {
     uint8_t type;  /* enum command_type */
     uint8_t count; /* of DOWN's and MOVE's members, of STEPS' steps; FORM and CLAIM: see there; else

@@ -112,9 +112,7 @@ static void report_vnode(struct reporting *reporting, const struct shared_report
         reporting_add(reporting, &fact);
         fact.worker = 0;
     }
-    /* A leader of an older release would drop the whole report. */
-    if (__atomic_load_n(&report->differs, __ATOMIC_ACQUIRE) == chain->epoch &&
-        (reporting->leader == NULL || reporting->leader->has_digests)) {
+    if (__atomic_load_n(&report->differs, __ATOMIC_ACQUIRE) == chain->epoch) {
         fact.what = WIRE_FACT_DIFFERS;
         reporting_add(reporting, &fact);
     }

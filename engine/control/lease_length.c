@@ -18,7 +18,6 @@
 
 #define MS 1000000u
 
-#define LEASE_OLDER_NS  (10 * MS)  /* the longest lease that an older release accepts */
 #define LEASE_UNSAID_NS (400 * MS) /* the longest while the state lacks the member's length */
 
 uint16_t lease_length_own_ms(const struct membership *m)
@@ -35,8 +34,6 @@ static uint64_t longest_of(const struct state_member *member)
 uint64_t lease_length_granted(struct membership *m, const struct state_member *member)
 {
     const uint64_t own_ns = m->config.lease_ns;
-    if (releases_is_older(m, member))
-        return earlier(own_ns, LEASE_OLDER_NS);
     return member->lease != 0 ? own_ns : earlier(own_ns, LEASE_UNSAID_NS);
 }
 

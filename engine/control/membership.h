@@ -7,7 +7,6 @@
  * peers.h      presence.c        which nodes run, and how a cluster begins
  *              packets.c         packets between members
  *              address_change.c  members that restart at another address
- *              releases.c        members of two releases
  *              non_members.c     nodes that are no members, or not any more
  * consensus.h  consensus.c       drives Raft, and applies commands
  *              fixed_config.c    what no restart may change

@@ -6,8 +6,7 @@ engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes
   'leader/digests_member.c', 'leader/disks.c', 'leader/isolated.c', 'leader/leader.c', 'leader/leader_chains.c',
   'leader/leave.c', 'leader/restarts.c', 'leader/resume_chains.c', 'leader/services.c', 'leader/survivors.c',
   'leader/transfers.c', 'leader/voters.c')
-engine_sources += files('peers/address_change.c', 'peers/non_members.c', 'peers/packets.c', 'peers/presence.c',
-  'peers/releases.c')
+engine_sources += files('peers/address_change.c', 'peers/non_members.c', 'peers/packets.c', 'peers/presence.c')
 engine_sources += files('report/diagnosis.c', 'report/digests_text.c', 'report/health.c', 'report/info.c',
   'report/ring_image.c', 'report/staged_text.c', 'report/stats.c', 'report/status.c', 'report/transfers_text.c',
   'report/usage.c')

@@ -18,12 +18,9 @@ enum wire_present_flag {
      * address, */
     WIRE_PRESENT_OTHER_NAME = 8,
     WIRE_PRESENT_OTHER_ADDRESS = 16,
-    WIRE_PRESENT_SMALL_MTU = 32,   /* or as the MTU of its port is too small */
-    WIRE_PRESENT_FAILED = 64,      /* the sender's disk failed: it takes part in nothing */
-    WIRE_PRESENT_APPLIES = 128,    /* the sender applies all commands; older releases refuse some */
-    WIRE_PRESENT_DIGESTS = 1024,   /* the sender takes DIGEST frames, and the fact DIFFERS */
-    WIRE_PRESENT_TRANSFERS = 2048, /* the sender applies limits on transfers */
-    WIRE_PRESENT_ACCOUNTS = 0x8000, /* the sender knows accounts */
+    WIRE_PRESENT_SMALL_MTU = 32,  /* or as the MTU of its port is too small */
+    WIRE_PRESENT_FAILED = 64,     /* the sender's disk failed: it takes part in nothing */
+    WIRE_PRESENT_ALWAYS = 0x8c80, /* four bits that release 0.1 requires of its peers */
 };
 #define WIRE_SERVICES 14u
 /* Later releases use what is 0 here, and older ones ignore it. */

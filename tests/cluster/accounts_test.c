@@ -361,51 +361,6 @@ static void a_full_table_refuses_more_and_survives_in_an_image(void **state)
     world_destroy(world);
 }
 
-static uint32_t as_older_release(void *context, uint8_t *packet, uint32_t bytes)
-{
-    struct wire_builder builder = {.packet = packet, .used = bytes, .frames = 1};
-    const struct wire_packet *header = (const struct wire_packet *)packet;
-    const unsigned *only = context; /* NULL: all nodes */
-    if (header->type != WIRE_PRESENT || (only != NULL && header->sender != *only))
-        return bytes;
-    ((struct wire_present *)(packet + WIRE_PACKET_MIN))->flags &= (uint16_t)~WIRE_PRESENT_ACCOUNTS;
-    return wire_seal(&builder, WORLD_CLUSTER);
-}
-
-static void no_account_is_added_beside_an_older_release(void **state)
-{
-    (void)state;
-    struct world *world = world_create(&(struct world_config){.nodes = 3});
-    world_rewrite(world, as_older_release, NULL);
-    assert_true(world_serving(world, 10 * S));
-    const struct wire_answer *answer =
-        change(world, 0, WIRE_ACCOUNT_ADD, (struct account){.name = "a", .salt = 1, .rights = ALL});
-    assert_int_equal(answer->status, TORC_STATUS_INVALID);
-    assert_non_null(strstr(answer->text, "a release without accounts"));
-    world_destroy(world);
-}
-
-static void an_older_release_stays_down_beside_accounts(void **state)
-{
-    (void)state;
-    struct world *world = make_world((struct world_config){0});
-    const unsigned id = world_leader(world) % 3 + 1;
-    char trouble[CONTROL_TROUBLE_BYTES];
-    add(world, "one", ALL, 0);
-    world_kill(world, id);
-    world_run(world, 200 * MS);
-    world_rewrite(world, as_older_release, &(unsigned){id});
-    world_start(world, id);
-    world_run(world, S);
-    assert_int_equal(world_newest(world)->member[id - 1].state, STATE_DOWN);
-    node_trouble(world_node(world, world_leader(world)), trouble, sizeof trouble);
-    assert_non_null(strstr(trouble, "its release has no accounts"));
-    uint32_t bytes;
-    const char *status = node_status_text(world_node(world, world_leader(world)), &bytes);
-    assert_non_null(memmem(status, bytes, " excluded=no_accounts\n", 22));
-    world_destroy(world);
-}
-
 /* ---- all of it, with seals ---- */
 
 static void ignore(void *context, const struct account *crew)
@@ -450,11 +405,9 @@ TEST_GROUP(accounts)
         cmocka_unit_test(only_an_admin_administers_and_no_account_changes_accounts),
         cmocka_unit_test(a_late_copy_of_a_change_changes_nothing),
         cmocka_unit_test(a_full_table_refuses_more_and_survives_in_an_image),
-        cmocka_unit_test(no_account_is_added_beside_an_older_release),
         cmocka_unit_test(an_account_gets_half_of_the_sessions),
         cmocka_unit_test(an_account_gets_half_of_the_buffers_for_large_values),
         cmocka_unit_test(a_frozen_scan_that_stands_still_makes_way),
-        cmocka_unit_test(an_older_release_stays_down_beside_accounts),
         cmocka_unit_test(a_guest_does_what_his_account_allows),
     };
     return GROUP_RUN(tests);

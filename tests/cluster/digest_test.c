@@ -439,44 +439,6 @@ static void a_service_without_frozen_digests_is_compared_while_nobody_writes(voi
     world_destroy(scene.world);
 }
 
-/* ---- an upgrade ---- */
-
-/* Makes node 3 one of a release without digests, as far as others can tell. */
-static uint32_t as_older(void *context, uint8_t *packet, uint32_t bytes)
-{
-    struct wire_view view;
-    struct wire_builder builder;
-    (void)context;
-    if (wire_open(packet, bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN ||
-        view.header.type != WIRE_PRESENT || view.header.sender != 3)
-        return bytes;
-    struct wire_present present = *(const struct wire_present *)view.frames;
-    present.flags &= (uint16_t)~WIRE_PRESENT_DIGESTS;
-    wire_start(&builder, packet, WIRE_PACKET_BYTES, &view.header);
-    memcpy(wire_add(&builder, WIRE_FRAME_PRESENT, sizeof present), &present, sizeof present);
-    return wire_seal(&builder, WORLD_CLUSTER);
-}
-
-static void a_member_of_an_older_release_is_not_asked(void **state)
-{
-    (void)state;
-    struct scene scene = scene_of((struct world_config){0});
-    struct tale_loss frames = {.to = 3, .type = WIRE_FRAME_DIGEST, .skip = 1000};
-    world_rewrite(scene.world, as_older, NULL);
-    world_kill(scene.world, 3);
-    world_start(scene.world, 3);
-    durable_whole(scene.world);
-    world_lose_if(scene.world, tale_lose, &frames);
-    compare(&scene, 0, DIGEST_OLDER);
-    assert_int_equal(frames.skip, 1000);
-    world_rewrite(scene.world, NULL, NULL);
-    world_kill(scene.world, 3);
-    world_start(scene.world, 3);
-    durable_whole(scene.world);
-    compare(&scene, 0, DIGEST_EQUAL);
-    world_destroy(scene.world);
-}
-
 TEST_GROUP(digest)
 {
     const struct CMUnitTest tests[] = {
@@ -496,7 +458,6 @@ TEST_GROUP(digest)
         cmocka_unit_test(the_log_says_that_a_pause_holds_the_repair),
         cmocka_unit_test(a_service_that_is_not_deterministic_is_found),
         cmocka_unit_test(a_service_without_frozen_digests_is_compared_while_nobody_writes),
-        cmocka_unit_test(a_member_of_an_older_release_is_not_asked),
     };
     return GROUP_RUN(tests);
 }

@@ -186,35 +186,14 @@ void sim_put(
     fail_msg("the network is full");
 }
 
-/* What an older release would send instead of a PRESENT. Returns its bytes. */
-static uint32_t sim_older(const struct mailbox_packet *packet, uint8_t *out)
-{
-    struct wire_view view;
-    struct wire_builder builder;
-    assert_int_equal(wire_open(packet->data, packet->bytes, 0x7052c, &view), WIRE_TAKEN);
-    if (view.header.type != WIRE_PRESENT)
-        return 0;
-    wire_start(&builder, out, WIRE_PACKET_BYTES, &view.header);
-    struct wire_present *present = (struct wire_present *)wire_add(
-        &builder, WIRE_FRAME_PRESENT, (uint32_t)sizeof(struct wire_present));
-    memcpy(&present->frame + 1, (const struct wire_frame *)view.frames + 1,
-        sizeof *present - sizeof present->frame);
-    present->flags &= (uint16_t)~WIRE_PRESENT_APPLIES;
-    present->lease = 0;
-    return wire_seal(&builder, 0x7052c);
-}
-
 static void sim_collect(struct sim *sim, uint32_t index)
 {
     struct sim_node *node = &sim->node[index];
     const struct mailbox_packet *packet;
-    uint8_t older[WIRE_PACKET_BYTES];
     while ((packet = mailbox_peek(&node->shared.from_control)) != NULL) {
         struct torc_addr from = sim_address(index);
         from.ip += sim->moved;
-        const uint32_t bytes = node->older ? sim_older(packet, older) : 0;
-        sim_put(sim, from, packet->address, bytes != 0 ? older : packet->data,
-            bytes != 0 ? bytes : packet->bytes);
+        sim_put(sim, from, packet->address, packet->data, packet->bytes);
         mailbox_pop(&node->shared.from_control, 1);
     }
 }

@@ -186,7 +186,7 @@ const struct cli_verb cli_verbs_status[] = {
                 "(the disk is slow, but the member cannot be isolated), clock_ahead_ms or "
                 "clock_behind_ms (how far its clock is from the others', if more than 100), "
                 "lacks_service (of some bucket, so that it gets no partitions of that bucket), "
-                "excluded (why it is down although it runs: unsigned, other_key or no_accounts)"},
+                "excluded (why it is down although it runs: unsigned, other_key or older_release)"},
             {"chains",
                 "partitions that lack a replica or are changing: partition, has, of, why, member"},
             {"chains.unlisted", "how many such partitions the list leaves out"},

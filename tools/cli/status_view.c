@@ -158,7 +158,6 @@ static void print_clock(const json_t *member)
 static const struct cli_item exclusions[] = {
     {"unsigned", "it runs, but does not sign its packets: copy the key file to it"},
     {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
-    {"no_accounts", "it stays down, since its release has no accounts: update it"},
     {0},
 };
 

@@ -26,47 +26,13 @@ struct account_table accounts_seen_by(const struct control *control, uint32_t id
     return table;
 }
 
-/* Returns a member that is not known to run a release with accounts, or NULL. */
-static const struct state_member *member_without_accounts(struct membership *m)
+bool accounts_request_answered(struct membership *m, const struct operator_request *from)
 {
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        const struct state_member *member = &m->state.member[i];
-        if (member->state == STATE_FREE || member->id == own_id(m) || member->incarnation == 0)
-            continue;
-        const struct peer *peer = peer_find(m, member->id);
-        if (peer == NULL || !peer->knows_accounts)
-            return member;
-    }
-    return NULL;
-}
-
-bool accounts_exclude(const struct membership *m, const struct peer *peer)
-{
-    return m->state.accounts.changes != 0 && peer->id != 0 && peer->incarnation != 0 &&
-           !peer->knows_accounts && !MUTANT(older_comes_up);
-}
-
-bool accounts_request_answered(
-    struct membership *m, const struct operator_request *from, const struct wire_admin *admin)
-{
-    char words[WIRE_ANSWER_TEXT];
-    if (from->account != 0 && !MUTANT(accounts_make_accounts)) {
-        account_refuse(&m->control->refusals, ACCOUNT_REFUSED_right, from->account, from->from,
-            m->control->now_ns);
-        operator_answer(m, from, TORC_STATUS_FORBIDDEN,
-            "no account may change accounts: use the cluster's key file");
-        return true;
-    }
-    /* An older release would refuse the command, and have another state from then on. */
-    const struct state_member *older =
-        m->state.accounts.changes == 0 && admin->first == WIRE_ACCOUNT_ADD
-            ? member_without_accounts(m)
-            : NULL;
-    if (older == NULL || MUTANT(older_gets_accounts))
+    if (from->account == 0 || MUTANT(accounts_make_accounts))
         return false;
-    text_print(words, sizeof words,
-        "member %u (%s) is down or runs a release without accounts: start or update it first",
-        older->id, older->name);
-    operator_answer(m, from, TORC_STATUS_INVALID, words);
+    account_refuse(&m->control->refusals, ACCOUNT_REFUSED_right, from->account, from->from,
+        m->control->now_ns);
+    operator_answer(m, from, TORC_STATUS_FORBIDDEN,
+        "no account may change accounts: use the cluster's key file");
     return true;
 }

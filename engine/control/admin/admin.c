@@ -292,23 +292,11 @@ static void lead_admin(
         name_as_before(m, &named);
     if (adds && !is_return(m, admin) && add_answered(m, from, admin))
         return;
-    if (admin->verb == WIRE_VERB_TRANSFER_LIMITS && !releases_all_limit_transfers(m)) {
-        operator_answer(m, from, TORC_STATUS_INVALID,
-            "a member runs a release without limits on transfers, or has not answered this leader "
-            "yet: update, start or remove it first");
-        return;
-    }
-    if (admin->verb >= WIRE_VERB_PLAN_ADD && !releases_all_apply(m)) {
-        operator_answer(m, from, TORC_STATUS_INVALID,
-            "a member runs a release without plans: update all nodes first, or use torc "
-            "member");
-        return;
-    }
     if (has_nowhere_to_go(m, from, admin))
         return;
     if (admin->verb == WIRE_VERB_BUCKET && bucket_request_answered(m, from, &named))
         return;
-    if (admin->verb == WIRE_VERB_ACCOUNT && accounts_request_answered(m, from, admin))
+    if (admin->verb == WIRE_VERB_ACCOUNT && accounts_request_answered(m, from))
         return;
     const union admin_command command = command_of(m, admin, asked + 1);
     if (!command_sound(&command, command.head.bytes)) {

@@ -80,11 +80,8 @@ bool bucket_request_answered(
 bool accounts_is_admin(struct membership *m, uint32_t id, struct torc_addr from);
 /* Returns the rows of the published ring that a client may see. There must be such a ring. */
 struct account_table accounts_seen_by(const struct control *control, uint32_t id);
-/* True for a member that must stay down, since its release cannot apply the state's accounts. */
-bool accounts_exclude(const struct membership *m, const struct peer *peer);
 /* Checks a request with WIRE_VERB_ACCOUNT. True if it was refused. */
-bool accounts_request_answered(
-    struct membership *m, const struct operator_request *from, const struct wire_admin *admin);
+bool accounts_request_answered(struct membership *m, const struct operator_request *from);
 
 /* ---- staged.c ---- */
 

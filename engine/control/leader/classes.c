@@ -47,9 +47,6 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     if (*why == NULL && wanted->durability == RING_DURABILITY_DISK && m->leader.recovered == NULL)
         *why = "this node is not configured for buckets with partitions of their own: set "
                "memory.partitions on each node";
-    if (*why == NULL && !releases_all_apply(m))
-        *why = "a member runs a release in which buckets cannot have partitions of their own: "
-               "update all nodes first";
     if (*why == NULL && !capacity_takes_class(m, wanted))
         *why = "this bucket needs partitions of its own: raise memory.partitions (0 by default) by "
                "their number on each node, and restart it; if it is high enough, raise memory.kv "

@@ -10,8 +10,7 @@
  *     | DIFFERS to the minority -->  | the member records that on its disk
  *     | <-------- REPORT: DIFFERS    | repeated to whoever leads, until it has left the chain
  *
- * The report becomes the step LEAVER (leader_chains.c), and the plan lets the member join again. So
- * a repair needs no command that an older release refuses.
+ * The report becomes the step LEAVER (leader_chains.c), and the plan lets the member join again.
  *
  * Chains become due one after the other, by the time of day: a new leader continues where the last
  * one stopped. A worker takes part in one comparison at a time.
@@ -187,13 +186,8 @@ static enum digest_outcome obstacle(struct membership *m, uint32_t place)
         return DIGEST_CHANGING;
     for (unsigned i = 0; i < chain->length; i++) {
         const struct state_member *member = &state->member[state_replicas(state, place)[i].member];
-        const struct peer *peer = peer_of(m, member);
-        if (member->id == own_id(m))
-            continue;
-        if (peer == NULL)
+        if (member->id != own_id(m) && peer_of(m, member) == NULL)
             return DIGEST_CHANGING;
-        if (!peer->has_digests && !MUTANT(digest_of_older))
-            return DIGEST_OLDER;
     }
     return DIGEST_NONE;
 }
@@ -325,7 +319,7 @@ static void comparison_ask(struct membership *m, struct digest_comparison *compa
             request.what = WIRE_DIGEST_DIFFERS;
         if (member->id == own_id(m))
             digests_receive(m, NULL, &request);
-        else if (peer != NULL && (peer->has_digests || MUTANT(digest_of_older)))
+        else if (peer != NULL)
             (void)packet_send(m, peer, WIRE_FRAME_DIGEST, &request, sizeof request);
     }
 }

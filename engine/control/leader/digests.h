@@ -24,7 +24,7 @@
     X(NEEDED, needs_restart)  /* a minority differs, and min_members keeps it in the chain */      \
     X(CHANGING, changing)     /* not compared: the chain changes, or has one member */             \
     X(BUSY, busy)             /* not compared: a member gave up its digest, or did not answer */   \
-    X(OLDER, older_release)   /* not compared: a member runs a release without digests */          \
+    X(OLDER, older_release)   /* never: it stays for programs that read the status */              \
     X(NO_DIGEST, no_digest)   /* not compared: the service computes none */
 
 #define DIGEST_OUTCOME(outcome, name) DIGEST_##outcome,

@@ -138,8 +138,7 @@ static bool propose_form(struct membership *m)
 static bool lead_tune(struct membership *m)
 {
     const uint8_t wanted = min_members_of(&m->control->config.spec.class);
-    if (m->state.shape.min_members == wanted || wanted > m->state.shape.replicas ||
-        !releases_all_apply(m))
+    if (m->state.shape.min_members == wanted || wanted > m->state.shape.replicas)
         return false;
     const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
     return consensus_propose(m, &tune);
@@ -171,7 +170,7 @@ static bool propose_up(struct membership *m, uint16_t slot, const struct peer *p
     const struct command_up up = {.head = command_head(COMMAND_UP, 0),
         .id = m->state.member[slot].id,
         .workers = peer->workers,
-        .lease = releases_all_apply(m) ? peer->lease : 0,
+        .lease = peer->lease,
         .incarnation = peer->incarnation,
         .disk = peer->disk};
     lease_book_block(&m->leader.leases, slot);
@@ -224,15 +223,13 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
         .lease = lease_length_own_ms(m),
         .heard_ns = membership_now(m)};
     const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
-    if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation) ||
-        (peer != &self && accounts_exclude(m, peer)))
+    if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation))
         return false;
     bool same = member->incarnation == peer->incarnation;
     if (address_has_changed(m, member))
-        return false;                      /* MOVE comes first */
-    if (same && member->state == STATE_UP) /* the state may still lack the length of its lease */
-        return member->lease == 0 && peer->lease != 0 && releases_all_apply(m) &&
-               propose_up(m, slot, peer);
+        return false; /* MOVE comes first */
+    if (same && member->state == STATE_UP)
+        return false;
     if (same && !has_returned(m, slot))
         return false;
     if (!same && member->incarnation != 0 &&
@@ -313,8 +310,7 @@ static bool lead_claim(struct membership *m)
         return false;
     if (capacity_propose_quota(m))
         return true; /* members have less memory than was thought, or more */
-    const struct command_head claim =
-        command_head(COMMAND_CLAIM, releases_all_apply(m) ? COMMAND_CLAIM_SPREADS : 0);
+    const struct command_head claim = command_head(COMMAND_CLAIM, COMMAND_CLAIM_SPREADS);
     return consensus_propose(m, &claim);
 }
 

@@ -82,5 +82,5 @@ bool address_propose(struct membership *m)
         return false;
     command_start(command, COMMAND_MOVE, count);
     memcpy(move->place, place, sizeof *place * count);
-    return releases_all_apply(m) && state_moves_fit(&m->state, move) && consensus_propose(m, move);
+    return state_moves_fit(&m->state, move) && consensus_propose(m, move);
 }

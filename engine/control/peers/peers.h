@@ -81,12 +81,8 @@ struct peer {
     uint64_t incarnation; /* 0: none is proven yet */
     uint64_t disk;
     uint16_t workers;
-    uint16_t lease;        /* ms: the longest that it accepts */
-    bool state;            /* its disk holds state of a cluster */
-    bool applies_all;      /* it refuses no command as unknown (releases.c) */
-    bool limits_transfers; /* it knows COMMAND_TRANSFERS */
-    bool has_digests;      /* it takes part in comparisons of replicas */
-    bool knows_accounts;
+    uint16_t lease; /* ms: the longest that it accepts */
+    bool state;     /* its disk holds state of a cluster */
     struct member_memory memory;
     uint64_t service[WIRE_SERVICES]; /* marks, as in a PRESENT */
 };
@@ -200,15 +196,6 @@ bool address_propose(struct membership *m);
 
 /* True if the member is at another address than the cluster state says. */
 bool address_has_changed(struct membership *m, const struct state_member *member);
-
-/* ---- releases.c ---- */
-
-/* True if every member applies commands that older releases refuse. */
-bool releases_all_apply(struct membership *m);
-/* True if every member is known to apply limits on transfers. */
-bool releases_all_limit_transfers(struct membership *m);
-/* True if the member was heard and runs an older release. */
-bool releases_is_older(struct membership *m, const struct state_member *member);
 
 /* ---- non_members.c ---- */
 

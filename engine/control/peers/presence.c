@@ -159,8 +159,7 @@ static bool present_send(
         .kv_fullest = memory.kv_fullest,
         .kv_used = memory.kv_used};
     present.flags =
-        (uint16_t)(WIRE_PRESENT_APPLIES | WIRE_PRESENT_DIGESTS | WIRE_PRESENT_TRANSFERS |
-                   WIRE_PRESENT_ACCOUNTS | (m->consensus.has_state ? WIRE_PRESENT_STATE : 0) |
+        (uint16_t)(WIRE_PRESENT_ALWAYS | (m->consensus.has_state ? WIRE_PRESENT_STATE : 0) |
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
                    (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
     for (uint32_t i = 0; i < WIRE_SERVICES; i++)
@@ -312,10 +311,6 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->workers = present->workers;
     peer->lease = present->lease;
     peer->state = (present->flags & WIRE_PRESENT_STATE) != 0;
-    peer->knows_accounts = (present->flags & WIRE_PRESENT_ACCOUNTS) != 0;
-    peer->applies_all = (present->flags & WIRE_PRESENT_APPLIES) != 0;
-    peer->limits_transfers = (present->flags & WIRE_PRESENT_TRANSFERS) != 0;
-    peer->has_digests = (present->flags & WIRE_PRESENT_DIGESTS) != 0;
     peer->memory = (struct member_memory){.slots = present->slots,
         .kv_blocks = present->kv_blocks,
         .kv_fullest = present->kv_fullest,

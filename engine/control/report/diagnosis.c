@@ -226,7 +226,7 @@ const char *diagnosis_exclusion(struct membership *m, uint32_t id)
         return NULL;
     if (is_dropped(m, peer))
         return dropped_was_unsigned(m) ? "unsigned" : "other_key";
-    return accounts_exclude(m, peer) ? "no_accounts" : NULL;
+    return NULL;
 }
 
 static void report_unsigned(struct membership *m)
@@ -238,16 +238,6 @@ static void report_unsigned(struct membership *m)
         const struct peer *peer = &m->peers.list[i];
         if (is_dropped(m, peer))
             report_about(m, peer->id, peer->name, what, HEALTH_QUIET_NS);
-    }
-}
-
-static void report_without_accounts(struct membership *m)
-{
-    for (uint16_t i = 0; m->state.accounts.changes != 0 && i < m->peers.count; i++) {
-        const struct peer *peer = &m->peers.list[i];
-        if (accounts_exclude(m, peer))
-            report_about(m, peer->id, peer->name,
-                " stays down, since its release has no accounts: update it", HEALTH_QUIET_NS);
     }
 }
 
@@ -315,7 +305,6 @@ void diagnosis_update(struct membership *m)
             HEALTH_QUIET_NS);
     const bool others = report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     report_unsigned(m);
-    report_without_accounts(m);
     report_isolated(m);
     report_non_members(m);
     digests_name(m);

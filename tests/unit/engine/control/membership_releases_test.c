@@ -1,86 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A cluster is upgraded node by node. As long as there is a member of the older release, the log
- * has no command that this one refuses, or its cluster state would be another one for good.
+ * A member that could not follow its cluster, for its release or its configuration, stays out.
  */
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
-
-/* As the older release does; but for REASON, which it refuses and which changes no chain. */
-static bool older_takes(const void *command)
-{
-    switch (command_type(command)) {
-    case COMMAND_UP:
-        return ((const struct command_up *)command)->lease == 0;
-    case COMMAND_CLAIM:
-        return ((const struct command_head *)command)->count == 0;
-    default:
-        return command_type(command) <= COMMAND_REASON;
-    }
-}
-
-/* Looks at what a leader of the newer release has proposed. */
-static void check_log(const struct sim *sim)
-{
-    const uint32_t leader = sim_leader(sim);
-    if (leader == SIM_NODES || sim->node[leader].older)
-        return;
-    const struct raft *raft = sim->node[leader].control->membership->consensus.raft;
-    for (uint64_t i = raft_first(raft); i <= raft_last(raft); i++) {
-        const struct raft_entry entry = raft_entry(raft, i);
-        if (entry.kind == RAFT_COMMAND && entry.term == raft_term(raft) && !older_takes(entry.data))
-            fail_msg(
-                "member %u proposed a command of type %u", leader + 1, command_type(entry.data));
-    }
-}
-
-static void settle(struct sim *sim)
-{
-    for (uint32_t i = 0; i < 3; i++)
-        (void)SIM_UNTIL(sim, sim_leased(sim, i), 2000 * MS);
-    (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
-}
-
-/* Restarts the node with the newer release, and a configuration that an older one has not. */
-static void upgrade(struct sim *sim, uint32_t index)
-{
-    struct sim_node *node = &sim->node[index];
-    sim_kill(sim, index);
-    node->older = false;
-    node->ring.spec.class.min_members = 2;
-    node->lease_ns = 40 * MS;
-    (void)SIM_UNTIL(sim, !sim_holds(sim, index), 1000 * MS);
-    sim_start(sim, index);
-    settle(sim);
-}
-
-static void a_member_of_an_older_release_can_apply_all_that_is_proposed(void **unused)
-{
-    (void)unused;
-    for (uint32_t first = 0; first < 3; first++) {
-        const uint32_t second = (first + 1) % 3, last = (first + 2) % 3;
-        struct sim *sim = sim_begin(40 + first, 3, 3, 3);
-        for (uint32_t i = 0; i < 3; i++)
-            sim->node[i].older = true;
-        sim_boot(sim);
-        settle(sim);
-        upgrade(sim, first);
-        if (sim_leader(sim) != first)
-            assert_int_equal(sim_ask(sim, WIRE_VERB_TRANSFER, first + 1, 0), TORC_STATUS_OK);
-        (void)SIM_UNTIL(sim, sim_leader(sim) == first, 1000 * MS);
-        settle(sim);
-        check_log(sim);
-        upgrade(sim, second); /* that is taken up by the newer leader */
-        check_log(sim);
-        assert_int_equal(sim_newest(sim)->shape.min_members, 1);
-        upgrade(sim, last);
-        sim_run(sim, 100 * MS);
-        assert_int_equal(sim_newest(sim)->shape.min_members, 2);
-        for (uint16_t i = 0; i < 3; i++)
-            assert_int_equal(sim_newest(sim)->member[i].lease, 40);
-        sim_end(sim);
-    }
-}
 
 /* As a log may have it that a later release wrote. */
 static void check_stops_a_member(const void *command, uint16_t bytes)
@@ -154,7 +77,6 @@ static void a_member_with_another_configuration_than_its_clusters_is_refused(voi
 TEST_GROUP(membership_releases)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_member_of_an_older_release_can_apply_all_that_is_proposed),
         cmocka_unit_test(a_command_of_a_later_release_stops_a_member),
         cmocka_unit_test(a_member_with_another_configuration_than_its_clusters_is_refused),
     };
