@@ -13,6 +13,7 @@
 
 #include "drivers/disk/posix_calls.h"
 #include "drivers/disk/posix_directory.h"
+#include "drivers/disk/posix_level.h"
 #include "drivers/disk/posix_segment.h"
 #include "drivers/os.h"
 
@@ -47,6 +48,7 @@ struct posix {
     struct disk_posix_config config;
     struct directory directory;
     struct segment_folder folder; /* the same */
+    struct level_writer level;
     uint32_t slots;
     struct posix_stream stream[]; /* by slot */
 };
@@ -298,6 +300,7 @@ static void posix_close(struct torc_disk *disk)
     struct posix *posix = (struct posix *)disk;
     for (uint32_t i = 0; i < posix->slots; i++)
         stream_end(&posix->stream[i]);
+    level_writer_end(&posix->level);
     directory_close(&posix->directory);
     free(posix);
 }
@@ -334,13 +337,19 @@ static int posix_convert(struct torc_disk *disk, char *why, size_t why_bytes)
     return error;
 }
 
+static int posix_lock(struct torc_disk *disk, uint16_t level)
+{
+    return level_writer_raise(&((struct posix *)disk)->level, level);
+}
+
 static const struct torc_disk_ops posix_ops = {.name = "posix",
     .submit = posix_submit,
     .complete = posix_complete,
     .list = posix_list,
     .read = posix_read,
     .close = posix_close,
-    .convert = posix_convert};
+    .convert = posix_convert,
+    .lock = posix_lock};
 
 /* Not every file system supports writes past the page cache. */
 static void posix_choose_direct(struct posix *posix, char *why, size_t why_bytes)
@@ -378,6 +387,7 @@ int disk_posix_open(
         free(posix);
         return error;
     }
+    posix->level = (struct level_writer){.directory = &posix->directory, .config = &posix->config};
     posix->folder = (struct segment_folder){
         .faults = config->faults, .path = posix->config.path, .fd = posix->directory.fd};
     if (config->direct)

@@ -64,7 +64,8 @@ struct disk_posix_config {
     uint64_t cluster;
     const char *cluster_name; /* for messages; NULL: they have the number */
     uint32_t node;
-    uint32_t streams; /* 0 .. streams - 1 are used, and TORC_DISK_STREAM_COPY */
+    uint16_t level_max; /* of this release; a directory of a higher level is refused */
+    uint32_t streams;   /* 0 .. streams - 1 are used, and TORC_DISK_STREAM_COPY */
     /*
      * Only for reading, also the directory of another node: nothing is created or written, and
      * `streams` is 0. For tools, also on a copy or a read-only file system.
@@ -127,9 +128,8 @@ static inline uint32_t disk_posix_queue(const struct torc_disk_request *request,
  * Opens the data directory, creates it if it is missing, and locks it. Sets *disk, or `why` to a
  * reason that names the remedy. A directory that is refused is not changed.
  *   0               `why` may hold a remark, else it is ""
- *   -TORC_ECONFIG   it belongs to another cluster or node, is of another format version, or is no
- *                   data directory
- *   -TORC_EINUSE    another process has it; `why` names that one
+ *   -TORC_ECONFIG   it belongs to another cluster or node, is of another format version or a higher
+ * level, or is no data directory -TORC_EINUSE    another process has it; `why` names that one
  *   -TORC_EPERM     not permitted
  *   -TORC_EIO       the operating system refused; also for an identity that is damaged
  */

@@ -12,6 +12,8 @@
 #include <torc/error.h>
 #include <unistd.h>
 
+#include "engine/base/mutant.h"
+
 static_assert(sizeof(struct directory_identity) == 48, "identity");
 
 #define DIRECTORY_NEW  "identity.new"
@@ -60,13 +62,19 @@ static int identity_check(const struct opening *opening, const struct directory_
     if (memcmp(identity->magic, DIRECTORY_MAGIC, sizeof identity->magic) != 0)
         return opening_refused(opening, -TORC_ECONFIG,
             "is not a torc data directory: its file identity has another format");
-    if (identity->version != DIRECTORY_VERSION && identity->version != DIRECTORY_FORMER)
+    if (identity->version < DIRECTORY_FORMER || identity->version > DIRECTORY_LEVELED)
         return opening_refused(opening, -TORC_ECONFIG,
             "has format version %u, but this release has version %u: use the release that wrote it",
-            identity->version, DIRECTORY_VERSION);
-    if (identity->crc != identity_crc(identity) || identity->reserved != 0)
+            identity->version, DIRECTORY_LEVELED);
+    if (identity->crc != identity_crc(identity) ||
+        (identity->level != 0) != (identity->version == DIRECTORY_LEVELED))
         return opening_refused(
             opening, -TORC_EIO, "has a damaged identity: start the node with an empty data_dir");
+    if (identity->level > config->level_max && !MUTANT(directory_above_level))
+        return opening_refused(opening, -TORC_ECONFIG,
+            "is at level %u, but this release supports only level %u: use the release that wrote "
+            "it",
+            identity->level, config->level_max);
     if (config->inspect)
         return 0;
     if (identity->cluster != config->cluster && config->cluster_name != NULL)
@@ -277,7 +285,7 @@ int directory_open(struct directory *directory, const struct disk_posix_config *
         directory_close(directory);
         return error;
     }
-    disk->former = on_disk->version != DIRECTORY_VERSION;
+    disk->former = on_disk->version == DIRECTORY_FORMER;
     disk->identity =
         (struct torc_disk_identity){.cluster = on_disk->cluster, .node = on_disk->node};
     memcpy(disk->identity.disk, on_disk->disk, sizeof disk->identity.disk);
@@ -305,6 +313,21 @@ int directory_convert(struct directory *directory, const struct disk_posix_confi
             &opening, error, "is of a former release and cannot be converted: its identity");
     directory->identity = identity;
     return 0;
+}
+
+int directory_raise(
+    struct directory *directory, const struct disk_posix_config *config, uint16_t level)
+{
+    const struct opening opening = {
+        .config = config, .faults = config->faults, .directory = directory};
+    struct directory_identity identity = directory->identity;
+    identity.version = DIRECTORY_LEVELED;
+    identity.level = level;
+    identity.crc = identity_crc(&identity);
+    const int error = identity_store(&opening, &identity);
+    if (error == 0)
+        directory->identity = identity;
+    return error;
 }
 
 void directory_close(struct directory *directory)

@@ -12,6 +12,7 @@
 #define DIRECTORY_MAGIC    "TORCDISK"
 #define DIRECTORY_VERSION  2u
 #define DIRECTORY_FORMER   1u /* is opened, and becomes version 2 */
+#define DIRECTORY_LEVELED  3u /* version 2 with a level above 0, which release 0.1 refuses */
 #define DIRECTORY_IDENTITY "identity"
 
 /* DIR/identity. Magic, crc and version keep their places in every version. */
@@ -21,7 +22,7 @@ struct __attribute__((packed)) directory_identity {
     uint32_t version;
     uint64_t cluster;
     uint32_t node;
-    uint32_t reserved; /* 0 */
+    uint32_t level; /* the cluster's, in version 3; else 0 */
     uint8_t disk[16];
 };
 
@@ -37,6 +38,9 @@ int directory_open(struct directory *directory, const struct disk_posix_config *
 /* As the driver's `convert`. */
 int directory_convert(struct directory *directory, const struct disk_posix_config *config,
     char *why, size_t why_bytes);
+/* Rewrites and syncs the identity with that level. Returns 0 or a negative errno. */
+int directory_raise(
+    struct directory *directory, const struct disk_posix_config *config, uint16_t level);
 void directory_close(struct directory *directory);
 
 #endif

@@ -46,6 +46,7 @@ struct sim {
     struct disk_sim_counters counters;
     struct prng prng;
     uint64_t now_ns, hangs_ns, more_ns; /* the last two: as disk_sim_sick was told */
+    struct disk_sim_lock lock;
     struct sim_file *file;
     struct sim_request *request; /* in the order of submit */
     struct sim_range *range;
@@ -401,6 +402,19 @@ static void sim_lose_ranges(struct sim *sim)
     sim->ranges = 0;
 }
 
+static int sim_lock(struct torc_disk *disk, uint16_t level)
+{
+    struct sim *sim = (struct sim *)disk;
+    if (sim->lock.level < level && sim->now_ns >= sim->lock.hangs_ns)
+        sim->lock.level = level;
+    return sim->lock.level >= level;
+}
+
+struct disk_sim_lock *disk_sim_lock(struct torc_disk *disk)
+{
+    return &((struct sim *)disk)->lock;
+}
+
 void disk_sim_crash(struct torc_disk *disk, enum disk_sim_crash crash)
 {
     struct sim *sim = (struct sim *)disk;
@@ -424,7 +438,7 @@ void disk_sim_wipe(struct torc_disk *disk)
     disk_sim_crash(disk, DISK_SIM_POWER);
     for (uint32_t i = 0; i < sim->files; i++)
         sim_unmap(sim->file[i].data, sim->file[i].bytes);
-    sim->files = sim->unreadables = 0;
+    sim->files = sim->unreadables = sim->lock.level = 0;
     for (unsigned i = 0; i < sizeof disk->identity.disk; i++)
         disk->identity.disk[i] = (uint8_t)prng_next(&sim->prng);
     disk->fresh = true;
@@ -567,7 +581,8 @@ struct torc_disk *disk_sim_create(
         .complete = sim_complete,
         .list = sim_list,
         .read = sim_read,
-        .close = disk_sim_destroy};
+        .close = disk_sim_destroy,
+        .lock = sim_lock};
     struct sim *sim = calloc(1, sizeof *sim);
     if (sim == NULL)
         abort();

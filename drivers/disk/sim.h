@@ -77,6 +77,13 @@ bool disk_sim_flip(
 void disk_sim_unreadable(
     struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset);
 
+/* The level that the driver's `lock` has recorded. That takes no time, but not before hangs_ns. */
+struct disk_sim_lock {
+    uint16_t level;
+    uint64_t hangs_ns;
+};
+struct disk_sim_lock *disk_sim_lock(struct torc_disk *disk);
+
 /* Bytes that segments take. */
 uint64_t disk_sim_bytes(const struct torc_disk *disk);
 uint32_t disk_sim_under_way(const struct torc_disk *disk);

@@ -376,6 +376,12 @@ static int uring_convert(struct torc_disk *disk, char *why, size_t why_bytes)
     return error;
 }
 
+static int uring_lock(struct torc_disk *disk, uint16_t level)
+{
+    struct torc_disk *files = ((struct uring *)disk)->files;
+    return files->ops->lock(files, level);
+}
+
 static const struct torc_disk_ops uring_ops = {.name = "uring",
     .submit = uring_submit,
     .complete = uring_complete,
@@ -383,7 +389,8 @@ static const struct torc_disk_ops uring_ops = {.name = "uring",
     .read = uring_read,
     .lend = uring_lend,
     .close = uring_close,
-    .convert = uring_convert};
+    .convert = uring_convert,
+    .lock = uring_lock};
 
 /* ---- opening and closing ---- */
 

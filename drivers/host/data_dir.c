@@ -40,6 +40,7 @@ static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
         .cluster = node->config.cluster_id,
         .cluster_name = node->config.cluster.name,
         .node = (uint32_t)node->config.node,
+        .level_max = LEVEL_MAX,
         .streams = 1,
         .direct = true,
         .sqpoll = disk->sqpoll != 0,
@@ -72,7 +73,8 @@ static int open_disk(struct torc_node *node, char *error, size_t error_bytes)
         .restore = host_storage_restore,
         .proven = host_storage_proven,
         .persist = host_storage_persist,
-        .persisted = host_storage_persisted};
+        .persisted = host_storage_persisted,
+        .lock = host_storage_lock};
     return 0;
 }
 

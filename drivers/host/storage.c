@@ -268,6 +268,12 @@ uint64_t host_storage_persisted(void *context, bool *lost)
     return raft_store_persisted(storage->store);
 }
 
+int host_storage_lock(void *context, uint16_t level)
+{
+    struct torc_disk *disk = ((struct host_storage *)context)->disk;
+    return disk->ops->lock(disk, level);
+}
+
 uint64_t host_storage_tick(struct host_storage *storage, uint64_t now_ns)
 {
     const uint64_t wake_ns = raft_store_tick(storage->store, now_ns);

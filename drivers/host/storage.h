@@ -39,6 +39,9 @@ void host_storage_persist(void *context, struct raft *raft, const struct raft_pe
  */
 uint64_t host_storage_persisted(void *context, bool *lost);
 
+/* As the disk's `lock`. */
+int host_storage_lock(void *context, uint16_t level);
+
 /* Looks for space again on a full disk. Returns when to call again; UINT64_MAX: no need. */
 uint64_t host_storage_tick(struct host_storage *storage, uint64_t now_ns);
 

@@ -241,6 +241,20 @@
     X(seconds_alike, "the heads of a lost member all go to the same one")                          \
     X(seconds_turn_for_ever, "chains are turned although that does not balance their successors")  \
     X(later_command_skipped, "a member skips a command that its release does not know")            \
+    X(command_above_level, "a leader proposes a command above the cluster's level")                \
+    X(first_level_of_leader,                                                                       \
+        "a new cluster begins at its leader's level, whatever others support")                     \
+    X(operation_above_level, "a head accepts an operation above its ring's level")                 \
+    X(level_despite_down, "the level rises while a member is down")                                \
+    X(level_despite_older, "the level rises above that of a member")                               \
+    X(level_keeps_epochs, "chains keep their epochs when the level rises")                         \
+    X(published_unlocked, "a ring is published before the data directory has its level")           \
+    X(directory_above_level, "a release opens a data directory above its own level")               \
+    X(meaning_by_ring, "a member takes a new meaning from its ring, not from an entry")            \
+    X(older_admitted, "a member accepts a node below the cluster's level")                         \
+    X(older_peer_stays, "a peer that was accepted stays when the level rises above its own")       \
+    X(old_request_refused, "a request of level 0 is answered with UPGRADE")                        \
+    X(client_above_level, "a client sends a request above its ring's level")                       \
     X(plan_committed_unseen, "a commit carries out another plan than the operator saw")            \
     X(plan_acts_early, "a member that a plan adds gets replicas before the commit")                \
     X(plan_of_today, "a plan shows the chains without the staged changes")                         \

@@ -7,7 +7,10 @@
 #define CLIENT_ASKS_H
 
 #include "engine/client/client.h"
+#include "engine/wire/level.h"
 #include "engine/wire/wire.h"
+
+#define CLIENT_INFO_LEVEL (LEVEL_MAX << LEVEL_INFO_SHIFT) /* in the number of each INFO */
 
 /* A text or table fetched in pieces from a node's control. */
 struct client_fetch {

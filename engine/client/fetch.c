@@ -50,7 +50,7 @@ static bool send_info(struct client_core *core, const struct client_fetch *fetch
         .sender = core->config.account,
         .sender_incarnation = core->life,
         .receiver_incarnation = fetch->incarnation,
-        .number = fetch->nonce + offset / CLIENT_PIECE_MIN};
+        .number = fetch->nonce + CLIENT_INFO_LEVEL + offset / CLIENT_PIECE_MIN};
     const struct wire_info info = {
         .kind = fetch->kind, .offset = offset, .generation = fetch->first ? 0 : fetch->generation};
     return client_ask_control(core, &header, &info, fetch->packet_bytes, fetch->to);

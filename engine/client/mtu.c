@@ -158,7 +158,7 @@ static void ask(struct client_core *core)
         const struct wire_packet header = {.type = WIRE_INFO,
             .sender = core->config.account,
             .sender_incarnation = core->life,
-            .number = mtu->nonce | i};
+            .number = mtu->nonce | CLIENT_INFO_LEVEL | i};
         if (!client_ask_control(
                 core, &header, &info, client_mtu_packet_bytes(core, mtu_of[i]), mtu->to))
             return;
@@ -193,7 +193,7 @@ static void conclude(struct client_core *core)
 bool client_mtu_chunk(struct client_core *core, uint64_t number)
 {
     struct client_mtu *mtu = &core->mtu;
-    const uint32_t length = (uint32_t)number;
+    const uint32_t length = (uint32_t)number ^ CLIENT_INFO_LEVEL;
     if (!mtu->searching || number >> 32 != mtu->nonce >> 32 || length >= LENGTHS)
         return false;
     mtu->answered |= 1u << length;

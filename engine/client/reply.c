@@ -169,6 +169,7 @@ static __attribute__((noinline)) void not_ok(
     case TORC_STATUS_INVALID:
     case TORC_STATUS_NO_SERVICE:
     case TORC_STATUS_FORBIDDEN:
+    case TORC_STATUS_UPGRADE:
         end_with(core, request, TORC_REFUSED, reply);
         return;
     case TORC_STATUS_CHANGED:

@@ -15,7 +15,7 @@ static const struct layout {
         COMMAND_DOWN_MAX},
     [COMMAND_DRAIN] = {.bytes = sizeof(struct command_member)},
     [COMMAND_REMOVE] = {.bytes = sizeof(struct command_member)},
-    [COMMAND_CLAIM] = {sizeof(struct command_head), 0, 0, COMMAND_CLAIM_SPREADS},
+    [COMMAND_CLAIM] = {sizeof(struct command_head), 0, 0, COMMAND_CLAIM_SPREADS + LEVEL_MAX},
     [COMMAND_STEPS] = {sizeof(struct command_steps), sizeof(struct command_step), 1,
         COMMAND_STEPS_MAX},
     [COMMAND_RESET] = {.bytes = sizeof(struct command_reset)},
@@ -29,6 +29,7 @@ static const struct layout {
     [COMMAND_ACCOUNT] = {.bytes = sizeof(struct command_account)},
     [COMMAND_PLAN] = {.bytes = sizeof(struct command_member)},
     [COMMAND_TRANSFERS] = {.bytes = sizeof(struct command_transfers)},
+    [COMMAND_LEVEL] = {.bytes = sizeof(struct command_raise)},
     [COMMAND_QUOTA] = {.bytes = sizeof(struct command_quota)},
 };
 
@@ -91,6 +92,7 @@ bool command_sound(const void *bytes, size_t count)
     const struct command_class *class = bytes;
     const struct command_member *member = bytes;
     const struct command_tune *tune = bytes;
+    const struct command_raise *raise = bytes;
     uint32_t reserved = 0;
     switch (head->type) {
     case COMMAND_FORM:
@@ -118,6 +120,9 @@ bool command_sound(const void *bytes, size_t count)
         return ((const struct command_reason *)bytes)->why < COMMAND_WHYS;
     case COMMAND_TUNE:
         return is_zero(tune->reserved, sizeof tune->reserved);
+    case COMMAND_LEVEL:
+        return raise->level >= 1 && raise->level <= LEVEL_MAX &&
+               is_zero(raise->reserved, sizeof raise->reserved);
     case COMMAND_DOWN:
         for (size_t i = 0; i < head->count; i++)
             reserved |= ((const struct command_down *)bytes)->member[i].reserved;
@@ -128,5 +133,18 @@ bool command_sound(const void *bytes, size_t count)
         return reserved == 0;
     default:
         return true;
+    }
+}
+
+uint16_t command_level(const void *command)
+{
+    const struct command_head *head = command;
+    switch (head->type) {
+    case COMMAND_CLAIM:
+        return head->count > COMMAND_CLAIM_SPREADS ? head->count - COMMAND_CLAIM_SPREADS : 0;
+    case COMMAND_LEVEL:
+        return ((const struct command_raise *)command)->level;
+    default:
+        return 0;
     }
 }

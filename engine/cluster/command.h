@@ -17,6 +17,7 @@
 #include "engine/ring/bucket.h"
 #include "engine/seal/account.h"
 #include "engine/wire/control.h"
+#include "engine/wire/level.h"
 
 #define COMMAND_BYTES 1024u
 #define COMMAND_NAME  32u /* a member's or service's name with its terminating 0 */
@@ -42,8 +43,8 @@ enum command_type {
     COMMAND_ACCOUNT = 16, /* an account comes, gets another salt, or goes */
     COMMAND_PLAN = 17,    /* members whose changes are staged, and their commit */
     COMMAND_TRANSFERS = 18, /* limits on transfers */
-    /* Kept: 19 which new operations heads may
-     * write, 20 a log that begins behind a number. */
+    COMMAND_LEVEL = 19,     /* the cluster's level rises */
+    /* Reserved: 20, a log that begins behind a number. */
     COMMAND_QUOTA = 21, /* how much a vnode may hold */
 };
 
@@ -124,7 +125,7 @@ static_assert(
 
 /* The count of CLAIM. With 0, as in logs of older clusters, the same member is second in all chains
  * of a head, and gets all of them if that head fails. With SPREADS the others are second in turn.
- */
+ * What the count has above SPREADS is the level at which the cluster begins. */
 #define COMMAND_CLAIM_SPREADS 1u
 
 /*
@@ -232,6 +233,14 @@ struct COMMAND_PACKED command_transfers {
 };
 static_assert(sizeof(struct command_transfers) == 40, "transfers");
 
+/* LEVEL */
+struct COMMAND_PACKED command_raise {
+    struct command_head head;
+    uint16_t level; /* 1 to LEVEL_MAX */
+    uint8_t reserved[6];
+};
+static_assert(sizeof(struct command_raise) == 16, "raise");
+
 /* Beside enum wire_bucket_verb, and only from the leader: a removed bucket has no keys left. */
 #define COMMAND_BUCKET_CLEARED 4u
 
@@ -300,6 +309,9 @@ uint16_t command_start(void *out, enum command_type type, unsigned count);
 /* True if length and reserved fields are those of the command's type. The state may still refuse
  * the command. The bytes may lie at any address. */
 bool command_sound(const void *bytes, size_t count);
+
+/* The lowest level at which members know a sound command. */
+uint16_t command_level(const void *command);
 
 static inline uint8_t command_type(const void *command)
 {

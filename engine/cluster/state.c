@@ -180,6 +180,9 @@ void state_apply(
     case COMMAND_TRANSFERS:
         state_apply_transfers(state, command, result);
         break;
+    case COMMAND_LEVEL:
+        state_apply_level(state, command, result);
+        break;
     case COMMAND_CLAIM:
         state_apply_claim(state, command, result);
         break;

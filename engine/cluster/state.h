@@ -11,6 +11,7 @@
  *   state_accounts.c accounts
  *   state_plan.c     changes of members that are staged, and committed together
  *   state_transfers.c  limits on transfers
+ *   state_level.c    the level
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
@@ -101,6 +102,7 @@ struct state {
     uint16_t replicas_max;
     uint16_t slots_max;
     bool formed, claimed;
+    uint16_t level;  /* engine/wire/level.h */
     uint16_t stride; /* of a chain in `replica`: replicas_max + 2 */
     uint16_t slots;  /* 1 + the highest slot in use */
     uint64_t epoch;

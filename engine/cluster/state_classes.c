@@ -163,8 +163,10 @@ void state_apply_claim(
     }
     for (uint16_t i = 0; i <= state->more; i++)
         claim_class(
-            state, class_at(state, i), slot, up, claim->count == COMMAND_CLAIM_SPREADS, result);
+            state, class_at(state, i), slot, up, claim->count >= COMMAND_CLAIM_SPREADS, result);
     state->claimed = true;
+    if (command_level(claim) > state->level)
+        state->level = command_level(claim);
 }
 
 /* ---- a class more ---- */

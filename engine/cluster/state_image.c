@@ -27,7 +27,7 @@ struct COMMAND_PACKED image_head {
     uint8_t formed, claimed;
     uint16_t classes;         /* 1 to 64; of version 1: 0, and the form says all */
     uint16_t buckets;         /* 1 to RING_BUCKETS_MAX; of version 1: 0, and there is the first */
-    uint16_t level;           /* 0; kept for the newest operations that heads may write */
+    uint16_t level;           /* to LEVEL_MAX; of version 1: 0 */
     struct command_form form; /* the shape, and what the first class began with */
 };
 
@@ -161,6 +161,7 @@ static struct image_head head_of(const struct state *state)
         .claimed = state->claimed,
         .classes = state->more + 1u,
         .buckets = state->buckets,
+        .level = state->level,
         .form = form_of(&state->shape)};
 }
 
@@ -290,7 +291,7 @@ static bool counts_sound(const struct image_head *head)
         return (head->classes | head->buckets | head->level) == 0;
     return (head->version == IMAGE_VERSION || head->version == IMAGE_ACCOUNTS) &&
            head->classes >= 1 && head->classes <= RING_CLASSES_MAX && head->buckets >= 1 &&
-           head->buckets <= RING_BUCKETS_MAX && head->level == 0;
+           head->buckets <= RING_BUCKETS_MAX && head->level <= LEVEL_MAX;
 }
 
 /* False if the record has something that only a later release knows, and would act on. */
@@ -515,6 +516,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     read_rows(state, &image);
     state_accounts_read(state, image.accounts, image.accounts_bytes);
     state->claimed = head->claimed != 0;
+    state->level = head->level;
     state->slots = head->slots;
     state->epoch = head->epoch;
     state->changes = head->changes;

@@ -61,6 +61,8 @@ void state_apply_plan(
     struct state *state, const struct command_member *plan, struct state_result *result);
 void state_apply_transfers(
     struct state *state, const struct command_transfers *command, struct state_result *result);
+void state_apply_level(
+    struct state *state, const struct command_raise *command, struct state_result *result);
 void state_apply_steps(
     struct state *state, const struct command_steps *steps, struct state_result *result);
 void state_apply_reset(

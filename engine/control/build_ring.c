@@ -9,7 +9,7 @@
 bool build_ring_wanted(const struct membership *m)
 {
     return m->state.claimed && m->state.epoch > m->ring.published &&
-           m->consensus.phase != PHASE_FAILED;
+           m->consensus.phase != PHASE_FAILED && levels_may_publish(m);
 }
 
 static uint16_t ring_state_of(const struct state_member *member)
@@ -64,8 +64,10 @@ struct ring *build_ring(struct membership *m, void *memory)
         .member = m->ring.member,
         .bucket = state->bucket,
         .buckets = state->buckets,
+        .level = state->level,
         .accounts = state->accounts};
     const char *why = NULL;
+    TORC_ASSERT(m->levels.locked >= state->level); /* U5 */
     for (uint16_t i = 0; i < state->slots; i++)
         m->ring.member[i] = ring_member_of(&state->member[i]);
     for (uint32_t p = 0; p < state->places; p++)

@@ -95,9 +95,9 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
 {
     const uint64_t epoch = m->state.epoch;
     /* A node that skipped a command would have another state than the others, so it stops serving.
-     * Leaders propose new commands only while every member applies them. So this node was away
-     * since, or an older release was installed on it again. */
-    if (!command_sound(entry->data, entry->bytes) && !MUTANT(later_command_skipped))
+     * An older release was installed on it while the cluster's level rose. */
+    if ((!command_sound(entry->data, entry->bytes) || command_level(entry->data) > level_own(m)) &&
+        !MUTANT(later_command_skipped))
         consensus_fail(m, FAULT_RELEASE);
     if (m->consensus.fault == FAULT_RELEASE)
         return;
@@ -111,6 +111,8 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
         peers_update(m);
         removal_check_self(m);
     }
+    if (type == COMMAND_LEVEL || type == COMMAND_CLAIM)
+        levels_dismiss_older(m);
     /* Not after steps of chains: there are so many that no client could fetch all pieces of one
      * text. */
     if (type != COMMAND_STEPS)
@@ -158,6 +160,9 @@ static void install(struct membership *m, const struct raft_install *install)
         consensus_fail(m, FAULT_STORAGE);
         return;
     }
+    if (m->state.level > level_own(m))
+        consensus_fail(m, FAULT_RELEASE);
+    levels_dismiss_older(m);
     look_at_shape(m);
     m->consensus.applied = install->index;
     m->consensus.has_state = true;
@@ -265,7 +270,10 @@ bool consensus_propose(struct membership *m, const void *command)
 {
     const uint32_t bytes = ((const struct command_head *)command)->bytes;
     struct raft_event event = {.kind = RAFT_EVENT_PROPOSE, .data = command, .bytes = bytes};
+    const bool raises =
+        command_type(command) == COMMAND_LEVEL || command_type(command) == COMMAND_CLAIM;
     TORC_ASSERT(command_sound(command, bytes));
+    TORC_ASSERT(command_level(command) <= (raises ? level_own(m) : m->state.level)); /* U1 */
     if (m->consensus.inflight != 0 || !raft_may_lead(m->consensus.raft))
         return false;
     return consensus_event(m, &event) == 0;

@@ -155,6 +155,7 @@ uint64_t membership_step(struct membership *m)
             wake_ns = earlier(wake_ns, leader_step(m));
         wake_ns = earlier(wake_ns, m->consensus.wake_ns);
     }
+    wake_ns = earlier(wake_ns, levels_step(m));
     transfers_publish(m);
     leave_step(m);
     diagnosis_update(m);

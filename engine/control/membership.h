@@ -13,6 +13,7 @@
  *              heartbeat.c       heartbeats, lease requests, reports
  *              lease_length.c    members whose lease and heartbeat differ
  *              clocks.c          the time of day
+ * levels.h     levels.c          members of different releases
  * leader.h     leader.c          which members are up or down, and which get a lease
  *              leader_chains.c   steps of chains
  *              resume_chains.c   chains that continue from what disks kept
@@ -46,6 +47,7 @@
 #include "engine/control/consensus.h"
 #include "engine/control/leader/digests.h"
 #include "engine/control/leader/isolated.h"
+#include "engine/control/levels.h"
 
 /* Where the host keeps Raft's log, term and vote. Without a store, a member that restarts has
  * another disk id, and counts as a new voter. */
@@ -61,6 +63,9 @@ struct membership_store {
     void (*persist)(void *context, struct raft *raft, const struct raft_persist *persist);
     /* Returns the newest token that is durable. Sets *lost if a write has failed for good. */
     uint64_t (*persisted)(void *context, bool *lost);
+    /* Keeps releases below that level out of the storage. Returns 1 once that is durable; 0: not
+     * yet; else it never will be. NULL counts as 1. */
+    int (*lock)(void *context, uint16_t level);
 };
 
 #define LEASE_NS_MAX 60000000000u
@@ -87,6 +92,7 @@ struct membership_config {
                                  its chains back has to be up for so long before it gets them */
     uint16_t joins;           /* 0: 64; joiners in the cluster at a time */
     uint16_t joins_member;    /* 0: 16; at one member */
+    uint16_t levels_behind;   /* for tests: the node acts as a release without so many levels */
     struct membership_store *store;
 };
 
@@ -119,6 +125,7 @@ struct membership {
     struct outside outside;
     struct heartbeat heartbeat;
     struct clocks clocks;
+    struct levels levels;
     struct leave leave;
     struct silence silence; /* of this node's workers, as of the last check (isolated.c) */
     uint64_t silence_ns;    /* the next check */

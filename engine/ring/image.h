@@ -41,7 +41,8 @@ struct RING_PACKED ring_image_head {
     uint16_t class_bytes;
     uint16_t bucket_bytes;
     uint16_t partition_bytes; /* without its replicas */
-    uint64_t reserved;
+    uint16_t level;           /* the cluster's */
+    uint8_t reserved[6];
 };
 static_assert(sizeof(struct ring_image_head) == 64, "image head");
 

@@ -124,6 +124,7 @@ struct ring_spec {
     const struct ring_member *member; /* `members` of them, ids distinct, in ring order */
     const struct ring_bucket *bucket; /* [buckets] by rising id; NULL: bucket 0 alone */
     uint16_t buckets;                 /* 0 counts as 1 */
+    uint16_t level;                   /* engine/wire/level.h */
     struct account_table accounts;
 };
 
@@ -157,6 +158,7 @@ struct ring {
                                    image those alone that a client may use */
     uint16_t buckets;
     uint16_t buckets_gone; /* of these, how many were removed */
+    uint16_t level; /* the cluster's (engine/wire/level.h); a client may see one above LEVEL_MAX */
     struct ring_class class[RING_CLASSES_MAX];
     struct account_table accounts; /* none in a ring read from an image */
 };

@@ -59,6 +59,7 @@ struct ring *ring_shape_lay(const struct ring_shape *shape, void *memory)
     ring->epoch = shape->epoch;
     ring->members = shape->members;
     ring->claim = shape->claim;
+    ring->level = shape->level;
     ring->bytes = bytes;
     ring->buckets = shape->buckets;
     ring->bucket[0] = (struct ring_bucket){.name = RING_BUCKET_FIRST_NAME};
@@ -123,6 +124,7 @@ static void pin_workers(struct ring *ring, uint16_t replicas)
 static struct ring_shape shape_of(const struct ring_spec *spec)
 {
     struct ring_shape shape = {.cluster = spec->cluster,
+        .level = spec->level,
         .epoch = spec->epoch,
         .members = spec->members,
         .classes = (uint16_t)(1u + spec->more),

@@ -17,6 +17,7 @@ struct ring_shape {
     uint8_t claim;
     uint16_t buckets; /* at least 1 */
     uint16_t account_slots;
+    uint16_t level;
     struct ring_class class[RING_CLASSES_MAX];
 };
 

@@ -43,7 +43,7 @@ struct WIRE_PACKED wire_present {
     uint32_t slots;      /* of each worker, for vnodes; 0: not given */
     uint32_t kv_blocks;  /* of each worker, for keys and values, in blocks of 128 bytes; likewise */
     uint32_t kv_fullest; /* blocks that the fullest of its vnodes holds */
-    uint16_t level;      /* 0; reserved for the newest operations that the sender applies */
+    uint16_t level;      /* the highest that the sender supports (level.h) */
     uint16_t reserved;
     uint64_t kv_used; /* blocks that all its vnodes hold */
     /* The services that the sender has beside the key-value store: XXH3 of the name in the lower 48
@@ -160,6 +160,7 @@ enum wire_verb {
     WIRE_VERB_COMPARE = 15, /* the replicas of partitions first..last, now; `id`: the member whose
                                replicas count as right; 0: the majority's */
     WIRE_VERB_ACCOUNT = 16, /* `first`: enum wire_account_verb; a struct account follows */
+    WIRE_VERB_UPGRADE = 17, /* raises the level to the highest that all members support */
 };
 enum wire_account_verb { WIRE_ACCOUNT_ADD = 1, WIRE_ACCOUNT_RENEW = 2, WIRE_ACCOUNT_REMOVE = 3 };
 #define WIRE_ACCOUNT_BYTES 320u /* of a struct account (engine/seal/account.h) */

@@ -128,6 +128,12 @@ struct torc_disk_ops {
      * 0, or, with a sentence for the operator in `why`, -TORC_EIO or -TORC_EPERM. May be NULL.
      */
     int (*convert)(struct torc_disk *disk, char *why, size_t why_bytes);
+    /*
+     * Records the cluster's level in the directory, so that releases which do not support it refuse
+     * the directory. Never waits. Returns 1 once this level or a higher one survives a power
+     * failure; 0: call again later; -TORC_EIO: it never will. Only one thread may call it.
+     */
+    int (*lock)(struct torc_disk *disk, uint16_t level);
 };
 
 /* The first member of every driver's object. */

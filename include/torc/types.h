@@ -87,7 +87,8 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(FORBIDDEN, 31,                                                                               \
         "the client's account may not do this; torc account list shows what it may do")            \
     X(RATE_LIMIT, 32,                                                                              \
-        "the client's account is over its rate; send less, or use an account with more")
+        "the client's account is over its rate; send less, or use an account with more")           \
+    X(UPGRADE, 33, "the cluster is not upgraded yet: torc upgrade shows what is missing")
 
 enum torc_status {
 #define TORC_STATUS_ENUM(name, number, text) TORC_STATUS_##name = (number),

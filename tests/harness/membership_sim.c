@@ -20,6 +20,7 @@ static struct control_config sim_config(
         .form_wait_ns = 500 * MS,
         .slots = node->blocks != 0 ? SIM_PARTS + 1 : 0,
         .kv_blocks = node->blocks,
+        .levels_behind = node->older ? LEVEL_MAX : 0,
         .store = sim->memory_only ? NULL : &node->disk.store};
     return (struct control_config){.plan = node->plan,
         .spec = node->ring.spec,

@@ -38,7 +38,7 @@ struct sim_node {
     int64_t clock_ns; /* offset */
     uint64_t incarnation;
     uint64_t lease_ns; /* as configured, with ten heartbeats; 0: the default */
-    bool older;        /* it says no more of itself than an older release */
+    bool older;        /* it supports only level 0 */
     uint32_t blocks;   /* memory for keys and values; 0: it does not say */
     struct disk disk;
     struct ring_fixture ring;

@@ -61,6 +61,7 @@ struct world_config {
     const struct torc_service_type *service; /* that serves the keys; NULL: the key-value store */
     const struct torc_service_type *other;   /* that nodes have besides; NULL: none */
     unsigned lacking;                        /* bit of each node that lacks `other` */
+    unsigned older;   /* bit (id - 1) of each node that supports only level 0 at first */
     uint32_t protect; /* enum seal_mode of all packets; 0: there are no seals */
     bool key_files;   /* that change all the time, from that mode on */
     uint32_t spare;   /* quotas that each worker has memory for beside one for each partition */
@@ -121,6 +122,11 @@ uint64_t world_life(unsigned client);                   /* of a client by hand *
  */
 void world_kill(struct world *world, unsigned id);
 void world_start(struct world *world, unsigned id);
+
+/* From its next start on, the node acts as a release with that highest level. */
+void world_release(struct world *world, unsigned id, uint16_t level);
+/* The highest level of a node that runs. */
+uint16_t world_level_max(const struct world *world, unsigned id);
 
 /* The disk of a node that is down is another, and empty. */
 void world_wipe(struct world *world, unsigned id);

@@ -27,6 +27,7 @@ void world_live_add(struct world *world, unsigned id)
     memcpy(identity.disk, &seed, sizeof seed);
     identity.disk[15] = (uint8_t)id;
     node->disk = disk_sim_create(seed, &identity, &faults);
+    world_release(world, id, (world->config.older >> (id - 1) & 1) != 0 ? 0 : LEVEL_MAX);
     node->config.logs = world->config.logs;
     node->config.members_max = (uint16_t)(world->config.nodes + 1);
     node->config.peer_workers_max = (uint16_t)world->config.workers;
@@ -124,7 +125,8 @@ void world_live_start(struct world_node *node)
         .restore = host_storage_restore,
         .proven = host_storage_proven,
         .persist = host_storage_persist,
-        .persisted = host_storage_persisted};
+        .persisted = host_storage_persisted,
+        .lock = host_storage_lock};
     node->config.membership.disk = host_storage_disk(node->disk);
     node->config.membership.store = &node->store;
 }
@@ -142,6 +144,16 @@ void world_live_disk(struct world *world, struct world_node *node)
 {
     disk_sim_now(node->disk, world->now_ns);
     (void)host_storage_tick(node->storage, clock_at(node, world->now_ns));
+}
+
+void world_release(struct world *world, unsigned id, uint16_t level)
+{
+    world->node[id].config.membership.levels_behind = (uint16_t)(LEVEL_MAX - level);
+}
+
+uint16_t world_level_max(const struct world *world, unsigned id)
+{
+    return level_own(world->node[id].node->control->membership);
 }
 
 void world_wipe(struct world *world, unsigned id)

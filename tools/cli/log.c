@@ -7,6 +7,7 @@
 #include <torc/error.h>
 
 #include "drivers/disk/posix.h"
+#include "engine/wire/level.h"
 
 void log_stream_name(uint32_t stream, char *text, size_t bytes)
 {
@@ -82,7 +83,7 @@ static int read_stream(const struct log_reader *reader, uint32_t stream)
 
 int log_read(const struct cli *cli, const char *path, struct log_reader *reader)
 {
-    const struct disk_posix_config config = {.path = path, .inspect = true};
+    const struct disk_posix_config config = {.path = path, .inspect = true, .level_max = LEVEL_MAX};
     char why[512];
     int result = disk_posix_open(&config, &reader->disk, why, sizeof why);
     if (result != 0) {

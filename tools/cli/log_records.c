@@ -51,6 +51,8 @@ static const char *command_name(enum command_type type)
         return "plan";
     case COMMAND_TRANSFERS:
         return "transfers";
+    case COMMAND_LEVEL:
+        return "level";
     case COMMAND_QUOTA:
         return "quota";
     }

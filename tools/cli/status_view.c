@@ -158,6 +158,7 @@ static void print_clock(const json_t *member)
 static const struct cli_item exclusions[] = {
     {"unsigned", "it runs, but does not sign its packets: copy the key file to it"},
     {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
+    {"older_release", "it runs, but its release does not support the cluster's level: upgrade it"},
     {0},
 };
 

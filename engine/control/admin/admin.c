@@ -282,6 +282,39 @@ static bool has_nowhere_to_go(
     return true;
 }
 
+/* Proposes an operator's command. The answer follows when it is applied. */
+static void propose(
+    struct membership *m, const struct operator_request *from, const void *command, bool stays)
+{
+    struct operator_request *request = m->consensus.inflight == 0 ? request_keep(m, from) : NULL;
+    if (request == NULL)
+        return; /* the operator repeats the request */
+    request->stays = stays;
+    if (!consensus_propose(m, command))
+        request->request = 0;
+}
+
+static void upgrade(struct membership *m, const struct operator_request *from)
+{
+    const struct level_verdict verdict = levels_verdict(m);
+    const struct state_member *member = verdict.obstacle;
+    char words[WIRE_ANSWER_TEXT] = "";
+    if (verdict.level != 0) {
+        const struct command_raise raise = {
+            .head = command_head(COMMAND_LEVEL, 0), .level = verdict.level};
+        propose(m, from, &raise, false);
+        return;
+    }
+    if (member != NULL && verdict.is_down)
+        text_print(words, sizeof words, "node %u (%s) is down: start it or remove it", member->id,
+            member->name);
+    else if (member != NULL)
+        text_print(words, sizeof words,
+            "node %u (%s) supports only level %u: upgrade it or remove it", member->id,
+            member->name, m->state.level);
+    operator_answer(m, from, member != NULL ? TORC_STATUS_MISMATCH : TORC_STATUS_OK, words);
+}
+
 static void lead_admin(
     struct membership *m, const struct operator_request *from, const struct wire_admin *asked)
 {
@@ -305,12 +338,13 @@ static void lead_admin(
             "release");
         return;
     }
-    struct operator_request *request = m->consensus.inflight == 0 ? request_keep(m, from) : NULL;
-    if (request == NULL)
-        return; /* the operator repeats the request */
-    request->stays = stays_after_all(m, admin);
-    if (!consensus_propose(m, &command))
-        request->request = 0;
+    if ((command_level(&command) > m->state.level && !MUTANT(command_above_level)) ||
+        (MUTANT(old_request_refused) && m->state.level < level_own(m))) {
+        TORC_ASSERT(command_level(&command) > 0); /* U8: old programs do not know the status */
+        operator_answer(m, from, TORC_STATUS_UPGRADE, torc_status_text(TORC_STATUS_UPGRADE));
+        return;
+    }
+    propose(m, from, &command, stays_after_all(m, admin));
 }
 
 /* ---- the plan of staged changes ---- */
@@ -365,6 +399,8 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         transfer(m, &to, admin->id);
     else if (admin->verb == WIRE_VERB_PLAN_COMMIT)
         commit_plan(m, &to, admin->first);
+    else if (admin->verb == WIRE_VERB_UPGRADE)
+        upgrade(m, &to);
     else if (admin->verb == WIRE_VERB_COMPARE)
         digests_request(m, &to, admin);
     else

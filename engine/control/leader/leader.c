@@ -173,6 +173,7 @@ static bool propose_up(struct membership *m, uint16_t slot, const struct peer *p
         .lease = peer->lease,
         .incarnation = peer->incarnation,
         .disk = peer->disk};
+    TORC_ASSERT(peer->level >= m->state.level); /* U7 */
     lease_book_block(&m->leader.leases, slot);
     return consensus_propose(m, &up);
 }
@@ -221,6 +222,7 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
         .disk = m->config.disk,
         .workers = control->member[control->self].workers,
         .lease = lease_length_own_ms(m),
+        .level = level_own(m),
         .heard_ns = membership_now(m)};
     const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
     if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation))
@@ -310,7 +312,10 @@ static bool lead_claim(struct membership *m)
         return false;
     if (capacity_propose_quota(m))
         return true; /* members have less memory than was thought, or more */
-    const struct command_head claim = command_head(COMMAND_CLAIM, COMMAND_CLAIM_SPREADS);
+    uint16_t level;
+    if (!levels_first(m, &level))
+        return false;
+    const struct command_head claim = command_head(COMMAND_CLAIM, COMMAND_CLAIM_SPREADS + level);
     return consensus_propose(m, &claim);
 }
 

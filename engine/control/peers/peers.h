@@ -23,6 +23,7 @@ enum peer_fault {
     PEER_SMALL_MTU,
     PEER_NO_MEMBER, /* by this node's cluster state */
     PEER_OTHER_VERSION,
+    PEER_OLDER_RELEASE,     /* it does not support the cluster's level */
     PEER_ISOLATED,          /* packets of data do not reach the member */
     PEER_NO_DISK,           /* the member reports that it has failed */
     PEER_SLOW_DISK,         /* the member is isolated for its disk */
@@ -45,6 +46,8 @@ enum peer_fault {
     X(PEER_NO_MEMBER, no_member, "messages refused: from nodes that are not members")              \
     X(PEER_OTHER_VERSION, other_version,                                                           \
         "messages refused: from or by nodes of another protocol version")                          \
+    X(PEER_OLDER_RELEASE, older_release,                                                           \
+        "messages refused: from or by nodes, for the cluster's level")                             \
     X(PEER_OTHER_INCARNATION, other_life, "messages refused: from before a member restarted")
 
 /* A member's memory for keys and values, as it reports it. */
@@ -82,6 +85,7 @@ struct peer {
     uint64_t disk;
     uint16_t workers;
     uint16_t lease; /* ms: the longest that it accepts */
+    uint16_t level; /* the highest that it supports */
     bool state;     /* its disk holds state of a cluster */
     struct member_memory memory;
     uint64_t service[WIRE_SERVICES]; /* marks, as in a PRESENT */
@@ -162,7 +166,7 @@ bool peer_answered_since(struct membership *m, struct peer *peer, uint64_t at_ns
  * removed, if it was. */
 void presence_refuse(struct membership *m, const struct wire_view *view, struct torc_addr from,
     enum peer_fault why, uint64_t epoch);
-/* Handles a REFUSE: the peer uses another protocol version. */
+/* Handles a REFUSE: the peer uses another protocol version, or a higher level. */
 void presence_refused(struct membership *m, const struct wire_view *view, struct torc_addr from);
 /* Sends the requests that are due. Returns when the next one is. */
 uint64_t presence_step(struct membership *m);

@@ -154,6 +154,7 @@ static bool present_send(
         .packet_bytes = (uint16_t)control->config.packet_bytes,
         .credits = (uint16_t)control->config.credits,
         .version_max = WIRE_VERSION,
+        .level = level_own(m),
         .slots = memory.slots,
         .kv_blocks = memory.kv_blocks,
         .kv_fullest = memory.kv_fullest,
@@ -174,13 +175,27 @@ static bool present_send(
     return sent;
 }
 
+/* U7. Release 0.1 ignores flags of PRESENT that it does not know, but it reports a REFUSE. */
+static void refuse_older(struct membership *m, uint64_t nonce, struct torc_addr to)
+{
+    const struct wire_refuse refuse = {
+        .version_min = LEVEL_REFUSED_VERSION, .version_max = LEVEL_REFUSED_VERSION};
+    struct wire_packet header = control_header(m->control, WIRE_REFUSE);
+    header.number = nonce;
+    (void)control_send(m->control, &header, WIRE_FRAME_REFUSE, &refuse, sizeof refuse, to);
+}
+
 void presence_refuse(struct membership *m, const struct wire_view *view, struct torc_addr from,
     enum peer_fault why, uint64_t epoch)
 {
     const struct wire_present *present = (const struct wire_present *)view->frames;
     struct peer non_member = {
         .incarnation = view->header.sender_incarnation, .fault = (uint8_t)why, .epoch = epoch};
-    if ((present->flags & WIRE_PRESENT_ASKS) != 0)
+    if ((present->flags & WIRE_PRESENT_ASKS) == 0)
+        return;
+    if (why == PEER_OLDER_RELEASE)
+        refuse_older(m, present->nonce, from);
+    else
         (void)present_send(m, &non_member, from, false, present->nonce);
 }
 
@@ -277,6 +292,8 @@ static enum peer_fault fault_of(const struct membership *m, const struct peer *p
         return PEER_OTHER_ADDRESS;
     if (present->packet_bytes < WIRE_PACKET_BYTES)
         return PEER_SMALL_MTU;
+    if (present->level < m->state.level && !MUTANT(older_admitted))
+        return PEER_OLDER_RELEASE;
     return PEER_FINE;
 }
 
@@ -310,6 +327,7 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->disk = present->disk;
     peer->workers = present->workers;
     peer->lease = present->lease;
+    peer->level = present->level;
     peer->state = (present->flags & WIRE_PRESENT_STATE) != 0;
     peer->memory = (struct member_memory){.slots = present->slots,
         .kv_blocks = present->kv_blocks,
@@ -410,15 +428,17 @@ void presence_refused(struct membership *m, const struct wire_view *view, struct
     const struct wire_refuse *refuse = (const struct wire_refuse *)view->frames;
     if (refuse->version_min <= WIRE_VERSION && refuse->version_max >= WIRE_VERSION)
         return;
+    const enum peer_fault why =
+        refuse->version_min == LEVEL_REFUSED_VERSION ? PEER_OLDER_RELEASE : PEER_OTHER_VERSION;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         struct peer *peer = &m->peers.list[i];
         if (peer->id == 0 || !address_equals(peer->address, from) ||
             view->header.number != nonce_of(m, peer))
             continue;
         m->counters.present_refused++;
-        m->control->counters.refused[PEER_OTHER_VERSION]++;
-        peer->fault = PEER_OTHER_VERSION;
-        refusal_note(m, peer, PEER_OTHER_VERSION);
+        m->control->counters.refused[why]++;
+        peer->fault = (uint8_t)why;
+        refusal_note(m, peer, why);
     }
 }
 

@@ -29,6 +29,9 @@ static const char *fault_text(enum peer_fault fault)
     case PEER_OTHER_VERSION:
         return " speaks another version of the protocol: install the same release on every node, "
                "and the same release of libtorc";
+    case PEER_OLDER_RELEASE:
+        return " runs a release that does not support the cluster's level: install the release "
+               "that the other members have";
     case PEER_ISOLATED:
         return " is isolated, since it answers heartbeats but data packets do not reach it or the "
                "others: check its firewall (one UDP port a worker), MTU and cabling";
@@ -119,6 +122,9 @@ static const char *own_fault(struct membership *m)
     if (m->consensus.restored != NULL)
         return "waiting for this node's disk: after a crash, one of the two copies of the Raft log "
                "is being restored from the other";
+    if (m->levels.locking_ns != 0 && membership_now(m) - m->levels.locking_ns > SILENT_NS)
+        return "waiting for this node's disk, which has to record the cluster's new level before "
+               "the node serves again: check the disk, and its free space";
     return NULL;
 }
 
@@ -182,6 +188,9 @@ static const char *refusal_text(enum peer_fault why)
                "that no other member has, or remove that member and add it again";
     case PEER_SMALL_MTU:
         return " refuses this node: its network interface has an MTU below 1500: raise the MTU";
+    case PEER_OLDER_RELEASE:
+        return " refuses this node: the cluster is at a level that this release does not support: "
+               "install the release that the other members have";
     default:
         return fault_text(why);
     }
@@ -219,6 +228,18 @@ static bool dropped_was_unsigned(const struct membership *m)
     return (uint16_t)m->control->protect.refused == SEAL_REFUSED_UNSIGNED;
 }
 
+/* A peer that was proven once keeps its entry, so its older successor counts as a non-member. */
+static bool is_older(const struct membership *m, const struct peer *peer)
+{
+    for (uint32_t i = 0; i < NON_MEMBERS_MAX; i++) {
+        const struct non_member *other = &m->outside.non_member[i];
+        if (other->id == peer->id && other->fault == PEER_OLDER_RELEASE &&
+            non_member_is_present(m, other))
+            return true;
+    }
+    return peer->fault == PEER_OLDER_RELEASE;
+}
+
 const char *diagnosis_exclusion(struct membership *m, uint32_t id)
 {
     const struct peer *peer = peer_find(m, id);
@@ -226,7 +247,7 @@ const char *diagnosis_exclusion(struct membership *m, uint32_t id)
         return NULL;
     if (is_dropped(m, peer))
         return dropped_was_unsigned(m) ? "unsigned" : "other_key";
-    return NULL;
+    return is_older(m, peer) ? "older_release" : NULL;
 }
 
 static void report_unsigned(struct membership *m)

@@ -177,6 +177,8 @@ void control_info(struct control *control, const struct wire_view *view, struct 
                          accounts_is_admin(control->membership, account, from);
     struct info_source source =
         may_ask ? info_source(control, info, account) : (struct info_source){0};
+    if (info->kind == WIRE_INFO_RING)
+        levels_note_client(control->membership, view->header.number, from);
     header.receiver_incarnation = account;
     header.number = view->header.number;
     header.receiver_worker = view->header.sender_worker;

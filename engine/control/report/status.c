@@ -76,6 +76,7 @@ static void status_member(
     if (m->leader.leading)
         text_add_field(text, " lease_us=",
             ends_ns > m->leader.leases.now_ns ? (ends_ns - m->leader.leases.now_ns) / 1000 : 0);
+    levels_tell_member(m, text, member);
     isolated_tell_by(m, text, member->id);
     isolated_tell_why(m, text, slot);
     clocks_tell_why(m, text, slot);
@@ -329,6 +330,7 @@ static void status_lines(struct membership *m, struct text *text)
     text_add_line(text, "cluster.min_members ", state->shape.min_members);
     if (state_transfers_paused(state))
         text_add(text, "cluster.transfers paused\n");
+    levels_tell(m, text);
     text_add_line(text, "node.published ", m->ring.published);
     text_add_line(text, "node.adopted ", m->ring.adopted);
     text_add_line(text, "node.lease_us ",

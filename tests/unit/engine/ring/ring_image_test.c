@@ -198,7 +198,7 @@ static bool is_ignored(size_t at)
         sizeof(struct ring_image_partition) + 5 * sizeof(struct ring_image_replica);
     if (at < sizeof(struct ring_image_head))
         return at == offsetof(struct ring_image_head, claim) ||
-               at >= offsetof(struct ring_image_head, reserved);
+               at >= offsetof(struct ring_image_head, level);
     if (at < classes) {
         const size_t in_member =
             (at - sizeof(struct ring_image_head)) % sizeof(struct ring_image_member);

@@ -114,8 +114,8 @@ static void another_format_version_is_refused_and_untouched(void **state)
     char path[64];
     struct disk_posix_config config;
     marked_folder(path, &config);
-    forge(path, 12, &(uint32_t){3}, 4, true);
-    refused(&config, -TORC_ECONFIG, "has format version 3, but this release has version 2");
+    forge(path, 12, &(uint32_t){4}, 4, true);
+    refused(&config, -TORC_ECONFIG, "has format version 4, but this release has version 3");
     files_forget(path);
 }
 
@@ -182,6 +182,59 @@ static void a_full_disk_that_cannot_take_a_conversion_is_named(void **state)
     files_close(&files);
     assert_int_equal(version_of(path), 1);
     files_forget(path);
+}
+
+static int await_lock(struct torc_disk *disk, uint16_t level)
+{
+    int done;
+    while ((done = disk->ops->lock(disk, level)) == 0)
+        (void)usleep(1000);
+    return done;
+}
+
+static void a_directory_above_the_level_of_a_release_is_refused_and_untouched(void **state)
+{
+    (void)state;
+    char path[64];
+    struct disk_posix_config config;
+    struct files files;
+    marked_folder(path, &config);
+    config.level_max = 2;
+    assert_int_equal(files_open(&files, &config), 0);
+    const struct torc_disk_identity identity = files.disk->identity;
+    assert_int_equal(await_lock(files.disk, 0), 1);
+    assert_int_equal(version_of(path), 2);
+    assert_int_equal(await_lock(files.disk, 2), 1);
+    assert_int_equal(version_of(path), 3);
+    files_close(&files);
+    assert_int_equal(files_open(&files, &config), 0);
+    assert_false(files.disk->former);
+    assert_memory_equal(files.disk->identity.disk, identity.disk, sizeof identity.disk);
+    assert_int_equal(files.disk->ops->lock(files.disk, 1), 1); /* it never falls */
+    files_close(&files);
+    config.level_max = 1;
+    refused(&config, -TORC_ECONFIG, "is at level 2, but this release supports only level 1");
+    files_forget(path);
+}
+
+static void a_lock_waits_for_free_space_and_ends_at_other_errors(void **state)
+{
+    (void)state;
+    for (int is_full = 0; is_full <= 1; is_full++) {
+        char path[64];
+        struct disk_posix_config config;
+        struct files files;
+        struct files_faults faults = {.error = is_full ? ENOSPC : EIO};
+        const struct disk_posix_faults calls = {.before = files_before, .context = &faults};
+        marked_folder(path, &config);
+        config.faults = &calls;
+        assert_int_equal(files_open(&files, &config), 0);
+        faults.at = faults.calls + 2; /* behind the open of its new file */
+        assert_int_equal(await_lock(files.disk, 1), is_full ? 1 : -TORC_EIO);
+        files_close(&files);
+        assert_int_equal(version_of(path), is_full ? 3 : 2);
+        files_forget(path);
+    }
 }
 
 static void a_damaged_identity_is_refused_at_every_byte(void **state)
@@ -335,6 +388,8 @@ TEST_GROUP(disk_directory)
         cmocka_unit_test(another_format_version_is_refused_and_untouched),
         cmocka_unit_test(a_directory_of_format_1_is_converted_when_its_host_says_so),
         cmocka_unit_test(a_full_disk_that_cannot_take_a_conversion_is_named),
+        cmocka_unit_test(a_directory_above_the_level_of_a_release_is_refused_and_untouched),
+        cmocka_unit_test(a_lock_waits_for_free_space_and_ends_at_other_errors),
         cmocka_unit_test(a_damaged_identity_is_refused_at_every_byte),
         cmocka_unit_test(a_directory_in_use_is_refused_and_its_user_named),
         cmocka_unit_test(a_folder_with_other_things_in_it_is_refused_and_untouched),

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Each node announces its highest level in PRESENT. From that the leader decides the level of a new
+ * cluster, and whether an operator may raise it.
+ *
+ *   leader: all members are up and support it (U3) --> LEVEL --> each node:
+ *     dismisses older peers (U7), locks its data directory (U5), publishes the ring (U4)
+ */
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+uint16_t level_own(const struct membership *m)
+{
+    TORC_ASSERT(m->config.levels_behind <= LEVEL_MAX);
+    return (uint16_t)(LEVEL_MAX - m->config.levels_behind);
+}
+
+/* The highest level of the member's incarnation in the cluster state. False: it is not known. */
+static bool level_of(struct membership *m, const struct state_member *member, uint16_t *level)
+{
+    if (member->id == own_id(m)) {
+        *level = level_own(m);
+        return member->incarnation == m->control->config.incarnation;
+    }
+    const struct peer *peer = peer_of(m, member);
+    *level = peer != NULL ? peer->level : 0;
+    return peer != NULL && peer->incarnation != 0;
+}
+
+/* ---- the leader ---- */
+
+/* A member that is down holds no data yet. If it is older, it is refused when it comes. */
+bool levels_first(struct membership *m, uint16_t *level)
+{
+    *level = level_own(m);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        uint16_t its;
+        if (member->state != STATE_UP)
+            continue;
+        if (!level_of(m, member, &its))
+            return false;
+        if (its < *level && !MUTANT(first_level_of_leader))
+            *level = its;
+    }
+    return true;
+}
+
+/* True if the member is up, and still runs as far as the leader can tell. */
+static bool runs(struct membership *m, const struct state_member *member)
+{
+    const struct peer *peer = peer_of(m, member);
+    return member->state == STATE_UP &&
+           (member->id == own_id(m) || (peer != NULL && peer_is_heard(m, peer)));
+}
+
+/* U3: a member that is down may return with an older release, and the only replica of a partition.
+ */
+struct level_verdict levels_verdict(struct membership *m)
+{
+    const struct state_member *down = NULL, *oldest = NULL;
+    uint16_t lowest = UINT16_MAX, highest = level_own(m);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        uint16_t its;
+        if (member->state == STATE_FREE)
+            continue;
+        if (!runs(m, member) || !level_of(m, member, &its)) {
+            down = member;
+            continue;
+        }
+        highest = its > highest ? its : highest;
+        if (its < lowest && !(MUTANT(level_despite_older) && member->id != own_id(m))) {
+            lowest = its;
+            oldest = member;
+        }
+    }
+    if (highest <= m->state.level)
+        return (struct level_verdict){0};
+    if (down != NULL && !MUTANT(level_despite_down))
+        return (struct level_verdict){.obstacle = down, .is_down = true};
+    if (lowest <= m->state.level)
+        return (struct level_verdict){.obstacle = oldest};
+    TORC_ASSERT(state_members_up(&m->state) == state_members(&m->state) && lowest <= level_own(m));
+    return (struct level_verdict){.level = lowest};
+}
+
+/* ---- every node ---- */
+
+/* U7. A node may have gone back to the older release while LEVEL was on its way. */
+void levels_dismiss_older(struct membership *m)
+{
+    for (uint16_t i = 0; i < m->peers.count && !MUTANT(older_peer_stays); i++) {
+        struct peer *peer = &m->peers.list[i];
+        if (peer->incarnation != 0 && peer->level < m->state.level) {
+            peer->incarnation = 0;
+            peer->fault = PEER_OLDER_RELEASE;
+        }
+    }
+}
+
+/* U5: an older release would replay entries that it does not know as nothing. */
+uint64_t levels_step(struct membership *m)
+{
+    const struct membership_store *store = m->config.store;
+    if (TORC_LIKELY(m->levels.locked >= m->state.level) || m->consensus.phase == PHASE_FAILED)
+        return UINT64_MAX;
+    const int done =
+        store != NULL && store->lock != NULL ? store->lock(store->context, m->state.level) : 1;
+    note_since(m, &m->levels.locking_ns, done == 0);
+    if (done > 0)
+        m->levels.locked = m->state.level;
+    else if (done < 0)
+        consensus_fail(m, FAULT_STORAGE);
+    return done == 0 ? membership_now(m) + m->config.heartbeat_ns / 4 : UINT64_MAX;
+}
+
+bool levels_may_publish(const struct membership *m)
+{
+    return m->levels.locked >= m->state.level || MUTANT(published_unlocked);
+}
+
+/* ---- what operators read ---- */
+
+void levels_note_client(struct membership *m, uint64_t packet_number, struct torc_addr from)
+{
+    if ((packet_number >> LEVEL_INFO_SHIFT & LEVEL_INFO_MASK) >= level_own(m))
+        return;
+    m->levels.old_client = from;
+    m->levels.old_client_ns = membership_now(m);
+}
+
+void levels_tell(struct membership *m, struct text *text)
+{
+    text_add_line(text, "cluster.level ", m->state.level);
+    if (m->leader.leading && m->state.claimed && levels_verdict(m).level != 0)
+        text_add_line(text, "cluster.level_ready ", levels_verdict(m).level);
+    text_add_line(text, "node.level_max ", level_own(m));
+    if (m->levels.old_client_ns == 0)
+        return;
+    text_add(text, "node.old_client ");
+    text_add_address(text, m->levels.old_client.ip, m->levels.old_client.port);
+    text_add_line(
+        text, "\nnode.old_client_ms ", (membership_now(m) - m->levels.old_client_ns) / 1000000);
+}
+
+void levels_tell_member(struct membership *m, struct text *text, const struct state_member *member)
+{
+    uint16_t level;
+    if (level_of(m, member, &level))
+        text_add_field(text, " level_max=", level);
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Levels. A cluster's level says which commands, frames, entries and records its members may write.
+ * It only rises, and only when an operator says so. Until then a new release behaves like the old
+ * one on the network and on disk, so every node can go back. Release 0.1 supports level 0.
+ *
+ * A release runs at every level up to LEVEL_MAX. So readers accept all formats, and writers ask:
+ *
+ *   if (ring->level >= LEVEL_TIME_OFFSET) ...
+ *
+ * docs/PROTOCOL.md, "Levels", has the rules U1 to U9.
+ */
+#ifndef WIRE_LEVEL_H
+#define WIRE_LEVEL_H
+
+#define LEVEL_MAX 1u
+
+/* X(name, the level that allows it, what operators read) */
+#define LEVEL_FEATURES(X)                                                                          \
+    X(EVICTION_POLICY, 1, "eviction policies")                                                     \
+    X(TIME_OFFSET, 1, "expiry that survives a wrong clock")
+
+enum level_feature {
+#define LEVEL_FEATURE(name, level, text) LEVEL_##name = (level),
+    LEVEL_FEATURES(LEVEL_FEATURE)
+#undef LEVEL_FEATURE
+};
+
+/* A client tells its highest level in these bits of an INFO's packet number. Release 0.1 has 0
+ * there, and its nodes only repeat the number. */
+#define LEVEL_INFO_SHIFT 24u
+#define LEVEL_INFO_MASK  0xffu
+
+/* The only version in a REFUSE for a node that does not support the cluster's level. No protocol
+ * has it, so release 0.1 reports that the cluster needs another release. */
+#define LEVEL_REFUSED_VERSION 255u
+
+#endif
