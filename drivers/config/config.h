@@ -11,6 +11,7 @@
 #define CONFIG_CONFIG_H
 
 #include "drivers/config/endpoint.h"
+#include "drivers/config/net_drivers.h"
 #include "engine/node/node.h"
 #include "engine/ring/ring.h"
 
@@ -94,7 +95,7 @@ struct host_config {
     uint64_t log_bytes;       /* of one worker */
     uint64_t more_partitions; /* of other classes than the first, that this node may hold */
     struct host_disk disk;
-    char driver[HOST_DRIVER_NAME_BYTES];
+    char driver_name[HOST_DRIVER_NAME_BYTES];
     uint64_t queues;       /* 1 to workers */
     uint64_t join_percent; /* of a worker's time, that all its joins may fetch */
     struct host_dpdk dpdk;
@@ -103,6 +104,7 @@ struct host_config {
     uint32_t self; /* index of this node in member */
 
     /* Derived. */
+    const struct net_driver *driver;
     uint64_t cluster_id;  /* of the cluster's name; never 0 */
     uint64_t config_hash; /* of all that must be alike on every node */
     uint32_t kv_blocks;   /* first quota of one vnode */
@@ -130,9 +132,6 @@ int host_config_parse(
     const char *name, const char *text, size_t bytes, struct host_config *config, char *error);
 
 void host_config_free(struct host_config *config);
-
-/* The values of net.driver in this build, such as "socket or dpdk". */
-extern const char host_driver_names[];
 
 /*
  * Fills in the engine's configuration. `node->ring.member` points

@@ -23,14 +23,6 @@
 #define KV_BLOCKS_MIN          128u              /* of a vnode; less is a mistake in the unit */
 #define KV_BLOCKS_MAX          (UINT32_MAX - 2u) /* of a worker: its store numbers them by 32 bits */
 
-#ifdef TORC_HAVE_DPDK
-#define HAS_DPDK true
-const char host_driver_names[] = "socket or dpdk";
-#else
-#define HAS_DPDK false
-const char host_driver_names[] = "socket";
-#endif
-
 static const char *member_path(char path[PATH_BYTES], uint32_t index, const char *key)
 {
     snprintf(path, PATH_BYTES, "cluster.members[%u].%s", index, key);
@@ -97,22 +89,19 @@ static int check_members(struct host_config *config, const struct config_report 
 static int check_net(struct host_config *config, const struct config_report *report)
 {
     uint16_t workers = config->member[config->self].workers;
-    const bool is_dpdk = HAS_DPDK && strcmp(config->driver, "dpdk") == 0;
-    if (!is_dpdk && strcmp(config->driver, "socket") != 0)
+    char names[64];
+    net_driver_names(names, sizeof names);
+    config->driver = net_driver_find(config->driver_name);
+    if (config->driver == NULL)
         return config_wrong(report, "net.driver", "\"%s\" is no driver of this build; expected %s",
-            config->driver, host_driver_names);
+            config->driver_name, names);
     if (config->queues == 0)
         config->queues = workers;
     if (config->queues > workers)
         return config_wrong(report, "net.queues",
             "%llu is more than the %u workers of this node; write a number from 1 to %u",
             (unsigned long long)config->queues, workers, workers);
-    if (is_dpdk && config->dpdk.device[0] == 0)
-        return config_wrong(report, "net.dpdk.device",
-            "missing; the driver %s needs the name of a network card, such as 0000:03:00.0 or "
-            "net_af_packet0,iface=eth0",
-            config->driver);
-    return 0;
+    return config->driver->check != NULL ? config->driver->check(config, report) : 0;
 }
 
 /* Sets lease and heartbeat where they are left out: a lease is ten heartbeats. Workers that sleep

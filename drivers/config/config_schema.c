@@ -95,7 +95,7 @@ static const struct config_field disk_fields[] = {
     {0},
 };
 static const struct config_field net_fields[] = {
-    {"driver", AT(driver), CONFIG_NAME, 1, HOST_DRIVER_NAME_BYTES - 1, NULL, "socket"},
+    {"driver", AT(driver_name), CONFIG_NAME, 1, HOST_DRIVER_NAME_BYTES - 1, NULL, "socket"},
     {"queues", AT(queues), CONFIG_NUMBER, 1, TORC_WORKERS_MAX, NULL, ""},
     {"join_percent", AT(join_percent), CONFIG_NUMBER, 1, 100, NULL, "50"},
     {0},

@@ -13,9 +13,6 @@
 #define MAILBOX_SLOTS_MAX 1024u
 #define MAILBOX_BOXES_MAX 64u /* with more of them, each is smaller */
 
-/* How many packets a kernel socket holds, with the buffer that the driver requests. */
-#define SOCKET_PACKETS ((8u << 20) / 2304u)
-
 static uint32_t mailbox_slots(const struct node_config *engine, const struct host_shape *shape)
 {
     const unsigned boxes = shape->queues * shape->workers;
@@ -81,17 +78,17 @@ uint64_t host_measure_config(
     const struct host_config *config, struct node_memory_term terms[HOST_TERMS], const char **why)
 {
     const unsigned workers = config->member[config->self].workers;
-    const unsigned queues = config->queues != 0 ? (unsigned)config->queues : workers;
-    const struct host_shape shape = {
-        .workers = workers, .queues = queues, .steered = queues < workers};
+    const unsigned queues = (unsigned)config->queues;
+    const struct host_shape shape = {.workers = workers,
+        .queues = queues,
+        .steered = net_driver_needs_mailboxes(config->driver, queues, workers)};
     struct node_config engine;
     struct ring *plan;
     uint64_t engine_bytes;
     host_config_node(config, &engine);
     engine.incarnation = engine.membership.disk = 1; /* any but 0 */
     engine.packet_bytes = WIRE_PACKET_BYTES;
-    if (strcmp(config->driver, "socket") == 0)
-        engine.receive_packets = SOCKET_PACKETS;
+    engine.receive_packets = config->driver->receive_packets;
     node_config_defaults(&engine);
     *why = "the cluster section is outside its limits, or there is not enough memory for it";
     if (host_plan_ring(&engine.ring, &plan, why) != 0)

@@ -63,7 +63,7 @@ int torc_node_create(const struct torc_node_options *options, struct torc_node *
     host_question_init(&node->question);
     snprintf(node->trace.name, sizeof node->trace.name, "%s", torc_node_name(node));
     node->eal_arguments = options->eal_arguments;
-    node->provider = host_provider_find(node->config.driver);
+    node->provider = &host_providers[node->config.driver->id];
     node->workers = node->config.member[node->config.self].workers;
     memset(node->wake_fd, -1, sizeof node->wake_fd);
     result = host_services_load(node, error, TORC_NODE_ERROR_BYTES);
@@ -110,18 +110,21 @@ uint64_t host_random(void)
 
 static void close_port(struct torc_node *node)
 {
-    if (node->port.net != NULL)
-        node->provider->close(node->port.net);
+    struct torc_net *net = node->port.net;
+    if (net != NULL)
+        (node->provider->close != NULL ? node->provider->close : net->ops->close)(net);
     node->port.net = NULL;
 }
 
 static int open_port(struct torc_node *node, char *error, size_t error_bytes)
 {
-    if (node->eal_arguments != NULL && !node->provider->takes_arguments)
+    const struct net_driver *driver = node->config.driver;
+    TORC_ASSERT(driver->id < NET_DRIVERS && node->provider->open != NULL);
+    if (node->eal_arguments != NULL && driver->id != NET_DRIVER_DPDK)
         return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
             "arguments for DPDK (%s ...) were given, but net.driver is %s; leave them out, or set "
             "net.driver to dpdk",
-            node->eal_arguments[0], node->config.driver);
+            node->eal_arguments[0], driver->name);
     int result = node->provider->open(node, error, error_bytes);
     if (result != 0)
         return result;
@@ -135,6 +138,8 @@ static int open_port(struct torc_node *node, char *error, size_t error_bytes)
         return -TORC_ENODEV;
     }
     node->steered = !net->steers || net->queues < node->workers;
+    TORC_ASSERT(strcmp(net->ops->name, driver->name) == 0 && net->queues <= node->config.queues);
+    TORC_ASSERT(node->steered == net_driver_needs_mailboxes(driver, net->queues, node->workers));
     return 0;
 }
 
@@ -208,8 +213,9 @@ static void log_start(struct torc_node *node)
         "on " ADDRESS_FORMAT ", %u workers, %u queues, receive buffers for %u packets a worker, %s",
         self->id, config->cluster.name, config->members,
         (unsigned long long)config->cluster.partitions,
-        (unsigned long long)config->cluster.replicas, config->driver, ADDRESS_PARTS(self->address),
-        node->workers, node->port.net->queues, node->port.receive_packets,
+        (unsigned long long)config->cluster.replicas, config->driver->name,
+        ADDRESS_PARTS(self->address), node->workers, node->port.net->queues,
+        node->port.receive_packets,
         node->steered ? "workers pass packets on to each other" : "packets arrive at their worker");
 }
 
@@ -413,5 +419,5 @@ uint16_t torc_node_port(const struct torc_node *node)
 
 void torc_node_drivers(char *text, size_t bytes)
 {
-    snprintf(text, bytes, "%s", host_driver_names);
+    net_driver_names(text, bytes);
 }

@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #ifdef TORC_HAVE_DPDK
 #include "drivers/net/dpdk/dpdk.h"
@@ -30,11 +29,6 @@ static int socket_provider_open(struct torc_node *node, char *error, size_t erro
     if (result == 0)
         node->port.receive_packets = torc_socket_receive_packets(node->port.net);
     return result;
-}
-
-static void socket_provider_close(struct torc_net *net)
-{
-    net->ops->close(net);
 }
 
 #ifdef TORC_HAVE_DPDK
@@ -120,31 +114,14 @@ static void dpdk_provider_close(struct torc_net *net)
     torc_dpdk_eal_stop();
 }
 
-/* Ignores a failure: a worker that EAL does not register is only slower. */
-static void dpdk_provider_thread_start(void)
-{
-    torc_dpdk_thread_start();
-}
-
 #endif
 
-static const struct host_provider providers[] = {
-    {.name = "socket", .wakes = true, .open = socket_provider_open, .close = socket_provider_close},
+const struct host_provider host_providers[NET_DRIVERS] = {
+    [NET_DRIVER_SOCKET] = {.wakes = true, .open = socket_provider_open},
 #ifdef TORC_HAVE_DPDK
-    {.name = "dpdk",
-        .takes_arguments = true,
-        .open = dpdk_provider_open,
+    [NET_DRIVER_DPDK] = {.open = dpdk_provider_open,
         .close = dpdk_provider_close,
-        .thread_start = dpdk_provider_thread_start,
+        .thread_start = torc_dpdk_thread_start,
         .thread_stop = torc_dpdk_thread_stop},
 #endif
 };
-#define PROVIDERS (sizeof providers / sizeof providers[0])
-
-const struct host_provider *host_provider_find(const char *name)
-{
-    for (size_t i = 0; i < PROVIDERS; i++)
-        if (strcmp(providers[i].name, name) == 0)
-            return &providers[i];
-    return NULL;
-}

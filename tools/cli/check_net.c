@@ -12,7 +12,6 @@
 #include "tools/cli/check.h"
 
 #define CAP_NET_ADMIN 12u
-#define SOCKET_BYTES  (4u << 20) /* what drivers/net/socket/socket.c asks for */
 #define IP_UDP_BYTES  28u
 #define PCI_BYTES     12u /* 0000:03:00.0 */
 
@@ -47,7 +46,7 @@ static void check_address(struct check *check)
 {
     char other[64], ip[INET_ADDRSTRLEN];
     inet_ntop(AF_INET, &(struct in_addr){htonl(check->self->address.ip)}, ip, sizeof ip);
-    if (check->dpdk) {
+    if (check->config->driver->socket_bytes == 0) {
         check_say(check, "address", CHECK_SKIPPED, "DPDK answers for %s itself", ip);
     } else if (find_interface(check, other, sizeof other)) {
         check_say(check, "address", CHECK_OK, "%s is on %s", ip, check->interface);
@@ -79,18 +78,19 @@ static void check_mtu(struct check *check)
 static void check_buffer(struct check *check, const char *name, const char *key)
 {
     const int64_t limit = check_number(check, -1, "/proc/sys/net/core/%s", key);
-    if (check->dpdk) {
+    const uint32_t wanted = check->config->driver->socket_bytes;
+    if (wanted == 0) {
         check_say(check, name, CHECK_SKIPPED, "only net.driver: socket uses them");
     } else if (limit < 0) {
         check_say(check, name, CHECK_SKIPPED, "this host does not report their limit");
-    } else if (limit >= SOCKET_BYTES || check_capable(check, CAP_NET_ADMIN)) {
-        check_say(check, name, CHECK_OK, "%u bytes are allowed", SOCKET_BYTES);
+    } else if (limit >= wanted || check_capable(check, CAP_NET_ADMIN)) {
+        check_say(check, name, CHECK_OK, "%u bytes are allowed", wanted);
     } else {
         check_say(check, name, CHECK_MISSING,
             "net.core.%s is %lld, but a worker's socket needs %u: with less, packets are lost in "
             "bursts",
-            key, (long long)limit, SOCKET_BYTES);
-        check_mend(check, "sysctl -w net.core.%s=%u", key, SOCKET_BYTES);
+            key, (long long)limit, wanted);
+        check_mend(check, "sysctl -w net.core.%s=%u", key, wanted);
     }
 }
 
@@ -107,7 +107,7 @@ void check_net(struct check *check)
 
 void check_port(struct check *check)
 {
-    check->dpdk = strcmp(check->config->driver, "dpdk") == 0;
+    check->dpdk = check->config->driver->id == NET_DRIVER_DPDK;
     if (!check->dpdk || dpdk_device_parse(&check->device, check->config->dpdk.device) != NULL)
         return;
     snprintf(check->interface, sizeof check->interface, "%s", check->device.iface);

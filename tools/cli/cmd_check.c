@@ -39,7 +39,7 @@ static void print_json(const struct cli *cli, const struct check *check)
     cli_set_text(json, "config", cli->config);
     cli_set_number(json, "node", check->self->id);
     cli_set_text(json, "name", check->self->name);
-    cli_set_text(json, "driver", check->config->driver);
+    cli_set_text(json, "driver", check->config->driver->name);
     cli_set_number(json, "workers", check->self->workers);
     cli_set_number(json, "missing", count(check, CHECK_MISSING));
     cli_set_number(json, "advice", count(check, CHECK_ADVICE));
@@ -57,7 +57,7 @@ static void print_lines(const struct check *check)
             line->command[0] != 0 ? "; to fix: " : "", line->command);
     }
     printf("node %u (%s), driver %s: %u missing, %u recommended\n", check->self->id,
-        check->self->name, check->config->driver, count(check, CHECK_MISSING),
+        check->self->name, check->config->driver->name, count(check, CHECK_MISSING),
         count(check, CHECK_ADVICE));
 }
 

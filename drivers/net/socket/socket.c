@@ -26,8 +26,6 @@
 #define SOCKET_RX_BYTES       2048u /* longer datagrams are cut by the kernel, and dropped here */
 #define SOCKET_PACKET_BYTES   1472u
 #define SOCKET_GATHERED_BYTES 65600u /* above the longest message of UDP_GRO; no power of 2 */
-#define SOCKET_RECEIVE_BYTES  (4u << 20)
-#define SOCKET_TRUESIZE       2304u /* what the kernel charges for a full packet in a buffer */
 #define SOCKET_IP_UDP_BYTES   28u
 
 /* A control message with the length of each packet in a train. */
@@ -523,7 +521,7 @@ int torc_socket_open(
         return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
             "sockets: no memory for %u packet buffers", config->ports);
     uint32_t receive_bytes =
-        config->receive_bytes != 0 ? config->receive_bytes : SOCKET_RECEIVE_BYTES;
+        config->receive_bytes != 0 ? config->receive_bytes : SOCKET_BUFFER_BYTES;
     for (unsigned i = 0; i < net->ports; i++) {
         int cause = open_port(net, i, receive_bytes);
         if (cause != 0) {

@@ -14,6 +14,9 @@
 
 #include <torc/driver.h>
 
+#define SOCKET_BUFFER_BYTES (4u << 20) /* what a socket asks the kernel for */
+#define SOCKET_TRUESIZE     2304u      /* what the kernel charges for a full packet in a buffer */
+
 struct torc_socket_config {
     struct torc_addr address; /* port 0: one that is free (only with one port) */
     uint32_t ports;           /* UDP ports address.port + 0..ports-1: one a worker */

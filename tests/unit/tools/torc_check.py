@@ -196,6 +196,14 @@ def a_pci_device():
          "skipped")
 
 
+def mailboxes():
+    """DPDK does not steer packets to their workers, so two workers have two mailboxes of 1.5 MiB either way."""
+    def mib(queues):
+        what = lines(dpdk("net_null0", f"  queues: {queues}\n"))["memory"]["what"]
+        return float(what.split("takes ")[1].split()[0])
+    same("two queues take about as much as one", abs(mib(2) - mib(1)) < 1, True)
+
+
 def hugepages():
     port = dpdk("net_null0", "    hugepages: true\n")
     few = {"sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages": "3\n"}
@@ -247,7 +255,7 @@ checks = [nothing_missing, processors, isolated, clock, memory_and_limits, data_
 if "is no driver" in run(dpdk("net_null0")).stderr:
     print("without DPDK: its devices are left out")
 else:
-    checks += [a_pci_device, hugepages, devices_upon_interfaces]
+    checks += [a_pci_device, mailboxes, hugepages, devices_upon_interfaces]
 for check in checks:
     before = wrong
     check()

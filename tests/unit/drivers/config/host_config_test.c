@@ -46,7 +46,7 @@ static void test_a_good_file_becomes_a_plain_struct(void **state)
     assert_int_equal(config.member[2].workers, 1);
     assert_int_equal(config.kv_bytes, 64u << 20);
     assert_int_equal(config.log_bytes, 16u << 20);
-    assert_string_equal(config.driver, "socket");
+    assert_string_equal(config.driver->name, "socket");
     assert_int_equal(config.queues, 1);
     assert_int_equal(config.idle, HOST_IDLE_POLL);
     host_config_free(&config);
@@ -154,7 +154,7 @@ static void test_what_may_be_left_out_has_a_default(void **state)
     assert_int_equal(config.cluster.membership, HOST_MEMBERSHIP_LIVE);
     assert_int_equal(config.cluster.lease_ns, 400000000u);
     assert_int_equal(config.cluster.heartbeat_ns, 40000000u);
-    assert_string_equal(config.driver, "socket");
+    assert_string_equal(config.driver->name, "socket");
     host_config_free(&config);
 }
 

@@ -14,6 +14,7 @@
 
 #include <torc/error.h>
 
+#include "drivers/host/provider.h"
 #include "tests/harness/group.h"
 #include "tests/unit/drivers/config/host_config_fixture.h"
 
@@ -337,6 +338,27 @@ static void test_a_missing_driver_is_named_with_those_there_are(void **state)
     assert_memory_equal(error, start, sizeof start - 1);
 }
 
+static void test_each_listed_driver_has_a_provider(void **state)
+{
+    (void)state;
+    char names[64], *rest = names;
+    unsigned ids = 0;
+    net_driver_names(names, sizeof names);
+    for (char *name; (name = strtok_r(rest, ", ", &rest)) != NULL;) {
+        if (strcmp(name, "or") == 0)
+            continue;
+        const struct net_driver *driver = net_driver_find(name);
+        assert_non_null(driver);
+        assert_true(driver->id < NET_DRIVERS && (ids >> driver->id & 1) == 0);
+        assert_true(driver->receive_packets > 0);
+        assert_non_null(host_providers[driver->id].open);
+        ids |= 1u << driver->id;
+    }
+    for (unsigned id = 0; id < NET_DRIVERS; id++)
+        assert_int_equal(host_providers[id].open != NULL, ids >> id & 1);
+    assert_ptr_equal(net_driver_find("SOCKET"), net_driver_find("socket"));
+}
+
 static void test_a_file_that_cannot_be_read_is_named(void **state)
 {
     (void)state;
@@ -376,6 +398,7 @@ TEST_GROUP(host_config_wrong)
         cmocka_unit_test(test_the_example_in_messages_is_valid),
         cmocka_unit_test(test_a_name_that_means_this_machine_alone_is_refused),
         cmocka_unit_test(test_a_missing_driver_is_named_with_those_there_are),
+        cmocka_unit_test(test_each_listed_driver_has_a_provider),
         cmocka_unit_test(test_a_file_that_cannot_be_read_is_named),
     };
     return GROUP_RUN(tests);

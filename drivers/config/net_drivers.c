@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/config/net_drivers.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "drivers/config/config_internal.h"
+#include "drivers/net/socket/socket.h"
+
+#ifdef TORC_HAVE_DPDK
+static int check_dpdk(const struct host_config *config, const struct config_report *report)
+{
+    if (config->dpdk.device[0] != 0)
+        return 0;
+    return config_wrong(report, "net.dpdk.device",
+        "missing; the driver dpdk needs the name of a network card, such as 0000:03:00.0 or "
+        "net_af_packet0,iface=eth0");
+}
+#endif
+
+static const struct net_driver drivers[] = {
+    {.name = "socket",
+        .id = NET_DRIVER_SOCKET,
+        .receive_packets = 2 * SOCKET_BUFFER_BYTES / SOCKET_TRUESIZE, /* the kernel doubles it */
+        .socket_bytes = SOCKET_BUFFER_BYTES,
+        .steers = true},
+#ifdef TORC_HAVE_DPDK
+    {.name = "dpdk", .id = NET_DRIVER_DPDK, .receive_packets = 1024, .check = check_dpdk},
+#endif
+    {0},
+};
+
+const struct net_driver *net_driver_find(const char *name)
+{
+    const struct net_driver *driver = drivers;
+    while (driver->name != NULL && strcasecmp(driver->name, name) != 0)
+        driver++;
+    return driver->name != NULL ? driver : NULL;
+}
+
+void net_driver_names(char *text, size_t bytes)
+{
+    size_t used = (size_t)snprintf(text, bytes, "%s", drivers->name);
+    for (const struct net_driver *i = drivers + 1; i->name != NULL && used < bytes; i++)
+        used += (size_t)snprintf(
+            text + used, bytes - used, "%s%s", i[1].name == NULL ? " or " : ", ", i->name);
+}
