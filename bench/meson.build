@@ -67,6 +67,9 @@ if get_option('dpdk')
              '--verify', '2000', '--floor-log', '16'],
       suite: 'bench', is_parallel: false, timeout: 60)
   endforeach
+  test('bench-chain-encrypted', bench_chain,
+    args: ['--protect', 'encrypt', '--batch', '8', '--keys', '4000', '--loops', '200', '--verify', '2000'],
+    suite: 'bench', is_parallel: false, timeout: 60)
 
   foreach case : ['reads', 'unloaded', 'swap', 'workers', 'keys', 'durable']
     test('bench-cluster-' + case, bench_cluster_check,
@@ -99,8 +102,10 @@ configure_file(input: 'torc-bench.sh', output: 'torc-bench',
   command: ['install', '-m', '755', '@INPUT@', '@OUTPUT@'])
 # torc, whose verb bench can also use DPDK ports (--device).
 if get_option('dpdk')
-  executable('torc-dpdk', torc_main, files('../tools/cli/bench_device.c'), c_args: torc_args,
+  torc_dpdk = executable('torc-dpdk', torc_main, files('../tools/cli/bench_device.c'), c_args: torc_args,
     dependencies: [torc_verbs_dep, net_dpdk_dep])
+  test('lab-dpdk-client', files('../tests/nic/lab_dpdk_client'), env: {'TORC_BUILD': meson.project_build_root()},
+    depends: [torcd, torc, torc_dpdk], suite: 'bench', is_parallel: false, timeout: 120)
 endif
 
 # What others do with the same writes: bench/peers.

@@ -30,6 +30,22 @@ finish() {
 trap finish EXIT
 trap 'exit 1' INT TERM
 
+skip() {
+    echo "skipped: $*"
+    exit 77
+}
+
+# needs_namespaces PROGRAM...: skips the test without the rights for a dpdk lab, or without these programs.
+needs_namespaces() {
+    local name probe=torc-probe-$$
+    [ "$(id -u)" -eq 0 ] || skip "not root"
+    for name in "$@"; do
+        command -v "$name" >/dev/null || skip "$name is missing"
+    done
+    ip netns add "$probe" 2>/dev/null || skip "no rights for network namespaces"
+    ip netns delete "$probe"
+}
+
 # holds WHAT COMMAND...: the command succeeds. Everything a failing one said is shown.
 holds() {
     local what=$1 output
