@@ -4,6 +4,7 @@
 # Sizes: 64KiB, 64MiB, 64GiB, 64TiB (powers of 1024); KB, MB, GB and TB are powers of 1000.
 # Durations: 100ms, 60s, 5m, 1h. Both may have a fraction, and a space before the unit: 0.5 GiB.
 # Keys, units and words may be in capital or small letters. Keys may have - instead of _.
+# A file may have 1 MiB, 32 levels of nesting, 256 anchors and 16,384 references to them.
 
 node: 1                       # id of the member that this node is; the only key that differs between nodes
 data_dir: /var/lib/torc       # default: none; directory for logs, which no other node may use

@@ -5,6 +5,12 @@
 
 #define LINE_BYTES 256u
 
+/* libyaml's time grows with the square of each of these. A configuration has four levels. */
+#define LEVELS_MAX     32u
+#define ANCHORS_MAX    256u
+#define REFERENCES_MAX 16384u
+#define DIRECTIVES_MAX 16u
+
 struct text {
     const char *start;
     size_t bytes;
@@ -239,6 +245,70 @@ static int invalid(
     return config_wrong_at(report, mark, "", "not valid YAML: %s", problem);
 }
 
+/* ---- limits ---- */
+
+struct counts {
+    unsigned levels, anchors, references, directives;
+};
+
+/* Counts a token. Returns 0, or an error if the token exceeds a limit. */
+static int count_token(
+    const struct config_report *report, const yaml_token_t *token, struct counts *counts)
+{
+    switch (token->type) {
+    case YAML_BLOCK_SEQUENCE_START_TOKEN:
+    case YAML_BLOCK_MAPPING_START_TOKEN:
+    case YAML_FLOW_SEQUENCE_START_TOKEN:
+    case YAML_FLOW_MAPPING_START_TOKEN:
+        if (++counts->levels <= LEVELS_MAX)
+            return 0;
+        return config_wrong_at(report, token->start_mark, "",
+            "nested more than %u levels deep; close the brackets above, or indent less",
+            LEVELS_MAX);
+    case YAML_BLOCK_END_TOKEN:
+    case YAML_FLOW_SEQUENCE_END_TOKEN:
+    case YAML_FLOW_MAPPING_END_TOKEN:
+        counts->levels -= counts->levels > 0;
+        return 0;
+    case YAML_ANCHOR_TOKEN:
+        if (++counts->anchors <= ANCHORS_MAX)
+            return 0;
+        return config_wrong_at(report, token->start_mark, "",
+            "more than %u anchors (&NAME); write the values out", ANCHORS_MAX);
+    case YAML_ALIAS_TOKEN:
+        if (++counts->references <= REFERENCES_MAX)
+            return 0;
+        return config_wrong_at(report, token->start_mark, "",
+            "more than %u references (*NAME); write the values out", REFERENCES_MAX);
+    case YAML_TAG_DIRECTIVE_TOKEN:
+        if (++counts->directives <= DIRECTIVES_MAX)
+            return 0;
+        return config_wrong_at(report, token->start_mark, "",
+            "more than %u %%TAG directives; remove them", DIRECTIVES_MAX);
+    default:
+        return 0;
+    }
+}
+
+/* Returns an error if the text exceeds a limit. Other errors are left to the parser, which stops at
+ * the same token or earlier. */
+static int check_limits(const struct config_report *report, const struct text *text)
+{
+    struct counts counts = {0};
+    yaml_parser_t scanner;
+    yaml_token_t token;
+    int result = 0;
+    if (yaml_parser_initialize(&scanner) == 0)
+        return config_wrong_at(report, (yaml_mark_t){0}, "", "not enough memory to read it");
+    yaml_parser_set_input_string(&scanner, (const unsigned char *)text->start, text->bytes);
+    while (result == 0 && yaml_parser_scan(&scanner, &token) != 0 && token.type != YAML_NO_TOKEN) {
+        result = count_token(report, &token, &counts);
+        yaml_token_delete(&token);
+    }
+    yaml_parser_delete(&scanner);
+    return result;
+}
+
 /* ---- documents ---- */
 
 static int no_mapping(
@@ -264,6 +334,8 @@ bool config_syntax_load(
     yaml_document_t next;
     int result = 0;
     report->document = document;
+    if (check_limits(report, &text) != 0)
+        return false;
     if (yaml_parser_initialize(&parser) == 0)
         return config_wrong_at(report, (yaml_mark_t){0}, "", "not enough memory to read it") == 0;
     yaml_parser_set_input_string(&parser, (const unsigned char *)start, bytes);

@@ -390,6 +390,38 @@ static void test_a_name_that_means_this_machine_alone_is_refused(void **state)
         "which other members cannot reach; write its network address, or correct /etc/hosts");
 }
 
+/* libyaml would need minutes for each of these texts. */
+static void test_deep_nesting_and_many_anchors_are_refused_where_they_begin(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *first, *before, *after; /* a number stands between two that are not "" */
+        const char *error;
+    } cases[] = {
+        {"node: ", "[", "", "t.yaml:1:38: nested more than 32 levels deep"},
+        {"node: ", "{a: ", "", "t.yaml:1:131: nested more than 32 levels deep"},
+        {"", "- ", "", "t.yaml:1:65: nested more than 32 levels deep"},
+        {"node:\n", "- &a", " 1\n", "t.yaml:258:3: more than 256 anchors"},
+        {"node:\n- &a 1\n", "- *a\n", "", "t.yaml:16387:3: more than 16384 references"},
+        {"", "%TAG !a", "! b\n", "t.yaml:17:1: more than 16 %TAG directives"},
+    };
+    static char text[1u << 19];
+    struct host_config config;
+    char error[HOST_ERROR_BYTES];
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        size_t used = (size_t)sprintf(text, "%s", cases[i].first);
+        for (unsigned n = 1; used < sizeof text - 32; n++)
+            used += (size_t)sprintf(text + used, "%s%.0u%s", cases[i].before,
+                *cases[i].after != 0 ? n : 0, cases[i].after);
+        assert_int_equal(parse(text, &config, error), -TORC_ECONFIG);
+        error[strlen(cases[i].error)] = 0;
+        assert_string_equal(error, cases[i].error);
+    }
+    assert_int_equal(parse(text_with(4, "  partitions: &n 64\n  sessions: *n"), &config, error), 0);
+    assert_int_equal(config.cluster.sessions, 64);
+    host_config_free(&config);
+}
+
 TEST_GROUP(host_config_wrong)
 {
     const struct CMUnitTest tests[] = {
@@ -399,6 +431,7 @@ TEST_GROUP(host_config_wrong)
         cmocka_unit_test(test_a_name_that_means_this_machine_alone_is_refused),
         cmocka_unit_test(test_a_missing_driver_is_named_with_those_there_are),
         cmocka_unit_test(test_each_listed_driver_has_a_provider),
+        cmocka_unit_test(test_deep_nesting_and_many_anchors_are_refused_where_they_begin),
         cmocka_unit_test(test_a_file_that_cannot_be_read_is_named),
     };
     return GROUP_RUN(tests);
