@@ -92,7 +92,7 @@ static int take_account(
 
 static int take_line(const struct line *line, char *text, struct seal_policy *policy)
 {
-    static const char space[] = " \t\r";
+    static const char space[] = " \t";
     char *rest = NULL;
     const char *word = strtok_r(text, space, &rest);
     if (word == NULL || word[0] == '#')
@@ -141,7 +141,7 @@ int host_keys_parse(const char *path, const char *text, struct seal_policy *poli
     *policy = (struct seal_policy){.mode = UINT32_MAX};
     while (result == 0 && *text != 0) {
         char copy[256];
-        const size_t length = strcspn(text, "\n");
+        const size_t length = strcspn(text, "\r\n");
         line.number++;
         if (length >= sizeof copy)
             return wrong(&line, "the line is too long for a key file");
@@ -149,8 +149,14 @@ int host_keys_parse(const char *path, const char *text, struct seal_policy *poli
         copy[length] = 0;
         result = take_line(&line, copy, policy);
         explicit_bzero(copy, sizeof copy);
-        text += length + (text[length] == '\n');
+        text += length;
+        text += *text == '\r';
+        text += *text == '\n';
     }
+    if (line.number == 0)
+        return FAIL_WITH(-TORC_ECONFIG, error, HOST_KEYS_ERROR_BYTES,
+            "%s: the key file is empty; copy it again, or remove it and make one with torc key new",
+            path);
     return result != 0 ? result : check(&line, policy);
 }
 

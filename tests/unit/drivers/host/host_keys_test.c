@@ -41,7 +41,9 @@ static void each_fault_is_named(void **state)
     static const struct {
         const char *text, *error;
     } wrong[] = {
-        {"", "keys:0: the line \"protect: offer\""},
+        {"", "keys: the key file is empty"},
+        {"\n", "keys:1: the line \"protect: offer\""},
+        {"# CR\r\r# CR LF\r\nwrong\r", "keys:4: expected"},
         {"protect: offer\n", "keys:1: there is no key"},
         {"protect: maybe\n", "keys:1: protect must be none, offer, sign or encrypt"},
         {"protect:\n", "keys:1: protect must be none, offer, sign or encrypt"},
