@@ -10,6 +10,7 @@
 
 #include "drivers/config/config.h"
 #include "drivers/config/nearest.h"
+#include "drivers/config/printable.h"
 
 #define KEY_BYTES 64u
 
@@ -79,10 +80,10 @@ static int write_line(const struct config_report *report, yaml_mark_t mark, cons
         mark.line + 1, mark.column + 1, path, *path != 0 ? ": " : "");
     if (head > 0 && head < (int)HOST_ERROR_BYTES)
         vsnprintf(report->error + head, HOST_ERROR_BYTES - (size_t)head, what, arguments);
-    /* One line whatever the file said. */
-    for (char *at = report->error; *at != 0; at++)
-        if ((unsigned char)*at < ' ')
-            *at = ' ';
+    /* One printable line, whatever the file said. */
+    const size_t bytes = strlen(report->error);
+    for (size_t at = 0; (at += printable_span(report->error + at, bytes - at)) < bytes;)
+        report->error[at] = ' ';
     return -TORC_ECONFIG;
 }
 

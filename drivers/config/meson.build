@@ -6,5 +6,5 @@ config_sources = files('config.c', 'config_check.c', 'config_read.c', 'config_re
   'config_seeds.c', 'config_syntax.c', 'config_value.c', 'net_drivers.c')
 
 # What people type, in configurations, options and seeds: sizes, durations, words, addresses.
-host_text = static_library('torc_host_text', files('endpoint.c', 'nearest.c', 'units.c'),
+host_text = static_library('torc_host_text', files('endpoint.c', 'nearest.c', 'printable.c', 'units.c'),
   c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)

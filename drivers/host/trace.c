@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "drivers/config/printable.h"
 #include "drivers/host/repeats.h"
 #include "drivers/os.h"
 
@@ -233,13 +234,14 @@ void host_trace_end(struct host_trace *trace)
 
 void host_trace(struct host_trace *trace, const char *format, ...)
 {
-    char text[HOST_TRACE_LINE];
+    char raw[HOST_TRACE_LINE], text[HOST_TRACE_LINE];
     va_list arguments;
     va_start(arguments, format);
     /* The analyser of clang 14 does not see va_start. */
     /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized) */
-    (void)vsnprintf(text, sizeof text, format, arguments);
+    (void)vsnprintf(raw, sizeof raw, format, arguments);
     va_end(arguments);
+    printable_line(raw, text, sizeof text);
     const struct timespec at = os_timespec(os_clock_ns(CLOCK_REALTIME));
     struct trace_log *log = trace->log;
     if (log == NULL) {

@@ -18,6 +18,7 @@
 #include <torc/node.h>
 
 #include "drivers/config/nearest.h"
+#include "drivers/config/printable.h"
 #include "drivers/host/host.h"
 #include "tools/common/notify.h"
 #include "tools/daemon/http/http.h"
@@ -141,8 +142,9 @@ static int parse(int argc, char **argv, struct arguments *arguments)
 static void complain(const char *error)
 {
     struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
+    char line[2 * TORC_NODE_ERROR_BYTES];
     if (poll(&out, 1, COMPLAIN_MS) > 0)
-        fprintf(stderr, "torcd: %s\n", error);
+        fprintf(stderr, "torcd: %s\n", printable_line(error, line, sizeof line));
 }
 
 /* What a signal finds the process doing. */

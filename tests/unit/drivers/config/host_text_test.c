@@ -5,6 +5,7 @@
  */
 #include "drivers/config/endpoint.h"
 #include "drivers/config/nearest.h"
+#include "drivers/config/printable.h"
 #include "drivers/config/units.h"
 
 #include <setjmp.h>
@@ -199,6 +200,27 @@ static void test_any_address_of_a_name_leads_to_a_cluster(void **state)
     assert_true(endpoint.is_named);
 }
 
+static void test_what_could_steer_a_terminal_gets_escapes(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"caf\xc3\xa9 \xe6\x97\xa5 \xf0\x9f\x99\x82 \\",
+            "caf\xc3\xa9 \xe6\x97\xa5 \xf0\x9f\x99\x82 \\"},
+        {"a\nb\r\t\033[2J\x7f", "a\\nb\\r\\t\\x1b[2J\\x7f"}, {"\xc2\x9b", "\\xc2\\x9b"}, /* CSI */
+        {"\xe2\x80\x8f", "\\xe2\\x80\\x8f"},          /* right to left */
+        {"\xc0\xaf", "\\xc0\\xaf"},                   /* too long a form */
+        {"\xed\xa0\x80", "\\xed\\xa0\\x80"},          /* a surrogate */
+        {"\xf4\x90\x80\x80", "\\xf4\\x90\\x80\\x80"}, /* beyond Unicode */
+        {"\xe6\x97", "\\xe6\\x97"},                   /* cut short */
+    };
+    char line[64];
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        assert_string_equal(printable_line(cases[i][0], line, sizeof line), cases[i][1]);
+    assert_string_equal(printable_line("a\xc3\xa9", line, 3), "a");
+    assert_string_equal(printable_line("a\033", line, 5), "a");
+    assert_int_equal(printable_span("a\xc3\xa9\0b", 5), 3);
+}
+
 TEST_GROUP(host_text)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +229,7 @@ TEST_GROUP(host_text)
         cmocka_unit_test(test_what_is_written_reads_back),
         cmocka_unit_test(test_the_nearest_word),
         cmocka_unit_test(test_endpoints),
+        cmocka_unit_test(test_what_could_steer_a_terminal_gets_escapes),
         cmocka_unit_test(test_any_address_of_a_name_leads_to_a_cluster),
     };
     return GROUP_RUN(tests);
