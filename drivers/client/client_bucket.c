@@ -81,18 +81,9 @@ uint32_t client_bucket_partitions(const struct torc_client *client)
     return bucket != NULL ? ring->class[bucket->class].partitions : 0;
 }
 
-int torc_client_bucket_info(
-    const struct torc_client *client, uint32_t index, struct torc_bucket_info *info)
+void client_bucket_describe(
+    const struct ring_bucket *bucket, const struct ring_class *class, struct torc_bucket_info *info)
 {
-    const struct ring *ring = client != NULL ? client_ring_table(client) : NULL;
-    if (info == NULL || client == NULL)
-        return -TORC_EINVAL;
-    if (ring == NULL)
-        return -TORC_EAGAIN;
-    if (index >= ring->buckets)
-        return -TORC_ENOTFOUND;
-    const struct ring_bucket *bucket = &ring->bucket[index];
-    const struct ring_class *class = &ring->class[bucket->class];
     *info = (struct torc_bucket_info){.id = bucket->id,
         .part = (enum torc_part)bucket->part,
         .delimiter = (char)bucket->delimiter,
@@ -111,6 +102,19 @@ int torc_client_bucket_info(
     memcpy(info->name, bucket->name, sizeof info->name);
     const char *service = class->service[0] != 0 ? class->service : "kv";
     memcpy(info->service, service, strlen(service));
+}
+
+int torc_client_bucket_info(
+    const struct torc_client *client, uint32_t index, struct torc_bucket_info *info)
+{
+    const struct ring *ring = client != NULL ? client_ring_table(client) : NULL;
+    if (info == NULL || client == NULL)
+        return -TORC_EINVAL;
+    if (ring == NULL)
+        return -TORC_EAGAIN;
+    if (index >= ring->buckets)
+        return -TORC_ENOTFOUND;
+    client_bucket_describe(&ring->bucket[index], &ring->class[ring->bucket[index].class], info);
     return 0;
 }
 

@@ -143,6 +143,10 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
 int client_locate(const struct torc_client *client, uint16_t bucket, const void *key,
     size_t key_bytes, char hash[TORC_DECIMAL_BYTES], uint32_t *partition);
 
+/* Describes a bucket of that class as torc_client_bucket_info does. */
+void client_bucket_describe(const struct ring_bucket *bucket, const struct ring_class *class,
+    struct torc_bucket_info *info);
+
 /* Returns the read level of the client's bucket, for gets that name none. */
 enum torc_read_level client_bucket_level(const struct torc_client *client);
 

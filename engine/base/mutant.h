@@ -369,6 +369,8 @@
     X(answer_uncut, "a retry is told less of a service's answer than the first attempt")           \
     X(misfit_taken, "a node serves a cluster that was created with another configuration")         \
     X(former_quota_lost, "a log of a former release is replayed with less than it was written")    \
+    X(salvage_committed_only, "a backup of a stopped node lacks its uncommitted entries")          \
+    X(salvage_without_quota, "a backup of a stopped node applies entries without their quota")     \
     X(former_believed, "an old log counts although what may be newer is damaged")                  \
     X(former_log_removed, "logs of former workers go before others have what is in them")          \
     X(suspect_unpinned, "segments go that a suspect vnode may need")                               \

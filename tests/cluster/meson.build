@@ -2,7 +2,7 @@
 
 cluster_groups = [
   'accounts', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict', 'isolated', 'join',
-  'kept', 'large', 'level', 'liar', 'limits', 'live', 'loss', 'member', 'mtu', 'order', 'plan', 'protect', 'questions', 'restored', 'service', 'services',
+  'kept', 'large', 'level', 'liar', 'limits', 'live', 'loss', 'member', 'mtu', 'order', 'plan', 'protect', 'questions', 'restored', 'salvage', 'service', 'services',
   'session', 'settle', 'size', 'stop', 'storm', 'time', 'transfers',
 ]
 cluster_sources = []

@@ -30,6 +30,7 @@ lab_tests = {
   'lab-plan': files('lab_plan'),
   'lab-double': files('lab_double'),
   'lab-backup': files('lab_backup'),
+  'lab-backup-incomplete': files('lab_backup_incomplete'),
   'lab-services': files('lab_services'),
   'lab-compare': files('lab_compare'),
   'lab-keys': files('lab_keys'),

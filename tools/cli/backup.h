@@ -3,12 +3,14 @@
  * Backup files, as docs/STORAGE.md describes them: written block by block, and read to verify or
  * restore them.
  *
- *   head | bucket ... | records ... | end
+ *   head | bucket ... | records or gap ... | end
  */
 #ifndef CLI_BACKUP_H
 #define CLI_BACKUP_H
 
 #include <assert.h>
+
+#include <torc/scan.h>
 
 #include "engine/wire/messages.h"
 #include "tools/cli/cli.h"
@@ -22,6 +24,7 @@ enum backup_kind {
     BACKUP_BUCKET = 2,  /* struct backup_bucket */
     BACKUP_RECORDS = 3, /* struct backup_partition, then records as frozen scans have them */
     BACKUP_END = 4,     /* struct backup_end */
+    BACKUP_GAP = 5, /* struct backup_gap. Releases without this kind refuse an incomplete backup */
 };
 
 /* Little-endian, packed; what is reserved is 0. */
@@ -36,10 +39,17 @@ struct WIRE_PACKED backup_block {
 };
 static_assert(sizeof(struct backup_block) == 32, "block");
 
+enum backup_flags {
+    BACKUP_SOME_BUCKETS = 1, /* chosen by --bucket, or by an account */
+    BACKUP_SOME_KEYS = 2,    /* chosen by a prefix */
+    BACKUP_OF_DIRECTORIES = 4,
+};
+
 struct WIRE_PACKED backup_head {
     uint64_t cluster;
     uint64_t begun_ms; /* since 1970 */
-    uint8_t reserved[16];
+    uint8_t flags;     /* enum backup_flags */
+    uint8_t reserved[15];
 };
 
 /* Settings in which a bucket differs from the first one. A restore takes all others from the
@@ -61,8 +71,8 @@ struct WIRE_PACKED backup_bucket {
     uint8_t differs;    /* enum backup_differs */
     uint32_t partitions;
     uint16_t replicas;
-    uint8_t eviction; /* enum torc_eviction */
-    uint8_t reserved;
+    uint8_t eviction; /* enum torc_eviction, but at most 1, for releases that know no more */
+    uint8_t policy;   /* enum torc_eviction if that is above 1; else 0 */
     uint64_t ttl_ms;
     uint64_t memory;
     char name[32];
@@ -76,6 +86,30 @@ struct WIRE_PACKED backup_partition {
     uint32_t number;
 };
 
+/* Why partitions are not in the file as they were at one moment of the backup. */
+enum backup_reason {
+    BACKUP_FINE = 0,
+    /* Keys are missing. */
+    BACKUP_UNREACHABLE = 1,
+    BACKUP_NO_REPLICA = 2,
+    BACKUP_IN_MEMORY = 3,
+    BACKUP_NO_SERVICE = 4,
+    /* From here on, keys may be old. */
+    BACKUP_UNCONFIRMED = 128,
+    BACKUP_NO_EXPIRIES = 129,
+    BACKUP_BEHIND = 130,
+    BACKUP_DAMAGED = 131,
+};
+
+/* Two lists of uint16_t follow: ids of buckets that share partitions, and rising numbers of these.
+ */
+struct WIRE_PACKED backup_gap {
+    uint8_t reason; /* enum backup_reason */
+    uint8_t reserved;
+    uint16_t buckets;
+    uint32_t partitions;
+};
+
 struct WIRE_PACKED backup_end {
     uint64_t keys;
     uint64_t value_bytes;
@@ -85,26 +119,73 @@ struct WIRE_PACKED backup_end {
     uint8_t reserved[24];
 };
 
-/* ---- writing ---- */
+/* ---- backup_summary.c: what a file has ---- */
 
-struct backup_writer {
-    const struct cli *cli;
-    const char *path; /* as the user named it; "-": standard output */
-    char *part;       /* FILE.part, until the file is complete; NULL: standard output */
-    int file;
-    uint64_t blocks, bytes;
+/* Begin with all bytes 0, and call backup_summary_free at the end. */
+struct backup_summary {
+    struct backup_head head;
+    struct backup_end end;               /* as the file states it */
+    uint64_t keys, value_bytes, highest; /* of the records so far */
+    uint32_t buckets;
+    struct backup_bucket bucket[RING_BUCKETS_MAX];
+    uint16_t index[UINT16_MAX + 1]; /* by id: 1 + index in `bucket`; 0: not in the file */
+    json_t *gaps;                   /* as --json prints them; NULL: the backup is complete */
 };
 
-/* False after a line on stderr. */
+/* Adds the next block. False: it is malformed, or of an unknown kind. */
+bool backup_summary_add(
+    struct backup_summary *summary, uint16_t kind, const uint8_t *body, uint32_t bytes);
+void backup_summary_free(struct backup_summary *summary);
+
+/* Prints a line on stderr for each gap. */
+void backup_say_gaps(const struct cli *cli, const struct backup_summary *summary);
+/* Sets the fields that say what the backup lacks. */
+void backup_set_gaps(json_t *json, const struct backup_summary *summary);
+/* Returns "", or which keys were chosen, after "; ". */
+const char *backup_selection_text(const struct backup_summary *summary);
+
+/* ---- backup_write.c ---- */
+
+/* Functions that return false have printed a line on stderr. */
+struct backup_writer {
+    const struct cli *cli;
+    char *path;    /* of the file, behind all symbolic links; NULL: standard output */
+    char *part;    /* PATH.part, until the file is finished */
+    bool diverted; /* `path` got a suffix, since an incomplete backup replaces no file */
+    int file;
+    uint64_t blocks, bytes;
+    uint64_t partitions; /* that were read; the caller counts them */
+    struct backup_summary summary;
+    uint32_t buffered; /* bytes of the next block of records */
+    uint8_t body[BACKUP_BODY_MAX / 4];
+};
+
+/* *writer must be all 0. "-" is standard output. Call backup_destroy in any case. */
 bool backup_create(struct backup_writer *writer, const struct cli *cli, const char *path);
-bool backup_write(struct backup_writer *writer, enum backup_kind kind, const void *head,
-    uint32_t head_bytes, const void *rest, uint32_t rest_bytes);
-/* The file is whole: it is synced and gets its name. False after a line on stderr. */
+bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags);
+/* `first` is the cluster's bucket 0. */
+bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_info *bucket,
+    const struct torc_bucket_info *first);
+/* Adds records of a frozen scan, but none of buckets that the file does not describe. */
+bool backup_write_records(struct backup_writer *writer, struct backup_partition partition,
+    const uint8_t *records, uint32_t bytes);
+/* Adds one key with its whole value. */
+bool backup_write_key(
+    struct backup_writer *writer, uint32_t partition, const struct torc_scanned_record *key);
+/* Notes the gaps of buckets that share partitions. `reason` has an enum backup_reason for each. */
+bool backup_write_gaps(struct backup_writer *writer, const uint16_t *bucket, uint32_t buckets,
+    const uint8_t *reason, uint32_t partitions);
+/* Ends and syncs the file, and gives it its name. */
 bool backup_finish(struct backup_writer *writer);
 /* Removes the file, unless it was finished. */
-void backup_abandon(struct backup_writer *writer);
+void backup_destroy(struct backup_writer *writer);
 
-/* ---- reading ---- */
+/* Returns the checksum of a block. */
+uint32_t backup_crc(const struct backup_block *block, const void *body);
+/* False, with errno: not all bytes were written. */
+bool backup_write_all(int file, const void *bytes, size_t count);
+
+/* ---- backup_read.c ---- */
 
 struct backup_reader {
     const struct cli *cli;
@@ -118,27 +199,18 @@ struct backup_reader {
     uint8_t *body; /* of the block that was read last: BACKUP_BODY_MAX */
 };
 
-/* "-": standard input, which is copied to a temporary file first. False after a line on stderr. */
+/* "-" is standard input. A pipe is copied to a temporary file first. False after a line on stderr.
+ */
 bool backup_open(struct backup_reader *reader, const struct cli *cli, const char *path);
 /* Reads and checks the next block. False: there is none behind the end, or a line on stderr says
  * what is wrong with the file, and where; then `ended` is false. */
 bool backup_read(struct backup_reader *reader);
 void backup_close(struct backup_reader *reader);
 
-/* What a file has, by its checked blocks. */
-struct backup_summary {
-    struct backup_head head;
-    struct backup_end end;
-    uint32_t buckets;
-};
-
 /* Reads all of it. False after a line on stderr. Leaves the reader at the beginning. */
 bool backup_check(struct backup_reader *reader, struct backup_summary *summary);
 
-/* restore.c: the verb restore. */
-int run_restore(struct cli *cli);
-
-/* ---- progress and times, for people ---- */
+/* ---- backup_summary.c: progress and times, for people ---- */
 
 /* A progress bar on the terminal, drawn at most ten times a second. `done` == `all` erases it. */
 struct backup_bar {

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "drivers/config/printable.h"
 #include "tools/cli/stats_view.h"
 
 const char *const bucket_eviction_names[] = {
@@ -50,8 +51,9 @@ void bucket_print_head(void)
 
 void bucket_print_row(const struct torc_bucket_info *bucket)
 {
-    char part[16], ttl[32] = "none";
-    part_text(bucket, part);
+    char raw[16], part[16], ttl[32] = "none";
+    part_text(bucket, raw);
+    printable_line(raw, part, sizeof part);
     if (bucket->ttl_ms != 0)
         snprintf(ttl, sizeof ttl, "%.14gs", (double)bucket->ttl_ms / 1e3);
     printf("%-32s %5u  %-12s %-13s %8u  %-5s %-10s %-6s %-9s %s\n", bucket->name, bucket->id, part,

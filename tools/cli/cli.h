@@ -25,6 +25,7 @@ enum cli_exit {
     CLI_USAGE = 2,
     CLI_UNKNOWN = 3,
     CLI_UNREACHABLE = 4,
+    CLI_INCOMPLETE = 5, /* of a backup that lacks keys, or may have old ones */
 };
 
 #define CLI_SEED_DEFAULT "127.0.0.1:7400"
@@ -282,11 +283,26 @@ json_t *cli_json_text(const void *bytes, size_t count);
 /* A number, or a decimal string if it is above 2^63 - 1, the limit of jansson and many parsers. */
 json_t *cli_json_u64(uint64_t value);
 
+/* Writes an array of names or rising numbers as "a, b" or "1, 4-7 and 9 more". Returns `text`. */
+#define CLI_LIST_BYTES 160u
+const char *cli_list_text(const json_t *array, char text[CLI_LIST_BYTES]);
+
 /* Each sets a field of an object. NULL gives null. */
 void cli_set_number(json_t *json, const char *name, uint64_t value);
 void cli_set_text(json_t *json, const char *name, const char *text);
 /* Sets two fields: NAME as cli_json_text, and NAME_hex. */
 void cli_set_bytes(json_t *json, const char *name, const void *bytes, size_t count);
+
+/* ---- terminal.c ---- */
+
+/* Prints a key or a name. On a terminal, one that is not printable is quoted for the shell, as in
+ * $'a\nb'. Returns the number of bytes printed. */
+size_t cli_print_word(FILE *to, const void *bytes, size_t count);
+/* Prints a value on stdout. On a terminal, what is not printable gets escapes, except newlines and
+ * tabs. */
+void cli_print_value(const void *bytes, size_t count);
+/* json_dumpf. On a terminal, characters that are not printable get JSON's escapes. */
+void cli_dump_json(FILE *to, const json_t *json, size_t flags);
 
 /* ---- cmd_key.c ---- */
 

@@ -105,7 +105,9 @@ static void print_column(const json_t *account, const char *field, int width)
     int used = json_array_size(list) == 0 ? printf("(all)") : 0;
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *text = json_string_value(json_array_get(list, i));
-        used += printf("%s%s", i > 0 ? "," : "", text != NULL ? text : "(binary)");
+        text = text != NULL ? text : "(binary)";
+        used += printf("%s", i > 0 ? "," : "");
+        used += (int)cli_print_word(stdout, text, strlen(text));
     }
     if (width != 0)
         printf("%*s", used < width ? width - used : 1, "");
@@ -180,8 +182,10 @@ static int hand_out(const struct cli *cli, const char *secret)
             wanted.file, strerror(errno), name);
     else if (wanted.file == NULL && !cli->json)
         fputs(text, stdout);
-    else if (!cli->json)
-        printf("%s: has the secret of account %s\n", wanted.file, name);
+    else if (!cli->json) {
+        cli_print_word(stdout, wanted.file, strlen(wanted.file));
+        printf(": has the secret of account %s\n", name);
+    }
     explicit_bzero(text, sizeof text);
     return written ? CLI_DONE : CLI_NO;
 }

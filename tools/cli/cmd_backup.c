@@ -1,294 +1,178 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * backup: all buckets in one file, by frozen scans; restore is in restore.c.
+ * backup, and the options of restore.
  */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <torc/account.h>
-
-#include "drivers/client/client_host.h"
-#include "tools/cli/backup.h"
+#include "drivers/config/units.h"
+#include "tools/cli/backup_source.h"
 #include "tools/cli/frozen.h"
+#include "tools/cli/restore.h"
 
-struct backup {
-    struct cli *cli;
-    struct torc_client *client;
-    struct torc_account account; /* of the client; all 0 if it has none */
-    uint16_t only;               /* the bucket that is read now, if the account has only some */
-    struct backup_writer writer;
-    struct backup_bar bar;
-    struct backup_end end;
-    uint64_t partitions; /* of all classes */
-    uint16_t class;      /* whose partitions are read, */
-    uint16_t bucket;     /* and the bucket that the questions name */
-    uint32_t buckets;
-    uint8_t known[(UINT16_MAX + 1) / 8]; /* bits: buckets that the file describes */
+static struct backup_options chosen;
+static bool has_wait;
+
+uint8_t backup_flags_of(const struct backup_options *options)
+{
+    return (options->buckets.count != 0 ? BACKUP_SOME_BUCKETS : 0) |
+           (*options->prefix != 0 ? BACKUP_SOME_KEYS : 0) |
+           (options->directories.count != 0 ? BACKUP_OF_DIRECTORIES : 0);
+}
+
+bool backup_has_bucket(const struct backup_options *options, const char *name)
+{
+    for (uint32_t i = 0; i < options->buckets.count; i++)
+        if (strcmp(options->buckets.item[i], name) == 0)
+            return true;
+    return options->buckets.count == 0;
+}
+
+/* ---- the report ---- */
+
+struct report {
+    FILE *to; /* stderr if the backup itself goes to standard output */
+    const char *path, *what;
+    uint64_t bytes;
+    const struct backup_summary *summary;
 };
 
-/* ---- keys ---- */
-
-/* True if the file describes the bucket. */
-static bool is_known(const struct backup *backup, uint16_t bucket)
+static void print_text(const struct report *report)
 {
-    return (backup->known[bucket / 8] >> bucket % 8 & 1) != 0;
-}
-
-/* Counts the records of a chunk, and moves them to its beginning. Drops the records of buckets that
- * the file does not describe, which were removed or created during the backup. */
-static void sift(struct backup *backup, struct frozen_chunk *chunk)
-{
-    const struct torc_scanned piece = {
-        .result = {.value = chunk->data, .value_bytes = chunk->bytes}};
-    struct torc_scanned_record record = {0};
-    uint8_t *to = chunk->data;
-    const uint8_t *from = chunk->data;
-    while (torc_scanned_record_next(&piece, &record)) {
-        const uint8_t *next = (const uint8_t *)record.value + record.value_bytes;
-        if (is_known(backup, record.bucket)) {
-            const size_t bytes = (size_t)(next - from);
-            backup->end.keys += record.key_bytes != 0;
-            backup->end.value_bytes += record.value_bytes;
-            if (record.version > backup->end.highest)
-                backup->end.highest = record.version;
-            if (to != from)
-                memmove(to, from, bytes);
-            to += bytes;
-        }
-        from = next;
-    }
-    chunk->bytes = (uint32_t)(to - chunk->data);
-}
-
-static bool take_partition(void *context, const struct frozen_partition *partition)
-{
-    struct backup *backup = context;
-    const struct backup_partition head = {.bucket = backup->bucket, .number = partition->number};
-    for (struct frozen_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next) {
-        sift(backup, chunk);
-        if (chunk->bytes != 0 && !backup_write(&backup->writer, BACKUP_RECORDS, &head, sizeof head,
-                                     chunk->data, chunk->bytes))
-            return false;
-    }
-    backup->end.partitions++;
-    backup_bar_draw(&backup->bar, backup->end.partitions, backup->partitions, backup->end.keys);
-    return true;
-}
-
-/* Chooses a bucket by which the class's partitions can be asked for: one that is in the file, and
- * was not removed since. False: there is none. */
-static bool choose_bucket(void *context)
-{
-    struct backup *backup = context;
-    const struct ring *ring = client_ring_table(backup->client);
-    for (uint16_t i = 0; i < ring->buckets; i++) {
-        const struct ring_bucket *bucket = &ring->bucket[i];
-        if (bucket->class == backup->class && bucket->state == RING_BUCKET_SERVES &&
-            is_known(backup, bucket->id) &&
-            (backup->account.buckets == 0 || bucket->id == backup->only)) {
-            backup->bucket = bucket->id;
-            return torc_client_use(backup->client, bucket->id) == 0;
-        }
-    }
-    return false;
-}
-
-/* Chooses what scan number `i` reads: all buckets of class i, or bucket i of an account that has
- * only some. False: there is nothing to read. */
-static bool choose_scan(struct backup *backup, uint16_t i)
-{
-    const struct ring *ring = client_ring_table(backup->client);
-    backup->class = i;
-    if (backup->account.buckets != 0) {
-        backup->only = backup->account.bucket[i];
-        const struct ring_bucket *bucket =
-            ring_bucket_find(ring->bucket, ring->buckets, backup->only);
-        backup->class = bucket != NULL ? bucket->class : 0;
-    }
-    return choose_bucket(backup);
-}
-
-/* ---- buckets ---- */
-
-/* enum backup_differs */
-static uint8_t differs(const struct torc_bucket_info *first, const struct torc_bucket_info *bucket)
-{
-    uint8_t bits = 0;
-    if (bucket->replicas != first->replicas)
-        bits |= BACKUP_REPLICAS;
-    if (bucket->hash != first->hash)
-        bits |= BACKUP_HASH;
-    if (bucket->durability != first->durability)
-        bits |= BACKUP_DURABILITY;
-    if (strcmp(bucket->service, first->service) != 0)
-        bits |= BACKUP_SERVICE;
-    return bits;
-}
-
-static bool may_read(const struct torc_account *account, uint16_t bucket)
-{
-    for (uint32_t i = 0; i < account->buckets; i++)
-        if (account->bucket[i] == bucket)
-            return true;
-    return account->buckets == 0;
-}
-
-static bool write_buckets(struct backup *backup)
-{
-    const struct ring *ring = client_ring_table(backup->client);
-    struct torc_bucket_info first, info;
-    (void)torc_client_bucket_info(backup->client, 0, &first);
-    for (uint32_t i = 0; torc_client_bucket_info(backup->client, i, &info) == 0; i++) {
-        if (ring->bucket[i].state != RING_BUCKET_SERVES || !may_read(&backup->account, info.id))
-            continue;
-        struct backup_bucket bucket = {.id = info.id,
-            .part = (uint8_t)info.part,
-            .delimiter = (uint8_t)info.delimiter,
-            .read = (uint8_t)info.read,
-            .durability = (uint8_t)info.durability,
-            .hash = (uint8_t)info.hash,
-            .differs = differs(&first, &info),
-            .eviction = (uint8_t)info.eviction,
-            .partitions = info.partitions,
-            .replicas = info.replicas,
-            .ttl_ms = info.ttl_ms,
-            .memory = info.memory};
-        memcpy(bucket.name, info.name, sizeof bucket.name);
-        memcpy(bucket.service, info.service, sizeof bucket.service);
-        backup->known[info.id / 8] |= (uint8_t)(1u << info.id % 8);
-        backup->buckets++;
-        if (!backup_write(&backup->writer, BACKUP_BUCKET, &bucket, sizeof bucket, NULL, 0))
-            return false;
-    }
-    return true;
-}
-
-/* ---- the whole ---- */
-
-/* Finds out what the client's account may read, if it has one. Returns the exit status. */
-static int learn_account(struct backup *backup)
-{
-    const struct torc_account *account = &backup->account;
-    const int code = torc_client_account(backup->client, backup->cli->timeout_ns, &backup->account);
-    if (code == -TORC_ENOTFOUND)
-        return CLI_DONE;
-    if (code != 0)
-        return CLI_FAIL(backup->cli, CLI_UNREACHABLE, "the account cannot be looked up: %s",
-            torc_strerror(code));
-    if ((account->rights & TORC_RIGHT_READ) == 0 || account->prefixes > 1)
-        return CLI_FAIL(backup->cli, CLI_NO,
-            "account %s cannot make a backup: that needs the read right, and at most one prefix",
-            account->name);
-    if (account->prefixes != 0 || account->buckets != 0)
-        cli_say(
-            backup->cli, "the backup has only the keys that account %s may read", account->name);
-    return CLI_DONE;
-}
-
-static int write_file(struct backup *backup)
-{
-    int status = learn_account(backup);
-    if (status != CLI_DONE)
-        return status;
-    const struct ring *ring = client_ring_table(backup->client);
-    const struct backup_head head = {.cluster = ring->cluster, .begun_ms = cli_wall_ms()};
-    const uint32_t scans = backup->account.buckets != 0 ? backup->account.buckets : ring->classes;
-    if (!backup_write(&backup->writer, BACKUP_HEAD, &head, sizeof head, NULL, 0) ||
-        !write_buckets(backup))
-        return CLI_NO;
-    for (uint32_t i = 0; i < scans; i++)
-        if (choose_scan(backup, (uint16_t)i))
-            backup->partitions += ring->class[backup->class].partitions;
-    struct frozen_scan scan = {.cli = backup->cli,
-        .client = backup->client,
-        .scan = {.records = true, .all_buckets = backup->account.buckets == 0},
-        .take = take_partition,
-        .removed = choose_bucket,
-        .context = backup};
-    for (uint32_t i = 0; i < scans && status == CLI_DONE; i++)
-        if (choose_scan(backup, (uint16_t)i))
-            status = frozen_run(&scan);
-    backup->end.ended_ms = cli_wall_ms();
-    if (status == CLI_DONE &&
-        (!backup_write(&backup->writer, BACKUP_END, &backup->end, sizeof backup->end, NULL, 0) ||
-            !backup_finish(&backup->writer)))
-        status = CLI_NO;
-    return status;
-}
-
-/* Goes to stderr where the backup itself goes to standard output. */
-static void report(const struct cli *cli, const char *path, const char *what, uint64_t bytes,
-    const struct backup_summary *summary)
-{
-    FILE *to = strcmp(path, "-") == 0 ? stderr : stdout;
-    const struct backup_end *end = &summary->end;
+    const struct backup_summary *summary = report->summary;
     char begun[32], ended[32];
     backup_time_text(summary->head.begun_ms, begun);
-    backup_time_text(end->ended_ms, ended);
-    if (!cli->json) {
-        fprintf(to,
-            "%s: %s, %" PRIu64 " keys in %u buckets, %" PRIu64
-            " bytes; each partition as it was at "
-            "one moment between %s and %s\n",
-            path, what, end->keys, summary->buckets, bytes, begun, ended);
-        return;
-    }
+    backup_time_text(summary->end.ended_ms, ended);
+    cli_print_word(report->to, report->path, strlen(report->path));
+    fprintf(report->to, ": %s%s, %" PRIu64 " keys in %u buckets, %" PRIu64 " bytes; ", report->what,
+        summary->gaps != NULL ? " but INCOMPLETE" : "", summary->keys, summary->buckets,
+        report->bytes);
+    if ((summary->head.flags & BACKUP_OF_DIRECTORIES) != 0)
+        fprintf(report->to, "read from the data directories of stopped nodes at %s", begun);
+    else
+        fprintf(report->to, "%s between %s and %s",
+            summary->gaps != NULL ? "read" : "each partition as it was at one moment", begun,
+            ended);
+    fprintf(report->to, "%s\n", backup_selection_text(summary));
+}
+
+static void print_json(const struct report *report)
+{
+    const struct backup_summary *summary = report->summary;
     json_t *json = json_object();
-    cli_set_text(json, "file", path);
-    cli_set_number(json, "keys", end->keys);
+    cli_set_text(json, "file", report->path);
+    cli_set_number(json, "keys", summary->keys);
     cli_set_number(json, "buckets", summary->buckets);
-    cli_set_number(json, "bytes", bytes);
+    cli_set_number(json, "bytes", report->bytes);
     cli_set_number(json, "cluster", summary->head.cluster);
     cli_set_number(json, "begun_ms", summary->head.begun_ms);
-    cli_set_number(json, "ended_ms", end->ended_ms);
-    cli_set_number(json, "highest_version", end->highest);
-    if (to == stdout)
+    cli_set_number(json, "ended_ms", summary->end.ended_ms);
+    cli_set_number(json, "highest_version", summary->highest);
+    backup_set_gaps(json, summary);
+    if (report->to == stdout) {
         cli_print_json(json);
-    else
-        json_decref(json);
+        return;
+    }
+    cli_dump_json(report->to, json, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    fputc('\n', report->to);
+    json_decref(json);
 }
+
+/* Returns the exit status. */
+static int print_report(const struct cli *cli, const struct report *report)
+{
+    backup_say_gaps(cli, report->summary);
+    if (cli->json)
+        print_json(report);
+    else
+        print_text(report);
+    return report->summary->gaps != NULL ? CLI_INCOMPLETE : CLI_DONE;
+}
+
+/* ---- the verb ---- */
 
 static int verify(const struct cli *cli, const char *path)
 {
     struct backup_reader reader;
-    struct backup_summary summary;
+    int status = CLI_NO;
     if (!backup_open(&reader, cli, path))
-        return CLI_NO;
-    const bool whole = backup_check(&reader, &summary);
-    if (whole)
-        report(cli, path, "whole", reader.bytes, &summary);
+        return status;
+    struct backup_summary *summary = calloc(1, sizeof *summary);
+    if (summary != NULL && backup_check(&reader, summary))
+        status = print_report(cli, &(struct report){.to = stdout,
+                                       .path = path,
+                                       .what = summary->gaps != NULL ? "undamaged" : "whole",
+                                       .bytes = reader.bytes,
+                                       .summary = summary});
+    if (summary != NULL)
+        backup_summary_free(summary);
+    free(summary);
     backup_close(&reader);
-    return whole ? CLI_DONE : CLI_NO;
+    return status;
+}
+
+static int write_file(struct backup_writer *writer, const char *path)
+{
+    const struct cli *cli = writer->cli;
+    const bool is_offline = chosen.directories.count != 0;
+    const int status =
+        is_offline ? backup_directories(writer, &chosen) : backup_cluster(writer, &chosen);
+    if (status == CLI_UNREACHABLE && !cli->json)
+        cli_say(cli, "if the cluster cannot run again, stop its nodes, and read their disks with "
+                     "--data-dir");
+    if (status != CLI_DONE)
+        return status;
+    if (writer->partitions == 0 && writer->summary.gaps != NULL) {
+        backup_say_gaps(cli, &writer->summary);
+        return CLI_FAIL(cli, is_offline ? CLI_NO : CLI_UNREACHABLE,
+            "no partition can be read, so no backup was written%s",
+            is_offline ? "" : "; --data-dir reads the disks of stopped nodes");
+    }
+    if (!backup_finish(writer))
+        return CLI_NO;
+    if (writer->diverted)
+        cli_say(cli, "%s stays as it is, since an incomplete backup replaces no file", path);
+    return print_report(cli, &(struct report){.to = writer->path != NULL ? stdout : stderr,
+                                 .path = writer->diverted ? writer->path : path,
+                                 .what = "written",
+                                 .bytes = writer->bytes,
+                                 .summary = &writer->summary});
+}
+
+/* Returns what is wrong with the options together, or NULL. */
+static const char *wrong_options(const struct cli *cli)
+{
+    if (cli->verify && (backup_flags_of(&chosen) != 0 || chosen.services.count != 0 || has_wait))
+        return "--verify checks the whole file: leave out the options that choose keys";
+    if (chosen.services.count != 0 && chosen.directories.count == 0)
+        return "--service is only for --data-dir: running nodes have their services";
+    return NULL;
 }
 
 static int run_backup(struct cli *cli)
 {
     const char *path = cli->argument[0];
-    int status = CLI_NO;
+    chosen.prefix = cli->prefix != NULL ? cli->prefix : "";
+    chosen.wait_ns = has_wait ? chosen.wait_ns : FROZEN_PATIENCE_NS;
+    if (wrong_options(cli) != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", wrong_options(cli));
+    if (strlen(chosen.prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
     if (cli->verify)
         return verify(cli, path);
-    struct backup *backup = calloc(1, sizeof *backup);
-    struct torc_client *client = backup != NULL ? cli_connect(cli, &status) : NULL;
-    if (client != NULL && backup_create(&backup->writer, cli, path)) {
-        struct backup_summary summary = {0};
-        backup->cli = cli;
-        backup->client = client;
-        backup->bar = backup_bar_begin(cli);
-        summary.head.cluster = client_ring_table(client)->cluster;
-        summary.head.begun_ms = cli_wall_ms();
-        status = write_file(backup);
-        backup_bar_draw(&backup->bar, 1, 1, 0);
-        backup_abandon(&backup->writer);
-        summary.end = backup->end;
-        summary.buckets = backup->buckets;
-        if (status == CLI_DONE)
-            report(cli, path, "written", backup->writer.bytes, &summary);
-    } else if (client != NULL) {
-        status = CLI_NO;
-    }
-    torc_client_close(client);
-    free(backup);
+    struct backup_writer *writer = calloc(1, sizeof *writer);
+    if (writer == NULL)
+        return CLI_FAIL(cli, CLI_NO, "out of memory");
+    const int status = backup_create(writer, cli, path) ? write_file(writer, path) : CLI_NO;
+    if (writer->path == NULL && writer->blocks != 0)
+        cli->json = false; /* no error may follow the backup on standard output */
+    if (status == CLI_DONE && writer->summary.keys == 0 && strchr(chosen.prefix, '*') != NULL)
+        cli_say(cli, "no key begins with %s; a * in a prefix is no wildcard: leave it out",
+            chosen.prefix);
+    backup_destroy(writer);
+    free(writer);
     return status;
 }
 
@@ -297,9 +181,64 @@ static int run_backup(struct cli *cli)
 CLI_TAKE(take_verify, cli->verify = true)
 CLI_TAKE(take_overwrite, cli->overwrite = true)
 
+static const char *add_to(struct backup_list *list, const char *value)
+{
+    if (list->count == CLI_COUNT(list->item))
+        return "this option is given too often";
+    list->item[list->count++] = value;
+    return NULL;
+}
+
+static const char *take_bucket(struct cli *cli, const char *value)
+{
+    (void)cli;
+    return add_to(&chosen.buckets, value);
+}
+
+static const char *take_directory(struct cli *cli, const char *value)
+{
+    (void)cli;
+    return add_to(&chosen.directories, value);
+}
+
+static const char *take_service(struct cli *cli, const char *value)
+{
+    (void)cli;
+    return add_to(&chosen.services, value);
+}
+
+static const char *take_prefix(struct cli *cli, const char *value)
+{
+    if (cli->prefix != NULL)
+        return "a backup has one prefix; write a file for each";
+    cli->prefix = value;
+    return NULL;
+}
+
+static const char *take_wait(struct cli *cli, const char *value)
+{
+    (void)cli;
+    has_wait = true;
+    return units_duration(value, 1000000000, &chosen.wait_ns)
+               ? NULL
+               : "must be a time, in seconds or with a unit, such as 0, 10 or 5m";
+}
+
 static const struct cli_row backup_rows[] = {
     {"--verify", NULL, "check an existing backup instead of writing one; no cluster is needed", 0,
         take_verify},
+    {"--bucket", "NAME", "only this bucket; may be repeated (all buckets)", 0, take_bucket},
+    {"--prefix", "TEXT", "only keys that begin with TEXT", 0, take_prefix},
+    {"--wait", "TIME",
+        "how long to wait for partitions that do not answer, but at least the timeout (30 seconds)",
+        0, take_wait},
+    {"--data-dir", "DIR",
+        "read the data directory of a stopped node instead of a cluster; repeat it for each "
+        "directory that is left",
+        0, take_directory},
+    {"--service", "FILE",
+        "with --data-dir: the shared object of a bucket's service; may be repeated", 0,
+        take_service},
     {0}};
 static const struct cli_row restore_rows[] = {
     {"--overwrite", NULL,
@@ -307,27 +246,42 @@ static const struct cli_row restore_rows[] = {
         take_overwrite},
     {0}};
 
-#define BACKUP_FIELDS                                                                              \
-    {"file, bytes", "the file, and its length"}, {"keys, buckets", "how many the file contains"},  \
-        {"cluster", "id of the cluster that was backed up"},                                       \
-        {"begun_ms, ended_ms", "when it was written, in milliseconds since 1970"},                 \
+static const struct cli_item exits[] = {{"0", "done"},
+    {"1", "refused or failed; the message says why"}, {"2", "the command line is wrong"},
+    {"4", "the cluster cannot be reached"},
+    {"5", "done, but the backup is incomplete: it lacks keys, or may have old ones"}, {0}};
+
+#define GAP_FIELDS                                                                                 \
+    {"complete", "false if the backup has gaps"},                                                  \
+        {"gaps", "each has buckets, partitions, of (how many partitions these buckets have), "     \
+                 "keys (missing or old), reason and text"},                                        \
     {                                                                                              \
-        "highest_version", "the highest version of any key in the file"                            \
+        "selection", "true if options or an account chose only some buckets or keys"               \
     }
 
 const struct cli_verb cli_verbs_backup[] = {
     {.name = "backup",
-        .usage = "FILE\n--verify FILE",
+        .usage = "FILE\nFILE --data-dir DIR...\n--verify FILE",
         .what = "write all keys to a backup file, or check such a file",
         .more = "Clients can read and write during the backup. Each partition is saved as it was "
                 "at one moment, but different partitions are saved at different moments. The file "
-                "is called FILE.part until it is complete and synced, and then replaces "
-                "FILE.\n\nIf FILE is -, the backup goes to standard output; with --verify, it is "
-                "read from standard input.",
-        .exits = cli_exits_show,
-        .fields = CLI_ITEMS(BACKUP_FIELDS),
+                "is called FILE.part until it is written and synced, and then replaces FILE, if "
+                "that is a backup or empty.\n\n"
+                "If partitions are lost, or the cluster has no leader, all that can be read is "
+                "saved, and the rest is listed. Such an incomplete backup replaces no file: if "
+                "FILE exists, it is called FILE.incomplete.\n\n"
+                "If FILE is -, the backup goes to standard output and the report to standard "
+                "error; with --verify, it is read from standard input.",
+        .exits = exits,
+        .fields = CLI_ITEMS({"file, bytes", "the file, and its length"},
+            {"keys, buckets", "how many the file contains"},
+            {"cluster", "id of the cluster that was backed up"},
+            {"begun_ms, ended_ms", "when it was written, in milliseconds since 1970"},
+            {"highest_version", "the highest version of any key in the file"}, GAP_FIELDS),
         .examples = CLI_ITEMS({"backup monday.torc", "writes monday.torc"},
             {"backup --verify monday.torc", "checks that the file is complete and undamaged"},
+            {"backup carts.torc --bucket carts", "saves one bucket"},
+            {"backup rescued.torc --data-dir /var/lib/torc", "saves what a stopped node has"},
             {"backup - | ssh store 'cat > monday.torc'", "writes it on another host"}),
         .also = "dump export save",
         .options = CLI_CLUSTER,
@@ -339,15 +293,19 @@ const struct cli_verb cli_verbs_backup[] = {
         .usage = "FILE",
         .what = "put all keys of a backup into a cluster",
         .more = "The cluster may have any number of nodes and partitions, and must have no keys, "
-                "unless --overwrite is given. Buckets that it lacks are created. Keys keep their "
-                "expiry, and get new versions, which are higher than all in the backup. Nothing is "
-                "written before the whole file was checked.\n\n"
-                "If it is interrupted, torc restore --overwrite FILE begins again. If FILE is -, "
-                "standard input is read.",
-        .exits = cli_exits_show,
+                "unless --overwrite is given. Buckets that it lacks are created, and the bucket "
+                "default gets its settings back if it is still unused. Keys keep their expiry, and "
+                "get new versions, which are higher than all in the backup. Nothing is written "
+                "before the whole file was checked.\n\n"
+                "If it is interrupted, torc restore --overwrite FILE begins again. FILE may be a "
+                "pipe, or - for standard input.",
+        .exits = exits,
         .fields = CLI_ITEMS({"keys", "how many were restored"},
             {"ended", "keys that had expired and were not restored"},
-            {"buckets_created", "names of buckets that the cluster lacked"}),
+            {"buckets_created", "names of buckets that the cluster lacked"},
+            {"buckets_changed", "names of buckets that got their settings back"},
+            {"buckets_differing", "names of buckets whose settings are not those of the backup"},
+            GAP_FIELDS),
         .examples = CLI_ITEMS({"restore monday.torc", "fills an empty cluster"}),
         .also = "import load undump",
         .options = CLI_CLUSTER,

@@ -112,7 +112,7 @@ static void called_back(void *context, const struct torc_called *called)
     } else if (result->value != NULL) {
         if (calling->call->to == TORC_TO_EACH)
             printf("%u: ", called->member);
-        fwrite(result->value, 1, result->value_bytes, stdout);
+        cli_print_value(result->value, result->value_bytes);
         if (!calling->cli->raw)
             putchar('\n');
     }

@@ -224,7 +224,7 @@ static int report(const struct call *call, int code)
     } else if (code == 0 && call->verb == KV_ADD) {
         printf("%lld\n", (long long)call->sum);
     } else if (code == 0 && call->verb == KV_GET) {
-        fwrite(value_buffer, 1, call->result.value_bytes, stdout);
+        cli_print_value(value_buffer, call->result.value_bytes);
         if (!cli->raw)
             putchar('\n');
     }

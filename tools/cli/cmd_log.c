@@ -133,10 +133,12 @@ static void print_record(const json_t *json)
     bool is_own = false; /* the fields after "kind" depend on the kind */
     json_object_foreach((json_t *)json, name, value)
     {
+        if (is_own)
+            printf(" %s ", name);
         if (is_own && json_is_string(value))
-            printf(" %s %s", name, json_string_value(value));
+            cli_print_word(stdout, json_string_value(value), json_string_length(value));
         else if (is_own)
-            printf(" %s %lld", name, (long long)json_integer_value(value));
+            printf("%lld", (long long)json_integer_value(value));
         is_own = is_own || strcmp(name, "kind") == 0;
     }
     putchar('\n');

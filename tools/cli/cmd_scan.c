@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/client/client_host.h"
 #include "tools/cli/scan.h"
 
 struct walk {
@@ -51,7 +52,7 @@ void scan_print_key(const struct cli *cli, const struct torc_scanned_key *key)
         cli_print_json_line(json);
         return;
     }
-    fwrite(key->key, 1, key->key_bytes, stdout);
+    cli_print_word(stdout, key->key, key->key_bytes);
     putchar('\n');
 }
 
@@ -66,9 +67,9 @@ void scan_print_item(const struct cli *cli, const struct torc_scanned_key *key, 
         cli_print_json_line(json);
         return;
     }
-    fwrite(key->key, 1, key->key_bytes, stdout);
+    cli_print_word(stdout, key->key, key->key_bytes);
     putchar('\t');
-    fwrite(value, 1, value_bytes, stdout);
+    cli_print_word(stdout, value, value_bytes);
     putchar('\n');
 }
 
@@ -120,8 +121,15 @@ static void call_each(struct walk *walk)
 
 static int say_failure(const struct walk *walk, const struct torc_result *result)
 {
-    cli_say(walk->cli, "stopped after %" PRIu64 " keys: %s; to continue, add --from %" PRIu64,
-        walk->done, cli_reason(result->status), walk->scan.cursor);
+    const uint64_t partition = walk->scan.cursor / TORC_SCAN_PARTITION;
+    char skip[64] = "";
+    if (partition + 1 < client_bucket_partitions(walk->client))
+        snprintf(skip, sizeof skip, "; to skip this partition, add --from %" PRIu64,
+            (partition + 1) * TORC_SCAN_PARTITION);
+    cli_say(walk->cli,
+        "stopped after %" PRIu64 " keys, in partition %" PRIu64
+        ": %s%s; to continue, add --from %" PRIu64,
+        walk->done, partition, cli_reason(result->status), skip, walk->scan.cursor);
     if (result->status == TORC_STATUS_TIMED_OUT)
         return CLI_UNREACHABLE;
     return result->outcome == TORC_REFUSED ? CLI_NO : CLI_UNKNOWN;

@@ -10,6 +10,7 @@
 #include <torc/account.h>
 
 #include "drivers/client/client_host.h"
+#include "drivers/config/printable.h"
 #include "tools/cli/cli.h"
 
 /* What this process has printed so far. With --json, every failure prints an object. */
@@ -21,11 +22,12 @@ static struct {
 
 void cli_say(const struct cli *cli, const char *format, ...)
 {
+    char line[4 * sizeof printed.error];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(printed.error, sizeof printed.error, format, arguments);
     va_end(arguments);
-    fprintf(stderr, "torc %s: %s\n", cli->verb, printed.error);
+    fprintf(stderr, "torc %s: %s\n", cli->verb, printable_line(printed.error, line, sizeof line));
 }
 
 /* ---- the cluster ---- */
@@ -248,7 +250,7 @@ const void *cli_key(struct cli *cli, size_t *bytes)
 void cli_print_json(json_t *json)
 {
     printed.json = true;
-    json_dumpf(json, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
+    cli_dump_json(stdout, json, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     putchar('\n');
     json_decref(json);
 }
@@ -256,7 +258,7 @@ void cli_print_json(json_t *json)
 void cli_print_json_line(json_t *json)
 {
     printed.json = true;
-    json_dumpf(json, stdout, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    cli_dump_json(stdout, json, JSON_COMPACT | JSON_PRESERVE_ORDER);
     putchar('\n');
     fflush(stdout);
     json_decref(json);
@@ -298,6 +300,34 @@ json_t *cli_json_u64(uint64_t value)
         return json_integer((json_int_t)value);
     snprintf(digits, sizeof digits, "%llu", (unsigned long long)value);
     return json_string(digits);
+}
+
+const char *cli_list_text(const json_t *array, char text[CLI_LIST_BYTES])
+{
+    const size_t count = json_array_size(array);
+    size_t used = 0, next = 0;
+    text[0] = 0;
+    while (next < count && used < CLI_LIST_BYTES / 2) {
+        const char *comma = next > 0 ? ", " : "";
+        const json_t *item = json_array_get(array, next++);
+        const long long first = json_integer_value(item);
+        long long last = first;
+        while (
+            json_is_integer(item) && json_integer_value(json_array_get(array, next)) == last + 1) {
+            last++;
+            next++;
+        }
+        if (json_is_string(item))
+            snprintf(text + used, CLI_LIST_BYTES - used, "%s%.32s", comma, json_string_value(item));
+        else if (last == first)
+            snprintf(text + used, CLI_LIST_BYTES - used, "%s%lld", comma, first);
+        else
+            snprintf(text + used, CLI_LIST_BYTES - used, "%s%lld-%lld", comma, first, last);
+        used = strlen(text);
+    }
+    if (next < count)
+        snprintf(text + used, CLI_LIST_BYTES - used, " and %zu more", count - next);
+    return text;
 }
 
 void cli_set_number(json_t *json, const char *name, uint64_t value)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/cli/frozen.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "drivers/client/client_host.h"
 
@@ -11,7 +11,6 @@
 #define AGAIN_MAX    40u /* times that one partition is begun anew */
 #define AGAIN_NS     UINT64_C(50000000)
 #define BUFFERED_MAX (UINT64_C(256) << 20) /* then no other partition begins */
-#define PATIENCE_NS  UINT64_C(30000000000) /* long enough for a cluster to replace a failed node */
 #define TRY_AGAIN_NS UINT64_C(100000000)
 #define LOOK_AHEAD   256u /* partitions */
 #define NO_CORE      UINT32_MAX
@@ -22,19 +21,26 @@ struct reader {
     struct frozen_partition partition;
     struct frozen_chunk *last;
     struct torc_scan scan;
-    uint32_t core; /* that it asks */
-    uint32_t again;
+    uint32_t core;          /* that it asks */
     uint64_t not_before_ns; /* after a failure */
-    bool used, asks, whole;
+    bool used, asks, whole, failed;
+};
+
+enum phase { PHASE_WAITS, PHASE_READING, PHASE_TAKEN, PHASE_TOO_BUSY };
+
+struct progress {
+    uint8_t phase; /* enum phase */
+    uint8_t again; /* times that its snapshot was lost */
 };
 
 struct run {
     struct frozen_scan *scan;
     struct reader reader[READERS_MAX];
-    uint8_t *begun;    /* [partitions] */
-    uint32_t first;    /* all before it are begun */
-    uint64_t buffered; /* bytes in chunks */
-    uint64_t heard_ns; /* when a piece came last */
+    struct progress *progress; /* [partitions] */
+    uint32_t next;             /* the partition whose turn it is */
+    uint32_t left;             /* partitions that wait or are being read */
+    uint64_t buffered;         /* bytes in chunks */
+    uint64_t heard_ns;         /* when a piece came last */
     struct torc_result failure;
     bool no_memory;
 };
@@ -76,25 +82,19 @@ static void keep(struct reader *reader, const void *bytes, uint32_t count)
     chunk->bytes += count;
 }
 
-static void begin_anew(struct reader *reader)
-{
-    forget(reader);
-    reader->scan.cursor = reader->partition.number * TORC_SCAN_PARTITION;
-    reader->scan.moment = (struct torc_moment){0};
-}
-
 static void take_piece(void *context, const struct torc_scanned *piece)
 {
     struct reader *reader = context;
     struct run *run = reader->run;
     reader->asks = false;
     if (piece->result.outcome != TORC_DONE) {
-        reader->again += piece->again;
+        uint8_t *again = &run->progress[reader->partition.number].again;
+        *again += piece->again || reader->scan.moment.snapshot != 0;
         run->failure = piece->result;
         /* Others may go on meanwhile. The reason, such as a node that joins, may last. */
-        reader->not_before_ns =
-            cli_now_ns() + (piece->again ? reader->again * AGAIN_NS : TRY_AGAIN_NS);
-        begin_anew(reader);
+        reader->not_before_ns = cli_now_ns() + (piece->again ? *again * AGAIN_NS : TRY_AGAIN_NS);
+        reader->failed = true;
+        forget(reader);
         return;
     }
     run->heard_ns = cli_now_ns();
@@ -132,71 +132,104 @@ static bool is_read_from(const struct run *run, uint32_t core)
     return false;
 }
 
-/* One of the next partitions that are still to be read, from a core that is free; else
- * `partitions`. */
+/* Returns a waiting partition whose core is free, or else `partitions`. Partitions take turns, so
+ * that one which fails keeps no other from its core. */
 static uint32_t next_partition(struct run *run)
 {
     const uint32_t partitions = run->scan->partitions;
-    while (run->first < partitions && run->begun[run->first] != 0)
-        run->first++;
-    for (uint32_t i = run->first; i < partitions && i - run->first < LOOK_AHEAD; i++)
-        if (run->begun[i] == 0 && !is_read_from(run, core_of(run, i)))
-            return i;
-    return partitions;
-}
-
-static void find_work(struct run *run)
-{
-    for (uint32_t i = 0; i < READERS_MAX && run->buffered < BUFFERED_MAX; i++) {
-        struct reader *reader = &run->reader[i];
-        if (reader->used)
+    for (uint32_t i = 0, looks = 0; i < partitions && looks < LOOK_AHEAD; i++) {
+        const uint32_t partition = (run->next + i) % partitions;
+        if (run->progress[partition].phase != PHASE_WAITS)
             continue;
-        const uint32_t partition = next_partition(run);
-        if (partition == run->scan->partitions)
-            return;
-        run->begun[partition] = 1;
-        *reader = (struct reader){.run = run,
-            .partition.number = partition,
-            .scan = run->scan->scan,
-            .core = core_of(run, partition),
-            .used = true};
-        begin_anew(reader);
+        if (!is_read_from(run, core_of(run, partition))) {
+            run->next = partition;
+            return partition;
+        }
+        if (++looks == LOOK_AHEAD)
+            run->next = partition;
     }
+    return partitions;
 }
 
 /* ---- the loop ---- */
 
 static int say_failure(const struct run *run)
 {
-    const struct torc_result *result = &run->failure;
-    cli_say(run->scan->cli, "stopped after %u of %u partitions: %s; torc status shows the cluster",
-        run->scan->done, run->scan->partitions, cli_reason(result->status));
-    return result->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO;
+    const struct frozen_scan *scan = run->scan;
+    char list[CLI_LIST_BYTES];
+    json_t *unread = json_array();
+    for (uint32_t i = 0; i < scan->partitions; i++)
+        if (run->progress[i].phase != PHASE_TAKEN)
+            json_array_append_new(unread, json_integer(i));
+    const enum torc_status status =
+        run->failure.outcome != 0 ? run->failure.status : TORC_STATUS_TIMED_OUT;
+    cli_say(scan->cli, "stopped after %u of %u partitions, without partition %s: %s%s", scan->done,
+        scan->partitions, cli_list_text(unread, list),
+        run->left == 0 ? "too many keys change during the scan, or the replicas keep changing"
+                       : cli_reason(status),
+        run->left == 0 ? "; try again when fewer clients write"
+                       : "; torc status shows the cluster");
+    json_decref(unread);
+    return status == TORC_STATUS_TIMED_OUT && run->left != 0 ? CLI_UNREACHABLE : CLI_NO;
+}
+
+static void release(struct reader *reader, enum phase phase)
+{
+    forget(reader);
+    reader->used = false;
+    reader->run->progress[reader->partition.number].phase = (uint8_t)phase;
+    reader->run->left -= phase != PHASE_WAITS;
 }
 
 /* Asks for the next piece, or hands the partition over. Returns CLI_DONE, or how the scan ends. */
 static int go_on(struct reader *reader, uint64_t now_ns)
 {
-    struct frozen_scan *scan = reader->run->scan;
-    if (reader->again >= AGAIN_MAX)
-        return CLI_FAIL(scan->cli, CLI_NO,
-            "partition %u cannot be read as of one moment, since too many of its keys change "
-            "during the scan, or its replicas keep changing; try again when fewer clients write",
-            reader->partition.number);
+    struct run *run = reader->run;
+    struct frozen_scan *scan = run->scan;
+    const uint32_t partition = reader->partition.number;
     if (reader->whole) {
         const bool taken = scan->take(scan->context, &reader->partition);
-        forget(reader);
-        reader->used = false;
+        run->heard_ns = cli_now_ns(); /* a pipe may have blocked for long */
+        release(reader, PHASE_TAKEN);
         scan->done++;
         return taken ? CLI_DONE : CLI_NO;
     }
     if (now_ns < reader->not_before_ns)
         return CLI_DONE;
+    if (reader->failed) {
+        release(reader, run->progress[partition].again < AGAIN_MAX ? PHASE_WAITS : PHASE_TOO_BUSY);
+        run->next = partition + 1;
+        return CLI_DONE;
+    }
     const int code = torc_client_scan(scan->client, &reader->scan, take_piece, reader);
     reader->asks = code == 0;
     if (code == 0 || code == -TORC_EAGAIN)
         return CLI_DONE;
     return CLI_FAIL(scan->cli, CLI_USAGE, "%s", torc_strerror(code));
+}
+
+/* Gives partitions to idle readers. Returns as go_on does. */
+static int find_work(struct run *run, uint64_t now_ns)
+{
+    int status = CLI_DONE;
+    for (uint32_t i = 0; i < READERS_MAX && run->buffered < BUFFERED_MAX && status == CLI_DONE;
+         i++) {
+        struct reader *reader = &run->reader[i];
+        if (reader->used)
+            continue;
+        const uint32_t partition = next_partition(run);
+        if (partition == run->scan->partitions)
+            break;
+        run->progress[partition].phase = PHASE_READING;
+        *reader = (struct reader){.run = run,
+            .partition.number = partition,
+            .scan = run->scan->scan,
+            .core = core_of(run, partition),
+            .used = true};
+        reader->scan.cursor = partition * TORC_SCAN_PARTITION;
+        status = go_on(reader, now_ns);
+    }
+    return status;
 }
 
 /* True if the bucket was removed, and no other bucket of its partitions is left to read. */
@@ -209,50 +242,80 @@ static bool is_removed(struct run *run)
     return !scan->removed(scan->context);
 }
 
+/* True if no repetition and no other partition would get another answer. */
+static bool is_final(enum torc_status status)
+{
+    return status == TORC_STATUS_NO_SERVICE || status == TORC_STATUS_INVALID ||
+           status == TORC_STATUS_FORBIDDEN || status == TORC_STATUS_DENIED;
+}
+
 static int turn(struct run *run)
 {
     const uint64_t now_ns = cli_now_ns();
-    const uint64_t patience_ns =
-        run->scan->cli->timeout_ns > PATIENCE_NS ? run->scan->cli->timeout_ns : PATIENCE_NS;
     int status = CLI_DONE;
     if (run->no_memory)
         return CLI_FAIL(run->scan->cli, CLI_NO, "out of memory");
     if (is_removed(run)) {
         run->scan->done = run->scan->partitions;
+        run->left = 0;
         return CLI_DONE;
     }
-    const bool is_final =
-        run->failure.status == TORC_STATUS_NO_SERVICE || run->failure.status == TORC_STATUS_INVALID;
-    if (is_final || now_ns - run->heard_ns > patience_ns)
+    if (is_final(run->failure.status))
         return say_failure(run);
-    find_work(run);
     for (uint32_t i = 0; i < READERS_MAX && status == CLI_DONE; i++)
         if (run->reader[i].used && !run->reader[i].asks)
             status = go_on(&run->reader[i], now_ns);
-    torc_client_poll(run->scan->client, TRY_AGAIN_NS);
+    if (status == CLI_DONE)
+        status = find_work(run, now_ns);
+    if (run->left != 0)
+        torc_client_poll(run->scan->client, TRY_AGAIN_NS);
     return status;
+}
+
+/* Reads partitions until none is left, or none answers any more. */
+static int read_all(struct run *run)
+{
+    const struct frozen_scan *scan = run->scan;
+    const uint64_t timeout_ns = scan->cli->timeout_ns;
+    const uint64_t patience_ns = timeout_ns > scan->patience_ns ? timeout_ns : scan->patience_ns;
+    int status = CLI_DONE;
+    bool tells = isatty(STDERR_FILENO) != 0 && patience_ns > 2 * timeout_ns;
+    while (status == CLI_DONE && run->left != 0 && cli_now_ns() - run->heard_ns <= patience_ns) {
+        if (tells && cli_now_ns() - run->heard_ns > timeout_ns) {
+            fputs("\r\033[K", stderr); /* erases a progress bar */
+            cli_say(scan->cli, "%u partitions do not answer; waiting for up to %g s", run->left,
+                (double)patience_ns / 1e9);
+            tells = false;
+        }
+        status = turn(run);
+    }
+    while (torc_client_pending(scan->client) > 0) /* they have pointers to the readers */
+        torc_client_poll(scan->client, TRY_AGAIN_NS);
+    for (uint32_t i = 0; i < READERS_MAX; i++)
+        if (run->reader[i].used)
+            forget(&run->reader[i]);
+    if (status != CLI_DONE || scan->done >= scan->partitions)
+        return status;
+    if (scan->unread == NULL)
+        return say_failure(run);
+    for (uint32_t i = 0; i < scan->partitions; i++)
+        if (run->progress[i].phase != PHASE_TAKEN)
+            scan->unread(scan->context, i);
+    return CLI_DONE;
 }
 
 int frozen_run(struct frozen_scan *scan)
 {
-    struct run *run = calloc(1, sizeof *run);
     scan->partitions = client_bucket_partitions(scan->client);
     scan->done = 0;
     scan->scan.frozen = true;
     scan->scan.timeout_ns = scan->cli->timeout_ns;
-    uint8_t *begun = calloc(scan->partitions + 1, 1);
-    int status = run != NULL && begun != NULL ? CLI_DONE : CLI_NO;
-    if (status == CLI_DONE) {
-        *run = (struct run){.scan = scan, .begun = begun, .heard_ns = cli_now_ns()};
-        while (status == CLI_DONE && scan->done < scan->partitions)
-            status = turn(run);
-        while (torc_client_pending(scan->client) > 0) /* they have pointers to the readers */
-            torc_client_poll(scan->client, TRY_AGAIN_NS);
-        for (uint32_t i = 0; i < READERS_MAX; i++)
-            if (run->reader[i].used)
-                forget(&run->reader[i]);
-    }
-    free(begun);
-    free(run);
+    struct run run = {.scan = scan,
+        .progress = calloc(scan->partitions + 1, sizeof *run.progress),
+        .left = scan->partitions,
+        .heard_ns = cli_now_ns()};
+    const int status =
+        run.progress != NULL ? read_all(&run) : CLI_FAIL(scan->cli, CLI_NO, "out of memory");
+    free(run.progress);
     return status;
 }

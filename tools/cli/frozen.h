@@ -25,8 +25,11 @@ struct frozen_partition {
     struct frozen_chunk *first; /* NULL: it has no keys, or they were counted */
 };
 
+#define FROZEN_PATIENCE_NS UINT64_C(30000000000) /* enough for a cluster to replace a failed node  \
+                                                  */
+
 struct frozen_scan {
-    struct cli *cli;
+    const struct cli *cli;
     struct torc_client *client;
     struct torc_scan scan; /* `frozen` is set; in the client's bucket */
     /* Gets each partition once. False after a line on stderr: the scan ends. */
@@ -34,7 +37,12 @@ struct frozen_scan {
     /* The client's bucket was removed: lets it use another one with the same partitions. False: all
      * are gone, and the scan ends well. NULL: the scan fails. */
     bool (*removed)(void *context);
+    /* Gets each partition that cannot be read, after all others. NULL: then the scan fails. */
+    void (*unread)(void *context, uint32_t partition);
     void *context;
+    /* How long no piece may come before the remaining partitions are given up. At least the
+     * timeout of one call counts. */
+    uint64_t patience_ns;
     uint32_t partitions, done; /* filled in by frozen_run */
 };
 

@@ -96,7 +96,10 @@ int log_read(const struct cli *cli, const char *path, struct log_reader *reader)
         result = read_stream(reader, TORC_DISK_STREAM_COPY);
     for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && result >= 0; i++)
         result = read_stream(reader, i);
-    reader->raft_whole = log_raft_whole(reader->disk, reader->raft_why, sizeof reader->raft_why);
+    struct log_raft log;
+    reader->raft_whole = log_raft_read(reader->disk, &log) >= 0;
+    snprintf(reader->raft_why, sizeof reader->raft_why, "%s", log.why);
+    free(log.memory);
     if (result < 0)
         cli_say(cli, "%s: its segments cannot be listed: %s", path,
             result == -TORC_EIO ? disk_posix_error() : torc_strerror(result));

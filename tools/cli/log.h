@@ -37,8 +37,14 @@ struct log_reader {
  */
 int log_read(const struct cli *cli, const char *path, struct log_reader *reader);
 
-/* Is all there that a node must know of Raft's log? `why`: as the node would say it. */
-bool log_raft_whole(struct torc_disk *disk, char *why, size_t why_bytes);
+struct log_raft {
+    struct raft *raft; /* restored, not started */
+    void *memory;      /* of `raft`; the caller frees it in any case */
+    char why[256];     /* what is wrong with the log, as the node would say it; or "" */
+};
+
+/* Returns 1, 0 if the log is empty, or an error if a node could not start with it. */
+int log_raft_read(struct torc_disk *disk, struct log_raft *log);
 
 /* "Raft", "Raft copy", "worker 3". */
 void log_stream_name(uint32_t stream, char *text, size_t bytes);

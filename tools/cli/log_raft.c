@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Whether a node could start with the Raft log that lies there: it is read as the node does it.
+ * Reads the Raft log of a data directory as its node would.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,29 +11,22 @@
 #define RAFT_STATE_MAX                                                                             \
     (64u << 20) /* the largest state of a cluster: only what is used is touched */
 
-static int restore_into(struct host_storage *storage)
+int log_raft_read(struct torc_disk *disk, struct log_raft *log)
 {
     const struct raft_config config = {.id = 1, .snapshot_bytes = RAFT_STATE_MAX};
     struct arena arena;
     arena_init(&arena, NULL, 0);
     (void)raft_create(&arena, &config);
     const size_t bytes = arena.used + ARENA_ALIGN;
-    uint8_t *memory = calloc(1, bytes);
-    if (memory == NULL)
-        return -1;
-    const size_t skip = -(uintptr_t)memory % ARENA_ALIGN;
-    arena_init(&arena, memory + skip, bytes - skip);
-    const int result = host_storage_restore(storage, raft_create(&arena, &config));
-    free(memory);
+    *log = (struct log_raft){.memory = calloc(1, bytes), .why = "no memory"};
+    struct host_storage *storage = log->memory != NULL ? host_storage_create(disk) : NULL;
+    if (storage == NULL)
+        return -TORC_ENOMEM;
+    const size_t skip = -(uintptr_t)log->memory % ARENA_ALIGN;
+    arena_init(&arena, (uint8_t *)log->memory + skip, bytes - skip);
+    log->raft = raft_create(&arena, &config);
+    const int result = host_storage_restore(storage, log->raft);
+    snprintf(log->why, sizeof log->why, "%s", host_storage_why(storage));
+    host_storage_destroy(storage);
     return result;
-}
-
-bool log_raft_whole(struct torc_disk *disk, char *why, size_t why_bytes)
-{
-    struct host_storage *storage = host_storage_create(disk);
-    const int result = storage == NULL ? -1 : restore_into(storage);
-    snprintf(why, why_bytes, "%s", storage == NULL ? "no memory" : host_storage_why(storage));
-    if (storage != NULL)
-        host_storage_destroy(storage);
-    return result >= 0;
 }

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "drivers/config/nearest.h"
+#include "drivers/config/printable.h"
 #include "tools/cli/cli.h"
 
 static const struct cli_verb *const families[] = {cli_verbs_kv, cli_verbs_scan, cli_verbs_backup,
@@ -45,6 +46,8 @@ static const struct cli_verb *find(const char *name, const char *before)
     }
     if (meant == NULL)
         meant = nearest.word;
+    char shown[256];
+    name = printable_line(name, shown, sizeof shown);
     if (*cli_instead_of(before) != 0) /* then `name` is its value, and may be a password */
         fprintf(stderr, "torc: unknown option %s%s\n", before, cli_instead_of(before));
     else if (meant != NULL)

@@ -3,13 +3,15 @@
 # The command line.
 # Options, and what load and bench share.
 cli_parts = static_library('torc_cli', files('common.c', 'describe.c', 'help.c', 'options.c',
-  'values.c', '../load/plot.c', '../load/report.c', '../load/run.c', '../load/search.c'), c_args: '-D_GNU_SOURCE',
+  'terminal.c', 'values.c', '../load/plot.c', '../load/report.c', '../load/run.c', '../load/search.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson)
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
   dependencies: [libtorc_dep, host_config_dep, jansson, load_generator_dep])
 # All but main and the ports of bench: torc has sockets, build/bench/torc-dpdk has DPDK, too.
 torc_verbs = static_library('torc_verbs',
-  files('backup.c', 'bench_clients.c', 'bench_options.c', 'bench_report.c', 'bench_trial.c', 'bucket_view.c',
+  files('backup_cluster.c', 'backup_directories.c', 'backup_read.c', 'backup_replicas.c', 'backup_summary.c',
+  'backup_write.c', 'restore_buckets.c', 'stopped_node.c',
+  'bench_clients.c', 'bench_options.c', 'bench_report.c', 'bench_trial.c', 'bucket_view.c',
   'change.c', 'check_device.c', 'check_facts.c', 'check_host.c', 'check_net.c', 'cmd_account.c', 'cmd_backup.c',
   'cmd_bench.c', 'cmd_bucket.c', 'cmd_call.c', 'cmd_check.c', 'cmd_cluster.c', 'cmd_compare.c', 'cmd_key.c', 'cmd_kv.c',
   'cmd_load.c', 'cmd_log.c', 'cmd_member.c', 'cmd_ring.c', 'cmd_scan.c', 'cmd_snapshot.c', 'cmd_stats.c',

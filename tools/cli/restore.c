@@ -11,9 +11,7 @@
 #include <torc/scan.h>
 
 #include "drivers/client/client_host.h"
-#include "tools/cli/backup.h"
-
-#define PATIENCE_NS UINT64_C(30000000000) /* for each key: a node may fail meanwhile */
+#include "tools/cli/restore.h"
 
 /* Programs may remember versions that were given between the backup and the loss of the cluster. So
  * versions begin this far above the file's highest. */
@@ -25,13 +23,11 @@ struct restore {
     struct backup_reader reader;
     struct backup_summary summary;
     struct backup_bar bar;
-    json_t *created;  /* names of buckets */
+    struct restore_buckets buckets;
     uint64_t used_up; /* versions up to it */
     uint64_t keys, ended, now_ms;
-    struct torc_result failure;      /* of the first key that was not restored */
-    struct long_record *record;      /* that lacks its end; NULL: none */
-    bool known[UINT16_MAX + 1];      /* by id in the file */
-    uint16_t bucket[UINT16_MAX + 1]; /* that has its keys here */
+    struct torc_result failure; /* of the first key that was not restored */
+    struct long_record *record; /* that lacks its end; NULL: none */
 };
 
 /* A record whose value comes in parts. */
@@ -44,6 +40,20 @@ struct long_record {
 };
 
 /* ---- one record ---- */
+
+/* Returns the cluster's id of a bucket that the file describes. */
+static uint16_t bucket_of(const struct restore *restore, uint16_t id_in_file)
+{
+    return restore->buckets.id[restore->summary.index[id_in_file] - 1];
+}
+
+/* True, and the key is counted, if it has expired. */
+static bool has_ended(struct restore *restore, uint64_t expiry_ms)
+{
+    const bool ended = expiry_ms != 0 && expiry_ms <= restore->now_ms;
+    restore->ended += ended;
+    return ended;
+}
 
 static void restored(void *context, const struct torc_called *called)
 {
@@ -66,7 +76,7 @@ static bool submit(struct restore *restore, const struct torc_call *call,
 {
     int code;
     while ((code = torc_client_call(restore->client, call, callback, context)) == -TORC_EAGAIN)
-        torc_client_poll(restore->client, PATIENCE_NS);
+        torc_client_poll(restore->client, RESTORE_PATIENCE_NS);
     if (code == 0)
         return true;
     cli_say(restore->cli, "%s", torc_strerror(code));
@@ -84,7 +94,7 @@ static struct torc_call call_of(const struct restore *restore, enum torc_operati
         .key = key,
         .key_bytes = key_bytes,
         .argument = restore->used_up,
-        .timeout_ns = timeout_ns > PATIENCE_NS ? timeout_ns : PATIENCE_NS};
+        .timeout_ns = timeout_ns > RESTORE_PATIENCE_NS ? timeout_ns : RESTORE_PATIENCE_NS};
 }
 
 static bool put_long(struct restore *restore)
@@ -96,10 +106,11 @@ static bool put_long(struct restore *restore)
     call.value_bytes = record->value_bytes;
     call.expiry = record->expiry_ms;
     restore->record = NULL;
-    if (submit(restore, &call, restored_long, record))
+    const bool ended = has_ended(restore, record->expiry_ms);
+    if (!ended && submit(restore, &call, restored_long, record))
         return true;
     free(record);
-    return false;
+    return ended;
 }
 
 /* The first part of a value, or another. */
@@ -117,7 +128,7 @@ static bool put_part(struct restore *restore, const struct torc_scanned_record *
             .key_bytes = (uint32_t)part->key_bytes,
             .value_bytes = part->value_total,
             .expiry_ms = part->expiry_ms,
-            .bucket = restore->bucket[part->bucket]};
+            .bucket = bucket_of(restore, part->bucket)};
         memcpy(record->bytes, part->key, part->key_bytes);
     }
     if (record == NULL || part->value_from != record->filled ||
@@ -134,15 +145,13 @@ static bool put_part(struct restore *restore, const struct torc_scanned_record *
 
 static bool put(struct restore *restore, const struct torc_scanned_record *record)
 {
-    if (!restore->known[record->bucket])
+    if (restore->summary.index[record->bucket] == 0)
         return true;
     if (record->value_bytes != record->value_total)
         return put_part(restore, record);
-    if (record->expiry_ms != 0 && record->expiry_ms <= restore->now_ms) {
-        restore->ended++;
+    if (has_ended(restore, record->expiry_ms))
         return true;
-    }
-    struct torc_call call = call_of(restore, TORC_OPERATION_PUT, restore->bucket[record->bucket],
+    struct torc_call call = call_of(restore, TORC_OPERATION_PUT, bucket_of(restore, record->bucket),
         record->key, record->key_bytes);
     call.value = record->value;
     call.value_bytes = record->value_bytes;
@@ -164,7 +173,7 @@ static int say_failure(const struct restore *restore)
 static void settle(const struct restore *restore)
 {
     while (torc_client_pending(restore->client) > 0)
-        torc_client_poll(restore->client, PATIENCE_NS);
+        torc_client_poll(restore->client, RESTORE_PATIENCE_NS);
 }
 
 /* The keys of the block that was read last. */
@@ -235,12 +244,10 @@ static bool raise_versions(struct restore *restore, uint16_t bucket, uint32_t pa
 static int raise_all(struct restore *restore)
 {
     bool seen[RING_CLASSES_MAX] = {false};
-    for (uint32_t i = 0; i <= UINT16_MAX; i++) {
-        if (!restore->known[i])
-            continue;
+    for (uint32_t i = 0; i < restore->summary.buckets; i++) {
         const struct ring *ring = client_ring_table(restore->client);
         const struct ring_bucket *bucket =
-            ring_bucket_find(ring->bucket, ring->buckets, restore->bucket[i]);
+            ring_bucket_find(ring->bucket, ring->buckets, restore->buckets.id[i]);
         if (bucket == NULL || seen[bucket->class])
             continue;
         seen[bucket->class] = true;
@@ -252,135 +259,30 @@ static int raise_all(struct restore *restore)
     return CLI_DONE;
 }
 
-/* ---- buckets ---- */
-
-static bool make_bucket(struct restore *restore, const struct backup_bucket *bucket)
-{
-    struct torc_changed result = {0};
-    struct torc_bucket_info wanted = {.part = (enum torc_part)bucket->part,
-        .delimiter = (char)bucket->delimiter,
-        .read = (enum torc_read_level)bucket->read,
-        .ttl_ms = bucket->ttl_ms,
-        .eviction = (enum torc_eviction)bucket->eviction,
-        .memory = bucket->memory};
-    memcpy(wanted.name, bucket->name, sizeof wanted.name);
-    if ((bucket->differs & BACKUP_REPLICAS) != 0)
-        wanted.replicas = bucket->replicas;
-    if ((bucket->differs & BACKUP_HASH) != 0)
-        wanted.hash = (enum torc_hash)bucket->hash;
-    if ((bucket->differs & BACKUP_DURABILITY) != 0)
-        wanted.durability = (enum torc_durability)bucket->durability;
-    if ((bucket->differs & BACKUP_SERVICE) != 0)
-        memcpy(wanted.service, bucket->service, sizeof wanted.service);
-    const uint64_t timeout_ns = restore->cli->timeout_ns;
-    int code = torc_client_bucket_change(
-        restore->client, TORC_BUCKET_CREATE, &wanted, 0, timeout_ns, &result);
-    if (code == -TORC_EREFUSED && wanted.memory != 0) {
-        /* The cluster lacks that much memory, or the bucket would share it. The leader decides. */
-        wanted.memory = 0;
-        code = torc_client_bucket_change(
-            restore->client, TORC_BUCKET_CREATE, &wanted, 0, timeout_ns, &result);
-    }
-    if (code != 0) {
-        cli_say(restore->cli,
-            "bucket %s cannot be created: %s. Create it as you want it with torc bucket create, "
-            "and "
-            "repeat the command",
-            wanted.name, result.text[0] != 0 ? result.text : torc_strerror(code));
-        return false;
-    }
-    json_array_append_new(restore->created, json_string(wanted.name));
-    if (!restore->cli->json)
-        printf("created bucket %s\n", wanted.name);
-    return true;
-}
-
-/* Finds or makes the bucket that the block describes. */
-static bool take_bucket(struct restore *restore)
-{
-    struct backup_bucket bucket;
-    uint16_t id;
-    memcpy(&bucket, restore->reader.body, sizeof bucket);
-    bucket.name[sizeof bucket.name - 1] = bucket.service[sizeof bucket.service - 1] = 0;
-    int code = torc_client_bucket(restore->client, bucket.name, restore->cli->timeout_ns, &id);
-    if (code == -TORC_ENOTFOUND && make_bucket(restore, &bucket)) {
-        const uint64_t until_ns = cli_now_ns() + PATIENCE_NS;
-        while ((code = torc_client_bucket(restore->client, bucket.name, restore->cli->timeout_ns,
-                    &id)) == -TORC_ENOTFOUND &&
-               cli_now_ns() < until_ns)
-            ;
-        if (code != 0)
-            cli_say(restore->cli, "no node serves the new bucket %s yet; torc status says why",
-                bucket.name);
-    } else if (code != 0 && code != -TORC_ENOTFOUND) {
-        cli_say(restore->cli, "%s", torc_strerror(code));
-    }
-    if (code != 0)
-        return false;
-    restore->known[bucket.id] = true;
-    restore->bucket[bucket.id] = id;
-    return true;
-}
-
-static int take_buckets(struct restore *restore)
-{
-    struct backup_reader *reader = &restore->reader;
-    bool fine = true;
-    while (fine && backup_read(reader) && reader->block.kind <= BACKUP_BUCKET)
-        if (reader->block.kind == BACKUP_BUCKET)
-            fine = take_bucket(restore);
-    reader->at = reader->blocks = 0;
-    reader->ended = false;
-    return fine ? CLI_DONE : CLI_NO;
-}
-
-/* ---- the cluster must be empty ---- */
-
-static bool stop_at_first(void *context, const struct torc_scanned *piece)
-{
-    *(uint64_t *)context += piece->keys;
-    return piece->keys == 0;
-}
-
-/* CLI_DONE if no bucket has a key, or with --overwrite. */
-static int check_empty(const struct restore *restore)
-{
-    struct torc_bucket_info info;
-    const struct torc_scan scan = {.count = true, .timeout_ns = restore->cli->timeout_ns};
-    uint64_t keys = 0;
-    if (restore->cli->overwrite)
-        return CLI_DONE;
-    for (uint32_t i = 0; torc_client_bucket_info(restore->client, i, &info) == 0; i++) {
-        (void)torc_client_use(restore->client, info.id);
-        const int code = torc_scan(restore->client, &scan, stop_at_first, &keys, NULL);
-        if (keys != 0)
-            return CLI_FAIL(restore->cli, CLI_NO,
-                "bucket %s has keys: restore into an empty cluster, or let keys of the file "
-                "replace "
-                "those of the cluster with --overwrite",
-                info.name);
-        if (code != 0 && code != -TORC_EREFUSED)
-            return CLI_FAIL(restore->cli, CLI_UNREACHABLE, "bucket %s cannot be read: %s",
-                info.name, torc_strerror(code));
-    }
-    return CLI_DONE;
-}
-
 /* ---- the whole ---- */
 
 static void report(const struct restore *restore)
 {
+    const struct backup_summary *summary = &restore->summary;
+    backup_say_gaps(restore->cli, summary);
     if (!restore->cli->json) {
         printf("restored %" PRIu64 " keys", restore->keys);
         if (restore->ended != 0)
             printf("; %" PRIu64 " others had expired", restore->ended);
-        putchar('\n');
+        if (summary->gaps != NULL)
+            printf("; the backup is INCOMPLETE");
+        else if (*backup_selection_text(summary) != 0)
+            printf("; the backup is a selection");
+        printf("%s\n", backup_selection_text(summary));
         return;
     }
     json_t *json = json_object();
     cli_set_number(json, "keys", restore->keys);
     cli_set_number(json, "ended", restore->ended);
-    json_object_set(json, "buckets_created", restore->created);
+    json_object_set(json, "buckets_created", restore->buckets.created);
+    json_object_set(json, "buckets_changed", restore->buckets.changed);
+    json_object_set(json, "buckets_differing", restore->buckets.differing);
+    backup_set_gaps(json, summary);
     cli_print_json(json);
 }
 
@@ -390,16 +292,16 @@ static int restore_file(struct restore *restore)
     restore->used_up = restore->summary.end.highest + VERSIONS_SKIPPED;
     if (restore->used_up > WIRE_RESTORED_MAX)
         restore->used_up = WIRE_RESTORED_MAX;
-    int status = check_empty(restore);
-    if (status == CLI_DONE)
-        status = take_buckets(restore);
+    restore->buckets.client = restore->client;
+    int status = restore_buckets(&restore->buckets);
     if (status == CLI_DONE)
         status = raise_all(restore);
     if (status == CLI_DONE)
         status = put_all(restore);
-    if (status == CLI_DONE)
-        report(restore);
-    return status;
+    if (status != CLI_DONE)
+        return status;
+    report(restore);
+    return restore->summary.gaps != NULL ? CLI_INCOMPLETE : CLI_DONE;
 }
 
 int run_restore(struct cli *cli)
@@ -411,12 +313,19 @@ int run_restore(struct cli *cli)
         return status;
     }
     restore->cli = cli;
-    restore->created = json_array();
+    restore->buckets = (struct restore_buckets){.cli = cli,
+        .file = &restore->summary,
+        .created = json_array(),
+        .changed = json_array(),
+        .differing = json_array()};
     if (backup_check(&restore->reader, &restore->summary) &&
         (restore->client = cli_connect(cli, &status)) != NULL)
         status = restore_file(restore);
     torc_client_close(restore->client);
-    json_decref(restore->created);
+    json_decref(restore->buckets.created);
+    json_decref(restore->buckets.changed);
+    json_decref(restore->buckets.differing);
+    backup_summary_free(&restore->summary);
     backup_close(&restore->reader);
     free(restore);
     return status;

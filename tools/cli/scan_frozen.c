@@ -72,7 +72,8 @@ int scan_frozen(struct cli *cli)
                 .count = cli->variant == SCAN_COUNT,
                 .records = cli->variant == SCAN_VALUES},
             .take = take,
-            .context = print};
+            .context = print,
+            .patience_ns = FROZEN_PATIENCE_NS};
         print->cli = cli;
         status = frozen_run(&scan);
         if (status == CLI_DONE)

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Reads the keys of a node that will never run: one that was created only to recover the logs of a
+ * stopped node, for a backup.
+ *
+ *   node_create   node_salvage_begin   node_restore   node_salvage_find, node_salvage_read ...
+ *
+ * No step may follow. Nothing is written, since nobody takes the node's disk requests.
+ *
+ * Context: one thread.
+ */
+#ifndef NODE_SALVAGE_H
+#define NODE_SALVAGE_H
+
+#include "engine/node/node.h"
+
+/* A replica as the logs have it. */
+struct node_salvaged {
+    uint64_t begun;            /* epoch in which its chain began, empty */
+    uint64_t last_epoch, last; /* epoch and number of its last entry */
+    uint64_t time_ms;          /* of that entry, by the cluster's log */
+    uint8_t suspect;           /* enum journal_suspect */
+    uint16_t worker;
+    uint32_t vnode;
+};
+
+/* Takes the place of node_kept_fault. `kv_blocks` is the quota with which the cluster formed. */
+void node_salvage_begin(struct node *node, uint32_t kv_blocks);
+
+/*
+ * Finds a replica, and applies the rest of its log. A member learns the commit index after the
+ * client got its answer, so uncommitted entries may have been acknowledged. Returns 0,
+ * -TORC_ENOTFOUND, or -TORC_ENOMEM if the node needs more memory for keys.
+ */
+int node_salvage_find(
+    struct node *node, uint16_t class, uint16_t partition, struct node_salvaged *replica);
+
+/* Gets a piece of records, as a frozen scan has them. It may change them. False ends the read. */
+typedef bool node_salvage_take(void *context, uint8_t *records, uint32_t bytes);
+
+/*
+ * Gives all keys of a replica to `take`, of all buckets, if they begin with the prefix. Returns 0,
+ * -TORC_ESTOPPED if `take` ended it, or -TORC_EINVAL if the service has no frozen scans.
+ */
+int node_salvage_read(struct node *node, const struct node_salvaged *replica, const void *prefix,
+    uint32_t prefix_bytes, node_salvage_take *take, void *context);
+
+#endif

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What a backup reads from the logs of a stopped node.
+ */
+#include "engine/node/salvage.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine/kv/kv.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+
+/* Counts records of keys that have no expiry and fit one record. */
+static bool count_keys(void *context, uint8_t *records, uint32_t bytes)
+{
+    struct kv_record record;
+    for (uint32_t at = 0; at < bytes;
+         at += (uint32_t)sizeof record + record.key_bytes + record.bytes) {
+        memcpy(&record, records + at, sizeof record);
+        ++*(unsigned *)context;
+    }
+    return true;
+}
+
+static unsigned keys_of(struct node *node, const struct node_salvaged *replica, const char *prefix)
+{
+    unsigned keys = 0;
+    assert_int_equal(
+        node_salvage_read(node, replica, prefix, (uint32_t)strlen(prefix), count_keys, &keys), 0);
+    return keys;
+}
+
+static void an_answered_write_is_saved_before_the_head_knows_its_commit(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct node_salvaged replica;
+    char last[16];
+    struct world *world = durable_small(41, &hand, 5);
+    const struct ring *ring = world_ring(world);
+    const unsigned head = ring->member[ring_chain(ring, 0)[0].member].id;
+    const unsigned middle = ring->member[ring_chain(ring, 0)[1].member].id;
+    world_cut(world, middle, head, true);
+    durable_put(&hand, 0, 77, 1);
+    hand_key(world, 0, 77, last);
+    world_kill(world, head);
+    world_start(world, head); /* recovers its logs, and makes no step */
+    struct node *node = world_node(world, head);
+    assert_int_equal(node_salvage_find(node, 0, 1, &replica), -TORC_ENOTFOUND);
+    assert_int_equal(node_salvage_find(node, 0, 0, &replica), 0);
+    assert_int_equal(keys_of(node, &replica, ""), 6);
+    assert_int_equal(keys_of(node, &replica, last), 1);
+    world_destroy(world);
+}
+
+TEST_GROUP(salvage)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_answered_write_is_saved_before_the_head_knows_its_commit),
+    };
+    return GROUP_RUN(tests);
+}

@@ -1,0 +1,346 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Backs up the data directories of stopped nodes. The newest Raft log among them names the buckets
+ * and the chains, and each partition comes from its newest replica. The keys of one directory are
+ * in memory at a time.
+ */
+#include <dlfcn.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "drivers/client/client_host.h"
+#include "engine/kv/kv.h"
+#include "engine/storage/journal.h"
+#include "tools/cli/backup_source.h"
+#include "tools/cli/stopped_node.h"
+
+struct directories {
+    const struct cli *cli;
+    const struct backup_options *options;
+    struct backup_writer *writer;
+    struct stopped_node *node;
+    uint32_t nodes;
+    const struct state *state; /* the newest */
+    bool state_is_final;       /* the cluster can have no newer one */
+
+    struct stopped_services services;
+    uint32_t loaded;                                   /* the first services are the real ones */
+    struct torc_service_type dummy[NODE_SERVICES_MAX]; /* stand in for the others */
+
+    uint16_t buckets[RING_CLASSES_MAX];                  /* of each class, in the file */
+    uint16_t bucket[RING_CLASSES_MAX][RING_BUCKETS_MAX]; /* their ids */
+    struct stopped_node *source[RING_PLACES_MAX];        /* by place; NULL: none */
+    uint8_t reason[RING_PLACES_MAX];                     /* enum backup_reason */
+};
+
+/* ---- the cluster ---- */
+
+/* True if both states have a member with the same disk. Two clusters of one name have none. */
+static bool share_history(const struct state *one, const struct state *other)
+{
+    for (uint16_t i = 0; i < one->slots; i++)
+        for (uint16_t k = 0; k < other->slots && one->member[i].disk != 0; k++)
+            if (one->member[i].disk == other->member[k].disk)
+                return true;
+    return false;
+}
+
+/* True if most voters' Raft logs were read. Then one of them has each committed command. */
+static bool has_majority(const struct directories *all, const struct stopped_node *newest)
+{
+    uint32_t present = 0;
+    for (uint32_t i = 0; i < newest->voters; i++) {
+        bool found = false;
+        for (uint32_t k = 0; k < all->nodes; k++)
+            found |= all->node[k].state.formed &&
+                     state_raft_id(all->node[k].disk_id) == newest->voter[i];
+        present += found;
+    }
+    return 2 * present > newest->voters;
+}
+
+static bool choose_state(struct directories *all)
+{
+    const struct stopped_node *newest = NULL;
+    for (uint32_t i = 0; i < all->nodes; i++) {
+        const struct stopped_node *node = &all->node[i];
+        if (node->state.formed && (newest == NULL || node->term > newest->term ||
+                                      (node->term == newest->term && node->index > newest->index)))
+            newest = node;
+    }
+    if (newest == NULL)
+        return CLI_FAIL(all->cli, false,
+            "%s has no Raft log that describes a cluster; add the directory of another node",
+            all->node[0].path);
+    for (uint32_t i = 0; i < all->nodes; i++) {
+        const struct stopped_node *node = &all->node[i];
+        if (node->disk->identity.cluster != newest->disk->identity.cluster ||
+            (node != newest && node->state.claimed && !share_history(&node->state, &newest->state)))
+            return CLI_FAIL(all->cli, false,
+                "%s and %s belong to different clusters; back up each cluster by itself",
+                node->path, newest->path);
+    }
+    all->state = &newest->state;
+    all->state_is_final = has_majority(all, newest);
+    return true;
+}
+
+static bool write_buckets(struct directories *all)
+{
+    const struct state *state = all->state;
+    const struct backup_list *names = &all->options->buckets;
+    struct torc_bucket_info first, info;
+    for (uint32_t i = 0; i < names->count; i++)
+        if (state_bucket_named(state, names->item[i]) == NULL)
+            return CLI_FAIL(all->cli, false, "the cluster had no bucket %s", names->item[i]);
+    if (!backup_write_head(all->writer, state->shape.cluster, backup_flags_of(all->options)))
+        return false;
+    client_bucket_describe(&state->bucket[0], state_class(state, 0), &first);
+    for (uint16_t i = 0; i < state->buckets; i++) {
+        const struct ring_bucket *bucket = &state->bucket[i];
+        if (bucket->state != RING_BUCKET_SERVES || !backup_has_bucket(all->options, bucket->name))
+            continue;
+        all->bucket[bucket->class][all->buckets[bucket->class]++] = bucket->id;
+        client_bucket_describe(bucket, state_class(state, bucket->class), &info);
+        if (!backup_write_bucket(all->writer, &info, &first))
+            return false;
+    }
+    return true;
+}
+
+/* ---- services ---- */
+
+/* True if the key-value store or one of the first `count` services has this name. */
+static bool has_service(const struct directories *all, uint32_t count, const char *name)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(all->services.type[i]->name, name) == 0)
+            return true;
+    return name[0] == 0 || strcmp(name, kv_type.name) == 0;
+}
+
+/* Loads a shared object, which stays until the process ends. */
+static bool load_service(struct directories *all, const char *path)
+{
+    char *full = realpath(path, NULL); /* dlopen looks elsewhere for a name without a slash */
+    void *object = dlopen(full != NULL ? full : path, RTLD_NOW | RTLD_LOCAL);
+    free(full);
+    const struct torc_service_type *type =
+        object != NULL ? dlsym(object, "torc_service_exported") : NULL;
+    if (type == NULL)
+        return CLI_FAIL(all->cli, false, "--service: %s", dlerror());
+    const char *wrong = service_wrong(type);
+    if (wrong == NULL && !service_shares(type))
+        wrong = "has memory of its own, and cannot be backed up";
+    if (wrong != NULL)
+        return CLI_FAIL(all->cli, false, "%s: the service %s", path, wrong);
+    if (all->loaded == NODE_SERVICES_MAX)
+        return CLI_FAIL(all->cli, false, "a node has at most %u services", NODE_SERVICES_MAX);
+    all->services.type[all->loaded++] = type;
+    return true;
+}
+
+static uint16_t dummy_write(const struct torc_command *command, struct torc_record *record)
+{
+    (void)command, (void)record;
+    return TORC_STATUS_NO_SERVICE;
+}
+
+/* Recovery needs a service for each replica. Those that were not named get a dummy, so that the
+ * other buckets can be saved. */
+static bool load_services(struct directories *all)
+{
+    struct stopped_services *services = &all->services;
+    for (uint32_t i = 0; i < all->options->services.count; i++)
+        if (!load_service(all, all->options->services.item[i]))
+            return false;
+    services->count = all->loaded;
+    const struct ring_class *class;
+    for (uint32_t i = 0; (class = state_class(all->state, i)) != NULL; i++) {
+        if (has_service(all, services->count, class->service) ||
+            services->count == NODE_SERVICES_MAX)
+            continue;
+        if (i == 0)
+            return CLI_FAIL(all->cli, false,
+                "the cluster's keys are those of the service %s: name its shared object with "
+                "--service",
+                class->service);
+        all->dummy[services->count] =
+            (struct torc_service_type){.name = class->service, .write = dummy_write};
+        services->type[services->count] = &all->dummy[services->count];
+        services->count++;
+    }
+    return true;
+}
+
+/* ---- the newest replica ---- */
+
+/* True if the node's replica is that of a full member of the chain, or of its last one. */
+static bool is_member(const struct state *state, uint32_t place, const struct stopped_node *node)
+{
+    const struct state_chain *chain = &state->chain[place];
+    const uint16_t slot = state_slot(state, node->disk->identity.node);
+    if (slot == STATE_NO_SLOT || state->member[slot].disk != node->disk_id ||
+        node->replica[place].log.begun != chain->begun)
+        return false;
+    return chain->length != 0 ? state_position(state, place, slot) >= 0 : chain->lost == slot;
+}
+
+/* True if a member's replica has every acknowledged write. A log whose end was cut may lack the
+ * last ones (rule 10), unless no member of the chain has more. */
+static bool is_current(
+    const struct directories *all, uint32_t place, const struct stopped_node *node)
+{
+    const struct state *state = all->state;
+    const uint8_t suspect = node->replica[place].log.suspect;
+    if (!is_member(state, place, node) || (suspect & JOURNAL_DAMAGED) != 0)
+        return false;
+    unsigned present = 0; /* bits, by position */
+    for (uint32_t i = 0; i < all->nodes && suspect != 0; i++) {
+        const struct stopped_node *other = &all->node[i];
+        const int position =
+            state_position(state, place, state_slot(state, other->disk->identity.node));
+        if (other->replica[place].exists && is_member(state, place, other) && position >= 0)
+            present |= 1u << position;
+    }
+    return suspect == 0 || present == (1u << state->chain[place].length) - 1;
+}
+
+static bool is_older(const struct directories *all, uint32_t place, const struct stopped_node *one,
+    const struct stopped_node *other)
+{
+    const struct node_salvaged *a = &one->replica[place].log, *b = &other->replica[place].log;
+    const uint64_t ranks[][2] = {
+        {(a->suspect & JOURNAL_DIFFERS) == 0, (b->suspect & JOURNAL_DIFFERS) == 0},
+        {a->begun, b->begun}, {is_current(all, place, one), is_current(all, place, other)},
+        {a->last_epoch, b->last_epoch}, {a->last, b->last}};
+    for (size_t i = 0; i < CLI_COUNT(ranks); i++)
+        if (ranks[i][0] != ranks[i][1])
+            return ranks[i][0] < ranks[i][1];
+    return false;
+}
+
+/* Chooses the source of a partition. Of equal ones it takes the last, which is in memory still. */
+static enum backup_reason choose_source(struct directories *all, uint32_t place)
+{
+    const struct ring_class *class = state_class_of(all->state, place);
+    struct stopped_node *best = NULL;
+    if (class->durability != RING_DURABILITY_DISK)
+        return BACKUP_IN_MEMORY;
+    if (!has_service(all, all->loaded, class->service))
+        return BACKUP_NO_SERVICE;
+    for (uint32_t i = 0; i < all->nodes; i++)
+        if (all->node[i].replica[place].exists &&
+            (best == NULL || !is_older(all, place, &all->node[i], best)))
+            best = &all->node[i];
+    all->source[place] = best;
+    if (best == NULL)
+        return BACKUP_NO_REPLICA;
+    if ((best->replica[place].log.suspect & JOURNAL_DAMAGED) != 0)
+        return BACKUP_DAMAGED;
+    return all->state_is_final && is_current(all, place, best) ? BACKUP_FINE : BACKUP_BEHIND;
+}
+
+/* ---- keys ---- */
+
+struct copy {
+    const struct directories *all;
+    const struct node_salvaged *replica;
+    struct backup_partition where;
+};
+
+/* Converts an expiry as a replica stores it to milliseconds since 1970, as a backup has it. */
+static uint64_t expiry_since_1970(const struct copy *copy, uint64_t stored_ms)
+{
+    (void)copy;
+    return stored_ms;
+}
+
+static bool take_records(void *context, uint8_t *records, uint32_t bytes)
+{
+    const struct copy *copy = context;
+    const struct torc_scanned piece = {.result = {.value = records, .value_bytes = bytes}};
+    struct torc_scanned_record record = {0};
+    while (torc_scanned_record_next(&piece, &record)) {
+        if (record.expiry_ms == 0)
+            continue;
+        const uint64_t expiry_ms = expiry_since_1970(copy, record.expiry_ms);
+        uint8_t *key = records + ((const uint8_t *)record.key - records);
+        memcpy(key - sizeof expiry_ms, &expiry_ms, sizeof expiry_ms);
+    }
+    return backup_write_records(copy->all->writer, copy->where, records, bytes);
+}
+
+/* Writes the partitions whose source is this node. */
+static bool write_node(struct directories *all, struct stopped_node *node, struct backup_bar *bar)
+{
+    const char *prefix = all->options->prefix;
+    for (uint32_t place = 0; place < all->state->places; place++) {
+        if (all->source[place] != node)
+            continue;
+        if (node->engine == NULL && !stopped_node_load(node, all->state, &all->services))
+            return false;
+        const uint32_t name = state_name_of(all->state, place);
+        struct copy copy = {.all = all,
+            .replica = &node->replica[place].log,
+            .where = {.bucket = all->bucket[name >> 16][0], .number = (uint16_t)name}};
+        const int result = node_salvage_read(
+            node->engine, copy.replica, prefix, (uint32_t)strlen(prefix), take_records, &copy);
+        if (result != 0 && result != -TORC_ESTOPPED)
+            cli_say(all->cli, "%s: partition %u cannot be scanned", node->path, copy.where.number);
+        if (result != 0)
+            return false;
+        backup_bar_draw(
+            bar, ++all->writer->partitions, all->state->places, all->writer->summary.keys);
+    }
+    stopped_node_unload(node);
+    return true;
+}
+
+static bool write_keys(struct directories *all)
+{
+    const struct state *state = all->state;
+    for (uint32_t i = 0; i < all->nodes; i++) {
+        if (i > 0)
+            stopped_node_unload(&all->node[i - 1]);
+        if (!stopped_node_load(&all->node[i], state, &all->services))
+            return false;
+    }
+    for (uint32_t place = 0; place < state->places; place++)
+        if (all->buckets[state_name_of(state, place) >> 16] != 0)
+            all->reason[place] = (uint8_t)choose_source(all, place);
+    struct backup_bar bar = backup_bar_begin(all->cli);
+    bool fine = true;
+    for (uint32_t i = all->nodes; i-- > 0 && fine;)
+        fine = write_node(all, &all->node[i], &bar);
+    backup_bar_draw(&bar, 1, 1, 0);
+    const struct ring_class *class;
+    for (uint32_t i = 0; fine && (class = state_class(state, i)) != NULL; i++)
+        fine = backup_write_gaps(all->writer, all->bucket[i], all->buckets[i],
+            &all->reason[state_place_of(state, i << 16)], class->partitions);
+    return fine;
+}
+
+int backup_directories(struct backup_writer *writer, const struct backup_options *options)
+{
+    const struct backup_list *paths = &options->directories;
+    struct directories *all = calloc(1, sizeof *all);
+    struct stopped_node *node = calloc(paths->count, sizeof *node);
+    bool fine = (all != NULL && node != NULL) || CLI_FAIL(writer->cli, false, "out of memory");
+    uint32_t opened = 0;
+    for (; fine && opened < paths->count; opened++)
+        fine = stopped_node_open(&node[opened], writer->cli, paths->item[opened]);
+    if (fine) {
+        all->cli = writer->cli;
+        all->options = options;
+        all->writer = writer;
+        all->node = node;
+        all->nodes = opened;
+        fine = choose_state(all) && load_services(all) && write_buckets(all) && write_keys(all);
+    }
+    for (uint32_t i = 0; i < opened; i++)
+        stopped_node_close(&node[i]);
+    free(node);
+    free(all);
+    return fine ? CLI_DONE : CLI_NO;
+}

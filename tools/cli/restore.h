@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The verb restore: its buckets (restore_buckets.c), and then its keys (restore.c).
+ */
+#ifndef TOOLS_CLI_RESTORE_H
+#define TOOLS_CLI_RESTORE_H
+
+#include "tools/cli/backup.h"
+
+#define RESTORE_PATIENCE_NS UINT64_C(30000000000) /* for each step: a node may fail meanwhile */
+
+struct restore_buckets {
+    const struct cli *cli;
+    struct torc_client *client;
+    const struct backup_summary *file;
+    uint16_t id[RING_BUCKETS_MAX];         /* in the cluster, of each bucket of the file */
+    json_t *created, *changed, *differing; /* arrays of names; the caller's */
+};
+
+/* Checks that the cluster is empty, and finds or creates the file's buckets. Returns CLI_DONE, or
+ * the exit status after a line on stderr. */
+int restore_buckets(struct restore_buckets *buckets);
+
+int run_restore(struct cli *cli);
+
+#endif
