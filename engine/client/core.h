@@ -67,7 +67,7 @@ struct client_core {
     uint64_t recent_mask;
 
     struct ring *ring; /* NULL: none yet; one of ring_memory */
-    bool is_plain;     /* there is one, and bucket 0 adds nothing to calls */
+    bool is_plain;     /* there is one, bucket 0 adds nothing to calls, and its level allows all */
     void *ring_memory[2];
     size_t ring_capacity;
     uint32_t ring_used;             /* index of the one in use */

@@ -12,6 +12,7 @@
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
 #include "engine/ring/image.h"
+#include "engine/wire/operations.h"
 
 /* ---- checks ---- */
 
@@ -286,7 +287,7 @@ void client_ring_adopt(struct client_core *core)
     build_destinations(core, ring);
     build_routes(core, ring);
     core->ring = ring;
-    core->is_plain = ring->bucket[0].ttl_ms == 0;
+    core->is_plain = ring->bucket[0].ttl_ms == 0 && wire_level_allows_all_calls(ring->level);
     client_session_limit(core, &ring->class[0]);
     core->ring_used = 1 - core->ring_used;
     core->ring_image = bytes;

@@ -7,6 +7,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/touch.h"
 #include "engine/client/core.h"
+#include "engine/wire/operations.h"
 
 static bool asks_tail(const struct client_core *core, const struct client_request *request)
 {
@@ -212,11 +213,27 @@ static inline bool admit_write(struct client_core *core, struct client_request *
     return admitted;
 }
 
+/* U9: an older node would drop the packet, with all other calls in it. True: the call has ended. */
+static bool refuse_above_level(struct client_core *core, struct client_request *request)
+{
+    if (wire_operations[request->operation].level <= core->ring->level ||
+        MUTANT(client_above_level))
+        return false;
+    client_ring_want(core); /* the level may have risen since */
+    client_end(core, request, 0, TORC_STATUS_UPGRADE);
+    return true;
+}
+
 /* Gives a request its partition, slot and number. False: it waits, or has ended. */
 static bool prepare(struct client_core *core, struct client_request *request)
 {
-    if (TORC_UNLIKELY(request->bucket != 0 || !core->is_plain) && !request->bound && !request->sent)
+    if (TORC_UNLIKELY(request->bucket != 0 || !core->is_plain) && !request->bound &&
+        !request->sent) {
+        if (refuse_above_level(core, request))
+            return false;
+        TORC_ASSERT(wire_operations[request->operation].level <= core->ring->level);
         client_bucket_bind(core, request);
+    }
     const struct ring_bucket *bucket = bucket_of(core, request);
     if (TORC_UNLIKELY(
             request->bucket != 0 ? bucket == NULL : request->class >= core->ring->classes) &&

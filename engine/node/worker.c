@@ -11,6 +11,7 @@
 #include "engine/kv/kv.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/services/service.h"
+#include "engine/wire/operations.h"
 
 #define WORKER_WAITS      256u /* reads that may wait for a read index */
 #define WORKER_SLOTS_MORE 8u
@@ -159,7 +160,8 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
         memset(worker->vnodes.served_by, SERVICE_NONE, sizeof worker->vnodes.served_by);
         worker->vnodes.served_by[0] = service_number(service, node_service(config)->name);
         for (uint16_t i = WIRE_OP_PUT; !WIRE_OP_IS_READ(i); i++)
-            worker->vnodes.accepted[i] = service_accepts_everywhere(service, i);
+            worker->vnodes.accepted[i] =
+                wire_operations[i].level == 0 && service_accepts_everywhere(service, i);
         for (uint32_t i = vnodes; i < quotas && service->ops->limit != NULL; i++)
             (void)service->ops->limit(service, i, 0);
     }

@@ -78,9 +78,18 @@ bool head_takes_entries(const struct vnode_set *set, uint32_t vnode)
            (!set->no_space || !set->vnode[vnode].durable || MUTANT(full_disk_ends_sessions));
 }
 
+/* U2: a member of an older release would apply nothing for the entry, and differ from then on. */
+static bool is_above_level(const struct vnode_set *set, const struct wire_request *request)
+{
+    return wire_operations[request->operation].level > set->ring->level &&
+           !MUTANT(operation_above_level);
+}
+
 __attribute__((noinline)) uint16_t head_accepts(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
+    if (is_above_level(set, request))
+        return TORC_STATUS_UPGRADE;
     return MUTANT(unknown_is_logged)
                ? TORC_STATUS_OK
                : service_accepts(set->service, vnode, request->operation, request->argument);
@@ -95,6 +104,7 @@ bool vnode_may_append(struct vnode_set *set, uint32_t vnode)
 void head_create_rare(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     struct torc_addr client, uint64_t hash, uint16_t position)
 {
+    TORC_ASSERT(wire_operations[request->operation].level <= set->ring->level); /* U1, U2 */
     head_create(set, &set->chains.chain[vnode], request, client, hash, position);
     vnode_advance(set, vnode);
 }
@@ -180,6 +190,8 @@ static uint16_t vnode_unknown(
         return TORC_STATUS_INVALID;
     if (wire_operations[request->operation].sender == WIRE_SENDER_HEAD)
         return TORC_STATUS_INVALID;
+    if (is_above_level(set, request))
+        return TORC_STATUS_UPGRADE;
     if ((request->flags & WIRE_RESTORES) != 0)
         return vnode_restores_refusal(set, request);
     if (request->flags != 0) {

@@ -45,6 +45,15 @@ static inline bool wire_operation_is_reserved(uint8_t operation)
            wire_operations[operation].sender == WIRE_SENDER_NOBODY;
 }
 
+/* True if the level allows every operation that a program may call. */
+static inline bool wire_level_allows_all_calls(uint16_t level)
+{
+    for (unsigned operation = WIRE_OP_PUT; operation <= UINT8_MAX; operation++)
+        if (wire_operations[operation].level > level)
+            return false;
+    return true;
+}
+
 static inline bool wire_request_holds_reads(const struct wire_request *request)
 {
     const struct wire_operation_rule *rule = &wire_operations[request->operation];

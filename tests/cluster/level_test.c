@@ -10,6 +10,7 @@
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
+#include "tests/harness/operation_level.h"
 #include "tests/harness/upgrade.h"
 
 #define MS  TALE_MS
@@ -116,6 +117,38 @@ static void the_level_waits_for_a_member_that_is_down(void **unused)
     world_destroy(world);
 }
 
+static void a_head_refuses_an_operation_above_the_level(void **unused)
+{
+    (void)unused;
+    operation_level_set(WIRE_OP_PUT, LEVEL_MAX);
+    struct world *world = upgraded((struct world_config){.partitions = 1});
+    struct hand hand = hand_new(world, 0);
+    assert_true(hand_open(&hand, 0, 1));
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, "k", "v", 0).status, TORC_STATUS_UPGRADE);
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_GET, "k", NULL, 0).status, TORC_STATUS_NOT_FOUND);
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    durable_put(&hand, 0, 1, 1);
+    durable_is_there(&hand, 0, 1, 1);
+    world_destroy(world);
+    operation_level_set(WIRE_OP_PUT, 0);
+}
+
+static void old_requests_are_served_at_each_level(void **unused)
+{
+    (void)unused;
+    struct world *world = upgraded((struct world_config){0});
+    struct load *load = load_create(world, &(struct load_config){.keys = 1, .every_ns = S});
+    struct wire_admin create = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    world_run(world, 10 * MS);
+    memcpy(create.bucket, &(struct ring_bucket){.name = "before"}, sizeof create.bucket);
+    assert_int_equal(load_admin(load, &create), TORC_STATUS_OK);
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    memcpy(create.bucket, &(struct ring_bucket){.name = "after"}, sizeof create.bucket);
+    assert_int_equal(load_admin(load, &create), TORC_STATUS_OK);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 /* U4 and U5. Others go on only once the node with the slow disk has the level, too. */
 static void a_member_gets_no_entry_before_its_directory_is_locked(void **unused)
 {
@@ -213,6 +246,8 @@ TEST_GROUP(level)
         cmocka_unit_test(the_level_rises_only_when_an_operator_says_so),
         cmocka_unit_test(the_level_waits_for_an_older_member),
         cmocka_unit_test(the_level_waits_for_a_member_that_is_down),
+        cmocka_unit_test(a_head_refuses_an_operation_above_the_level),
+        cmocka_unit_test(old_requests_are_served_at_each_level),
         cmocka_unit_test(a_member_gets_no_entry_before_its_directory_is_locked),
         cmocka_unit_test(an_older_node_is_refused_with_the_reason),
         cmocka_unit_test(a_node_that_went_back_too_late_is_dismissed),

@@ -70,7 +70,7 @@ const struct load_record *load_records(struct load *load, size_t *count);
  * printed on stderr. */
 struct load_counts {
     uint64_t done, refused, unknown, mismatches, hits;
-    uint64_t statuses[32]; /* of calls that did not end done */
+    uint64_t statuses[64]; /* of calls that did not end done */
 };
 struct load_counts load_counts(const struct load *load);
 const struct client_counters *load_client_counters(const struct load *load, unsigned client);

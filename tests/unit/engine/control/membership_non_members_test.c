@@ -26,7 +26,8 @@ static const char *trouble_of(const struct sim *sim, uint32_t index)
 /* What member 2 would say. */
 static struct wire_present present_of(const struct sim *sim)
 {
-    struct wire_present present = {.cluster = sim->node[0].control->cluster,
+    struct wire_present present = {.level = LEVEL_MAX,
+        .cluster = sim->node[0].control->cluster,
         .config_hash = 77,
         .disk = 4711,
         .nonce = 99,
