@@ -4,7 +4,7 @@
 subdir('common')
 subdir('daemon/http')
 torcd = executable('torcd', files('daemon/main.c', 'common/notify.c'),
-  c_args: ['-D_GNU_SOURCE', '-DTORC_VERSION="@0@"'.format(meson.project_version())],
+  c_args: '-D_GNU_SOURCE',
   link_args: engine_lto_args, dependencies: [host_dep, http_dep, processor_dep], install: true,
   install_dir: get_option('sbindir'))
 # The load generator, without I/O. Tests of simulated clusters use it, too.
@@ -12,7 +12,7 @@ load_generator_dep = declare_dependency(dependencies: cc.find_library('m'), link
   files('load/arrivals.c', 'load/generator.c', 'load/keys.c'), include_directories: [include, root]))
 subdir('cli')
 torc_main = files('cli/main.c')
-torc_args = ['-D_GNU_SOURCE', '-DTORC_VERSION="' + meson.project_version() + '"']
+torc_args = ['-D_GNU_SOURCE']
 torc = executable('torc', torc_main, files('cli/bench_socket.c'), c_args: torc_args,
   dependencies: torc_verbs_dep, install: true)
 

@@ -6,6 +6,8 @@
  *   leader: all members are up and support it (U3) --> LEVEL --> each node:
  *     dismisses older peers (U7), locks its data directory (U5), publishes the ring (U4)
  */
+#include <torc/version.h>
+
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/control/internal.h"
@@ -136,6 +138,7 @@ void levels_tell(struct membership *m, struct text *text)
     text_add_line(text, "cluster.level ", m->state.level);
     if (m->leader.leading && m->state.claimed && levels_verdict(m).level != 0)
         text_add_line(text, "cluster.level_ready ", levels_verdict(m).level);
+    text_add(text, "node.release " TORC_VERSION "\n");
     text_add_line(text, "node.level_max ", level_own(m));
     if (m->levels.old_client_ns == 0)
         return;

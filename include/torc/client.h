@@ -562,10 +562,7 @@ enum torc_verb {
      * outcome. node: the member whose replicas count as right; 0: those of the majority.
      */
     TORC_PARTITION_COMPARE = 15,
-    /*
-     * Raises the cluster's level to the highest that all members support. Older releases cannot run
-     * in it afterwards. Refused while a member is down, or supports no higher level.
-     */
+    /* Raises the level for good. Refused while a member is down, or runs an older release. */
     TORC_UPGRADE_FINISH = 17,
 };
 

@@ -178,7 +178,8 @@ const struct cli_verb cli_verbs_status[] = {
                                 "figures of the cluster and of the node that answered"},
             {"members",
                 "node, name, address, workers, rack, state, role, replicas, heads, tails, joining, "
-                "lease_us (null if no leader reported it), safe_to_stop, vote_needed. Only if "
+                "lease_us (null if no leader reported it), safe_to_stop, vote_needed, "
+                "level_max (the highest level that it supports, if that is known). Only if "
                 "there is a reason: unheard_by (nodes that receive no data from this one, such as "
                 "\"1,3\"), isolated (why: data, disk or restarts), back_ms (time until it gets its "
                 "partitions back), early_deaths (how often it went down soon after it had received "

@@ -64,8 +64,7 @@ void status_add_row(json_t *json, const char *list, const char *key, char *numbe
 
 /* ---- asking ---- */
 
-/* Returns one node's status. NULL: *code is the error. */
-static json_t *ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code)
+json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code)
 {
     char *text = cli_ask(torc_client_status, client, node, patience_ns, code);
     /* A node that this ring lacks may be in the next one. */
@@ -94,7 +93,7 @@ static void ask_one(
     struct status *status, struct torc_client *client, uint32_t node, uint64_t patience_ns)
 {
     int code = 0;
-    json_t *json = ask_node(client, node, patience_ns, &code);
+    json_t *json = status_ask_node(client, node, patience_ns, &code);
     if (code == -TORC_ETIMEDOUT)
         json_array_append_new(status->silent, cli_json_u64(node));
     if (json == NULL)
@@ -200,9 +199,9 @@ void status_ask_stores(const struct status *status, struct torc_client *client, 
         const bool down =
             strcmp(status_text(member, "state"), "down") == 0 || status_lists(status->silent, id);
         int code = 0;
-        json_t *node =
-            down ? NULL
-                 : ask_node(client, id, patience(timeout_ns, until_ns, left - (uint32_t)i), &code);
+        json_t *node = down ? NULL
+                            : status_ask_node(client, id,
+                                  patience(timeout_ns, until_ns, left - (uint32_t)i), &code);
         const bool known = json_object_get(node, "store.quota") != NULL;
         json_object_set_new(member, "store", known ? store_json(node, "store.") : json_null());
         if (known) {

@@ -25,6 +25,8 @@ struct status {
 /* Asks members until the leader answers or the time is over. Free the result with status_free. */
 struct status status_ask(struct torc_client *client, uint64_t timeout_ns);
 void status_free(struct status *status);
+/* Returns one node's own status. NULL: *code is the error. */
+json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code);
 
 /*
  * Asks each member that answers how full its store is, for so long at most, and adds `store` to it

@@ -415,6 +415,8 @@ void status_print(const struct status *status)
     if (json_array_size(json_object_get(json, "chains")) > 0)
         putchar('\n');
     print_chains(json);
+    if (json_object_get(json, "cluster.level_ready") != NULL)
+        puts("\nall nodes run the new release: torc upgrade finish turns its features on");
     if (json_object_get(json, "cluster.transfers") != NULL)
         puts("\ntransfers are paused, so no lost replica is replaced: torc transfers resume");
 }

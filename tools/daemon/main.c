@@ -16,6 +16,7 @@
 
 #include <torc/error.h>
 #include <torc/node.h>
+#include <torc/version.h>
 
 #include "drivers/config/nearest.h"
 #include "drivers/config/printable.h"

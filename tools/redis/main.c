@@ -12,6 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <torc/version.h>
+
 #include "drivers/config/endpoint.h"
 #include "tools/common/notify.h"
 #include "tools/redis/server.h"

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <torc/version.h>
+
 #include "drivers/config/config.h"
 #include "drivers/config/config_seeds.h"
 #include "drivers/config/config_syntax.h"

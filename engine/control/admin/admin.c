@@ -305,7 +305,9 @@ static void upgrade(struct membership *m, const struct operator_request *from)
         propose(m, from, &raise, false);
         return;
     }
-    if (member != NULL && verdict.is_down)
+    if (verdict.is_down && member->state == STATE_UP)
+        return; /* it is silent: the operator repeats the request until it is heard, or down */
+    if (verdict.is_down)
         text_print(words, sizeof words, "node %u (%s) is down: start it or remove it", member->id,
             member->name);
     else if (member != NULL)

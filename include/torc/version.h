@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The release of torc. The macros name that of the headers, and the functions that of the library,
+ * which may be a later one. Both libtorc and libtorc-node have them.
+ */
+#ifndef TORC_VERSION_H
+#define TORC_VERSION_H
+
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define TORC_VERSION_MAJOR 0
+#define TORC_VERSION_MINOR 2
+#define TORC_VERSION_PATCH 0
+#define TORC_VERSION       "0.2.0"
+
+/* For comparisons, also in #if: TORC_VERSION_NUMBER >= TORC_VERSION_OF(0, 2, 0) */
+#define TORC_VERSION_OF(major, minor, patch) (10000u * (major) + 100u * (minor) + (patch))
+#define TORC_VERSION_NUMBER                                                                        \
+    TORC_VERSION_OF(TORC_VERSION_MAJOR, TORC_VERSION_MINOR, TORC_VERSION_PATCH)
+
+/* Return TORC_VERSION, as a static string, and TORC_VERSION_NUMBER. Any thread may call them. */
+const char *torc_version(void);
+uint32_t torc_version_number(void);
+
+#ifdef __cplusplus
+}
+#endif
+#endif
