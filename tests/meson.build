@@ -31,6 +31,7 @@ subdir('manual')
 subdir('wireshark')
 subdir('packages')
 subdir('recorded')
+subdir('releases')
 subdir('sim')
 subdir('flux')
 subdir('sharing')
@@ -65,6 +66,10 @@ test('sim-disk', torc_sim, args: ['--disk', '--seeds', '8', '--minutes', '0.05']
 test('sim-digests', torc_sim, args: ['--digests', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.02'], suite: 'sim', timeout: 300)
+foreach name, options : {'memory': ['--seeds', '10'], 'disk': ['--seeds', '4', '--disk']}
+  test('sim-upgrades-' + name, files('releases/judged'), args: [torc_sim, '--upgrades', '--minutes', '0.05'] + options,
+    suite: 'sim', timeout: 600)
+endforeach
 foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach

@@ -79,9 +79,20 @@ class Cluster:
         except (ValueError, KeyError):
             return False  # no leader yet
 
-    def torc(self, *words: str) -> str:
+    def torc(self, *words: str, quiet: bool = False) -> str:
         return subprocess.run([self.build / "tools/torc", *words, "--seed", self.seeds()], stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, check=False).stdout
+                              stderr=subprocess.DEVNULL if quiet else subprocess.STDOUT, text=True, check=False).stdout
+
+    def must(self, *words: str) -> str:
+        """What torc prints; anything but success is the end."""
+        done = subprocess.run([self.build / "tools/torc", *words, "--seed", self.seeds(), "--timeout", str(PATIENCE_S)],
+                              capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            self.fail(f"torc {' '.join(words)} ended with {done.returncode}: {done.stderr}")
+        return done.stdout
+
+    def level(self) -> int:
+        return json.loads(self.must("status", "--json")).get("cluster.level", 0)
 
     def kill(self) -> None:
         """All at once."""

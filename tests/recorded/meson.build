@@ -10,8 +10,10 @@ foreach recording : [
   'disk-format-2/disk-format-2-one-node-full-store',
   'disk-format-2/disk-format-2-one-node-torn-end',
   'disk-format-2/disk-format-2-three-nodes-killed',
+  '67958b8a/three-nodes-every-feature',
+  '67958b8a/three-nodes-killed',
 ]
-  test('recorded-' + recording.split('disk-')[-1], own_net, args: [files('open_recorded.py'),
+  test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
     meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc],
     suite: ['cluster', 'lab'], timeout: 300)
   test('recorded-backup-' + recording.split('disk-')[-1], python, args: [files('back_up_recorded.py'),

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Opens recorded data directories (README.md here) with the torcd of a build. Every acknowledged key must have its
 value and version, a write sent again its first answer, and a full partition must refuse what it refused; also
-after this torcd has written to the directories and all its nodes were killed.
+after this torcd has written to the directories, the upgrade was finished, and all its nodes were killed.
+A recorded backup must restore the same keys into a new cluster.
 
 Sessions of disk format 1 are nobody's: they do not say which client opened them. A write sent again in one is answered
 UNKNOWN_SESSION, and changes nothing.
@@ -10,6 +11,7 @@ UNKNOWN_SESSION, and changes nothing.
 usage: open_recorded.py BUILD CALLS RECORDING...      (files NAME.json, each beside its NAME.tar.xz)
 """
 import json
+import shutil
 import sys
 import tarfile
 import tempfile
@@ -18,6 +20,7 @@ from typing import Any
 
 from cluster import Caller, Cluster, take_turn
 
+EXPIRY_ERROR_MS = 1000
 UNKNOWN = ["UNKNOWN_SESSION", "0"]
 
 
@@ -59,6 +62,14 @@ def wrong_buckets(cluster: Cluster, buckets: dict[str, dict[str, str]]) -> list[
             for (bucket, key), value in found.items() if value != buckets[bucket][key]]
 
 
+def wrong_expiries(cluster: Cluster, expiries: dict[str, int | None]) -> list[str]:
+    """None: the key has expired. Clocks are compared, so a time may be off by their error."""
+    found = {key: json.loads(cluster.torc("ttl", key, "--bucket", "tagged", "--json", quiet=True)).get("expiry_ms")
+             for key in expiries}
+    return [f"{key}: expires at {found[key]}, not {right}" for key, right in expiries.items()
+            if abs((found[key] or 0) - (right or 0)) > EXPIRY_ERROR_MS]
+
+
 def wrong_refusals(caller: Caller, refused: list[list[Any]]) -> list[str]:
     answers = {key: caller.call("put", key, word * count) for key, word, count in refused}
     return [f"put {key}: {answer}, not FULL as before" for key, answer in answers.items() if answer[:1] != ["FULL"]]
@@ -77,14 +88,47 @@ def finish_torn(caller: Caller, said: dict[str, Any], format_1: bool) -> list[st
 
 
 def check(cluster: Cluster, calls: Path, said: dict[str, Any], format_1: bool) -> list[str]:
-    cluster.start()
     caller = Caller(calls, cluster.seeds())
     try:
         return (wrong_keys(caller, said["keys"]) + wrong_retries(caller, said["writes"], format_1) +
                 wrong_refusals(caller, said["refused"]) + finish_torn(caller, said, format_1) +
-                wrong_keys(caller, said["keys"]) + wrong_buckets(cluster, said.get("buckets", {})))
+                wrong_keys(caller, said["keys"]) + wrong_buckets(cluster, said.get("buckets", {})) +
+                wrong_expiries(cluster, said.get("expiries", {})))
     finally:
         caller.end()
+
+
+# Each step returns True if the keys are to be checked after it.
+
+def start_as_recorded(cluster: Cluster, said: dict[str, Any]) -> bool:
+    cluster.start()
+    if cluster.level() != said.get("level", 0):
+        cluster.fail(f"the cluster is at level {cluster.level()}, although nobody raised it")
+    return True
+
+
+def finish_upgrade(cluster: Cluster, _: dict[str, Any]) -> bool:
+    cluster.must("upgrade", "finish")
+    return True
+
+
+def start_again(cluster: Cluster, _: dict[str, Any]) -> bool:
+    cluster.kill()
+    cluster.start()
+    return True
+
+
+def restore_backup(cluster: Cluster, said: dict[str, Any]) -> bool:
+    if not (cluster.folder / "backup").exists():
+        return False
+    cluster.kill()
+    for data in cluster.folder.glob("d[0-9]"):
+        shutil.rmtree(data)
+    cluster.start()
+    cluster.must("restore", str(cluster.folder / "backup"))
+    # Restored keys have higher versions.
+    said["keys"] = {key: [[None, *each[1:]] for each in values] for key, values in said["keys"].items()}
+    return True
 
 
 def open_recording(build: Path, calls: Path, recording: Path) -> None:
@@ -94,11 +138,12 @@ def open_recording(build: Path, calls: Path, recording: Path) -> None:
             archive.extractall(folder)
         cluster = Cluster(Path(folder), build, said["nodes"], said["config"])
         try:
-            for life in ("opened", "opened again"):
+            for step in (start_as_recorded, finish_upgrade, start_again, restore_backup):
+                if not step(cluster, said):
+                    continue
                 wrong = check(cluster, calls, said, recording.name.startswith("disk-format-1-"))
                 if wrong:
-                    cluster.fail(f"{recording.name}, {life}: {len(wrong)} wrong\n" + "\n".join(wrong[:20]))
-                cluster.kill()
+                    cluster.fail(f"{recording.name}, {step.__name__}: {len(wrong)} wrong\n" + "\n".join(wrong[:20]))
         finally:
             cluster.kill()
     print(f"{recording.parent.name}/{recording.stem}: {len(said['keys'])} keys, {len(said['writes'])} retries, "

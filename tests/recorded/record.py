@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Records data directories of a build of torc, and what was acknowledged in them (README.md here).
 
-usage: record.py BUILD CALLS FOLDER
+usage: record.py BUILD CALLS FOLDER [NAME...]
 
 BUILD is a build folder of the release to record, CALLS the program torc-session-calls of any build that speaks
-its protocol. Writes NAME.tar.xz and NAME.json to FOLDER.
+its protocol. Writes NAME.tar.xz and NAME.json to FOLDER, for all recordings or the named ones.
 """
 import json
 import subprocess
@@ -34,7 +34,8 @@ cluster:
   lease: 400ms
   members:
 {members}memory:
-  kv: 1MiB
+  kv: {kv}
+  partitions: {more}
   log: 16MiB
 disk:
   log: 128MiB
@@ -45,14 +46,17 @@ disk:
 class Recording:
     """A cluster under way, and what it answered."""
 
-    def __init__(self, build: Path, calls: Path, folder: Path, nodes: int, workers: int, partitions: int) -> None:
+    def __init__(self, build: Path, calls: Path, folder: Path, nodes: int, workers: int, partitions: int,
+                 more: int) -> None:
         members = "".join(f"    - {{{{id: {i}, name: n{i}, address: {ADDRESS.format(i)}, port: {PORT}, "
                           f"workers: {workers}}}}}\n" for i in range(1, nodes + 1))
-        config = CONFIG.format(partitions=partitions, nodes=nodes, members=members)
+        config = CONFIG.format(partitions=partitions, nodes=nodes, members=members, kv="4MiB" if more else "1MiB",
+                               more=more)
         self.cluster = Cluster(folder, build, nodes, config)
         self.calls_program = calls
         self.said: dict[str, Any] = {"nodes": nodes, "config": config, "keys": {}, "writes": [], "refused": []}
         self.cluster.start()
+        self.said["level"] = self.cluster.level()
         self.caller = self.new_caller()
 
     def new_caller(self) -> Caller:
@@ -81,7 +85,7 @@ class Recording:
         return answer[0]
 
     def put_in_bucket(self, bucket: str, key: str, value: str) -> None:
-        self.cluster.torc("put", key, value, "--bucket", bucket)
+        self.cluster.must("put", key, value, "--bucket", bucket)
         self.said.setdefault("buckets", {}).setdefault(bucket, {})[key] = value
 
     def end(self) -> None:
@@ -178,10 +182,35 @@ def killed_under_load(recording: Recording) -> None:
     tear(recording.cluster.folder / "d3", b"load-")
 
 
-RECORDINGS: dict[str, tuple[Callable[[Recording], None], int, int, int]] = {  # nodes, workers, partitions
-    "disk-format-2-one-node-full-store": (full_store, 1, 1, 2),
-    "disk-format-2-one-node-torn-end": (torn_end, 1, 2, 4),
-    "disk-format-2-three-nodes-killed": (killed_under_load, 3, 2, 4)}
+def every_feature(recording: Recording) -> None:
+    """Buckets of each kind and keys that expire, in snapshots and in entries behind them; and a backup."""
+    cluster = recording.cluster
+    features = {"tagged": ["--part", "tag"], "lasting": ["--ttl", "36500d"],
+                "cache": ["--partitions", "2", "--memory", "64KiB", "--evict", "oldest"]}
+    if recording.said["level"] >= 1:
+        features["by-age"] = ["--partitions", "2", "--memory", "64KiB", "--evict", "age"]
+    for bucket, options in features.items():
+        cluster.must("bucket", "create", bucket, *options)
+    for part in ("snapshot", "entry"):
+        for bucket in features:
+            recording.put_in_bucket(bucket, f"{{a}}-{part}", f"{bucket}-{part}")
+        recording.put(part, f"{part}.", 400)
+        cluster.must("put", f"expires-{part}", "late", "--ttl", "36500d", "--bucket", "tagged")
+        cluster.must("put", f"expired-{part}", "soon", "--ttl", "1ms", "--bucket", "tagged")
+        if part == "snapshot":
+            cluster.must("snapshot")
+    recording.said["expiries"] = {key: json.loads(cluster.must("ttl", key, "--bucket", "tagged", "--json"))["expiry_ms"]
+                                  for key in ("expires-snapshot", "expires-entry")}
+    recording.said["expiries"].update({"expired-snapshot": None, "expired-entry": None})
+    cluster.must("backup", str(cluster.folder / "backup"))
+
+
+RECORDINGS: dict[str, tuple[Callable[[Recording], None], int, int, int, int]] = {
+    # nodes, workers, partitions, and partitions of other buckets
+    "one-node-full-store": (full_store, 1, 1, 2, 0),
+    "one-node-torn-end": (torn_end, 1, 2, 4, 0),
+    "three-nodes-killed": (killed_under_load, 3, 2, 4, 0),
+    "three-nodes-every-feature": (every_feature, 3, 1, 4, 4)}
 
 
 # ---- files ----
@@ -209,23 +238,30 @@ def tear(data: Path, text: bytes) -> None:
     print(f"  batch {number} of {segment.name} is torn")
 
 
+def record(build: Path, calls: Path, out: Path, name: str) -> None:
+    make, *shape = RECORDINGS[name]
+    with tempfile.TemporaryDirectory(prefix="torc-record-", dir="/var/tmp") as folder:
+        recording = Recording(build, calls, Path(folder), *shape)
+        try:
+            make(recording)
+        finally:
+            recording.end()
+        files = sorted(path.name for pattern in ("d[0-9]", "backup") for path in Path(folder).glob(pattern))
+        subprocess.run(["tar", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "-C", folder, "-cJf",
+                        out / f"{name}.tar.xz", *files], check=True)
+    lines = (f"{json.dumps(part)}: {json.dumps(recording.said[part])}" for part in sorted(recording.said))
+    (out / f"{name}.json").write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="ascii")
+    print(f"{name}: {len(recording.said['keys'])} keys, {len(recording.said['writes'])} answers to retry")
+
+
 def main() -> None:
-    if len(sys.argv) != 4:
+    if len(sys.argv) < 4 or not set(sys.argv[4:]) <= set(RECORDINGS):
         sys.exit(__doc__)
-    build, calls, out = (Path(name).resolve() for name in sys.argv[1:])
+    build, calls, out = (Path(name).resolve() for name in sys.argv[1:4])
+    out.mkdir(exist_ok=True)
     with take_turn():
-        for name, (make, nodes, workers, partitions) in RECORDINGS.items():
-            with tempfile.TemporaryDirectory(prefix="torc-record-", dir="/var/tmp") as folder:
-                recording = Recording(build, calls, Path(folder), nodes, workers, partitions)
-                try:
-                    make(recording)
-                finally:
-                    recording.end()
-                subprocess.run(["tar", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "-C", folder,
-                                "-cJf", out / f"{name}.tar.xz", *(f"d{i + 1}" for i in range(nodes))], check=True)
-                lines = (f"{json.dumps(part)}: {json.dumps(recording.said[part])}" for part in sorted(recording.said))
-                (out / f"{name}.json").write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="ascii")
-                print(f"{name}: {len(recording.said['keys'])} keys, {len(recording.said['writes'])} answers to retry")
+        for name in sys.argv[4:] or RECORDINGS:
+            record(build, calls, out, name)
 
 
 if __name__ == "__main__":

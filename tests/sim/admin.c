@@ -21,6 +21,7 @@ struct admin {
     void *memory;
     struct prng prng;
     struct prng sizes;      /* of buckets: drawn apart */
+    struct prng levels;     /* likewise: when to finish an upgrade */
     struct wire_admin word; /* the one that is under way, or was last */
     uint64_t next_ns;       /* of the next word */
     unsigned repeats;       /* how often the last is still to be said again */
@@ -37,6 +38,8 @@ static const char *verb_name(uint32_t verb)
 {
     static const char *const names[] = {
         "?", "add", "remove", "drain", "reset", "transfer", "bucket"};
+    if (verb == WIRE_VERB_UPGRADE)
+        return "upgrade";
     return names[verb < 7 ? verb : 0];
 }
 
@@ -174,6 +177,16 @@ static bool word_resize(struct admin *admin, struct wire_admin *word)
     return true;
 }
 
+/* At any moment, whether or not the nodes are ready for it. */
+static bool word_upgrade(struct admin *admin, struct wire_admin *word)
+{
+    if (admin->plan->world.older == 0 || admin->mending || fate_state(admin->fate)->level > 0 ||
+        prng_below(&admin->levels, 3) != 0)
+        return false;
+    *word = (struct wire_admin){.verb = WIRE_VERB_UPGRADE};
+    return true;
+}
+
 /* Who is no member, or drained; false: nobody. */
 static bool word_members(const struct admin *admin, struct wire_admin *word)
 {
@@ -253,7 +266,8 @@ static void answered(void *context, enum torc_status status, const struct wire_a
 static bool word_due(struct admin *admin)
 {
     return (admin->mending && word_members(admin, &admin->word)) || /* who could hold a bucket */
-           word_bucket(admin, &admin->word) || (admin->mending && word_reset(admin, &admin->word));
+           word_upgrade(admin, &admin->word) || word_bucket(admin, &admin->word) ||
+           (admin->mending && word_reset(admin, &admin->word));
 }
 
 static void speak(struct admin *admin, uint64_t now_ns)
@@ -299,6 +313,7 @@ struct admin *admin_create(struct world *world, const struct plan *plan, const s
         .begun_ns = world_now_ns(world),
         .prng = {plan->seed ^ 0x09e7a702ull},
         .sizes = {plan->seed ^ 0x517e5ull},
+        .levels = {plan->seed ^ 0xf1215ull},
         .story = story,
         .context = context};
     struct client_config config = {.seeds = plan->world.nodes, /* who runs nodes knows where */
@@ -316,12 +331,13 @@ struct admin *admin_create(struct world *world, const struct plan *plan, const s
     admin->memory = aligned_alloc(64, bytes);
     memset(admin->memory, 0, bytes);
     admin->core = client_core_create(&config, admin->memory, bytes);
+    const bool has_tasks = plan->buckets > 0 || plan->world.older != 0;
     admin->next_ns =
         plan->operator_every_ns > 0
             ? world_now_ns(world) + prng_next(&admin->prng) % (2 * plan->operator_every_ns)
-        : plan->buckets > 0 ? world_now_ns(world)
-                            : UINT64_MAX;
-    if (plan->operator_every_ns > 0 || plan->buckets > 0)
+        : has_tasks ? world_now_ns(world)
+                    : UINT64_MAX;
+    if (plan->operator_every_ns > 0 || has_tasks)
         world_client(world, plan->clients, step, admin);
     return admin;
 }

@@ -28,6 +28,8 @@ struct fate {
     uint64_t changed_ns;        /* when a command last changed the ring */
     struct fate_loss *loss;
     unsigned losses, capacity;
+    void (*watch)(void *, const void *, size_t);
+    void *watch_context;
     char broken[256];
 };
 
@@ -148,6 +150,8 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
     if (!state_sound(&fate->state))
         broken(fate, "a command of type %u has broken an invariant of the cluster's state",
             command_type(entry->data));
+    if (fate->watch != NULL)
+        fate->watch(fate->watch_context, entry->data, entry->bytes);
     if (!result.ring)
         return;
     fate->changed_ns = world_now_ns(fate->world);
@@ -164,6 +168,14 @@ static void copy(struct fate *fate, const struct membership *live)
         broken(fate, "a node's state is none");
     free(image);
     fate->applied = live->consensus.applied;
+    if (fate->watch != NULL)
+        fate->watch(fate->watch_context, NULL, 0);
+}
+
+void fate_watch(struct fate *fate, void (*watch)(void *, const void *, size_t), void *context)
+{
+    fate->watch = watch;
+    fate->watch_context = context;
 }
 
 void fate_follow(struct fate *fate, unsigned id)

@@ -24,6 +24,10 @@ struct fate;
 struct fate *fate_create(struct world *world, const struct world_config *config, FILE *trace);
 void fate_destroy(struct fate *fate);
 
+/* Called after each command; with NULL after a state was copied from a node instead. */
+void fate_watch(struct fate *fate, void (*watch)(void *context, const void *command, size_t bytes),
+    void *context);
+
 /* After a step of that node's control. */
 void fate_follow(struct fate *fate, unsigned id);
 

@@ -186,12 +186,14 @@ static void fail_whole(struct run *run, const char *what)
 /* All serve, at full strength and balanced. */
 static void run_heal(struct run *run)
 {
+    upgrades_stop(run->upgrades);
     weather_clear(run->weather);
     if (run->plan.world.class.durability == RING_DURABILITY_DISK) {
         world_run(run->world, RUN_LOOK_AGAIN_NS);
         weather_look_again(run->weather);
     }
     admin_mend(run->admin);
+    upgrades_mend(run->upgrades);
     const bool serves = world_serving(run->world, 30 * S);
     const bool is_whole = serves && world_run_until(run->world, run_whole, run, 30 * S);
     /* Clients may have written more than there is memory for in all replicas. */

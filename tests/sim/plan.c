@@ -7,6 +7,7 @@
 #include "engine/replication/log.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/digests.h"
+#include "tests/sim/upgrades.h"
 
 #define PLAN_LARGE_BYTES_S 4000000ull /* of large values, so that no world takes for ever */
 #define PLAN_FRESH_SEEDS   10000u     /* tests record lower seeds, whose worlds must stay */
@@ -294,6 +295,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     draw_hardware(&plan, options);
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
+    upgrades_draw(&plan, options->upgrades, seed >= PLAN_FRESH_SEEDS && !options->uniform);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;
@@ -303,10 +305,12 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
 {
     const struct world_config *w = &plan->world;
     snprintf(text, bytes,
-        "%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u dup "
+        "%s%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u "
+        "dup "
         "%u "
         "corrupt %u straggle %u of 1000, jitter %llu "
         "us%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+        w->older != 0 ? "two releases, " : "",
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
         plan->careful ? "careful, " : "", w->nodes, w->unequal ? "1 to " : "", w->workers,
         w->partitions, w->replicas, w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "",

@@ -78,6 +78,7 @@ struct plan_options {
     bool disk;      /* durability disk: any number of them at once */
     int protect;    /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
     bool scans;     /* a client more, which scans all the time */
+    bool upgrades;  /* nodes run two releases, whatever the seed draws */
     bool digests;   /* replicas are compared, whatever the seed draws */
     bool plans;     /* an operator more, who plans changes and limits transfers */
     bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */

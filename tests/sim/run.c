@@ -49,6 +49,8 @@ void run_look(struct run *run)
         run_fail(run, "scan", scans_broken(run->scans));
     if (run->digests.broken != NULL)
         run_fail(run, "digest", run->digests.broken);
+    if (upgrades_broken(run->upgrades) != NULL)
+        run_fail(run, "upgrade", upgrades_broken(run->upgrades));
     if (planner_broken(run->planner) != NULL)
         run_fail(run, "plan", planner_broken(run->planner));
     if (transfer_rules_broken(run->transfers) != NULL)
@@ -66,6 +68,7 @@ static void run_watch_control(void *context, unsigned id)
 {
     struct run *run = context;
     fate_follow(run->fate, id);
+    upgrades_look(run->upgrades, id);
     planner_look(run->planner);
     transfer_rules_look(run->transfers, id);
     weather_reported(run->weather, id);
@@ -83,12 +86,14 @@ static void run_started(void *context, unsigned id)
     struct run *run = context;
     rules_restarted(run->rules, id);
     echo_restarted(run->echo, id);
+    upgrades_started(run->upgrades, id);
 }
 
 static void run_hear(void *context, const struct world_heard *heard)
 {
     const struct run *run = context;
     echo_hear(run->echo, heard);
+    upgrades_hear(run->upgrades, heard);
     transfer_rules_hear(run->transfers, heard);
 }
 
@@ -239,6 +244,7 @@ static void run_begin_checks(struct run *run)
     const struct world_config *config = &run->plan.world;
     run->fate = fate_create(run->world, config, run->options->trace);
     run->rules = rules_create(run->world, config, run->fate);
+    run->upgrades = upgrades_create(run->world, &run->plan, run->fate);
     run->echo = echo_create(run->world, config->nodes, config->workers);
     run->transfers = transfer_rules_create(run->world, &run->plan, run->fate);
     world_watch_control(run->world, run_watch_control, run);
@@ -249,6 +255,7 @@ static void run_end_checks(struct run *run)
     admin_destroy(run->admin);
     planner_destroy(run->planner);
     transfer_rules_destroy(run->transfers);
+    upgrades_destroy(run->upgrades);
     rules_destroy(run->rules);
     fate_destroy(run->fate);
     echo_destroy(run->echo);
@@ -288,6 +295,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
     run_weather(&run, run.plan.length_ns);
+    run.result.is_upgraded = run.plan.world.older != 0 && fate_state(run.fate)->level > 0;
     if (run.result.passed)
         run_finish(&run);
     if (!options->no_checks)

@@ -16,6 +16,7 @@
 #include "tests/sim/stranger.h"
 #include "tests/sim/strays.h"
 #include "tests/sim/transfers.h"
+#include "tests/sim/upgrades.h"
 #include "tests/sim/weather.h"
 
 #define MS 1000000ull
@@ -33,6 +34,7 @@ struct run {
     struct history history;
     struct strays strays;
     struct echo *echo;
+    struct upgrades *upgrades;
     struct scans *scans;     /* NULL: nobody scans */
     struct planner *planner; /* NULL, both: nobody plans */
     struct transfer_rules *transfers;

@@ -48,6 +48,8 @@ static void usage(FILE *out)
           "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
           "                10000 on, many worlds have these two anyway\n"
           "  --uniform     no world has them anyway: older seed files have it\n"
+          "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
+          "                10000 on, a quarter of the worlds have that anyway\n"
           "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
           "                all the time. A stranger sends recorded packets again\n"
           "  --live        accepted, and changes nothing: older seed files have it\n"
@@ -165,7 +167,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         plan_text);
     if (!options->trace)
         print_story(seed, options, r);
-    printf("  replay: torc-sim --seed %" PRIu64, seed);
+    printf("  replay: %storc-sim --seed %" PRIu64,
+        getenv("TORC_JUDGE") != NULL ? "tests/releases/judged " : "", seed);
     if (options->run.plan.disk)
         printf(" --disk");
     if (options->run.plan.scans)
@@ -174,6 +177,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --digests");
     if (options->run.plan.plans)
         printf(" --plans");
+    if (options->run.plan.upgrades)
+        printf(" --upgrades");
     if (options->run.plan.unequal)
         printf(" --unequal");
     if (options->run.plan.trains)
@@ -194,7 +199,7 @@ static void print_failure(uint64_t seed, const struct options *options, const st
 static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
-    uint64_t compared = 0, repaired = 0;
+    uint64_t compared = 0, repaired = 0, upgraded = 0;
     uint64_t plans = 0, stalls = 0, trains = 0;
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
@@ -207,6 +212,7 @@ static int run_all(const struct options *options)
         moments += r.moments;
         compared += r.compared;
         repaired += r.repaired;
+        upgraded += r.is_upgraded;
         plans += r.plans;
         stalls += r.stalls;
         trains += r.trains;
@@ -223,6 +229,8 @@ static int run_all(const struct options *options)
     if (!options->json && options->run.plan.digests)
         printf("%" PRIu64 " comparisons of chains, %" PRIu64 " damaged replicas repaired\n",
             compared, repaired);
+    if (!options->json && options->run.plan.upgrades)
+        printf("%" PRIu64 " clusters were upgraded under load\n", upgraded);
     if (!options->json && options->run.plan.plans)
         printf("%" PRIu64 " plans compared with their results, %" PRIu64 " transfers stood still\n",
             plans, stalls);
@@ -252,6 +260,7 @@ enum {
     OPTION_SCANS,
     OPTION_DIGESTS,
     OPTION_PLANS,
+    OPTION_UPGRADES,
     OPTION_UNEQUAL,
     OPTION_TRAINS,
     OPTION_UNIFORM,
@@ -329,6 +338,9 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_DIGESTS:
         options->run.plan.digests = true;
         return 0;
+    case OPTION_UPGRADES:
+        options->run.plan.upgrades = true;
+        return 0;
     case OPTION_UNEQUAL:
         options->run.plan.unequal = true;
         return 0;
@@ -382,8 +394,9 @@ int main(int argc, char **argv)
         {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
         {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
         {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
-        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
-        {"uniform", 0, NULL, OPTION_UNIFORM}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"upgrades", 0, NULL, OPTION_UPGRADES}, {"unequal", 0, NULL, OPTION_UNEQUAL},
+        {"trains", 0, NULL, OPTION_TRAINS}, {"uniform", 0, NULL, OPTION_UNIFORM},
+        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

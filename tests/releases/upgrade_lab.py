@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A lab whose nodes run release 0.1 or the build under test."""
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lab"))
+from live_lab import BUILD, PATIENCE_S, Lab, live  # noqa: E402
+
+__all__ = ["BUILD", "OLD", "OLD_SOURCES", "PATIENCE_S", "Mixed", "live"]
+
+
+def old_release() -> Path:
+    """Ends the test, as skipped or failed, if the release cannot be built."""
+    built = subprocess.run([Path(__file__).with_name("build"), "67958b8a"], stdout=subprocess.PIPE, text=True,
+                           check=False)
+    if built.returncode != 0:
+        sys.exit(built.returncode)
+    return Path(built.stdout.strip())
+
+
+OLD_SOURCES = old_release()
+OLD = OLD_SOURCES / "build"
+
+
+class Mixed(Lab):
+    """Signs its packets. All nodes begin with the build `first`."""
+
+    def __init__(self, folder: str, nodes: int, first: Path, **settings: Any) -> None:
+        self.release = dict.fromkeys(range(1, nodes + 1), first)
+        os.environ["TORC_KEYS"] = f"{folder}/keys"
+        subprocess.run([OLD / "tools/torc", "key", "new", "--protect", "sign", f"{folder}/keys"], check=True,
+                       stdout=subprocess.DEVNULL)
+        super().__init__(folder, nodes, **settings)
+
+    def start(self, i: int) -> None:
+        with open(f"{self.folder}/n{i}.log", "a", encoding="utf-8") as log:
+            self.node[i] = subprocess.Popen([self.release[i] / "tools/torcd", "--config", f"{self.folder}/n{i}.yaml"],
+                                            stdout=log, stderr=log)
+
+    def call(self, build: Path, *arguments: str, status: int = 0) -> str:
+        """What the torc of that build prints. It must exit with `status`."""
+        done = subprocess.run([build / "tools/torc", *arguments, "--seed", self.seeds(), "--timeout", str(PATIENCE_S)],
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        if done.returncode != status:
+            self.fail(f"{build}: torc {' '.join(arguments)} ended with {done.returncode}:\n{done.stdout}")
+        return done.stdout
+
+    def old(self, *arguments: str) -> str:
+        return self.call(OLD, *arguments)
+
+    def survey(self) -> dict[str, Any]:
+        return json.loads(self.run("upgrade", "--json"))
+
+    def log(self, i: int) -> str:
+        return Path(self.folder, f"n{i}.log").read_text("utf-8")
+
+    def wait_whole(self) -> dict[str, Any]:
+        """All nodes are up as the processes that run now, and have all their replicas."""
+        return self.wait("the cluster is whole", lambda status: (
+            len(status["members"]) == len(self.node) and all(one["state"] == "up" for one in status["members"])
+            and status["cluster.leader"] != 0 and status["chains.full"] > 0
+            and not any(status[f"chains.{how}"] for how in ("short", "waiting", "joining", "leaving"))
+            and not any(status.get(f"plan.{what}") for what in ("joins", "leaves", "rotations"))))
+
+    def check_understood(self) -> None:
+        """No node has dropped anything as malformed since it started."""
+        for node in json.loads(self.run("stats", "--json"))["nodes"]:
+            counters = {name: count for name, count in node["stats"].items()
+                        if "drop_bad_" in name or "malformed" in name}
+            if not counters or any(counters.values()):
+                self.fail(f"node {node['node']} dropped what it did not understand: {counters}")

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tests/sim/upgrades.h"
+
+#include <dlfcn.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "drivers/disk/sim.h"
+#include "engine/base/prng.h"
+#include "engine/node/internal.h"
+#include "tests/releases/judge.h"
+
+#define MS          1000000ull
+#define LOCK_NS_MAX (3 * MS) /* that a disk takes to record the level */
+#define PATIENCE_NS (30000 * MS)
+#define BACK_ONE_OF 8u /* restarts installs the older release */
+
+struct upgrades {
+    struct world *world;
+    const struct plan *plan;
+    const struct fate *fate;
+    struct prng prng;
+    bool is_over;
+    uint16_t level;            /* of the cluster, when it was last looked at */
+    const struct judge *judge; /* NULL: there is none */
+    struct judge_state *old_state;
+    uint64_t ring_epoch; /* of the last ring that was judged */
+    char broken[200];
+};
+
+void upgrades_draw(struct plan *plan, bool always, bool may)
+{
+    struct prng prng = {plan->seed ^ 0x1e7e1ull};
+    const bool is_drawn = prng_below(&prng, 4) == 0 && may;
+    if (!is_drawn && !always)
+        return;
+    /* The fewer nodes are older, the more often the level can rise before the run ends. */
+    const unsigned members = plan->world.members != 0 ? plan->world.members : plan->world.nodes;
+    plan->world.older = prng_below(&prng, 4) == 0 ? ~0u : 1u << prng_below(&prng, members);
+}
+
+/* ---- the judge ---- */
+
+static const struct judge *load_judge(void)
+{
+    const char *path = getenv("TORC_JUDGE");
+    if (path == NULL)
+        return NULL;
+    void *object = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+    const struct judge *judge = object != NULL ? dlsym(object, JUDGE_SYMBOL) : NULL;
+    if (judge == NULL) {
+        fprintf(stderr, "torc-sim: TORC_JUDGE: %s\n", dlerror());
+        exit(2);
+    }
+    return judge;
+}
+
+/* `objection` may be NULL. `what` and `number` say what it is about. */
+static void object(
+    struct upgrades *upgrades, const char *objection, const char *what, uint64_t number)
+{
+    if (objection != NULL && upgrades->broken[0] == 0)
+        snprintf(upgrades->broken, sizeof upgrades->broken, "release 0.1: %s (%s %llu)", objection,
+            what, (unsigned long long)number);
+}
+
+static void judge_state_image(struct upgrades *upgrades, const struct state *state)
+{
+    const size_t bytes = state_image_bytes(state);
+    uint8_t *image = malloc(bytes);
+    state_image_write(state, image);
+    object(upgrades, upgrades->judge->state_image(upgrades->old_state, image, bytes), "epoch",
+        state->epoch);
+    free(image);
+}
+
+static void judge_command(void *context, const void *command, size_t bytes)
+{
+    struct upgrades *upgrades = context;
+    const struct state *state = fate_state(upgrades->fate);
+    if (state->level > 0)
+        return;
+    if (command != NULL)
+        object(upgrades,
+            upgrades->judge->command(upgrades->old_state, command, bytes, state_digest(state)),
+            "type", command_type(command));
+    if (state->formed && (command == NULL || command_type(command) != COMMAND_STEPS))
+        judge_state_image(upgrades, state);
+}
+
+static void judge_ring(struct upgrades *upgrades, const struct ring *ring)
+{
+    if (ring == NULL || ring->epoch <= upgrades->ring_epoch)
+        return;
+    const size_t bytes = ring_image_bytes(ring);
+    uint8_t *image = malloc(bytes);
+    ring_image_write(ring, image);
+    object(upgrades,
+        upgrades->judge->ring(image, bytes, (uint16_t)(ring->buckets - ring->buckets_gone)),
+        "epoch", ring->epoch);
+    upgrades->ring_epoch = ring->epoch;
+    free(image);
+}
+
+/* True for a packet that release 0.1 has to understand. */
+static bool concerns_old_release(const struct upgrades *upgrades, const struct world_heard *heard)
+{
+    const uint8_t type = ((const struct wire_packet *)heard->packet)->type;
+    if (heard->sent)
+        return world_state(upgrades->world, heard->id)->level == 0 || type == WIRE_REPLY ||
+               type == WIRE_CHUNK || type == WIRE_ANSWER || type == WIRE_REFUSE;
+    /* U9: no client has a ring of a higher level yet. */
+    return fate_state(upgrades->fate)->level == 0 &&
+           heard->other.ip - world_client_address(0).ip <= upgrades->plan->clients;
+}
+
+void upgrades_hear(struct upgrades *upgrades, const struct world_heard *heard)
+{
+    struct wire_view view;
+    if (upgrades->judge == NULL || heard->bytes < WIRE_PACKET_MIN ||
+        !concerns_old_release(upgrades, heard))
+        return;
+    /* What comes may be damaged. */
+    if (heard->sent || wire_open(heard->packet, heard->bytes, WORLD_CLUSTER, &view) == WIRE_TAKEN)
+        object(upgrades, upgrades->judge->packet(heard->packet, heard->bytes, WORLD_CLUSTER),
+            "packet of type", ((const struct wire_packet *)heard->packet)->type);
+}
+
+/* ---- nodes ---- */
+
+struct upgrades *upgrades_create(struct world *world, const struct plan *plan, struct fate *fate)
+{
+    struct upgrades *upgrades = calloc(1, sizeof *upgrades);
+    *upgrades = (struct upgrades){.world = world,
+        .plan = plan,
+        .fate = fate,
+        .prng = {plan->seed ^ 0x2e1ea5eull},
+        .is_over = plan->world.older == 0,
+        .judge = load_judge()};
+    if (upgrades->judge != NULL) {
+        upgrades->old_state =
+            upgrades->judge->state_create(plan_places(&plan->world), WORLD_NODES_MAX + 1);
+        fate_watch(fate, judge_command, upgrades);
+    }
+    for (unsigned id = 1; id <= plan->world.nodes; id++)
+        upgrades_started(upgrades, id);
+    return upgrades;
+}
+
+void upgrades_destroy(struct upgrades *upgrades)
+{
+    if (upgrades->judge != NULL)
+        upgrades->judge->state_destroy(upgrades->old_state);
+    free(upgrades);
+}
+
+/* Draws the release of the node's next start. */
+void upgrades_started(struct upgrades *upgrades, unsigned id)
+{
+    if (!upgrades->is_over)
+        world_release(
+            upgrades->world, id, prng_below(&upgrades->prng, BACK_ONE_OF) == 0 ? 0 : LEVEL_MAX);
+}
+
+static void broken(struct upgrades *upgrades, unsigned id, const char *what)
+{
+    if (upgrades->broken[0] == 0)
+        snprintf(upgrades->broken, sizeof upgrades->broken, "node %u %s", id, what);
+}
+
+/* Call when the level has risen. Disks take a while to record it. */
+static void delay_locks(struct upgrades *upgrades)
+{
+    for (unsigned id = 1; id <= upgrades->plan->world.nodes; id++)
+        disk_sim_lock(world_disk(upgrades->world, id))->hangs_ns =
+            world_now_ns(upgrades->world) + prng_below(&upgrades->prng, LOCK_NS_MAX);
+}
+
+void upgrades_look(struct upgrades *upgrades, unsigned id)
+{
+    struct world *world = upgrades->world;
+    const struct ring *ring = world_node(world, id)->control->current;
+    if (upgrades->judge != NULL)
+        judge_ring(upgrades, ring);
+    if (upgrades->plan->world.older == 0)
+        return;
+    const struct state *state = fate_state(upgrades->fate);
+    const struct state_member *member = state_member(state, id);
+    const uint16_t locked = disk_sim_lock(world_disk(world, id))->level;
+    if (state->level > upgrades->level)
+        delay_locks(upgrades);
+    upgrades->level = state->level;
+    if (locked > 0) /* the older release would refuse the directory */
+        world_release(world, id, LEVEL_MAX);
+    if (ring != NULL && ring->level > locked)
+        broken(upgrades, id, "uses a ring above the level of its data directory (U5)");
+    if (member != NULL && member->state == STATE_UP &&
+        member->incarnation == world_incarnation(world, id) &&
+        world_level_max(world, id) < state->level)
+        broken(upgrades, id, "is up, although it does not support the cluster's level (U3, U7)");
+}
+
+void upgrades_stop(struct upgrades *upgrades)
+{
+    upgrades->is_over = true;
+    for (unsigned id = 1; id <= upgrades->plan->world.nodes; id++)
+        world_release(upgrades->world, id, LEVEL_MAX);
+}
+
+/* A node that has stopped for its release, or will be refused for it; 0: none. */
+static unsigned too_old(const struct upgrades *upgrades)
+{
+    for (unsigned id = 1; id <= upgrades->plan->world.nodes; id++) {
+        const struct membership *m = world_node(upgrades->world, id)->control->membership;
+        if (level_own(m) < fate_state(upgrades->fate)->level || m->consensus.fault == FAULT_RELEASE)
+            return id;
+    }
+    return 0;
+}
+
+/* True once a node is too old, or no LEVEL can be on its way. */
+static bool is_decided(struct world *world, void *context)
+{
+    const unsigned leader = world_leader(world);
+    return too_old(context) != 0 ||
+           (leader != 0 && world_node(world, leader)->control->membership->consensus.inflight == 0);
+}
+
+void upgrades_mend(struct upgrades *upgrades)
+{
+    while (upgrades->plan->world.older != 0) {
+        (void)world_run_until(upgrades->world, is_decided, upgrades, PATIENCE_NS);
+        const unsigned id = too_old(upgrades);
+        if (id == 0 || world_level_max(upgrades->world, id) == LEVEL_MAX)
+            return;
+        world_kill(upgrades->world, id);
+        world_start(upgrades->world, id);
+    }
+}
+
+const char *upgrades_broken(const struct upgrades *upgrades)
+{
+    return upgrades->broken[0] != 0 ? upgrades->broken : NULL;
+}
