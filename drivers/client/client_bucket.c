@@ -150,17 +150,15 @@ static struct ring_image_class class_of(
     return is_first ? (struct ring_image_class){0} : class;
 }
 
-int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb verb,
-    const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
-    struct torc_changed *result)
+static bool has_names(const struct torc_bucket_info *wanted)
 {
-    struct torc_ring_info info;
-    if (wanted == NULL || result == NULL || memchr(wanted->name, 0, sizeof wanted->name) == NULL ||
-        memchr(wanted->service, 0, sizeof wanted->service) == NULL)
-        return -TORC_EINVAL;
-    const int status = torc_client_ring(client, timeout_ns, &info);
-    if (status != 0)
-        return status;
+    return wanted != NULL && memchr(wanted->name, 0, sizeof wanted->name) != NULL &&
+           memchr(wanted->service, 0, sizeof wanted->service) != NULL;
+}
+
+static struct wire_admin question_of(const struct torc_client *client, enum torc_bucket_verb verb,
+    const struct torc_bucket_info *wanted, uint32_t fields)
+{
     struct ring_image_class class = {0};
     if (verb == TORC_BUCKET_CREATE)
         class = class_of(wanted, client_ring_table(client));
@@ -175,5 +173,31 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
         .verb = WIRE_VERB_BUCKET, .first = (uint32_t)verb, .last = fields};
     memcpy(question.bucket, &bucket, sizeof bucket);
     memcpy(question.class, &class, sizeof class);
+    return question;
+}
+
+int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb verb,
+    const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
+    struct torc_changed *result)
+{
+    struct torc_ring_info info;
+    if (!has_names(wanted) || result == NULL)
+        return -TORC_EINVAL;
+    const int status = torc_client_ring(client, timeout_ns, &info);
+    if (status != 0)
+        return status;
+    const struct wire_admin question = question_of(client, verb, wanted, fields);
     return client_change_ask(client, &question, timeout_ns, result);
+}
+
+int torc_client_bucket_submit(struct torc_client *client, enum torc_bucket_verb verb,
+    const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
+    torc_changed_callback callback, void *context)
+{
+    if (client == NULL || !has_names(wanted) || callback == NULL)
+        return -TORC_EINVAL;
+    if (client_ring_table(client) == NULL)
+        return -TORC_EAGAIN;
+    const struct wire_admin question = question_of(client, verb, wanted, fields);
+    return client_change_submit(client, &question, timeout_ns, callback, context);
 }

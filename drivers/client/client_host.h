@@ -79,6 +79,8 @@ struct torc_client {
     struct torc_tx tx[TORC_TX_BURST];
     struct client_accounts accounts;
     struct client_unsettled unsettled;
+    torc_changed_callback changed; /* of the change that client_change_submit has in flight */
+    void *changed_context;
 };
 
 uint64_t client_now_ns(void);
@@ -138,6 +140,10 @@ void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_
 struct wire_admin;
 int client_change_ask(struct torc_client *client, const struct wire_admin *question,
     uint64_t timeout_ns, struct torc_changed *result);
+
+/* The same without waiting. The client must have a ring. */
+int client_change_submit(struct torc_client *client, const struct wire_admin *question,
+    uint64_t timeout_ns, torc_changed_callback callback, void *context);
 
 /* torc_client_locate of a key of that bucket. */
 int client_locate(const struct torc_client *client, uint16_t bucket, const void *key,

@@ -283,6 +283,32 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
     return change_error(result);
 }
 
+static void submitted_change_ended(
+    void *context, enum torc_status status, const struct wire_answer *answer)
+{
+    struct torc_client *client = context;
+    struct torc_changed result;
+    change_ended(&(struct change_wait){.result = &result}, status, answer);
+    const bool inside = client->inside;
+    client->ended++;
+    client->inside = true;
+    client->changed(client->changed_context, &result);
+    client->inside = inside;
+}
+
+int client_change_submit(struct torc_client *client, const struct wire_admin *question,
+    uint64_t timeout_ns, torc_changed_callback callback, void *context)
+{
+    const int status = client_core_admin(
+        client->core, question, client_deadline(timeout_ns), submitted_change_ended, client);
+    if (status != 0)
+        return status;
+    client->changed = callback;
+    client->changed_context = context;
+    client->wake_ns = 0;
+    return 0;
+}
+
 int torc_client_change(struct torc_client *client, const struct torc_change *change,
     uint64_t timeout_ns, struct torc_changed *result)
 {

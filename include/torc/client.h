@@ -508,6 +508,18 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
     const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
     struct torc_changed *result);
 
+/* The result is valid only during the callback. */
+typedef void (*torc_changed_callback)(void *context, const struct torc_changed *result);
+
+/*
+ * torc_client_bucket_change for an event loop: returns at once, and a later poll runs the callback.
+ * With status TIMED_OUT or NOT_READY the change may still happen. The client keeps no pointer to
+ * `wanted`. -TORC_EAGAIN: there is no ring yet, or another change is in flight.
+ */
+int torc_client_bucket_submit(struct torc_client *client, enum torc_bucket_verb verb,
+    const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
+    torc_changed_callback callback, void *context);
+
 /* ---- statistics ---- */
 
 /*
