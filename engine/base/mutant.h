@@ -435,6 +435,17 @@
     X(login_by_name, "the Redis door takes any secret for an account that is logged in")           \
     X(login_for_ever, "the Redis door does not ask the nodes about a secret that it has seen")     \
     X(logins_of_one_host, "one host may take all places for logins in progress")                   \
+    X(failed_select_keeps_database, "after a SELECT that fails, commands use the former database") \
+    X(refused_exec_keeps_database, "the same after a refused MULTI with a SELECT")                 \
+    X(script_select_ignored, "the same in a script that goes on after its SELECT")                 \
+    X(backlog_overtaken, "new requests pass those that wait in the backlog")                       \
+    X(backlog_unlimited, "a client that does not read may take all memory")                        \
+    X(runs_after_quit, "commands behind a QUIT take effect")                                       \
+    X(expired_copy_stays, "a MULTI or script sees a key whose expiry is in the past")              \
+    X(kept_expiry_rewritten, "a command that keeps an expiry sends it as a time")                  \
+    X(unknown_write_overtaken, "a command passes an unknown write of its key")                     \
+    X(flush_overtakes, "a flush passes an unknown write of its database")                          \
+    X(unsettled_unlimited, "unknown writes of one partition may take all calls")                   \
     X(revoked_stays_connected, "a connection of a revoked account goes on")                        \
     X(page_without_login, "the status page asks for no login although one is required")            \
     X(health_needs_login, "health checks over HTTP need a login")                                  \

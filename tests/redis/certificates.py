@@ -12,9 +12,9 @@ from pathlib import Path
 class Authority:
     """Signs certificates for 127.0.0.1, and trusts them."""
 
-    def __init__(self, folder: Path, name: str = "authority") -> None:
+    def __init__(self, folder: Path, name: str = "authority", root: Authority | None = None) -> None:
         self.folder = folder
-        self.certificate, self.key = self.make(name)
+        self.certificate, self.key = self.make(name, *(["-CA", root.certificate, "-CAkey", root.key] if root else []))
 
     def make(self, name: str, *options: str | Path) -> tuple[Path, Path]:
         certificate, key = self.folder / f"{name}.pem", self.folder / f"{name}.key"

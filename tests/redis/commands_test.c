@@ -131,8 +131,6 @@ static void test_connection(void **state)
         {"GET k", "$-1"},
         {"SELECT 0", "+OK"},
         {"GET k", "$1\r\nv"},
-        {"SELECT 2",
-            "-ERR DB index is out of range: \"torc bucket create redis-2\" makes this database"},
         {"WAIT 2 100", ":2"},
         {"MEMORY USAGE k", ":128"},
         {"SETRANGE k 102 x", ":103"},
@@ -374,42 +372,6 @@ static void test_scripts(void **state)
     clear(table);
 }
 
-/* Each ends by itself, and says why. */
-static void test_script_limits(void **state)
-{
-    (void)state;
-    static const struct {
-        const char *script, *error;
-    } bad[] = {
-        {"while true do end", "longer than 10 ms"},
-        {"while true do pcall(function() while true do end end) end", "longer than 10 ms"},
-        {"local t = {}; while true do t[#t + 1] = ('x'):rep(100000) .. #t end",
-            "not enough memory"},
-        {"return ('x'):rep(1e9)", "too long"},
-        {"return (''):rep(1e18)", "too long"},
-        {"return ('a'):rep(1000):find(('a-'):rep(20) .. 'b')", "repeats too much"},
-        {"local function f() return f() + 1 end return f()", "stack overflow"},
-        {"return loadstring('return 1')", "nil value"},
-        {"return os.time()", "nil value"},
-        {"syntax error", "user_script:1"},
-        {"\x1bLua", "not compiled code"},
-    };
-    struct table *table = lay();
-    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        char request[256];
-        table->bytes = 0;
-        snprintf(request, sizeof request, "EVAL \"%s\" 0\r\n", bad[i].script);
-        say(table, request);
-        table->said[0] = 0;
-        settle(table);
-        table->said[table->bytes] = 0;
-        if (table->said[0] != '-' || strstr(table->said, bad[i].error) == NULL)
-            fail_msg("%s: %s", bad[i].script, table->said);
-    }
-    check(table, "PING\r\n", "+PONG\r\n");
-    clear(table);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -423,7 +385,6 @@ int main(void)
         cmocka_unit_test(test_exec),
         cmocka_unit_test(test_watch),
         cmocka_unit_test(test_scripts),
-        cmocka_unit_test(test_script_limits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,6 +28,93 @@ static void test_select_waits_for_the_first_ring(void **state)
     clear(table);
 }
 
+static void test_databases_exist_from_their_first_use(void **state)
+{
+    (void)state;
+    char request[64], reply[64];
+    struct table *table = lay();
+    for (unsigned i = 0; i < 16; i++) {
+        snprintf(request, sizeof request, "SELECT %u\r\nINCRBY k %u\r\n", i, i);
+        snprintf(reply, sizeof reply, "+OK\r\n:%u\r\n", i);
+        check(table, request, reply);
+    }
+    check(table, "SELECT 12\r\nINCR k\r\n", "+OK\r\n:13\r\n");
+    check(table, "SELECT 256\r\nINCR k\r\n", "-ERR DB index is out of range\r\n:14\r\n");
+    check(table, "SELECT 15\r\n", "+OK\r\n");
+    played_remove_bucket();
+    check(table, "INCR k\r\n", ":1\r\n");
+    clear(table);
+}
+
+/* Each kind of command fails like this, and database 0 still has its one key. */
+static void check_nothing_runs(struct table *table, const char *error)
+{
+    static const char *const requests[] = {"SET key:0 x\r\n", "GET key:0\r\n", "DEL a key:0\r\n",
+        "FLUSHDB\r\n", "FLUSHALL\r\n", "DBSIZE\r\n", "SCAN 0\r\n", "WATCH key:0\r\n",
+        "EVAL \"redis.call('del', KEYS[1])\" 1 key:0\r\n"};
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++)
+        check_start(table, requests[i], error);
+    check(table, "MULTI\r\nDEL key:0\r\n", "+OK\r\n+QUEUED\r\n");
+    check_start(table, "EXEC\r\n", error);
+    check(table, "PING\r\nAUTH default x\r\n", "+PONG\r\n+OK\r\n");
+    check_start(table, "HELLO 2\r\n", "*14");
+    check_start(table, "DEL key:0\r\n", error);
+    check(table, "SELECT 0\r\nMGET key:0\r\nDBSIZE\r\n", "+OK\r\n*1\r\n$1\r\nv\r\n:1\r\n");
+}
+
+static void test_commands_fail_with_their_database(void **state)
+{
+    (void)state;
+    static const struct {
+        enum torc_status creation;
+        const char *select, *error;
+    } cases[] = {
+        {TORC_STATUS_FORBIDDEN, "SELECT 2\r\n",
+            "-ERR DB index is out of range: \"torc bucket create redis-2\" makes this database "
+            "(this user lacks the right admin)"},
+        {TORC_STATUS_FULL, "SELECT 3\r\n", "-ERR DB index is out of range: "},
+        {TORC_STATUS_TIMED_OUT, "SELECT 4\r\n", "-TRYAGAIN database 4 is not created yet"},
+        {TORC_STATUS_OK, "SELECT 255\r\n",
+            "-ERR DB index is out of range: \"torc bucket create redis-255\""},
+    };
+    struct table *table = lay();
+    table->settings.may_flush = true;
+    fill(table, 1);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        played_creation(cases[i].creation);
+        check_start(table, cases[i].select, cases[i].error);
+        check_nothing_runs(table, cases[i].error);
+    }
+    played_creation(TORC_STATUS_TIMED_OUT);
+    check_start(table, "SELECT 5\r\nFLUSHDB\r\n", "-TRYAGAIN database 5");
+    played_creation(TORC_STATUS_OK);
+    check(table, "DBSIZE\r\nRESET\r\nDBSIZE\r\n", ":0\r\n+RESET\r\n:1\r\n");
+    clear(table);
+}
+
+static void test_a_select_in_a_transaction_or_script(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    table->settings.may_flush = true;
+    fill(table, 1);
+    check(table, "MULTI\r\nSELECT 1\r\nDEL key:0\r\n", "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+    check_start(table, "EXEC\r\n", "-ERR torc-redis runs a MULTI on one key");
+    check_nothing_runs(table, "-ERR this connection has no database");
+    table->settings.exec_splits = true;
+    played_creation(TORC_STATUS_FORBIDDEN);
+    check(table, "MULTI\r\nSELECT 2\r\nDEL key:0\r\n", "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+    check_start(table, "EXEC\r\n", "*2\r\n-ERR DB index");
+    check_nothing_runs(table, "-ERR DB index");
+    played_creation(TORC_STATUS_OK);
+    check(table, "MULTI\r\nSELECT 3\r\nDEL key:0\r\nSELECT 0\r\nEXEC\r\n",
+        "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n+OK\r\n:0\r\n+OK\r\n");
+    check_start(table, "EVAL \"redis.pcall('select', 1) redis.call('del', KEYS[1])\" 1 key:0\r\n",
+        "-ERR torc runs scripts in one database");
+    check(table, "DBSIZE\r\n", ":1\r\n");
+    clear(table);
+}
+
 static void test_flush_empties_its_databases_and_no_other(void **state)
 {
     (void)state;
@@ -90,6 +177,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_select_waits_for_the_first_ring),
+        cmocka_unit_test(test_databases_exist_from_their_first_use),
+        cmocka_unit_test(test_commands_fail_with_their_database),
+        cmocka_unit_test(test_a_select_in_a_transaction_or_script),
         cmocka_unit_test(test_flush_empties_its_databases_and_no_other),
         cmocka_unit_test(test_a_flush_that_fails_says_so),
         cmocka_unit_test(test_randomkey_finds_each_key),

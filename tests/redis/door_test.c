@@ -150,37 +150,6 @@ static void test_limits(void **state)
     clear(table);
 }
 
-/* A client that sends and does not read is not read from either. Once it is gone, so is all that it
- * held, also where memory was too short for its answers. */
-static void deaf_client(uint64_t memory, size_t sent_min, size_t sent_max)
-{
-    struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", memory);
-    static char value[100000];
-    size_t space, sent = 0;
-    memset(value, 'x', sizeof value);
-    say(table, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100000\r\n");
-    say_bytes(table, value, sizeof value, SIZE_MAX);
-    check(table, "\r\n", "+OK\r\n");
-    while (connection_space(table->connection, &space) != NULL && sent < 100000) {
-        say(table, "GET k\r\n");
-        while (played_step(false) != 0)
-            continue;
-        sent++;
-    }
-    assert_in_range(sent, sent_min, sent_max);
-    assert_in_range(table->door.budget.used, 1, memory + 65536);
-    connection_lose(table->connection);
-    assert_true(connection_is_over(table->connection));
-    clear(table);
-}
-
-static void test_deaf_client(void **state)
-{
-    (void)state;
-    deaf_client(16 << 20, 30, 60);
-    deaf_client(1 << 20, 60, 1000);
-}
-
 /* With all memory in use, large requests and answers are refused, and small ones go on. */
 static void test_no_memory(void **state)
 {
@@ -239,28 +208,6 @@ static void test_the_body_of_an_http_request_is_not_run(void **state)
     clear(table);
 }
 
-/* Each look at the clock takes a millisecond. */
-static uint64_t slow_processor_ns(void)
-{
-    static uint64_t now_ns;
-    return now_ns += 1000000;
-}
-
-static void test_endless_scripts_let_others_take_turns(void **state)
-{
-    (void)state;
-    struct table *table = lay();
-    table->settings.processor_ns = slow_processor_ns;
-    const uint64_t begun_ns = slow_processor_ns();
-    for (unsigned i = 0; i < 60; i++)
-        say(table, "EVAL \"while 1 do end\" 0\r\n");
-    assert_true(slow_processor_ns() - begun_ns < 30000000);
-    settle(table);
-    table->said[table->bytes] = 0;
-    assert_non_null(strstr(table->said, "-TRYAGAIN the commands before this script"));
-    clear(table);
-}
-
 static void test_scripts_leave_most_memory_to_requests(void **state)
 {
     (void)state;
@@ -289,11 +236,9 @@ int main(void)
         cmocka_unit_test(test_too_late),
         cmocka_unit_test(test_many_keys),
         cmocka_unit_test(test_limits),
-        cmocka_unit_test(test_deaf_client),
         cmocka_unit_test(test_no_memory),
         cmocka_unit_test(test_exec_without_memory_for_a_value_answers_each_command_once),
         cmocka_unit_test(test_the_body_of_an_http_request_is_not_run),
-        cmocka_unit_test(test_endless_scripts_let_others_take_turns),
         cmocka_unit_test(test_scripts_leave_most_memory_to_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

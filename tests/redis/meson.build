@@ -5,11 +5,11 @@ test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c
   dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
 redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'table.c'),
   dependencies: [redis_door_dep, engine_dep, cmocka])
-foreach name : ['commands', 'database', 'door', 'login', 'scan']
+foreach name : ['commands', 'database', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'unsettled']
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
-    dependencies: [redis_door_dep, engine_dep, cmocka])
+    c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
-  if name == 'login'
+  if name not in ['commands', 'door', 'scan']
     door_tests += program
   endif
 endforeach
@@ -27,6 +27,8 @@ test('lab-redis-clients', files('lab_redis_clients'), env: lab_env, depends: [to
   suite: ['cluster', 'lab'], is_parallel: false, timeout: 240)
 test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], timeout: 120)
+test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,
+  depends: [torc_redis, executable('without-pwait2', 'without_pwait2.c', c_args: '-D_GNU_SOURCE')])
 test('unit-redis-doc', python, args: [files('commands.py'), torc_redis.full_path(), files('../../docs/REDIS.md')],
   depends: torc_redis, suite: 'unit')
 test('unit-redis-settings', python, args: [files('settings.py'), torc_redis.full_path()], depends: torc_redis, suite: 'unit')

@@ -5,6 +5,7 @@
 
 #include "tests/unit/engine/kv/kv_fixture.h"
 
+#define BUCKETS     20u
 #define CALLS       4096u
 #define PIECE_BYTES 1400u /* of a scan: as much as a packet has */
 
@@ -19,12 +20,23 @@ static struct {
     struct kv_fixture store;
     struct waiting waiting[CALLS];
     uint32_t count, limit;
+    struct waiting settling[CALLS];
+    uint32_t settling_count;
+    bool can_settle;
+    const struct waiting *ending; /* whose callback runs */
     uint64_t now_ms;
     uint16_t bucket; /* of scans */
     bool has_no_ring;
     struct torc_result trouble;
     uint32_t troubles;
     const struct torc_client *last_client;
+    uint64_t last_expiry;
+    struct torc_bucket_info buckets[BUCKETS], wanted;
+    uint32_t bucket_count;
+    uint16_t next_bucket;
+    enum torc_status creation;
+    torc_changed_callback changed; /* of the creation under way; or NULL */
+    void *changed_context;
 } played;
 
 static uint32_t blocks = 40000;
@@ -40,6 +52,16 @@ static uint64_t hash_of(uint16_t bucket, const void *key, size_t bytes)
     return fixture_hash(key, (uint32_t)bytes);
 }
 
+static void add_bucket(struct torc_bucket_info bucket)
+{
+    assert_true(played.bucket_count < BUCKETS);
+    bucket.id = played.next_bucket;
+    bucket.partitions = 1;
+    bucket.replicas = 3;
+    played.buckets[played.bucket_count++] = bucket;
+    played.next_bucket += 5;
+}
+
 struct torc_client *played_open(void)
 {
     memset(&played, 0, sizeof played);
@@ -47,12 +69,14 @@ struct torc_client *played_open(void)
     played.store.service->hash = hash_of;
     played.limit = CALLS;
     played.now_ms = 1;
+    add_bucket((struct torc_bucket_info){.name = "default"});
+    add_bucket((struct torc_bucket_info){.name = "redis-1", .eviction = TORC_EVICTION_OLDEST});
     return (struct torc_client *)&played;
 }
 
 void played_close(void)
 {
-    assert_int_equal(played.count, 0);
+    assert_int_equal(played.count + played.settling_count, 0);
     fixture_kv_free(&played.store);
 }
 
@@ -60,6 +84,17 @@ void played_trouble(enum torc_outcome outcome, enum torc_status status, uint32_t
 {
     played.trouble = (struct torc_result){.outcome = outcome, .status = status};
     played.troubles = times;
+}
+
+void played_settling(void)
+{
+    played.can_settle = true;
+}
+
+void played_decide(void)
+{
+    while (played.settling_count != 0)
+        played.waiting[played.count++] = played.settling[--played.settling_count];
 }
 
 void played_limit(uint32_t calls)
@@ -75,6 +110,29 @@ void played_ring(bool is_present)
 const struct torc_client *played_last_client(void)
 {
     return played.last_client;
+}
+
+void played_creation(enum torc_status status)
+{
+    played.creation = status;
+}
+
+void played_remove_bucket(void)
+{
+    played.bucket_count--;
+}
+
+uint32_t played_writes(void)
+{
+    uint32_t writes = 0;
+    for (uint32_t i = 0; i < played.count; i++)
+        writes += played.waiting[i].call.operation < TORC_OPERATION_GET;
+    return writes;
+}
+
+uint64_t played_last_expiry(void)
+{
+    return played.last_expiry;
 }
 
 void played_time(uint64_t now_ms)
@@ -154,12 +212,23 @@ static void end_scan(const struct waiting *waiting, bool has_trouble)
     waiting->scanned(waiting->context, &scanned);
 }
 
+static void end_creation(void)
+{
+    const torc_changed_callback callback = played.changed;
+    played.changed = NULL;
+    if (played.creation == TORC_STATUS_OK)
+        add_bucket(played.wanted);
+    callback(played.changed_context, &(struct torc_changed){.status = played.creation});
+}
+
 uint32_t played_step(bool is_reversed)
 {
     static struct waiting ending[CALLS];
     const uint32_t count = played.count;
     memcpy(ending, played.waiting, count * sizeof *ending);
     played.count = 0;
+    if (played.changed != NULL)
+        end_creation();
     for (uint32_t i = 0; i < count; i++) {
         const struct waiting *waiting = &ending[is_reversed ? count - 1 - i : i];
         struct torc_called called = {.result = played.trouble};
@@ -171,6 +240,7 @@ uint32_t played_step(bool is_reversed)
         }
         if (!has_trouble)
             called = do_call(&waiting->call);
+        played.ending = waiting;
         waiting->callback(waiting->context, &called);
     }
     return count;
@@ -185,8 +255,20 @@ int torc_client_call(struct torc_client *client, const struct torc_call *call,
     assert_true(call->timeout_ns != 0 && call->key_bytes != 0);
     if (played.count == played.limit)
         return -TORC_EAGAIN;
+    if (call->operation < TORC_OPERATION_GET)
+        played.last_expiry = call->expiry;
     played.waiting[played.count++] =
         (struct waiting){.call = *call, .callback = callback, .context = context};
+    return 0;
+}
+
+int torc_client_settle(struct torc_client *client, uint64_t timeout_ns)
+{
+    (void)client;
+    assert_true(timeout_ns != 0 && played.ending->call.operation < TORC_OPERATION_GET);
+    if (!played.can_settle)
+        return -TORC_EFORGOTTEN;
+    played.settling[played.settling_count++] = *played.ending;
     return 0;
 }
 
@@ -244,10 +326,8 @@ int torc_client_locate(const struct torc_client *client, const void *key, size_t
     char hash[TORC_DECIMAL_BYTES], uint32_t *partition)
 {
     (void)client;
-    (void)key;
-    (void)key_bytes;
     (void)hash;
-    *partition = 7;
+    *partition = key_bytes != 0 && *(const char *)key == '8' ? 8 : 7;
     return played.has_no_ring ? -TORC_EAGAIN : 0;
 }
 
@@ -257,19 +337,29 @@ const char *torc_client_trouble(const struct torc_client *client)
     return "";
 }
 
-/* Two buckets: the first, and that of database 1. */
 int torc_client_bucket_info(
     const struct torc_client *client, uint32_t index, struct torc_bucket_info *info)
 {
     (void)client;
-    *info = (struct torc_bucket_info){.id = (uint16_t)(index * 5),
-        .partitions = 1,
-        .replicas = 3,
-        .eviction = index == 0 ? TORC_EVICTION_NONE : TORC_EVICTION_OLDEST};
-    memcpy(info->name, index == 0 ? "default" : "redis-1", 8);
     if (played.has_no_ring)
         return -TORC_EAGAIN;
-    return index < 2 ? 0 : -TORC_ENOTFOUND;
+    if (index >= played.bucket_count)
+        return -TORC_ENOTFOUND;
+    *info = played.buckets[index];
+    return 0;
+}
+
+int torc_client_bucket_submit(struct torc_client *client, enum torc_bucket_verb verb,
+    const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
+    torc_changed_callback callback, void *context)
+{
+    played.last_client = client;
+    assert_true(verb == TORC_BUCKET_CREATE && fields == 0 && timeout_ns != 0);
+    assert_null(played.changed);
+    played.wanted = *wanted;
+    played.changed = callback;
+    played.changed_context = context;
+    return 0;
 }
 
 int torc_client_bucket(

@@ -22,6 +22,13 @@ uint32_t played_step(bool is_reversed);
 /* The next `times` calls end like this, without effect on the store. */
 void played_trouble(enum torc_outcome outcome, enum torc_status status, uint32_t times);
 
+/* From now on a write that ends as UNKNOWN can be settled, and waits for played_decide. At first
+ * torc_client_settle says that it is forgotten. */
+void played_settling(void);
+
+/* Lets the writes that are being settled go on: the next played_step ends them. */
+void played_decide(void);
+
 /* So many calls fit at a time; then torc_client_call returns -TORC_EAGAIN. */
 void played_limit(uint32_t calls);
 
@@ -30,6 +37,19 @@ void played_ring(bool is_present);
 
 /* Milliseconds since 1970, for keys that expire. */
 void played_time(uint64_t now_ms);
+
+/* The leader answers so if it is asked for a bucket. At first with OK, and it creates the bucket.
+ */
+void played_creation(enum torc_status status);
+
+/* Removes the bucket that was created last. */
+void played_remove_bucket(void);
+
+/* Number of writes that wait for played_step. */
+uint32_t played_writes(void);
+
+/* The expiry of the last write that was submitted. */
+uint64_t played_last_expiry(void);
 
 /* The client that the last call was submitted to. */
 const struct torc_client *played_last_client(void);

@@ -1,21 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/redis/table.h"
 
-/* Each look at the clock takes a microsecond. */
-static uint64_t processor_ns(void)
+/* One for all tables, since its process is slow to start under sanitizers. */
+static struct sandbox sandbox = {.patience_ns = UINT64_C(20000000000)};
+
+/* The process for scripts is the test's own program, whose main may be that of the fuzzer. */
+__attribute__((constructor)) static void before_main(int argc, char **argv)
 {
-    static uint64_t now_ns;
-    return now_ns += 1000;
+    sandbox_enter(argc, argv);
 }
 
 struct table *lay_with(enum door_order order, const char *password, uint64_t memory)
 {
     struct table *table = calloc(1, sizeof *table);
+    sandbox.limit_ns = 1000000000; /* tests of the limit set a shorter one */
     table->settings = (struct door_settings){.order = order,
         .password = password,
         .clients_max = 100,
         .memory_max = memory,
-        .processor_ns = processor_ns,
+        .sandbox = &sandbox,
         .version = "1"};
     door_init(&table->door, &table->settings, played_open());
     table->door.now_ns = 1;
@@ -60,7 +63,7 @@ void settle(struct table *table)
         hear(table);
         if (played_step(table->is_reversed) != 0)
             continue;
-        if (table->door.waiting == NULL)
+        if (table->door.waiting == NULL && table->door.held == NULL)
             break;
         table->door.now_ns += 50000000;
     }
@@ -90,13 +93,25 @@ void say(struct table *table, const char *text)
     say_bytes(table, text, strlen(text), SIZE_MAX);
 }
 
-void check(struct table *table, const char *request, const char *expected)
+static void ask(struct table *table, const char *request)
 {
     table->bytes = 0;
     say(table, request);
     settle(table);
     table->said[table->bytes] = 0;
+}
+
+void check(struct table *table, const char *request, const char *expected)
+{
+    ask(table, request);
     assert_string_equal(table->said, expected);
+}
+
+void check_start(struct table *table, const char *request, const char *start)
+{
+    ask(table, request);
+    if (strncmp(table->said, start, strlen(start)) != 0)
+        fail_msg("%.200s is answered with %s", request, table->said);
 }
 
 void clear(struct table *table)

@@ -40,7 +40,10 @@ void untouch(struct table *table);
 /* The door answers `request` with exactly this. */
 void check(struct table *table, const char *request, const char *expected);
 
-/* The same for lines, each without its end. */
+/* Its answer begins like this. */
+void check_start(struct table *table, const char *request, const char *start);
+
+/* The same as check for lines, each without its end. */
 struct line {
     const char *request, *reply;
 };

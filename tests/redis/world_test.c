@@ -34,8 +34,8 @@ struct user {
     unsigned commands, answered;
     uint64_t since_ns;            /* when it last sent a byte */
     uint32_t written, concluded;  /* the last number that it sent; that was answered */
-    uint32_t stored;              /* the last one that was answered with OK */
-    bool is_unknown[NUMBERS_MAX]; /* such a write may take effect at any later time */
+    uint32_t stored;              /* the last one that was answered with OK, or read */
+    bool is_unknown[NUMBERS_MAX]; /* such a write may have taken effect */
 };
 
 static struct {
@@ -49,6 +49,7 @@ static struct {
     uint32_t counted, unknown, errors, highest;
 } sim;
 
+static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
 static uint64_t first_seed = 1, seeds = 2;
 
 /* ---- what libtorc takes from its host ---- */
@@ -110,11 +111,6 @@ static void net_release(struct torc_net *net, unsigned queue)
 static void net_close(struct torc_net *net)
 {
     (void)net;
-}
-
-static uint64_t processor_ns(void)
-{
-    return 0;
 }
 
 /* ---- users ---- */
@@ -214,7 +210,10 @@ static void judge(struct user *user, enum expected expected, const char *reply)
         user->stored = *reply == '+' ? user->concluded : user->stored;
     } else if (expected == EXPECT_READ && *reply != '-') {
         const uint32_t number = *reply == '$' ? 0 : (uint32_t)strtoul(reply, NULL, 10);
-        assert_true(number == user->stored || user->is_unknown[number]);
+        assert_true(number == user->stored || (number > user->stored && user->is_unknown[number]));
+        /* What was read stands: no unknown write takes effect later. */
+        memset(user->is_unknown, 0, (user->concluded + 1) * sizeof *user->is_unknown);
+        user->stored = number;
     }
 }
 
@@ -304,7 +303,7 @@ static void run_world(uint64_t seed)
     const struct door_settings settings = {.order = (enum door_order)(seed % 2),
         .password = "",
         .memory_max = 16 << 20,
-        .processor_ns = processor_ns};
+        .sandbox = &sandbox};
     memset(&sim, 0, sizeof sim);
     sim.world = world_create(&(struct world_config){.seed = seed,
         .nodes = 3,
@@ -350,6 +349,7 @@ int main(int count, char **values)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_command_is_answered_once_and_in_time)};
+    sandbox_enter(count, values);
     if (count == 3) {
         first_seed = strtoull(values[1], NULL, 10);
         seeds = strtoull(values[2], NULL, 10);

@@ -16,8 +16,7 @@ uint8_t *change_make_empty(struct change *change, size_t bytes)
         reply_error(change->reply, ERROR_NO_MEMORY);
         return NULL;
     }
-    const uint64_t expiry = change->record.exists ? change->record.expiry : TORC_EXPIRY_NEVER;
-    record_write(&change->record, (struct word){made, bytes}, expiry);
+    record_write(&change->record, (struct word){made, bytes}, TORC_EXPIRY_KEPT);
     return made;
 }
 

@@ -22,13 +22,14 @@ struct record {
     uint64_t expiry;   /* TORC_EXPIRY_NEVER, ms since 1970, TORC_EXPIRY_IN(ms), or TORC_EXPIRY_KEPT:
                           as it was, and not known */
     bool is_written;   /* the value is another one */
-    bool is_moved;     /* the expiry is another one */
+    bool is_moved;     /* the expiry is another one; else the cluster is told to keep it */
+    bool is_touched;   /* a cache is to store it again, even if it is as it was */
 };
 
 struct command;
 
 struct change {
-    struct command *command; /* that asks for it */
+    struct command *command; /* that asks for it; NULL in a script */
     const struct words *words;
     uint32_t key; /* number of the word that is the key */
     struct record record;
@@ -38,19 +39,22 @@ struct change {
     uint32_t count;      /* of keys: commands on several keys answer with the sum */
 };
 
+/* `expiry` may be TORC_EXPIRY_KEPT. */
+static inline void record_move(struct record *record, uint64_t expiry)
+{
+    if (expiry == TORC_EXPIRY_KEPT)
+        return;
+    record->expiry = expiry;
+    record->is_moved = true;
+}
+
 /* The value is used where it lies: in the request, in change->made, or static. */
 static inline void record_write(struct record *record, struct word value, uint64_t expiry)
 {
+    record_move(record, expiry == TORC_EXPIRY_KEPT && !record->exists ? TORC_EXPIRY_NEVER : expiry);
     record->exists = true;
     record->value = value;
-    record->expiry = expiry;
     record->is_written = true;
-}
-
-static inline void record_move(struct record *record, uint64_t expiry)
-{
-    record->expiry = expiry;
-    record->is_moved = true;
 }
 
 static inline void record_remove(struct record *record)

@@ -75,12 +75,14 @@ void answer_reset(struct command *command);
 void answer_subscribe(struct command *command);
 void answer_wait(struct command *command);
 
+/* database.c */
+void run_select(struct command *command);
+
 /* database_commands.c */
 struct flush;
 /* Frees what an answered command holds. NULL is allowed. */
 void flush_free(struct flush *flush);
 void run_flush(struct command *command);
-void run_select(struct command *command);
 
 /* transaction.c */
 void change_watch(struct change *change);
@@ -115,5 +117,6 @@ void answer_info(struct command *command);
 void answer_latency(struct command *command);
 void answer_slowlog(struct command *command);
 void answer_time(struct command *command);
+void reply_time_of_day(struct reply *reply, uint64_t now_ms);
 
 #endif

@@ -14,6 +14,7 @@
 #include "tools/redis/commands.h"
 #include "tools/redis/errors.h"
 
+static void advance(struct connection *connection);
 static void work(struct connection *connection);
 
 /* ---- opening and closing ---- */
@@ -28,6 +29,7 @@ struct connection *connection_open(struct door *door, void *owner)
     connection->id = ++door->counters.connections;
     connection->parser.word.budget = &door->budget;
     connection->out.budget = &door->budget;
+    connection->backlog.budget = &door->budget;
     connection->last = &connection->first;
     connection->login = login_hold(door_open_login(door));
     connection->link = &door->connections;
@@ -46,6 +48,7 @@ void connection_close(struct connection *connection)
         input_release(connection->input);
     transaction_free(connection->transaction);
     connection_use(connection, NULL);
+    backlog_clear(&connection->backlog);
     buffer_free(&connection->parser.word);
     buffer_free(&connection->out);
     *connection->link = connection->next;
@@ -59,15 +62,6 @@ void connection_use(struct connection *connection, struct login *login)
 {
     login_release(connection->door, connection->login);
     connection->login = login_hold(login);
-}
-
-struct torc_bucket_info connection_bucket(const struct connection *connection)
-{
-    struct torc_bucket_info bucket;
-    for (uint32_t i = 0; torc_client_bucket_info(connection->login->client, i, &bucket) == 0; i++)
-        if (bucket.id == connection->bucket)
-            return bucket;
-    return (struct torc_bucket_info){0};
 }
 
 void connection_touch(struct connection *connection)
@@ -89,18 +83,40 @@ bool connection_is_over(const struct connection *connection)
 
 /* ---- bytes in ---- */
 
+/* The memory of answers is freed only once all are sent, so those that were sent count too. */
+static bool is_backed_up(const struct connection *connection)
+{
+    return connection->out.used >=
+           (connection->login != NULL ? CONNECTION_ANSWERS_MAX : INPUT_BYTES);
+}
+
 static bool wants_requests(const struct connection *connection)
 {
-    const size_t answers_max = connection->login != NULL ? CONNECTION_ANSWERS_MAX : INPUT_BYTES;
     return !connection->is_ending && connection->commands < CONNECTION_COMMANDS_MAX &&
-           connection->out.used - connection->sent < answers_max;
+           !is_backed_up(connection);
+}
+
+static bool wants_input(const struct connection *connection)
+{
+    /* How long a request may be depends on how the login ends. */
+    const bool is_logging_in = connection->login == NULL && connection->is_exclusive;
+    return !is_logging_in && wants_requests(connection);
+}
+
+/* True if nothing goes on before the client reads, which it may do only after it has sent all. */
+static bool waits_for_client(const struct connection *connection)
+{
+    return connection->login != NULL &&
+           (is_backed_up(connection) || (connection->is_ending && connection->out.used != 0));
 }
 
 bool connection_wants_bytes(const struct connection *connection)
 {
-    /* How long a request may be depends on how the login ends. */
-    const bool is_logging_in = connection->login == NULL && connection->is_exclusive;
-    return !connection->has_finished && !is_logging_in && wants_requests(connection);
+    if (connection->has_finished)
+        return false;
+    if (waits_for_client(connection))
+        return backlog_may_grow(&connection->backlog);
+    return connection->backlog.bytes == 0 && wants_input(connection);
 }
 
 /* Moves the request under way to an input that has `more` bytes more. False: no memory. */
@@ -124,14 +140,12 @@ static bool enlarge(struct connection *connection, size_t more)
     return true;
 }
 
-uint8_t *connection_space(struct connection *connection, size_t *bytes)
+/* Returns where the next *bytes bytes of requests go. NULL: no memory. */
+static uint8_t *input_space(struct connection *connection, size_t *bytes)
 {
     struct request_parser *parser = &connection->parser;
     struct input *input = connection->input;
     const size_t more = parser->wanted != 0 ? parser->wanted : 1;
-    *bytes = 0;
-    if (!connection_wants_bytes(connection))
-        return NULL;
     if (input != NULL && input->holders == 1 && connection->begin == connection->end)
         connection->begin = connection->end = 0;
     const bool may_grow =
@@ -142,7 +156,7 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
             request_refuse(parser);
         else
             request_refuse_anonymous(parser);
-        work(connection);
+        advance(connection);
         if (!enlarge(connection, 1))
             return NULL;
     }
@@ -150,9 +164,23 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
     return connection->input->bytes + connection->end;
 }
 
+uint8_t *connection_space(struct connection *connection, size_t *bytes)
+{
+    *bytes = 0;
+    if (!connection_wants_bytes(connection))
+        return NULL;
+    connection->fills_backlog = waits_for_client(connection) &&
+                                !(MUTANT(backlog_overtaken) && connection->backlog.bytes != 0);
+    return connection->fills_backlog ? backlog_space(&connection->backlog, bytes)
+                                     : input_space(connection, bytes);
+}
+
 void connection_received(struct connection *connection, size_t bytes)
 {
-    connection->end += bytes;
+    if (connection->fills_backlog)
+        backlog_added(&connection->backlog, bytes);
+    else
+        connection->end += bytes;
     work(connection);
 }
 
@@ -165,6 +193,7 @@ void connection_finish(struct connection *connection)
 void connection_lose(struct connection *connection)
 {
     connection->is_lost = connection->has_finished = true;
+    backlog_clear(&connection->backlog);
     buffer_free(&connection->out);
     connection->sent = 0;
     work(connection); /* answers that waited for memory go nowhere */
@@ -216,6 +245,7 @@ static void identify(struct command *command)
         command->connection->is_ending |= word_is(name, "post") || word_is(name, "host:");
     } else if (command_fits(kind, &command->words, reply)) {
         command->kind = kind;
+        command->connection->is_ending |= kind->answer == answer_quit && !MUTANT(runs_after_quit);
         if (kind->answer == answer_auth || kind->answer == answer_hello)
             command->kind = auth_kind(command);
     }
@@ -322,7 +352,6 @@ static void begin_commands(struct connection *connection)
         struct command *command = connection->waiting;
         const struct command_kind *kind = command->kind;
         command->reply.is_resp3 = connection->is_resp3;
-        command->bucket = connection->bucket;
         if (kind == NULL || !is_allowed(command)) {
             transaction_break(connection);
             command->state = COMMAND_DONE;
@@ -351,6 +380,8 @@ void command_run(struct command *command)
     if (command->kind->answer != NULL) {
         command->kind->answer(command);
         connection_answered(command);
+    } else if (!database_enter(command)) {
+        return;
     } else if (command->kind->run != NULL) {
         command->kind->run(command);
     } else {
@@ -410,11 +441,14 @@ static bool send_reply(struct connection *connection, struct reply *reply)
 
 void command_free(struct command *command)
 {
+    buffer_free(&command->reply.buffer);
+    command->connection = NULL;
+    if (command->unsettled != 0)
+        return;
     command_end(command);
     transaction_free(command->transaction);
     scan_free(command->scan);
     flush_free(command->flush);
-    buffer_free(&command->reply.buffer);
     words_release(&command->words);
     free(command);
 }
@@ -439,9 +473,9 @@ static bool end_commands(struct connection *connection)
 
 /* ---- all of it ---- */
 
-/* Does what can be done now. If a call from here leads here again, the outer one repeats its loop.
- */
-static void work(struct connection *connection)
+/* Does what can be done with the input. If a call from here leads here again, the outer one repeats
+ * its loop. */
+static void advance(struct connection *connection)
 {
     connection->has_work = true;
     if (connection->is_working)
@@ -455,4 +489,24 @@ static void work(struct connection *connection)
         connection->has_work |= end_commands(connection) && connection->input != NULL;
     }
     connection->is_working = false;
+}
+
+/* The same, and then with the backlog. */
+static void work(struct connection *connection)
+{
+    struct backlog *backlog = &connection->backlog;
+    advance(connection);
+    while (backlog->bytes != 0 && !connection->is_working && wants_input(connection)) {
+        size_t bytes;
+        uint8_t *space = input_space(connection, &bytes);
+        if (space == NULL || backlog->bytes == 0) {
+            connection->is_ending = true; /* not even memory to say so */
+            connection_touch(connection);
+            break;
+        }
+        connection->end += backlog_take(backlog, space, bytes);
+        advance(connection);
+    }
+    if (connection->is_ending)
+        backlog_clear(backlog);
 }

@@ -5,13 +5,15 @@
 #ifndef REDIS_CONNECTION_H
 #define REDIS_CONNECTION_H
 
+#include "tools/redis/backlog.h"
 #include "tools/redis/command.h"
+#include "tools/redis/database.h"
 #include "tools/redis/door.h"
 #include "tools/redis/task.h"
 #include "tools/redis/transaction.h"
 
 #define CONNECTION_COMMANDS_MAX  64u        /* under way; then the door reads no more */
-#define CONNECTION_ANSWERS_MAX   (4u << 20) /* bytes that the client has not taken; likewise */
+#define CONNECTION_ANSWERS_MAX   (4u << 20) /* bytes; then requests wait until all are sent */
 #define CONNECTION_NAME_BYTES    64u
 #define CONNECTION_ADDRESS_BYTES 56u
 
@@ -22,11 +24,12 @@ enum command_state {
 };
 
 struct command {
-    struct connection *connection;
+    struct connection *connection;   /* NULL: only unsettled writes still need the command */
     struct command *next;            /* of the connection */
     const struct command_kind *kind; /* NULL: refused, `reply` has the error */
     enum command_state state;
-    uint16_t bucket;
+    uint16_t bucket;    /* of the connection's database, from database_enter on */
+    uint32_t unsettled; /* of its writes */
     uint64_t deadline_ns;
     struct words words;
     struct reply reply;
@@ -55,6 +58,7 @@ struct connection {
     struct input *input;
     size_t begin, end;
     struct request_parser parser;
+    struct backlog backlog; /* what came behind `input` */
 
     /* Commands, oldest first; `waiting` is the first that has not begun. */
     struct command *first, **last;
@@ -70,8 +74,8 @@ struct connection {
 
     char name[CONNECTION_NAME_BYTES];
     char reached_at[CONNECTION_ADDRESS_BYTES]; /* HOST:PORT of the door, if cluster.is_alone */
-    uint16_t bucket;
-    uint8_t database;
+    int16_t database;   /* or DATABASE_NONE. Changes only while no other command runs */
+    bool fills_backlog; /* connection_space returned a place in it */
     bool is_resp3;
     bool is_exclusive; /* a command runs that must be alone */
     bool is_ending;    /* takes no more requests; ends once all is answered */
@@ -120,7 +124,7 @@ void connection_close(struct connection *connection);
 /* Runs a command that is marked as running. connection_answered follows, perhaps at once. */
 void command_run(struct command *command);
 
-/* Frees an answered command and all that it holds. */
+/* Frees an answered command and all that it holds, as soon as its writes are settled. */
 void command_free(struct command *command);
 
 /* A command that was running has its reply. */
@@ -132,8 +136,5 @@ void command_refuse(struct command *command, const char *error);
 /* Answers a command without keys that is a part of an EXEC or a script. */
 void connection_answer_part(struct connection *connection, const struct command_kind *kind,
     const struct words *words, struct reply *reply);
-
-/* Describes the bucket of the connection's database. All 0 if the client's ring lacks it. */
-struct torc_bucket_info connection_bucket(const struct connection *connection);
 
 #endif

@@ -30,9 +30,9 @@ void answer_echo(struct command *command)
     reply_string(&command->reply, word.at, word.bytes);
 }
 
+/* The connection has been ending since the request was read. */
 void answer_quit(struct command *command)
 {
-    command->connection->is_ending = true;
     answer_ok(command);
 }
 
@@ -44,7 +44,6 @@ void answer_reset(struct command *command)
     transaction_discard(connection);
     connection->name[0] = 0;
     connection->database = 0;
-    connection->bucket = 0;
     reply_simple(&command->reply, "RESET");
 }
 
@@ -72,7 +71,7 @@ bool command_name_connection(struct command *command, struct word name)
 
 static int describe(const struct connection *connection, char *line, size_t bytes)
 {
-    return snprintf(line, bytes, "id=%llu name=%s db=%u cmds=%u omem=%zu user=%s resp=%u\n",
+    return snprintf(line, bytes, "id=%llu name=%s db=%d cmds=%u omem=%zu user=%s resp=%u\n",
         (unsigned long long)connection->id, connection->name, connection->database,
         connection->commands, connection->out.used - connection->sent,
         connection->login != NULL ? connection->login->name : "", connection->is_resp3 ? 3 : 2);

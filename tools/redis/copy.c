@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/copy.h"
 
+#include "engine/base/mutant.h"
+
 void copy_begin(struct copy *copy, const struct change *change)
 {
     struct buffer_budget *budget = change->made->budget;
@@ -27,6 +29,10 @@ static bool run_on_key(struct copy *copy, const struct command_kind *kind,
         .now_ms = copy->now_ms};
     made->used = 0;
     kind->change(&change);
+    /* The next command is not to see a key that this one has let expire. */
+    if (change.record.is_moved && record_left_ms(&change.record, copy->now_ms) == 0 &&
+        !MUTANT(expired_copy_stays))
+        record_remove(&change.record);
     struct word *value = &change.record.value;
     if (value->at != before && value->bytes != 0 && made->used == 0) {
         /* It lies in the words, which a script does not keep. */

@@ -9,7 +9,7 @@
 #include "tools/redis/command.h"
 
 struct copy {
-    struct command *command; /* that needs the copy: EXEC or EVAL */
+    struct command *command; /* the EXEC that needs the copy; NULL: a script does */
     struct word key;
     struct record record;
     uint64_t now_ms;

@@ -1,97 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Commands about whole databases: SELECT, FLUSHDB and FLUSHALL.
+ * FLUSHDB and FLUSHALL.
  */
 #include <torc/scan.h>
 
-#include <stdio.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
 
-#define DATABASES     256u
-#define SELECT_NS     300000000u /* that SELECT waits for a ring with a bucket that was just made */
-#define LOOK_AGAIN_NS 20000000u  /* between two questions for such a ring */
 #define FLUSH_LAST_NS 200000000u /* that the last piece of a flush has at least */
-
-/* Database 0 is the bucket "default", database n the bucket "redis-n". False: the client's ring has
- * no such bucket, or there is no ring yet. */
-static bool find_bucket(const struct torc_client *client, uint32_t database, uint16_t *bucket)
-{
-    struct torc_bucket_info info;
-    char name[TORC_BUCKET_NAME_BYTES];
-    *bucket = 0;
-    if (database == 0)
-        return true;
-    snprintf(name, sizeof name, "redis-%u", database);
-    for (uint32_t i = 0; torc_client_bucket_info(client, i, &info) == 0; i++) {
-        if (strcmp(info.name, name) == 0) {
-            *bucket = info.id;
-            return true;
-        }
-    }
-    return false;
-}
-
-/* ---- SELECT ---- */
-
-/* Asks the cluster for a newer ring, and does not wait for it. Not possible in a callback. */
-static void look_for_database(struct command *command)
-{
-    struct login *login = command->connection->login;
-    const uint64_t now_ns = command->connection->door->now_ns;
-    uint16_t none;
-    if (now_ns >= login->look_ns) {
-        login->look_ns = now_ns + LOOK_AGAIN_NS;
-        (void)torc_client_bucket(login->client, "", 0, &none);
-    }
-    run_select(command);
-}
-
-void run_select(struct command *command)
-{
-    struct connection *connection = command->connection;
-    const struct torc_client *client = connection->login->client;
-    struct torc_bucket_info first;
-    const bool has_ring = torc_client_bucket_info(client, 0, &first) == 0;
-    const uint64_t until_ns = command->deadline_ns - (has_ring ? DOOR_ANSWER_NS - SELECT_NS : 0);
-    uint16_t bucket;
-    int64_t number;
-    if (!word_number(word_at(&command->words, 1), &number)) {
-        reply_error(&command->reply, ERROR_NOT_A_NUMBER);
-    } else if (number < 0 || number >= DATABASES) {
-        reply_error(&command->reply, "ERR DB index is out of range");
-    } else if (find_bucket(client, (uint32_t)number, &bucket)) {
-        connection->database = (uint8_t)number;
-        connection->bucket = bucket;
-        answer_ok(command);
-    } else if (connection->door->now_ns < until_ns) {
-        door_wait(command, look_for_database);
-        return;
-    } else if (has_ring) {
-        reply_error(&command->reply,
-            "ERR DB index is out of range: \"torc bucket create redis-%u\" makes this database",
-            (unsigned)number);
-    } else {
-        reply_loading(&command->reply, client);
-    }
-    connection_answered(command);
-}
-
-/* ---- FLUSHDB, FLUSHALL ---- */
 
 /* A piece of a scan is listed, then its keys are deleted, and so on. */
 struct flush {
     struct command *command;
-    uint32_t database, last_database;
+    int database, last_database;
     struct torc_scan piece;     /* that is asked for next */
     bool is_listed;             /* the last piece of the database came */
     struct buffer keys;         /* of one piece: each a uint16_t with its length, and its bytes */
     size_t submitted;           /* bytes of `keys` */
     uint32_t deleting;          /* calls under way */
     struct torc_result failure; /* the last one; outcome DONE: none */
+    struct unsettled unsettled; /* of all deletes under way, once one has ended as UNKNOWN */
 };
 
 static void go_on(struct command *command);
@@ -127,10 +59,22 @@ static void listed(void *context, const struct torc_scanned *piece)
 static void deleted(void *context, const struct torc_called *called)
 {
     struct flush *flush = context;
+    struct command *command = flush->command;
+    if (flush->unsettled.command != NULL) { /* it is answered */
+        if (!unsettled_goes_on(flush->unsettled.login, &called->result) && --flush->deleting == 0)
+            unsettled_end(&flush->unsettled);
+        return;
+    }
     if (called->result.outcome != TORC_DONE)
         flush->failure = called->result;
-    if (--flush->deleting == 0)
-        go_on(flush->command);
+    if (unsettled_goes_on(command->connection->login, &called->result)) {
+        unsettled_begin(&flush->unsettled, command, (struct word){0});
+        command->connection->door->counters.unknown++;
+        command_refuse(
+            command, "UNKNOWN some keys are left, and some of them may still be deleted");
+    } else if (--flush->deleting == 0) {
+        go_on(command);
+    }
 }
 
 /* Submits as many deletes as the client takes. */
@@ -161,7 +105,7 @@ static bool next_database(struct flush *flush)
     struct command *command = flush->command;
     flush->is_listed = false;
     while (flush->database++ < flush->last_database)
-        if (find_bucket(command->connection->login->client, flush->database, &command->bucket))
+        if (database_find(command->connection->login, flush->database, &command->bucket))
             return true;
     return false;
 }
@@ -171,13 +115,21 @@ static void go_on(struct command *command)
 {
     struct flush *flush = command->flush;
     struct torc_client *client = command->connection->login->client;
-    const uint64_t now_ns = command->connection->door->now_ns;
+    const struct door *door = command->connection->door;
+    const uint64_t now_ns = door->now_ns;
+    const bool is_late = now_ns + FLUSH_LAST_NS >= command->deadline_ns;
     const bool has_keys = flush->submitted < flush->keys.used;
     if (flush->failure.outcome != TORC_DONE) {
         reply_failure(&command->reply, command, NULL, &flush->failure);
     } else if (!has_keys && flush->is_listed && !next_database(flush)) {
         answer_ok(command);
-    } else if (now_ns + FLUSH_LAST_NS >= command->deadline_ns) {
+    } else if (unsettled_in_bucket(door, command->bucket) && !MUTANT(flush_overtakes)) {
+        if (!is_late) {
+            door_wait(command, go_on);
+            return;
+        }
+        reply_error(&command->reply, ERROR_UNSETTLED);
+    } else if (is_late) {
         reply_error(&command->reply,
             "ERR torc-redis deletes keys for about a second, and some are left: send the command "
             "again, or use torc delete --prefix");

@@ -4,10 +4,13 @@
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 
+#define HELD_NS 10000000u
+
 void door_init(struct door *door, const struct door_settings *settings, struct torc_client *client)
 {
     door->settings = settings;
     door->budget.max = settings->memory_max;
+    door->held_last = &door->held;
     door->own =
         (struct login){.client = client, .name = "default", .delayed_last = &door->own.delayed};
     door->logins = client != NULL ? &door->own : NULL;
@@ -50,8 +53,43 @@ static void resume_tasks(struct login *login)
     }
 }
 
+/* Submits each call again, or refuses it as too late, or lets it wait again in its order. */
+static void resume_all(struct task **first, struct task ***last)
+{
+    struct task *task = *first;
+    *first = NULL;
+    *last = first;
+    while (task != NULL) {
+        struct task *next = task->next;
+        task_retry(task);
+        task = next;
+    }
+}
+
+/* Called when a write was settled, and else now and then. Unsettled writes have no deadline, so
+ * they may keep a login's delayed calls waiting beyond theirs. */
+static void resume_held(struct door *door)
+{
+    door->held_ns = door->now_ns + HELD_NS;
+    resume_all(&door->held, &door->held_last);
+    for (struct login *i = door->logins; i != NULL; i = i->next)
+        if (i->unsettled.all != 0)
+            resume_all(&i->delayed, &i->delayed_last);
+}
+
+bool door_has_held(const struct door *door)
+{
+    bool has_delayed = false;
+    for (const struct login *i = door->logins; i != NULL && door->unsettled.count != 0; i = i->next)
+        has_delayed |= i->delayed != NULL;
+    return door->held != NULL || has_delayed;
+}
+
 void door_step(struct door *door)
 {
+    door->scripts_ns = 0;
+    if (door_has_held(door) && door->now_ns >= door->held_ns)
+        resume_held(door);
     logins_check(door);
     struct command *command = door->waiting;
     door->waiting = NULL;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The door: Redis connections in front of a torc cluster. It makes no system calls. server.c gives
- * it the bytes that came in and the time, and sends what it answers.
+ * The door: Redis connections in front of a torc cluster. It makes no system calls but those of
+ * sandbox.c. server.c gives it the bytes that came in and the time, and sends what it answers.
  *
  *   request.c -> connection.c -> commands.c -> task.c -> torc_client_call
  *   bytes        order           keys          one key
@@ -16,6 +16,7 @@
 #include "tools/redis/buffer.h"
 #include "tools/redis/cluster.h"
 #include "tools/redis/login.h"
+#include "tools/redis/sandbox.h"
 
 /* A command is answered after this time at the latest: clients repeat what is not answered, some
  * of them after 2 s. */
@@ -37,10 +38,10 @@ struct door_settings {
     const char *seeds;    /* for the clients of accounts: addresses, since a name would block */
     uint32_t clients_max;
     struct cluster cluster;
-    uint64_t memory_max;            /* bytes of requests and answers under way */
-    uint16_t port;                  /* that it listens on */
-    const char *version;            /* of torc */
-    uint64_t (*processor_ns)(void); /* time that this thread has computed: scripts have a limit */
+    uint64_t memory_max;     /* bytes of requests and answers under way */
+    uint16_t port;           /* that it listens on */
+    const char *version;     /* of torc */
+    struct sandbox *sandbox; /* runs the scripts */
 };
 
 struct door_counters {
@@ -66,8 +67,12 @@ struct door {
     struct connection *connections; /* all of them */
     uint32_t clients;               /* how many */
     struct scripts *scripts;        /* that clients loaded; NULL: none */
+    uint64_t scripts_ns;            /* for how long scripts have run since the last door_step */
     struct connection *touched;     /* with answers to send, or ended: for server.c */
     struct command *waiting;        /* see door_wait */
+    struct unsettled_table unsettled;
+    struct task *held, **held_last; /* whose calls wait for an unsettled write, oldest first */
+    uint64_t held_ns;               /* when they are looked at again */
     struct login *logins;           /* all that have a client; `own` is the last */
     struct login own;               /* of the user "default" */
 };
@@ -89,6 +94,9 @@ struct login *door_open_login(struct door *door);
  * call. The next door_step calls `resume`, outside of any callback of a torc client.
  */
 void door_wait(struct command *command, void (*resume)(struct command *command));
+
+/* True if calls wait for unsettled writes: door_step must then be called without an event, too. */
+bool door_has_held(const struct door *door);
 
 /* Call after the torc clients were polled: resumes commands and calls that had to wait. */
 void door_step(struct door *door);

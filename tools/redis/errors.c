@@ -75,7 +75,8 @@ void reply_failure(struct reply *reply, const struct command *command, const str
     const bool is_write = call != NULL && call->operation < TORC_OPERATION_GET;
     if (result->outcome == TORC_OUTCOME_UNKNOWN && is_write) {
         door->counters.unknown++;
-        reply_error(reply, "UNKNOWN it may have taken effect: read the key before you try again");
+        reply_error(reply, "UNKNOWN it may have taken effect, or still take it. Read the key "
+                           "through this torc-redis, which answers once that is decided");
         return;
     }
     /* Without a call, any key shows whether the client has a ring. */

@@ -8,6 +8,9 @@
 
 #include "tools/redis/connection.h"
 
+#define ERROR_UNSETTLED                                                                            \
+    "TRYAGAIN an earlier write that ended as UNKNOWN is not decided yet; see torc status if this " \
+    "lasts"
 #define ERROR_ACCOUNT_GONE "NOAUTH the account was renewed or removed: log in with a valid secret"
 
 /* Writes the error for a result that is not DONE. `call` is NULL for a scan or a flush. If the

@@ -34,7 +34,7 @@ static bool expiry_read(struct change *change, struct word word, enum expiry_uni
         refuse_time(change);
         return false;
     }
-    *left_ms = from == EXPIRY_AT ? ms - now : ms;
+    *left_ms = from == EXPIRY_AT && ms >= 0 ? ms - now : ms;
     *expiry = from == EXPIRY_AT ? (uint64_t)ms : TORC_EXPIRY_IN(ms);
     return true;
 }

@@ -36,9 +36,7 @@ void change_exists(struct change *change)
 void change_touch(struct change *change)
 {
     change->count = change->record.exists;
-    if (change->record.exists &&
-        connection_bucket(change->command->connection).eviction != TORC_EVICTION_NONE)
-        record_move(&change->record, change->record.expiry);
+    change->record.is_touched = change->record.exists;
 }
 
 void change_type(struct change *change)

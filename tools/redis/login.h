@@ -11,6 +11,8 @@
 
 #include <torc/account.h>
 
+#include "tools/redis/database.h"
+#include "tools/redis/unsettled.h"
 #include "tools/redis/words.h"
 
 #define LOGIN_CHECKS_MAX      64u /* logins that wait for the nodes' answer at a time */
@@ -31,12 +33,13 @@ struct login {
     struct login *next; /* of door->logins */
     struct torc_client *client;
     enum login_state state;
-    uint32_t holders;                     /* connections, and AUTH commands that wait */
+    uint32_t holders;                     /* connections, AUTH commands, unsettled writes */
     uint64_t origin;                      /* of the connection that opened it */
     uint64_t accepted_ns;                 /* when a node last accepted the secret */
     uint64_t released_ns;                 /* when a holder last left */
-    uint64_t look_ns;                     /* SELECT asks for no newer ring before */
     struct task *delayed, **delayed_last; /* calls that the client had no place for */
+    struct database_requests databases;
+    struct unsettled_counts unsettled;
     char name[TORC_ACCOUNT_NAME_BYTES];
     char secret[TORC_ACCOUNT_SECRET_BYTES];
     bool is_watched;  /* server.c: epoll has the client's descriptor */

@@ -4,29 +4,24 @@
 #include <lauxlib.h>
 #include <lua.h>
 #include <lualib.h>
-#include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/redis/commands.h"
-#include "tools/redis/connection.h"
+#define LUA_MEMORY_MAX (8u << 20) /* bytes that a script may use */
+#define DEPTH_MAX      32         /* of tables in a script's answer */
+#define NUMBER_BYTES   32u
 
-#define HOOK_INSTRUCTIONS 100 /* between two looks at the clock */
-#define DEPTH_MAX         32  /* of tables in a script's answer */
-#define PATTERN_STEPS_MAX 1e8 /* that a pattern may take at worst */
-
-struct run {
-    struct command *command;
-    struct word text;
-    struct copy *copy;
-    uint64_t (*processor_ns)(void); /* processor time, in ns */
-    size_t memory;                  /* bytes in use */
-    uint64_t end_ns;
-    struct buffer words; /* of a command that the script calls */
-    struct reply reply;  /* to it */
+struct lua {
+    lua_State *state;
+    size_t memory, memory_max; /* bytes */
+    const struct lua_script *script;
+    struct reply *answer; /* of the script */
+    struct buffer words;  /* of a command that the script calls */
+    struct reply reply;   /* to it */
 };
 
-static struct run *run_of(lua_State *lua)
+static struct lua *run_of(lua_State *lua)
 {
     void *run;
     lua_getallocf(lua, &run);
@@ -44,8 +39,8 @@ static _Noreturn void fail(lua_State *lua, const char *why)
 
 static void *allocate(void *context, void *memory, size_t before, size_t after)
 {
-    struct run *run = context;
-    if (after > before && run->memory + (after - before) > LUA_MEMORY_MAX)
+    struct lua *run = context;
+    if (after > before && run->memory + (after - before) > run->memory_max)
         return NULL;
     if (after == 0) {
         free(memory);
@@ -58,36 +53,27 @@ static void *allocate(void *context, void *memory, size_t before, size_t after)
     return moved;
 }
 
-/* After its time the script is stopped at each instruction, so that no pcall lets it go on. */
-static void look_at_clock(lua_State *lua, lua_Debug *debug)
+/* Calls the function that a guard stands in front of. */
+static int call_guarded(lua_State *lua)
 {
-    (void)debug;
-    const struct run *run = run_of(lua);
-    if (run->processor_ns() < run->end_ns)
-        return;
-    lua_sethook(lua, look_at_clock, LUA_MASKCOUNT, 1);
-    luaL_error(lua, "the script took longer than %d ms", (int)(LUA_TIME_NS / 1000000));
-}
-
-/* find, match, gmatch, gsub: refuses patterns that could take very long. */
-static int match(lua_State *lua)
-{
-    size_t bytes, pattern_bytes;
-    unsigned repeats = 0;
-    (void)luaL_checklstring(lua, 1, &bytes);
-    const char *pattern = luaL_checklstring(lua, 2, &pattern_bytes);
-    for (size_t i = 0; i < pattern_bytes; i++)
-        repeats += strchr("*+-", pattern[i]) != NULL && pattern[i] != 0;
-    if (repeats > 1 && pow((double)bytes, repeats) > PATTERN_STEPS_MAX)
-        return luaL_error(
-            lua, "this pattern repeats too much for a string of %d bytes", (int)bytes);
-    const int arguments = lua_gettop(lua);
     lua_pushvalue(lua, lua_upvalueindex(1));
     lua_insert(lua, 1);
-    lua_call(lua, arguments, LUA_MULTRET);
+    lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
     return lua_gettop(lua);
 }
 
+/* In Lua's own check the length of the range overflows, and it writes behind its stack. */
+static int unpack(lua_State *lua)
+{
+    luaL_checktype(lua, 1, LUA_TTABLE);
+    const int64_t first = luaL_optint(lua, 2, 1);
+    const int64_t last = luaL_optint(lua, 3, (int)lua_objlen(lua, 1));
+    if (last - first >= LUAI_MAXCSTACK)
+        fail(lua, "too many results to unpack");
+    return call_guarded(lua);
+}
+
+/* Lua would cut the count to 32 bits. */
 static int repeat(lua_State *lua)
 {
     size_t bytes;
@@ -95,11 +81,7 @@ static int repeat(lua_State *lua)
     const lua_Number times = luaL_checknumber(lua, 2);
     if (times > LUA_MEMORY_MAX || times * (double)bytes > LUA_MEMORY_MAX)
         return luaL_error(lua, "the string would be too long");
-    lua_settop(lua, 2);
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_insert(lua, 1);
-    lua_call(lua, 2, 1);
-    return 1;
+    return call_guarded(lua);
 }
 
 /* ---- answers of commands, as a script sees them ---- */
@@ -134,8 +116,20 @@ static const char *push_reply(lua_State *lua, const char *at)
 
 /* ---- redis.call ---- */
 
+/* Writes a number so that it reads back the same. Lua itself writes only 14 digits. */
+static size_t write_number(lua_Number number, char text[NUMBER_BYTES])
+{
+    if (number >= -0x1p63 && number < 0x1p63 && number == (lua_Number)(int64_t)number)
+        return (size_t)snprintf(text, NUMBER_BYTES, "%lld", (long long)number);
+    for (int digits = 15;; digits++) {
+        const int bytes = snprintf(text, NUMBER_BYTES, "%.*g", digits, number);
+        if (digits == 17 || strtod(text, NULL) == number)
+            return (size_t)bytes;
+    }
+}
+
 /* Collects the arguments of the call. The bytes of all words lie behind their places. */
-static struct words collect(lua_State *lua, struct run *run)
+static struct words collect(lua_State *lua, struct lua *run)
 {
     const int count = lua_gettop(lua);
     struct words words = {.count = (uint32_t)count};
@@ -143,6 +137,11 @@ static struct words collect(lua_State *lua, struct run *run)
     run->words.used = 0;
     for (int i = 1; i <= count; i++) {
         size_t more;
+        if (lua_type(lua, i) == LUA_TNUMBER) {
+            char number[NUMBER_BYTES];
+            lua_pushlstring(lua, number, write_number(lua_tonumber(lua, i), number));
+            lua_replace(lua, i);
+        }
         if (lua_tolstring(lua, i, &more) == NULL)
             fail(lua, "Lua redis lib command arguments must be strings or integers");
         bytes += more;
@@ -167,36 +166,15 @@ static struct words collect(lua_State *lua, struct run *run)
     return words;
 }
 
-static void run_command(struct run *run, const struct words *words)
-{
-    struct reply *reply = &run->reply;
-    const struct command_kind *kind = command_find(word_at(words, 0));
-    if (kind == NULL) {
-        reply_error(reply, "ERR Unknown Redis command called from script");
-    } else if (!command_fits(kind, words, reply)) {
-        return;
-    } else if (kind->change != NULL && kind->run == NULL && kind->change != change_watch) {
-        if (run->copy != NULL)
-            copy_run(run->copy, kind, words, reply);
-        else
-            reply_error(reply, "ERR torc runs scripts on one key: name it as KEYS[1]");
-    } else if (kind->answer == answer_time || kind->answer == answer_ping ||
-               kind->answer == answer_echo) {
-        connection_answer_part(run->command->connection, kind, words, reply);
-    } else {
-        reply_error(reply, "ERR This Redis command is not allowed from script");
-    }
-}
-
 /* Pushes the answer to the command that the arguments are. True: it is an error. */
 static bool call_command(lua_State *lua)
 {
-    struct run *run = run_of(lua);
+    struct lua *run = run_of(lua);
     if (lua_gettop(lua) == 0)
         fail(lua, "Please specify at least one argument for this redis lib call");
     const struct words words = collect(lua, run);
     reply_rewind(&run->reply, 0);
-    run_command(run, &words);
+    run->script->call(run->script->context, &words, &run->reply);
     if (run->reply.is_cut || !buffer_append(&run->reply.buffer, "", 1))
         fail(lua, "torc-redis has no memory left for this answer");
     const bool is_error = run->reply.buffer.bytes[0] == '-';
@@ -237,11 +215,6 @@ static void open_libraries(lua_State *lua)
 {
     static const char *const gone[] = {"collectgarbage", "coroutine", "dofile", "getfenv", "load",
         "loadfile", "loadstring", "newproxy", "print", "setfenv"};
-    static const struct {
-        const char *name;
-        lua_CFunction guard;
-    } guarded[] = {
-        {"find", match}, {"match", match}, {"gmatch", match}, {"gsub", match}, {"rep", repeat}};
     static const lua_CFunction libraries[] = {
         luaopen_base, luaopen_string, luaopen_table, luaopen_math};
     for (unsigned i = 0; i < sizeof libraries / sizeof *libraries; i++) {
@@ -252,12 +225,13 @@ static void open_libraries(lua_State *lua)
         lua_pushnil(lua);
         lua_setglobal(lua, gone[i]);
     }
+    lua_getglobal(lua, "unpack");
+    lua_pushcclosure(lua, unpack, 1);
+    lua_setglobal(lua, "unpack");
     lua_getglobal(lua, "string");
-    for (unsigned i = 0; i < sizeof guarded / sizeof *guarded; i++) {
-        lua_getfield(lua, -1, guarded[i].name);
-        lua_pushcclosure(lua, guarded[i].guard, 1);
-        lua_setfield(lua, -2, guarded[i].name);
-    }
+    lua_getfield(lua, -1, "rep");
+    lua_pushcclosure(lua, repeat, 1);
+    lua_setfield(lua, -2, "rep");
     lua_pushnil(lua);
     lua_setfield(lua, -2, "dump");
     lua_pop(lua, 1);
@@ -299,14 +273,21 @@ static void set_words(
 
 static void write_value(lua_State *lua, struct reply *reply, unsigned depth);
 
+/* Returns a field of the table on top of the stack if it is a string. No metamethod runs. */
+static const char *text_field(lua_State *lua, const char *name)
+{
+    lua_pushstring(lua, name);
+    lua_rawget(lua, -2);
+    const char *text = lua_type(lua, -1) == LUA_TSTRING ? lua_tostring(lua, -1) : NULL;
+    lua_pop(lua, 1); /* the table still has it */
+    return text;
+}
+
 /* A table with the field err or ok, or a list that ends at the first nil. */
 static void write_table(lua_State *lua, struct reply *reply, unsigned depth)
 {
     int count = 0;
-    lua_getfield(lua, -1, "err");
-    lua_getfield(lua, -2, "ok");
-    const char *error = lua_tostring(lua, -2), *status = lua_tostring(lua, -1);
-    lua_pop(lua, 2); /* the table still has them */
+    const char *error = text_field(lua, "err"), *status = text_field(lua, "ok");
     if (error != NULL) {
         reply_error(reply, "%s", error);
         return;
@@ -337,7 +318,8 @@ static void write_value(lua_State *lua, struct reply *reply, unsigned depth)
         const char *text = lua_tolstring(lua, -1, &bytes);
         reply_string(reply, text, bytes);
     } else if (type == LUA_TNUMBER) {
-        reply_number(reply, (int64_t)lua_tonumber(lua, -1));
+        const lua_Number number = lua_tonumber(lua, -1); /* beyond 64 bits: as Redis on x86 */
+        reply_number(reply, number >= -0x1p63 && number < 0x1p63 ? (int64_t)number : INT64_MIN);
     } else if (type == LUA_TBOOLEAN && lua_toboolean(lua, -1)) {
         reply_number(reply, 1);
     } else if (type == LUA_TTABLE && depth < DEPTH_MAX) {
@@ -345,74 +327,83 @@ static void write_value(lua_State *lua, struct reply *reply, unsigned depth)
     } else {
         reply_null(reply);
     }
+    if (reply->is_cut)
+        fail(lua, "the script's answer is too long");
     lua_pop(lua, 1);
 }
 
 /* ---- a run ---- */
 
-/* In protected mode: an error ends it anywhere. The argument is where the answer goes. */
-static int run_protected(lua_State *lua)
+/* This and the next run in protected mode: an error ends them anywhere. */
+static int prepare(lua_State *lua)
 {
-    const struct run *run = run_of(lua);
-    const struct words *words = &run->command->words;
-    struct reply *reply = lua_touserdata(lua, 1); /* of lua_cpcall */
-    const uint32_t keys = run->copy != NULL, first = LUA_KEY_WORD + keys;
     open_libraries(lua);
     open_redis(lua);
-    set_words(lua, "KEYS", words, LUA_KEY_WORD, keys);
-    set_words(lua, "ARGV", words, first, words->count - first);
+    return 0;
+}
+
+static int run_script(lua_State *lua)
+{
+    const struct lua *run = run_of(lua);
+    const struct lua_script *script = run->script;
+    const uint32_t first = script->first + script->keys;
+    if (script->text.bytes != 0 && script->text.at[0] == LUA_SIGNATURE[0])
+        fail(lua, "a script is text, not compiled code");
+    set_words(lua, "KEYS", script->words, script->first, script->keys);
+    set_words(lua, "ARGV", script->words, first, script->words->count - first);
     lua_settop(lua, 0);
-    if (luaL_loadbuffer(lua, (const char *)run->text.at, run->text.bytes, "@user_script") != 0)
+    if (luaL_loadbuffer(lua, (const char *)script->text.at, script->text.bytes, "@user_script") !=
+        0)
         return lua_error(lua);
-    lua_sethook(lua, look_at_clock, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
     lua_call(lua, 0, 1);
-    lua_sethook(lua, NULL, 0, 0);
-    write_value(lua, reply, 0);
+    write_value(lua, run->answer, 0);
     return 0;
 }
 
 /* Why the script ended, of the value on top of the stack. */
-static void write_failure(lua_State *lua, struct reply *reply)
+static void write_failure(lua_State *lua, struct lua *run)
 {
-    const char *text = lua_tostring(lua, -1);
+    struct reply *reply = run->answer;
+    run->memory_max = SIZE_MAX; /* an error for lack of memory would now end the process */
+    reply_rewind(reply, 0);
     if (lua_istable(lua, -1)) { /* of redis.call: the command's own error */
-        lua_pushstring(lua, "err");
-        lua_rawget(lua, -2);
-        text = lua_tostring(lua, -1);
+        const char *text = text_field(lua, "err");
         reply_error(reply, "%s", text != NULL ? text : "ERR the script failed");
     } else {
+        const char *text = lua_tostring(lua, -1);
         reply_error(reply, "ERR %s", text != NULL ? text : "the script failed");
     }
 }
 
-bool lua_run(struct command *command, struct word text, struct copy *copy, struct reply *reply)
+struct lua *lua_prepare(void)
 {
-    uint64_t (*processor_ns)(void) = command->connection->door->settings->processor_ns;
-    struct buffer_budget *budget = reply->buffer.budget;
-    const size_t before = reply->buffer.used;
-    struct run run = {.command = command,
-        .text = text,
-        .copy = copy,
-        .processor_ns = processor_ns,
-        .end_ns = processor_ns() + LUA_TIME_NS,
-        .words.budget = budget,
-        .reply.buffer.budget = budget};
-    if (text.bytes != 0 && text.at[0] == LUA_SIGNATURE[0]) {
-        reply_error(reply, "ERR a script is text, not compiled code");
-        return false;
-    }
-    lua_State *lua = lua_newstate(allocate, &run);
-    const bool is_good = lua != NULL && lua_cpcall(lua, run_protected, reply) == 0;
-    if (!is_good) {
-        reply_rewind(reply, before);
-        if (lua != NULL)
-            write_failure(lua, reply);
-        else
-            reply_error(reply, "OOM torc-redis has no memory left for a script");
-    }
-    if (lua != NULL)
-        lua_close(lua);
-    buffer_free(&run.words);
-    buffer_free(&run.reply.buffer);
+    struct lua *run = calloc(1, sizeof *run);
+    if (run == NULL)
+        return NULL;
+    run->memory_max = LUA_MEMORY_MAX;
+    run->state = lua_newstate(allocate, run);
+    if (run->state != NULL && lua_cpcall(run->state, prepare, NULL) == 0)
+        return run;
+    lua_free(run);
+    return NULL;
+}
+
+bool lua_run(struct lua *run, const struct lua_script *script, struct reply *reply)
+{
+    run->script = script;
+    run->answer = reply;
+    run->words.budget = run->reply.buffer.budget = reply->buffer.budget;
+    const bool is_good = lua_cpcall(run->state, run_script, NULL) == 0;
+    buffer_free(&run->words);
+    buffer_free(&run->reply.buffer);
+    if (!is_good)
+        write_failure(run->state, run);
     return is_good;
+}
+
+void lua_free(struct lua *run)
+{
+    if (run->state != NULL)
+        lua_close(run->state);
+    free(run);
 }

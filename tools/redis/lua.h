@@ -1,20 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Runs a Lua script on a copy of a record. Each run has a Lua of its own, so a script changes
- * nothing for others. A script may use the libraries base, string, table and math.
+ * Lua, as scripts for Redis know it. Each script has a Lua of its own, so it changes nothing for
+ * others. It may use the libraries base, string, table and math. Its memory is limited here, and
+ * its time by script_process.c.
  */
 #ifndef REDIS_LUA_H
 #define REDIS_LUA_H
 
-#include "tools/redis/copy.h"
+#include "tools/redis/reply.h"
+#include "tools/redis/words.h"
 
-#define LUA_MEMORY_MAX (8u << 20) /* bytes that a script may use */
-#define LUA_TIME_NS    10000000u  /* processor time that it may take */
+struct lua;
 
-#define LUA_KEY_WORD 3u /* of EVAL and EVALSHA: the key, if there is one; then the arguments */
+struct lua_script {
+    struct word text;
+    const struct words *words; /* from number `first` on: the keys, then the arguments */
+    uint32_t first, keys;
+    /* Runs a command for the script, and writes one reply. */
+    void (*call)(void *context, const struct words *words, struct reply *reply);
+    void *context;
+};
 
-/* Runs `text` for an EVAL or EVALSHA. `copy` has the record of its key; NULL: it names none. Writes
- * what the script returns, or why it failed. False: it failed, and is to change nothing. */
-bool lua_run(struct command *command, struct word text, struct copy *copy, struct reply *reply);
+/* Returns a Lua for one script; NULL: no memory. */
+struct lua *lua_prepare(void);
+
+/* Writes what the script returns, or why it failed, to an empty reply. False: it failed. */
+bool lua_run(struct lua *run, const struct lua_script *script, struct reply *reply);
+
+void lua_free(struct lua *run);
 
 #endif

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <torc/version.h>
@@ -62,13 +61,6 @@ static int complain(const char *what)
 {
     fprintf(stderr, "torc-redis: %s\n", what);
     return EXIT_FAILURE;
-}
-
-static uint64_t processor_ns(void)
-{
-    struct timespec used;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
 }
 
 /* ---- settings ---- */
@@ -154,7 +146,7 @@ static void tell_ready(const struct redis_settings *settings)
     notify_send(&notify, "READY=1");
 }
 
-static int run(const struct redis_settings *settings, struct tls *tls)
+static int run(const struct redis_settings *settings, struct tls *tls, struct sandbox *sandbox)
 {
     char seeds[REDIS_TEXT_BYTES], error[ERROR_BYTES];
     struct door_settings door = {.order = (enum door_order)settings->order,
@@ -167,7 +159,7 @@ static int run(const struct redis_settings *settings, struct tls *tls)
         .memory_max = settings->memory,
         .port = (uint16_t)settings->port,
         .version = TORC_VERSION,
-        .processor_ns = processor_ns};
+        .sandbox = sandbox};
     const struct torc_client_options options = {
         .requests = CALLS_MAX, .large_values = LARGE_VALUES, .keys = find_keys(settings)};
     const bool has_default_user = !door.needs_login || settings->password[0] != 0;
@@ -194,6 +186,8 @@ int main(int argc, char **argv)
 {
     struct redis_settings settings;
     char error[ERROR_BYTES];
+    struct sandbox sandbox = {.limit_ns = SANDBOX_LIMIT_NS, .patience_ns = SANDBOX_PATIENCE_NS};
+    sandbox_enter(argc, argv);
     int result = redis_settings_read(argc, argv, &settings);
     if (result >= 0)
         return result;
@@ -207,7 +201,8 @@ int main(int argc, char **argv)
         return complain(error);
     if (settings.is_check != 0)
         puts("torc-redis: the settings are valid");
-    result = settings.is_check != 0 ? EXIT_SUCCESS : run(&settings, &tls);
+    result = settings.is_check != 0 ? EXIT_SUCCESS : run(&settings, &tls, &sandbox);
+    sandbox_close(&sandbox);
     tls_close(&tls);
     return result;
 }

@@ -291,6 +291,17 @@ bool peers_make_space(struct peers *peers)
 
 /* ---- events ---- */
 
+/* Firewalls and load balancers forget a silent connection after some minutes, and the kernel's
+ * first probe would come after two hours. A dead client is closed after three minutes. */
+static void keep_alive(int descriptor)
+{
+    const int on = 1, idle_s = 120, interval_s = 20, probes = 3;
+    setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+    setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
+    setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof interval_s);
+    setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
+}
+
 void peers_admit(struct peers *peers, int descriptor, struct tls *tls)
 {
     static const char full[] = "-ERR max number of clients reached\r\n";
@@ -315,7 +326,7 @@ void peers_admit(struct peers *peers, int descriptor, struct tls *tls)
     if (door->settings->cluster.is_alone)
         listen_reached_at(descriptor, connection->reached_at, sizeof connection->reached_at);
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+    keep_alive(descriptor);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = peer};
     if (epoll_ctl(peers->epoll, EPOLL_CTL_ADD, descriptor, &event) != 0)
         peer_lose(peer);
@@ -366,6 +377,7 @@ static void settle(struct peer *peer)
         if (peer->phase == PEER_SERVING)
             watch(peer, (connection_wants_bytes(connection) ? (uint32_t)EPOLLIN : 0) |
                             (connection->sent != connection->out.used ? (uint32_t)EPOLLOUT : 0));
+        peer->peers->has_stalled |= peer->events == EPOLLOUT;
         return;
     }
     if (peer->phase == PEER_HANDSHAKE || peer->phase == PEER_SERVING)
@@ -376,21 +388,35 @@ static void settle(struct peer *peer)
     }
 }
 
+static bool is_memory_short(const struct door *door)
+{
+    return door->budget.used >= door->budget.max / 2;
+}
+
 /*
- * Clients that take no answers could hold all memory for ever. Once half of it is in use, those
- * that took none for UNREAD_NS are closed.
+ * Clients that take no answers could hold all memory for ever. While half of it is in use, backlogs
+ * do not grow, and clients that took no answer for UNREAD_NS are closed. Once memory is free again,
+ * the others may send more.
  */
-static void drop_clients_that_do_not_read(struct peers *peers)
+static void look_at_clients_that_do_not_read(struct peers *peers)
 {
     const struct door *door = peers->door;
-    if (door->now_ns < peers->next_look_ns || door->budget.used < door->budget.max / 2)
+    if (door->now_ns < peers->next_look_ns || !(peers->has_stalled || is_memory_short(door)))
         return;
     peers->next_look_ns = door->now_ns + SECOND_NS;
+    peers->has_stalled = false;
     for (struct connection *i = door->connections; i != NULL; i = i->next) {
         struct peer *peer = i->owner;
-        if (peer->phase == PEER_SERVING && (peer->events & EPOLLOUT) != 0 &&
-            door->now_ns - peer->since_ns > UNREAD_NS)
+        if (peer->phase != PEER_SERVING || (peer->events & EPOLLOUT) == 0)
+            continue;
+        if (is_memory_short(door) && door->now_ns - peer->since_ns > UNREAD_NS) {
+            fprintf(stderr,
+                "torc-redis: closed client %llu, which has not read for 10 s and has %zu KiB of "
+                "requests waiting; longer pipelines need a larger \"memory\"\n",
+                (unsigned long long)i->id, i->backlog.bytes >> 10);
             peer_lose(peer);
+        }
+        connection_touch(i);
     }
 }
 
@@ -402,7 +428,7 @@ void peers_settle(struct peers *peers)
         drop_anonymous(peer);
     while ((peer = overdue(&peers->leaving, LEAVING_NS)) != NULL)
         peer_lose(peer);
-    drop_clients_that_do_not_read(peers);
+    look_at_clients_that_do_not_read(peers);
     while (door->touched != NULL) {
         struct connection *connection = door->touched;
         door->touched = connection->next_touched;
@@ -413,7 +439,6 @@ void peers_settle(struct peers *peers)
 
 bool peers_have_deadline(const struct peers *peers)
 {
-    const struct buffer_budget *budget = &peers->door->budget;
-    return peers->anonymous.count != 0 || peers->leaving.count != 0 ||
-           budget->used >= budget->max / 2;
+    return peers->anonymous.count != 0 || peers->leaving.count != 0 || peers->has_stalled ||
+           is_memory_short(peers->door);
 }

@@ -29,6 +29,7 @@ struct peers {
     struct peer_queue anonymous; /* in their handshake, or without a login that they need */
     struct peer_queue leaving;
     uint64_t next_look_ns; /* for clients that take no answers */
+    bool has_stalled;      /* such a client is not read from either */
     uint64_t next_log_ns;  /* no failed handshake is logged before */
 };
 

@@ -8,11 +8,12 @@
 
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
-#include "tools/redis/lua.h"
+#include "tools/redis/sandbox.h"
 
+#define KEY_WORD      3u /* of EVAL and EVALSHA: the key, if there is one; then the arguments */
 #define SCRIPTS_MAX   500u
 #define SCRIPTS_SHARE 8u        /* remembered scripts take at most this part of the door's memory */
-#define TURN_NS       10000000u /* that the scripts of a connection compute before others are served */
+#define TURN_NS       10000000u /* that the scripts of a connection run before others are served */
 
 /* ---- scripts that are remembered; clients send those again that were forgotten ---- */
 
@@ -108,32 +109,33 @@ void answer_script(struct command *command)
 
 /* ---- EVAL, EVALSHA ---- */
 
-/* Runs the script once, on a copy of the key's record, or without a key. */
-static bool run(struct command *command, struct copy *copy, struct reply *reply)
+/* Runs the script once, on the record of its key, or without a key. */
+static void run(struct change *change, uint32_t keys)
 {
-    struct door *door = command->connection->door;
-    const struct word given = word_at(&command->words, 1);
+    struct door *door = change->command->connection->door;
+    struct sandbox *sandbox = door->settings->sandbox;
+    struct word text = change_word(change, 1);
     char hash[WORD_SHA1_BYTES];
-    if (word_is(word_at(&command->words, 0), "eval")) {
-        remember(door, given, hash);
-        return lua_run(command, given, copy, reply);
+    if (word_is(change_word(change, 0), "eval")) {
+        remember(door, text, hash);
+    } else {
+        const struct script *script = find(door, text);
+        if (script == NULL) {
+            reply_error(change->reply, "NOSCRIPT No matching script. Please use EVAL.");
+            return;
+        }
+        text = (struct word){script->text.bytes, script->text.used};
     }
-    const struct script *script = find(door, given);
-    if (script != NULL)
-        return lua_run(command, (struct word){script->text.bytes, script->text.used}, copy, reply);
-    reply_error(reply, "NOSCRIPT No matching script. Please use EVAL.");
-    return false;
+    /* Each script ends in time, but very many of them may be due at once. */
+    if (door->scripts_ns >= sandbox->patience_ns)
+        reply_error(change->reply, "TRYAGAIN the commands before this script took all its time");
+    else
+        door->scripts_ns += sandbox_run(sandbox, text, keys, change);
 }
 
 static void change_eval(struct change *change)
 {
-    struct copy copy;
-    const struct record before = change->record;
-    copy_begin(&copy, change);
-    const bool is_good = run(change->command, &copy, change->reply);
-    copy_end(&copy, change);
-    if (!is_good)
-        change->record = before;
+    run(change, 1);
 }
 
 /* Such a script never waits for the cluster. So a pipeline of them has to let others take turns. */
@@ -151,9 +153,14 @@ static void run_without_key(struct command *command)
         door_wait(command, run_without_key);
         return;
     } else {
-        const uint64_t begun_ns = door->settings->processor_ns();
-        (void)run(command, NULL, &command->reply);
-        connection->script_ns += door->settings->processor_ns() - begun_ns;
+        const uint64_t before_ns = door->scripts_ns;
+        struct change change = {.command = command,
+            .words = &command->words,
+            .key = KEY_WORD,
+            .reply = &command->reply,
+            .now_ms = door->now_ms};
+        run(&change, 0);
+        connection->script_ns += door->scripts_ns - before_ns;
     }
     connection_answered(command);
 }
@@ -166,12 +173,12 @@ void run_eval(struct command *command)
         command_refuse(command, ERROR_NOT_A_NUMBER);
     } else if (keys < 0) {
         command_refuse(command, "ERR Number of keys can't be negative");
-    } else if (keys > words->count - LUA_KEY_WORD) {
+    } else if (keys > words->count - KEY_WORD) {
         command_refuse(command, "ERR Number of keys can't be greater than number of args");
     } else if (keys == 0) {
         run_without_key(command);
     } else if (keys == 1) {
-        command_begin_on(command, words, LUA_KEY_WORD, change_eval);
+        command_begin_on(command, words, KEY_WORD, change_eval);
     } else {
         reply_error(
             &command->reply, "ERR torc runs scripts on one key, not on %lld", (long long)keys);

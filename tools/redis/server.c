@@ -35,6 +35,7 @@ struct server {
     int epoll;
     int stop; /* readable: the server is to end */
     bool is_stopping;
+    bool waits_in_ms;       /* epoll_pwait2 is not available */
     uint64_t rest_until_ns; /* no connection is accepted before; 0: they are */
     uint64_t stop_ns;       /* when it ends at the latest, if is_stopping */
 };
@@ -96,7 +97,7 @@ static uint64_t idle_ns(const struct server *server)
 {
     const struct door *door = &server->door;
     uint64_t wait_ns = 60 * SECOND_NS;
-    if (door->waiting != NULL)
+    if (door->waiting != NULL || door_has_held(door))
         wait_ns = RESUME_NS;
     else if (server->is_stopping || server->rest_until_ns != 0 ||
              peers_have_deadline(&server->peers))
@@ -146,13 +147,29 @@ static void poll_logins(const struct server *server)
     }
 }
 
-static void turn(struct server *server)
+/* Returns the number of events, or -1 with errno. epoll_pwait2 came with Linux 5.11, and seccomp
+ * filters from before then refuse it. */
+static int wait_for_events(struct server *server, struct epoll_event events[EVENTS_MAX])
+{
+    const uint64_t wait_ns = idle_ns(server);
+    if (!server->waits_in_ms) {
+        const struct timespec timeout = os_timespec(wait_ns);
+        const int count = epoll_pwait2(server->epoll, events, EVENTS_MAX, &timeout, NULL);
+        if (count >= 0 || errno == EINTR)
+            return count;
+        server->waits_in_ms = true;
+    }
+    return epoll_wait(server->epoll, events, EVENTS_MAX, (int)((wait_ns + 999999) / 1000000));
+}
+
+/* False, with errno: the server cannot go on. */
+static bool turn(struct server *server)
 {
     struct door *door = &server->door;
     struct epoll_event events[EVENTS_MAX];
-    const uint64_t wait_ns = idle_ns(server);
-    const struct timespec timeout = os_timespec(wait_ns);
-    const int count = epoll_pwait2(server->epoll, events, EVENTS_MAX, &timeout, NULL);
+    const int count = wait_for_events(server, events);
+    if (count < 0 && errno != EINTR)
+        return false;
     read_clocks(door);
     for (int i = 0; i < count; i++)
         take_event(server, &events[i]);
@@ -163,6 +180,7 @@ static void turn(struct server *server)
         server->rest_until_ns = 0;
         watch_listeners(server, EPOLL_CTL_MOD, EPOLLIN);
     }
+    return true;
 }
 
 /* Closes all connections and ends the calls under way, without answers. */
@@ -189,13 +207,12 @@ bool server_run(const struct door_settings *settings, struct torc_client *client
     peers_init(&server.peers, &server.door, server.epoll);
     read_clocks(&server.door);
     server.door.begun_ms = server.door.now_ms;
-    const bool is_good = server.epoll >= 0 &&
-                         watch(&server, EPOLL_CTL_ADD, stop, EPOLLIN, SOURCE_STOP) &&
-                         watch_listeners(&server, EPOLL_CTL_ADD, EPOLLIN);
-    const int cause = errno;
+    bool is_good = server.epoll >= 0 && watch(&server, EPOLL_CTL_ADD, stop, EPOLLIN, SOURCE_STOP) &&
+                   watch_listeners(&server, EPOLL_CTL_ADD, EPOLLIN);
     while (is_good && !(server.is_stopping &&
                           (server.door.clients == 0 || server.door.now_ns >= server.stop_ns)))
-        turn(&server);
+        is_good = turn(&server);
+    const int cause = errno;
     close_all(&server);
     listen_close(listeners);
     if (server.epoll >= 0)

@@ -179,15 +179,19 @@ void answer_config(struct command *command)
 
 /* ---- the others ---- */
 
+void reply_time_of_day(struct reply *reply, uint64_t now_ms)
+{
+    char text[24];
+    reply_array(reply, 2);
+    snprintf(text, sizeof text, "%llu", (unsigned long long)now_ms / 1000);
+    reply_text(reply, text);
+    snprintf(text, sizeof text, "%llu", (unsigned long long)(now_ms % 1000) * 1000);
+    reply_text(reply, text);
+}
+
 void answer_time(struct command *command)
 {
-    const uint64_t now_ms = command->connection->door->now_ms;
-    char text[24];
-    reply_array(&command->reply, 2);
-    snprintf(text, sizeof text, "%llu", (unsigned long long)now_ms / 1000);
-    reply_text(&command->reply, text);
-    snprintf(text, sizeof text, "%llu", (unsigned long long)(now_ms % 1000) * 1000);
-    reply_text(&command->reply, text);
+    reply_time_of_day(&command->reply, command->connection->door->now_ms);
 }
 
 /* LATENCY, SLOWLOG: nothing is recorded. */

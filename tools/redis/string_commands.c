@@ -87,8 +87,7 @@ void change_set(struct change *change)
     else
         reply_null(change->reply);
     if (is_met)
-        record_write(record, change_word(change, 2),
-            options.expiry == TORC_EXPIRY_KEPT ? record->expiry : options.expiry);
+        record_write(record, change_word(change, 2), options.expiry);
 }
 
 enum command_begin begin_set(struct change *change, struct torc_call *call)

@@ -9,6 +9,7 @@
 #include "tools/redis/task.h"
 
 #include "engine/base/assert.h"
+#include "engine/base/mutant.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
 
@@ -24,10 +25,14 @@ static void end(struct task *task)
     task->command->tasks.ended++;
 }
 
+/* `result` NULL: an unsettled write has held its call until the deadline. */
 static void fail(struct task *task, const struct torc_result *result)
 {
     reply_rewind(task->change.reply, 0);
-    reply_failure(task->change.reply, task->command, &task->call, result);
+    if (result != NULL)
+        reply_failure(task->change.reply, task->command, &task->call, result);
+    else
+        reply_error(task->change.reply, ERROR_UNSETTLED);
     task->has_failed = true;
     end(task);
 }
@@ -72,7 +77,9 @@ static void write_record(struct task *task)
 {
     const struct record *record = &task->change.record;
     task->phase = TASK_WRITE;
-    task->call = (struct torc_call){.argument = record->version, .expiry = record->expiry};
+    const bool keeps_expiry = !record->is_moved && !MUTANT(kept_expiry_rewritten);
+    task->call = (struct torc_call){
+        .argument = record->version, .expiry = keeps_expiry ? TORC_EXPIRY_KEPT : record->expiry};
     if (!record->exists) {
         task->call.operation = TORC_OPERATION_DELETE;
         task->call.expiry = TORC_EXPIRY_NEVER;
@@ -86,16 +93,24 @@ static void write_record(struct task *task)
     submit(task);
 }
 
+static bool is_changed(const struct task *task)
+{
+    const struct record *record = &task->change.record;
+    if (!record->exists)
+        return record->version != 0;
+    return record->is_written || record->is_moved ||
+           (record->is_touched &&
+               connection_bucket(task->command->connection).eviction != TORC_EVICTION_NONE);
+}
+
 static void change_record(struct task *task, const struct record *record)
 {
     struct change *change = &task->change;
     change->record = *record;
     change->now_ms = task->command->connection->door->now_ms;
     task->command->tasks.change(change);
-    const bool is_changed = change->record.exists
-                                ? change->record.is_written || change->record.is_moved
-                                : record->version != 0;
-    if (!is_changed || change->reply->is_cut) /* the answer that is cut has an error instead */
+    if (!is_changed(task) ||
+        change->reply->is_cut) /* the answer that is cut has an error instead */
         end(task);
     else
         write_record(task);
@@ -147,7 +162,16 @@ static void called(void *context, const struct torc_called *called)
 {
     struct task *task = context;
     const struct torc_result *result = &called->result;
+    if (TORC_UNLIKELY(task->unsettled.command != NULL)) {
+        if (!unsettled_goes_on(task->unsettled.login, result))
+            unsettled_end(&task->unsettled);
+        return;
+    }
     if (!is_answer(result)) {
+        if (task->call.operation < TORC_OPERATION_GET &&
+            unsettled_goes_on(task->command->connection->login, result))
+            unsettled_begin(
+                &task->unsettled, task->command, change_word(&task->change, task->change.key));
         fail(task, result);
     } else if (task->phase == TASK_CALL) {
         task->command->kind->called(&task->change, called);
@@ -168,8 +192,15 @@ static bool try_to_submit(struct task *task)
     struct door *door = task->command->connection->door;
     const uint64_t deadline_ns = task->command->deadline_ns;
     struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
+    const bool is_held = unsettled_holds_call(task->command, &task->call);
     if (deadline_ns <= door->now_ns) {
-        fail(task, &refused);
+        fail(task, is_held ? NULL : &refused);
+        return true;
+    }
+    if (is_held) {
+        task->next = NULL;
+        *door->held_last = task;
+        door->held_last = &task->next;
         return true;
     }
     task->call.timeout_ns = deadline_ns - door->now_ns;
@@ -207,6 +238,13 @@ bool task_resume(struct task *task)
     if (is_over)
         go_on(command);
     return is_over;
+}
+
+void task_retry(struct task *task)
+{
+    struct command *command = task->command;
+    submit(task);
+    go_on(command);
 }
 
 /* ---- the tasks of a command ---- */

@@ -6,6 +6,7 @@
 #define REDIS_TASK_H
 
 #include "tools/redis/command.h"
+#include "tools/redis/unsettled.h"
 
 enum task_phase {
     TASK_CALL = 0, /* one call does it all */
@@ -16,7 +17,7 @@ enum task_phase {
 
 struct task {
     struct command *command;
-    struct task *next; /* of login->delayed */
+    struct task *next; /* of login->delayed, or of door->held */
     enum task_phase phase;
     bool has_failed; /* its reply is an error of the cluster's */
     struct change change;
@@ -24,6 +25,7 @@ struct task {
     struct buffer made;
     struct buffer value; /* that was read, where more of the record is read after it */
     struct torc_call call;
+    struct unsettled unsettled;
 };
 
 struct task_group {
@@ -49,5 +51,8 @@ void command_end(struct command *command);
 
 /* Submits a call of login->delayed. False: the torc client still has no place for it. */
 bool task_resume(struct task *task);
+
+/* Submits a call that has waited, refuses it as too late, or lets it wait again. */
+void task_retry(struct task *task);
 
 #endif

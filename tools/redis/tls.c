@@ -59,6 +59,8 @@ static bool use_files(SSL_CTX *context, const struct certificate_files *files, c
         return true;
     if (SSL_CTX_load_verify_file(context, files->authority) != 1)
         return refuse(files->authority, "certificates as PEM", error);
+    /* Any certificate in the file may sign clients, also one that is not a root. */
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     return true;
 }

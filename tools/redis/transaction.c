@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/copy.h"
@@ -53,6 +54,21 @@ void transaction_discard(struct connection *connection)
     connection->transaction = NULL;
 }
 
+/* Its client may go on as if a SELECT in it had run, or as if it had not. */
+static void leave_database(struct connection *connection, const struct transaction *refused)
+{
+    if (refused->has_select && !MUTANT(refused_exec_keeps_database))
+        connection->database = DATABASE_NONE;
+}
+
+void transaction_abort(struct connection *connection)
+{
+    if (connection->transaction == NULL || !connection->transaction->is_open)
+        return;
+    leave_database(connection, connection->transaction);
+    transaction_discard(connection);
+}
+
 /* ---- MULTI, and what it queues ---- */
 
 void answer_multi(struct command *command)
@@ -81,6 +97,7 @@ bool transaction_queue(struct command *command)
         (command->kind->flags & COMMAND_AT_ONCE) != 0)
         return false;
     struct queued *queued = NULL;
+    transaction->has_select |= command->kind->run == run_select;
     if (transaction->count < TRANSACTION_COMMANDS_MAX &&
         transaction->budget->used < transaction->budget->max)
         queued = budget_take(transaction->budget, sizeof *queued);
@@ -200,7 +217,6 @@ static void begin_part(struct command *exec)
         *part = (struct command){.connection = exec->connection,
             .parent = exec,
             .kind = queued->kind,
-            .bucket = exec->connection->bucket,
             .deadline_ns = exec->deadline_ns,
             .words = queued->words,
             .reply = {.buffer.budget = transaction->budget, .is_resp3 = exec->reply.is_resp3}};
@@ -237,6 +253,12 @@ void transaction_part_answered(struct command *part)
 
 /* ---- EXEC ---- */
 
+static void refuse(struct command *exec, const char *error)
+{
+    leave_database(exec->connection, exec->transaction);
+    command_refuse(exec, error);
+}
+
 void run_exec(struct command *exec)
 {
     struct connection *connection = exec->connection;
@@ -262,14 +284,14 @@ void run_exec(struct command *exec)
     }
     const bool has_key = keyed != NULL || watched != NULL;
     if (transaction->is_broken) {
-        command_refuse(exec, "EXECABORT Transaction discarded because of previous errors.");
-    } else if (has_key && has_one_key(transaction, word_at(words, key), connection->bucket)) {
+        refuse(exec, "EXECABORT Transaction discarded because of previous errors.");
+    } else if (has_key && has_one_key(transaction, word_at(words, key), exec->bucket)) {
         command_begin_on(exec, words, key, change_exec);
     } else if (watched != NULL) {
-        command_refuse(
+        refuse(
             exec, "ERR torc-redis can WATCH only the one key that the commands of the MULTI use");
     } else if (keyed != NULL && !connection->door->settings->exec_splits) {
-        command_refuse(exec,
+        refuse(exec,
             "ERR torc-redis runs a MULTI on one key only. With the setting \"exec: split\" "
             "it runs others command by command, which is not atomic. Clients that use MULTI "
             "for pipelines can do without: in redis-py, pipeline(transaction=False)");

@@ -31,6 +31,7 @@ struct transaction {
     struct buffer_budget *budget;
     bool is_open;   /* MULTI came: commands are queued */
     bool is_broken; /* one of them was refused: EXEC will be, too */
+    bool has_select;
     struct queued *first, **last;
     uint32_t count;
     struct watched *watched;
@@ -51,6 +52,9 @@ void transaction_part_answered(struct command *part);
 
 /* Frees the connection's transaction, if it has one. */
 void transaction_discard(struct connection *connection);
+
+/* The same for an EXEC that fails before it runs. */
+void transaction_abort(struct connection *connection);
 
 /* NULL is allowed. */
 void transaction_free(struct transaction *transaction);

@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Scripts: their numbers and patterns, and that each ends by itself whatever it does.
+ */
+#include <signal.h>
+#include <sys/wait.h>
+
+#include "tests/redis/table.h"
+
+#define MS UINT64_C(1000000)
+
+/* `rest` is the number of keys, the keys and the arguments. */
+static void check_script(
+    struct table *table, const char *script, const char *rest, const char *start)
+{
+    char request[1024];
+    snprintf(request, sizeof request, "EVAL \"%s\" %s\r\n", script, rest);
+    check_start(table, request, start);
+}
+
+static void test_numbers_keep_their_digits(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"1798290000123456 + 1", "1798290000123457"},
+        {"1e14", "100000000000000"}, {"-2^53", "-9007199254740992"},
+        {"2^62", "4611686018427387904"}, {"1798290000.123456", "1798290000.123456"}, {"0.1", "0.1"},
+        {"0.1 + 0.2", "0.30000000000000004"}, {"1e300", "1e+300"}, {"1/0", "inf"}};
+    char script[128], reply[64];
+    struct table *table = lay();
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        snprintf(script, sizeof script, "redis.call('set', KEYS[1], %s)", cases[i][0]);
+        check_script(table, script, "1 k", "$-1");
+        snprintf(reply, sizeof reply, "$%zu\r\n%s\r\n", strlen(cases[i][1]), cases[i][1]);
+        check(table, "GET k\r\n", reply);
+    }
+    check_script(table, "return redis.call('incrby', KEYS[1], 1e15)", "1 n", ":1000000000000000");
+    check_script(table, "return 0/0", "0", ":-9223372036854775808");
+    clear(table);
+}
+
+static void test_everyday_patterns_work(void **state)
+{
+    (void)state;
+    static const char uuid[] = "0 123e4567-e89b-12d3-a456-426614174000";
+    struct table *table = lay();
+    check_script(table, "return ARGV[1]:match('%x+%-%x+%-%x+%-%x+%-%x+')", uuid, "$36\r\n123e");
+    check_script(table, "return ((' '):rep(99) .. ARGV[1]):find(ARGV[1], 1, true)", uuid, ":100");
+    check_script(table, "return {ARGV[1]:match('(%d+)-(%d+)-(%d+)T(%d+):(%d+)')}",
+        "0 2026-12-26T13:00:00Z", "*5\r\n$4\r\n2026");
+    check_script(table, "return ((' '):rep(500) .. 'x '):match('^%s*(.-)%s*$')", "0", "$1\r\nx");
+    clear(table);
+}
+
+/* Each would run for minutes or for ever. None changes its key. */
+static void test_the_time_limit_holds_everywhere(void **state)
+{
+    (void)state;
+    static const char *const scripts[] = {
+        "while true do pcall(loop) end",
+        "xpcall(loop, loop)",
+        "return setmetatable({}, {__index = loop}).x",
+        "table.sort({1, 2}, loop)",
+        "return ('a'):rep(200000):match('(.-),')",
+        "return ('a'):rep(99):gsub(('a-'):rep(20) .. 'b', '')",
+        "for _ in ('a'):rep(99):gfind(('a*'):rep(20) .. 'b') do end",
+        "table.insert({}, -2000000000, 1)",
+        "while true do redis.call('setrange', KEYS[1], 1000000, 1) end",
+        "local t = {} t[1] = t t[2] = t return t",
+    };
+    char script[256];
+    struct table *table = lay();
+    table->settings.sandbox->limit_ns = SANDBOX_LIMIT_NS;
+    for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++) {
+        snprintf(script, sizeof script,
+            "local function loop() while true do end end redis.call('set', KEYS[1], 1) %s",
+            scripts[i]);
+        check_script(table, script, "1 k", "-ERR the script took longer than 10 ms\r\n");
+    }
+    check(table, "EXISTS k\r\n", ":0\r\n");
+    clear(table);
+}
+
+static void test_the_record_comes_back_as_the_script_left_it(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"redis.call('set', k, '')", "$0\r\n\r\n:-1\r\n"},
+        {"redis.call('expire', k, 5)", "$1\r\nv\r\n:5\r\n"},
+        {"redis.call('del', k)", "$-1\r\n:-2\r\n"},
+        {"redis.call('del', k) error()", "$1\r\nv\r\n:9\r\n"},
+        {"redis.call('append', k, redis.call('time')[1])", "$11\r\nv1700000000\r\n:9\r\n"},
+        {"redis.call('set', k, ('x'):rep(1100000))", "$1\r\nv\r\n:9\r\n"},
+        {"redis.call('del', k) for i = 1, 5000 do redis.call('incr', k) end",
+            "$4\r\n5000\r\n:-1\r\n"},
+    };
+    char script[128];
+    struct table *table = lay();
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        check(table, "SETEX k 9 v\r\n", "+OK\r\n");
+        snprintf(script, sizeof script, "local k = KEYS[1] %s", cases[i][0]);
+        check_script(table, script, "1 k", "");
+        check(table, "GET k\r\nTTL k\r\n", cases[i][1]);
+    }
+    clear(table);
+}
+
+static void test_other_mistakes_get_an_error(void **state)
+{
+    (void)state;
+    static const char *const bad[][2] = {
+        {"local t, s = {}, ('x'):rep(100000) while true do t[#t + 1] = s .. #t end",
+            "not enough memory"},
+        {"return ('x'):rep(1e9)", "too long"},
+        {"return (''):rep(1e18)", "too long"},
+        {"local t, s = {}, ('x'):rep(100000) for i = 1, 999 do t[i] = s end return t", "too long"},
+        {"local function f() return f() + 1 end return f()", "stack overflow"},
+        {"local function f() return ('x'):gsub('x', f) end return f()", "stack overflow"},
+        {"return unpack({1}, 0, 2147483647)", "too many results"},
+        {"return unpack({1}, -2147483648, 2147483647)", "too many results"},
+        {"return ('a'):rep(999999):find(('a?'):rep(999999))", "crashed Lua"},
+        {"error(setmetatable({}, {__tostring = error, __index = error}))", "the script failed"},
+        {"return redis.call({})", "must be strings"},
+        {"return loadstring('return 1')", "nil value"},
+        {"return os.time()", "nil value"},
+        {"syntax error", "user_script:1"},
+        {"\x1bLua", "not compiled code"},
+    };
+    struct table *table = lay();
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        check_script(table, bad[i][0], "0", "-ERR ");
+        if (strstr(table->said, bad[i][1]) == NULL)
+            fail_msg("%s: %s", bad[i][0], table->said);
+    }
+    check_script(table, "return setmetatable({}, {__index = error})", "0", "*0\r\n");
+    check_script(table, "return {unpack({1, 2, 3}, 2)}", "0", "*2\r\n:2\r\n:3\r\n");
+    clear(table);
+}
+
+/* A function that is added here needs a look at what it can do to the process that runs it. */
+static void test_what_scripts_can_reach(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check_script(table,
+        "local t = {} for name in pairs(_G) do t[#t + 1] = name end table.sort(t) "
+        "return {ok = table.concat(t, ' ')}",
+        "0",
+        "+ARGV KEYS _G _VERSION assert error gcinfo getmetatable ipairs math next pairs pcall "
+        "rawequal rawget rawset redis select setmetatable string table tonumber tostring type "
+        "unpack xpcall\r\n");
+    check_script(table, "left, string.rep = 1", "0", "$-1");
+    check_script(table, "return {left or 0, ('x'):rep(2)}", "0", "*2\r\n:0\r\n$2\r\nxx");
+    clear(table);
+}
+
+static void send_signal(const struct sandbox *sandbox, int number)
+{
+    siginfo_t info;
+    assert_true(sandbox->process > 0);
+    assert_int_equal(kill(sandbox->process, number), 0);
+    assert_int_equal(waitid(P_PID, (id_t)sandbox->process, &info, WEXITED | WSTOPPED | WNOWAIT), 0);
+}
+
+static void test_a_process_that_is_killed_or_stopped_is_replaced(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    struct sandbox *sandbox = table->settings.sandbox;
+    check_script(table, "return 1", "0", ":1");
+    send_signal(sandbox, SIGKILL);
+    check_script(table, "return 2", "0", ":2");
+    sandbox_close(sandbox);
+    const uint64_t patience_ns = sandbox->patience_ns;
+    sandbox->patience_ns = 200 * MS;
+    do /* a busy machine may stall it, too */
+        check_script(table, "return 1", "0", "");
+    while (sandbox->process == 0);
+    send_signal(sandbox, SIGSTOP);
+    check_script(table, "return 3", "0", "-TRYAGAIN the process that runs scripts is stalled");
+    sandbox->patience_ns = patience_ns;
+    check_script(table, "return 4", "0", ":4");
+    clear(table);
+}
+
+static void test_endless_scripts_let_others_take_turns(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    table->settings.sandbox->limit_ns = SANDBOX_LIMIT_NS;
+    for (unsigned i = 0; i < 60; i++)
+        say(table, "EVAL \"while 1 do end\" 0\r\n");
+    assert_int_equal(table->connection->commands, 59);
+    table->door.now_ns += DOOR_ANSWER_NS;
+    check_start(
+        table, "", "-ERR the script took longer than 10 ms\r\n-TRYAGAIN the commands before");
+    clear(table);
+}
+
+static void test_scripts_that_are_due_at_once_have_a_limit_together(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    struct sandbox *sandbox = table->settings.sandbox;
+    const uint64_t patience_ns = sandbox->patience_ns;
+    check_script(table, "return 1", "0", ":1");
+    table->door.now_ns++; /* another turn */
+    door_step(&table->door);
+    sandbox->patience_ns = 1; /* the running process keeps the former */
+    say(table, "EVAL \"return 1\" 0\r\nEVAL \"return 2\" 1 k\r\n");
+    played_step(false);
+    check_start(table, "", ":1\r\n-TRYAGAIN the commands before this script");
+    sandbox->patience_ns = patience_ns;
+    clear(table);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_numbers_keep_their_digits),
+        cmocka_unit_test(test_everyday_patterns_work),
+        cmocka_unit_test(test_the_time_limit_holds_everywhere),
+        cmocka_unit_test(test_the_record_comes_back_as_the_script_left_it),
+        cmocka_unit_test(test_other_mistakes_get_an_error),
+        cmocka_unit_test(test_what_scripts_can_reach),
+        cmocka_unit_test(test_a_process_that_is_killed_or_stopped_is_replaced),
+        cmocka_unit_test(test_endless_scripts_let_others_take_turns),
+        cmocka_unit_test(test_scripts_that_are_due_at_once_have_a_limit_together),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
