@@ -10,12 +10,14 @@
 #define _GNU_SOURCE
 #endif
 
+#include <errno.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -44,6 +46,15 @@ static inline void os_sleep(uint64_t ns)
 {
     const struct timespec pause = os_timespec(ns);
     (void)nanosleep(&pause, NULL);
+}
+
+/* Draws up to 256 random bytes. False: the kernel gives none. */
+static inline bool os_random(void *to, size_t bytes)
+{
+    ssize_t got;
+    while ((got = getrandom(to, bytes, 0)) < 0 && errno == EINTR)
+        continue;
+    return got == (ssize_t)bytes;
 }
 
 /* Starts a thread with all signals blocked, so that they go to the program's own threads. Returns 0

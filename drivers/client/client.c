@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/random.h>
 
 #include "drivers/client/client_host.h"
 #include "drivers/config/endpoint.h"
+#include "drivers/crypt/crypt.h"
 #include "drivers/keys/account.h"
 #include "drivers/net/socket/path_mtu.h"
 #include "drivers/net/socket/socket.h"
@@ -17,6 +17,7 @@
 
 #define SEED_BYTES 256u
 #define LOOK_NS    1000000000u /* between two checks of the key file */
+#define REFRESH_NS 1000000000u /* between two looks for a newer ring, while calls are made */
 #define ACCOUNT_LOOK_NS                                                                            \
     20000000u /* of an account's file: a renewal ends the former secret at once */
 
@@ -32,31 +33,21 @@ static int refuse(char *error, size_t error_bytes, int code, const char *what)
     return FAIL_WITH(code, error, error_bytes, "%s", what);
 }
 
-static int open_memory(
-    struct torc_client *client, const struct client_config *config, char *error, size_t error_bytes)
+static int open_client(struct torc_client *client, char *error, size_t error_bytes)
 {
-    const size_t core_bytes = (client_core_bytes(config) + 63) & ~(size_t)63;
+    const uint32_t requests = client->config.requests;
+    const size_t core_bytes = (client_core_bytes(&client->config) + 63) & ~(size_t)63;
     if (core_bytes == 0)
         return refuse(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
-    const size_t slots_bytes = sizeof client->slots[0] * config->requests;
-    client->memory_bytes = core_bytes + slots_bytes + sizeof client->copy[0] * config->requests;
+    const size_t slots_bytes = sizeof client->slots[0] * requests;
+    client->memory_bytes = core_bytes + slots_bytes + sizeof client->copy[0] * requests;
     client->memory = os_map(client->memory_bytes);
     if (client->memory == NULL)
         return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
-    client->core = client_core_create(config, client->memory, core_bytes);
-    if (client->core == NULL)
-        return refuse(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
     client->slots = (struct client_call_slot *)((uint8_t *)client->memory + core_bytes);
     client->copy = (uint8_t(*)[TORC_KEY_BYTES_MAX])((uint8_t *)client->slots + slots_bytes);
-    for (uint32_t i = 0; i < config->requests; i++)
-        client->slots[i] = (struct client_call_slot){
-            .client = client, .next_free = i + 1 < config->requests ? i + 1 : CLIENT_NO_SLOT};
-    if (!config->is_signed)
-        return 0;
-    seal_keys_write(&client->keys, &client->policy);
-    if (!host_seal_make(&client->seal, &client->keys, client_core_life(client->core), 0))
-        return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory to sign packets");
-    return 0;
+    client->refresh_ns = client_now_ns() + REFRESH_NS;
+    return client_start(client, core_bytes, error, error_bytes);
 }
 
 /* Reads "ADDRESS[:PORT],..." into `config`. */
@@ -95,12 +86,15 @@ static int read_policy(struct torc_client *client, const struct torc_client_opti
     int status = 0;
     if ((options->account != NULL) != (options->secret != NULL))
         return refuse(error, error_bytes, -TORC_EINVAL, "an account needs its name and its secret");
+    client->config.is_signed = options->account != NULL || (path != NULL && *path != 0);
+    if (!client->config.is_signed)
+        return 0;
+    if (!crypt_works())
+        return refuse(error, error_bytes, -TORC_ECONFIG, CRYPT_MISSING);
     if (options->account != NULL) {
         const char *fault = host_account_policy(options->account, options->secret, &client->policy);
         return fault != NULL ? refuse(error, error_bytes, -TORC_EPERM, fault) : 0;
     }
-    if (path == NULL || *path == 0)
-        return 0;
     if (snprintf(client->watch.path, sizeof client->watch.path, "%s", path) >=
         (int)sizeof client->watch.path)
         return refuse(error, error_bytes, -TORC_EINVAL, "the path of the key file is too long");
@@ -108,8 +102,9 @@ static int read_policy(struct torc_client *client, const struct torc_client_opti
     return status != 0 ? refuse(error, error_bytes, status, why) : 0;
 }
 
-/* Reads the key file again if it has changed. Ignores a file that cannot be read, and the file of
- * another account, since the client's sessions belong to the first one. */
+/* Reads the key file again if it has changed, and ignores one that cannot be read. Sessions belong
+ * to an account. So the file of another account counts only once nodes deny the first one, as those
+ * of a cluster that was created again do. */
 static void look_at_keys(struct torc_client *client, uint64_t now_ns)
 {
     char why[HOST_KEYS_ERROR_BYTES];
@@ -118,11 +113,46 @@ static void look_at_keys(struct torc_client *client, uint64_t now_ns)
     if (now_ns < client->look_ns || client->watch.path[0] == 0)
         return;
     client->look_ns = now_ns + (client->policy.account != 0 ? ACCOUNT_LOOK_NS : LOOK_NS);
-    if (!host_keys_changed(&client->watch, &status, &policy, why) || status != 0 ||
-        policy.account != client->policy.account)
-        return;
-    client->policy = policy;
-    seal_keys_write(&client->keys, &policy);
+    if (host_keys_changed(&client->watch, &status, &policy, why) && status == 0) {
+        const bool is_same = policy.account == client->policy.account;
+        client->next_policy = is_same ? (struct seal_policy){0} : policy;
+        if (is_same) {
+            client->policy = policy;
+            seal_keys_write(&client->keys, &policy);
+        }
+    }
+    if (client->next_policy.account != 0 && client_core_is_denied(client->core)) {
+        client->policy = client->next_policy;
+        client->next_policy = (struct seal_policy){0};
+        client->accounts.own.id = 0;
+        client->valid_in = CLIENT_NOWHERE;
+    }
+}
+
+struct opening {
+    const struct torc_client_options *options;
+    char *error;
+    size_t error_bytes;
+    int status;
+};
+
+static void open_with(struct torc_client *client, void *context)
+{
+    struct opening *opening = context;
+    opening->status = read_policy(client, opening->options, opening->error, opening->error_bytes);
+    if (opening->status == 0)
+        opening->status = open_client(client, opening->error, opening->error_bytes);
+}
+
+static void free_client(struct torc_client *client)
+{
+    host_seal_free(&client->seal);
+    explicit_bzero(&client->policy, sizeof client->policy);
+    explicit_bzero(&client->next_policy, sizeof client->next_policy);
+    explicit_bzero(&client->keys, sizeof client->keys);
+    if (client->memory != NULL)
+        munmap(client->memory, client->memory_bytes);
+    munmap(client, sizeof *client);
 }
 
 int client_create(const char *seeds, const struct torc_client_options *options,
@@ -142,32 +172,23 @@ int client_create(const char *seeds, const struct torc_client_options *options,
         .packet_requests = extras->packet_requests,
         .partitions_max = options->partitions_max,
         .spread_reads = true};
-    if (getrandom(&config.random, sizeof config.random, 0) != sizeof config.random)
-        config.random = client_now_ns();
     client_config_defaults(&config);
-    int status = parse_seeds(seeds, &config, error, error_bytes);
+    const int status = parse_seeds(seeds, &config, error, error_bytes);
     if (status != 0)
         return status;
     struct torc_client *client = os_map(sizeof *client);
     if (client == NULL)
         return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
-    status = read_policy(client, options, error, error_bytes);
-    config.account = (uint16_t)client->policy.account;
-    config.is_signed = config.account != 0 || client->watch.path[0] != 0;
-    if (status == 0)
-        status = open_memory(client, &config, error, error_bytes);
-    client->net = status == 0 ? extras->net : NULL;
+    client->config = config;
+    client->local = options->local;
+    client->net = extras->net;
     client->descriptor = -1;
-    if (status == 0 && client->net == NULL) {
-        const struct torc_socket_config socket = {
-            .address = options->local, .ports = 1, .queues = 1};
-        status = torc_socket_open(&socket, &client->net, error, error_bytes);
-        if (status == 0)
-            client->descriptor = torc_socket_descriptor(client->net, 0);
-    }
-    if (status != 0) {
-        torc_client_close(client);
-        return status;
+    struct opening opening = {.options = options, .error = error, .error_bytes = error_bytes};
+    if (!client_guard(client, open_with, &opening))
+        opening.status = refuse(error, error_bytes, -TORC_EIO, client->failure);
+    if (opening.status != 0) {
+        free_client(client);
+        return opening.status;
     }
     *out = client;
     return 0;
@@ -180,13 +201,15 @@ int torc_client_create(const char *seeds, const struct torc_client_options *opti
     return client_create(seeds, options, &none, client, error, error_bytes);
 }
 
-/* Tells the nodes to end this client's sessions, in four bursts at most. Sessions whose end is not
- * sent, or is lost, time out. */
-static void leave(struct torc_client *client)
+/* Ends all calls, and tells the nodes to end this client's sessions, in four bursts at most.
+ * Sessions whose end is not sent, or is lost, time out. */
+static void leave(struct torc_client *client, void *unused)
 {
     const struct torc_net_ops *ops = client->net->ops;
     bool more = true;
-    for (unsigned i = 0; i < 4 && more; i++) {
+    (void)unused;
+    client_core_stop(client->core);
+    for (unsigned i = 0; i < 4 && more && client_is_valid(client); i++) {
         struct torc_burst burst = {.tx = client->tx, .now_ns = client_now_ns()};
         burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
         more = client_core_leave(client->core, &burst);
@@ -200,23 +223,14 @@ void torc_client_close(struct torc_client *client)
 {
     if (client == NULL)
         return;
-    if (client->inside) {
-        fputs("torc_client_close was called from a callback of the same client\n", stderr);
-        abort();
-    }
-    if (client->slots != NULL) {
-        client_core_stop(client->core);
-        if (client->net != NULL)
-            leave(client);
-    }
-    if (client->net != NULL)
-        client->net->ops->close(client->net);
-    host_seal_free(&client->seal);
-    explicit_bzero(&client->policy, sizeof client->policy);
-    explicit_bzero(&client->keys, sizeof client->keys);
-    if (client->memory != NULL)
-        munmap(client->memory, client->memory_bytes);
-    munmap(client, sizeof *client);
+    client->is_closed = true;
+    if (client->inside)
+        return;
+    if (!client_is_inherited(client) &&
+        (!client_is_valid(client) || !client_guard(client, leave, NULL)))
+        client_core_abandon(client->core);
+    client_close_socket(client);
+    free_client(client);
 }
 
 /* ---- calls ---- */
@@ -281,8 +295,9 @@ static int submit(struct torc_client *client, struct client_call *call, size_t k
         return -TORC_EINVAL;
     if (key_bytes > TORC_KEY_BYTES_MAX || value_bytes > TORC_VALUE_BYTES_MAX)
         return -TORC_ETOOBIG;
-    if (!client_has_slot(client))
-        return -TORC_EAGAIN;
+    const int status = client_find_slot(client);
+    if (status != 0)
+        return status;
     struct client_call_slot *slot = &client->slots[client->slot_free];
     slot->callback = callback;
     slot->context = context;
@@ -386,7 +401,7 @@ int torc_client_look(struct torc_client *client, const void *key, size_t key_byt
 struct torc_look torc_result_look(const struct torc_result *result)
 {
     struct torc_look look = {0};
-    if (result->value != NULL && result->value_bytes == sizeof look)
+    if (result != NULL && result->value != NULL && result->value_bytes == sizeof look)
         memcpy(&look, result->value, sizeof look);
     return look;
 }
@@ -394,7 +409,7 @@ struct torc_look torc_result_look(const struct torc_result *result)
 int64_t torc_result_number(const struct torc_result *result)
 {
     int64_t number = 0;
-    if (result->value != NULL && result->value_bytes == sizeof number)
+    if (result != NULL && result->value != NULL && result->value_bytes == sizeof number)
         memcpy(&number, result->value, sizeof number);
     return number;
 }
@@ -410,15 +425,27 @@ int torc_client_cas(struct torc_client *client, const void *key, size_t key_byte
 
 uint32_t torc_client_pending(const struct torc_client *client)
 {
+    if (client == NULL || client_is_inherited(client))
+        return 0;
     return client_core_pending(client->core) - (client->unsettled.slot != NULL);
 }
 
 /* ---- turns ---- */
 
-void client_turn(struct torc_client *client)
+/* A change of a bucket's settings refuses no call, so nothing else would bring its ring. */
+static void refresh_ring(struct torc_client *client, uint64_t now_ns)
 {
-    if (client->unsettled.is_kept)
-        client_drop_unsettled(client);
+    const uint64_t calls = client_core_counters(client->core)->calls;
+    if (calls == client->refresh_calls)
+        return;
+    client->refresh_ns = now_ns + REFRESH_NS;
+    client->refresh_calls = calls;
+    client_core_look(client->core);
+}
+
+static void turn(struct torc_client *client, void *unused)
+{
+    (void)unused;
     const struct torc_net_ops *ops = client->net->ops;
     struct torc_rx rx[TORC_RX_BURST];
     const uint64_t before = client_now_ns();
@@ -432,7 +459,11 @@ void client_turn(struct torc_client *client)
         look_at_keys(client, burst.now_ns);
         seal_receive(seal, &burst);
     }
+    if (burst.now_ns >= client->refresh_ns)
+        refresh_ring(client, burst.now_ns);
     client_core_step(client->core, &burst);
+    if (!client_is_valid(client)) /* a callback may have forked: these nonces are the parent's */
+        burst.tx_used = 0;
     if (seal != NULL)
         seal_send(seal, &burst);
     ops->send(client->net, 0, client->tx, burst.tx_used, burst.now_ns);
@@ -447,6 +478,22 @@ void client_turn(struct torc_client *client)
         client_core_mtu(client->core, to, mtu);
         client->wake_ns = 0;
     }
+}
+
+void client_turn(struct torc_client *client)
+{
+    if (client->unsettled.is_kept && client_is_valid(client))
+        client_drop_unsettled(client);
+    if (client_ready(client) != 0) {
+        client->wake_ns = client_now_ns() + LOOK_NS;
+        return;
+    }
+    if (client_guard(client, turn, NULL) && client->is_closed && client_is_valid(client))
+        (void)client_guard(client, leave, NULL);
+    if (client_is_valid(client))
+        return;
+    client_core_abandon(client->core); /* also after a fork, since a caller may wait for one */
+    (void)client_renew(client);
 }
 
 static void wait_for_packet(struct torc_client *client, uint64_t until_ns)
@@ -482,6 +529,9 @@ int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
         return -TORC_EINVAL;
     const uint64_t until = client_deadline(timeout_ns);
     client->ended = 0;
+    const int status = client_ready(client);
+    if (status != 0)
+        return status;
     client_turn(client);
     while (client->ended == 0 && timeout_ns != 0 && client_now_ns() < until) {
         wait_for_packet(client, until);
@@ -492,16 +542,26 @@ int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
 
 int torc_client_fd(const struct torc_client *client)
 {
-    return client->descriptor;
+    if (client == NULL)
+        return -TORC_EINVAL;
+    /* A child needs its own socket now. Slots have the same client, without `const`. */
+    const int status = client_is_inherited(client) ? client_renew(client->slots[0].client) : 0;
+    return status != 0 ? status : client->descriptor;
 }
 
 uint64_t torc_client_wake_ns(const struct torc_client *client)
 {
     const uint64_t now = client_now_ns();
-    return client->wake_ns > now ? client->wake_ns - now : 0;
+    return client != NULL && client_is_valid(client) && client->wake_ns > now
+               ? client->wake_ns - now
+               : 0;
 }
 
 const char *torc_client_trouble(const struct torc_client *client)
 {
-    return client_core_trouble(client->core);
+    if (client == NULL)
+        return torc_strerror(TORC_EINVAL);
+    const char *trouble = client_core_trouble(client->core);
+    const bool has_recovered = client_core_counters(client->core)->done != 0;
+    return *trouble != 0 || has_recovered ? trouble : client->failure;
 }

@@ -33,6 +33,15 @@ static void fetched(void *context, enum torc_status status, uint32_t bytes)
             accounts->row[i].id = 0;
 }
 
+/* Describes an account, with the program's numbers of its buckets. */
+static void describe(
+    const struct torc_client *client, const struct account *row, struct torc_account *account)
+{
+    host_account_describe(row, account);
+    for (uint32_t i = 0; i < account->buckets; i++)
+        account->bucket[i] = client_core_bucket_number(client->core, account->bucket[i]);
+}
+
 /* Begins to fetch a member's table, unless another question of the client is under way. */
 static void ask(struct torc_client *client, uint16_t member, uint64_t until_ns)
 {
@@ -97,7 +106,7 @@ int torc_client_accounts(struct torc_client *client, uint64_t timeout_ns,
     uint32_t count = 0;
     for (uint32_t i = 0; code == 0 && i < table->slots; i++)
         if (table->row[i].id != 0 && count++ < capacity)
-            host_account_describe(&table->row[i], &accounts[count - 1]);
+            describe(client, &table->row[i], &accounts[count - 1]);
     return code != 0 ? code : (int)count;
 }
 
@@ -134,7 +143,7 @@ int torc_client_account(
         client_pause(client, PAUSE_NS, until_ns);
     }
     if (code == 0 && account != NULL)
-        host_account_describe(&client->accounts.own, account);
+        describe(client, &client->accounts.own, account);
     return code;
 }
 
@@ -162,6 +171,8 @@ static int find_row(struct torc_client *client, enum torc_account_verb verb,
     if (fault != NULL)
         return refuse(result, TORC_STATUS_INVALID, -TORC_EINVAL, fault);
     const int code = fetch(client, until_ns);
+    for (uint32_t i = 0; verb == TORC_ACCOUNT_ADD && i < row->buckets; i++)
+        row->bucket[i] = client_core_bucket_id(client->core, row->bucket[i]);
     if (code == -TORC_EREFUSED)
         return refuse(result, TORC_STATUS_INVALID, code,
             "a node runs a release without accounts: update all nodes first");

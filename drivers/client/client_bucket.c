@@ -53,7 +53,7 @@ int torc_client_bucket(
     }
     if (found == NULL)
         return -TORC_ENOTFOUND;
-    *bucket = found->id;
+    *bucket = client_core_bucket_number(client->core, found->id);
     return 0;
 }
 
@@ -67,17 +67,14 @@ int torc_client_use(struct torc_client *client, uint16_t bucket)
 
 enum torc_read_level client_bucket_level(const struct torc_client *client)
 {
-    const struct ring *ring = client_ring_table(client);
-    const struct ring_bucket *bucket =
-        ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, client->bucket) : NULL;
+    const struct ring_bucket *bucket = client_core_bucket(client->core, client->bucket);
     return bucket != NULL ? (enum torc_read_level)bucket->read : TORC_READ_LINEARIZABLE;
 }
 
 uint32_t client_bucket_partitions(const struct torc_client *client)
 {
     const struct ring *ring = client_ring_table(client);
-    const struct ring_bucket *bucket =
-        ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, client->bucket) : NULL;
+    const struct ring_bucket *bucket = client_core_bucket(client->core, client->bucket);
     return bucket != NULL ? ring->class[bucket->class].partitions : 0;
 }
 
@@ -115,6 +112,7 @@ int torc_client_bucket_info(
     if (index >= ring->buckets)
         return -TORC_ENOTFOUND;
     client_bucket_describe(&ring->bucket[index], &ring->class[ring->bucket[index].class], info);
+    info->id = client_core_bucket_number(client->core, info->id);
     return 0;
 }
 

@@ -74,8 +74,9 @@ static bool is_sound(const struct torc_call *call)
 static int submit_one(struct torc_client *client, struct client_call *call,
     torc_called_callback callback, void *context, uint32_t first, uint32_t left)
 {
-    if (!client_has_slot(client))
-        return -TORC_EAGAIN;
+    const int status = client_find_slot(client);
+    if (status != 0)
+        return status;
     const uint32_t number = client->slot_free;
     struct client_call_slot *slot = &client->slots[number];
     struct client_call copied = *call;
@@ -102,7 +103,9 @@ static int submit_each(struct torc_client *client, struct client_call *call,
 {
     struct torc_partition_info info;
     uint32_t partition;
-    int status = client_locate(client, call->bucket, call->key, call->key_bytes, NULL, &partition);
+    int status = client_find_slot(client);
+    if (status == 0)
+        status = client_locate(client, call->bucket, call->key, call->key_bytes, NULL, &partition);
     if (status == 0)
         status = torc_client_partition(client, partition, &info);
     if (status != 0)

@@ -5,12 +5,15 @@
 #ifndef CLIENT_CLIENT_HOST_H
 #define CLIENT_CLIENT_HOST_H
 
+#include <stdatomic.h>
+
 #include <torc/client.h>
 #include <torc/driver.h>
 #include <torc/scan.h>
 
 #include "drivers/keys/keys.h"
 #include "drivers/keys/seal.h"
+#include "engine/base/assert.h"
 #include "engine/client/client.h"
 
 /* Stands between a call of the engine and a callback of the public header. */
@@ -59,10 +62,19 @@ struct client_unsettled {
 
 struct torc_client {
     struct client_core *core;
+    struct client_config config;
     void *memory;
     size_t memory_bytes;
     struct torc_net *net;
-    int descriptor; /* readable when packets came; -1: the port has none */
+    int descriptor;         /* readable when packets came; -1: the port has none */
+    uint64_t inode;         /* of that descriptor */
+    struct torc_addr local; /* as the options say */
+    uint64_t process;       /* client_process of the one that made the client */
+    uint64_t valid_in;      /* the same; CLIENT_NOWHERE: the client must be renewed first */
+    bool is_closed;         /* from a callback: it is stopped after this turn */
+    char failure[256];      /* why it was renewed last, or cannot be; "": it was not */
+    uint64_t refresh_ns;    /* when to look for a newer ring, */
+    uint64_t refresh_calls; /* unless counters.calls is still this */
     struct client_call_slot *slots;
     uint8_t (*copy)[TORC_KEY_BYTES_MAX]; /* of key and value of calls without callback, by slot */
     uint32_t slot_free;
@@ -72,6 +84,7 @@ struct torc_client {
     uint64_t wake_ns;
     /* Where the client has a key file or an account. */
     struct seal_policy policy;
+    struct seal_policy next_policy; /* of the file, if that has another account now; else all 0 */
     struct seal_keys keys;
     struct host_seal seal;
     struct host_keys_watch watch;
@@ -82,6 +95,37 @@ struct torc_client {
     torc_changed_callback changed; /* of the change that client_change_submit has in flight */
     void *changed_context;
 };
+
+/* ---- client_renew.c ---- */
+
+/* A number for this process, which none of its ancestors had; 0 after a fork. */
+extern _Atomic uint64_t *client_process;
+#define CLIENT_NOWHERE UINT64_MAX
+
+/* Draws the client's identity, and makes its seal and its socket. For a new client. */
+int client_start(struct torc_client *client, size_t core_bytes, char *error, size_t error_bytes);
+/* Makes it a new client, after a fork or a failure. 0, or why that is not possible. */
+int client_renew(struct torc_client *client);
+/* True if another process made the client. */
+bool client_is_inherited(const struct torc_client *client);
+void client_close_socket(struct torc_client *client);
+
+static inline bool client_is_valid(const struct torc_client *client)
+{
+    return client->valid_in == atomic_load_explicit(client_process, memory_order_relaxed);
+}
+
+/* Call before anything is submitted or sent. */
+static inline int client_ready(struct torc_client *client)
+{
+    return TORC_LIKELY(client_is_valid(client)) ? 0 : client_renew(client);
+}
+
+/* Runs `work`. False: an assertion failed in it, and the client must be renewed. */
+bool client_guard(
+    struct torc_client *client, void (*work)(struct torc_client *, void *), void *context);
+
+/* ---- the other files ---- */
 
 uint64_t client_now_ns(void);
 uint64_t client_deadline(uint64_t timeout_ns);
@@ -108,7 +152,7 @@ struct client_extras {
     struct torc_net *net;
 };
 
-/* torc_client_create, for programs linked with libtorc.a. */
+/* torc_client_create, for programs linked with the internal archive. */
 int client_create(const char *seeds, const struct torc_client_options *options,
     const struct client_extras *extras, struct torc_client **client, char *error,
     size_t error_bytes);
@@ -121,12 +165,14 @@ void client_keep_unsettled(struct torc_client *client, const struct torc_result 
 /* Gives up the write that client_keep_unsettled kept, unless torc_settle is running. */
 void client_drop_unsettled(struct torc_client *client);
 
-/* True if a call can be submitted. Its slot is `slot_free`. */
-static inline bool client_has_slot(struct torc_client *client)
+/* 0 if a call can be submitted. Its slot is `slot_free`. */
+static inline int client_find_slot(struct torc_client *client)
 {
-    if (client->slot_free == CLIENT_NO_SLOT)
-        client_drop_unsettled(client);
-    return client->slot_free != CLIENT_NO_SLOT;
+    const int status = client_ready(client);
+    if (TORC_LIKELY(status != 0 || client->slot_free != CLIENT_NO_SLOT))
+        return status;
+    client_drop_unsettled(client);
+    return client->slot_free != CLIENT_NO_SLOT ? 0 : -TORC_EAGAIN;
 }
 
 /* One receive, step, send. */
@@ -159,7 +205,8 @@ enum torc_read_level client_bucket_level(const struct torc_client *client);
 /* How many partitions the client's bucket is in; 0: there is no ring, or no such bucket. */
 uint32_t client_bucket_partitions(const struct torc_client *client);
 
-/* The ring in use, or NULL; valid until the next poll. For programs linked with libtorc.a. */
+/* The ring in use, or NULL; valid until the next poll. For programs linked with the internal
+ * archive. */
 const struct ring *client_ring_table(const struct torc_client *client);
 /* Asks for a newer ring until one comes. False: `until_ns` came first. The client must have a ring.
  */

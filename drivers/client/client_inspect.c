@@ -25,6 +25,9 @@ int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct tor
     if (client == NULL || info == NULL || client->inside)
         return -TORC_EINVAL;
     const uint64_t until = client_deadline(timeout_ns);
+    const int status = client_ready(client);
+    if (status != 0)
+        return status;
     client_turn(client);
     while (client_ring_table(client) == NULL) {
         const uint64_t at = client_now_ns();
@@ -103,12 +106,12 @@ int client_locate(const struct torc_client *client, uint16_t bucket, const void 
     const struct ring *ring = client_ring_table(client);
     if (ring == NULL)
         return -TORC_EAGAIN;
-    const struct ring_bucket *row = ring_bucket_find(ring->bucket, ring->buckets, bucket);
+    const struct ring_bucket *row = client_core_bucket(client->core, bucket);
     if (row == NULL)
         return -TORC_ENOTFOUND;
     const struct ring_class *class = &ring->class[row->class];
     const struct ring_hash place = ring_hash_part(
-        (enum torc_hash) class->hash, row, ring_hash_in(bucket, key, key_bytes), key, key_bytes);
+        (enum torc_hash) class->hash, row, ring_hash_in(row->id, key, key_bytes), key, key_bytes);
     if (hash != NULL)
         ring_decimal(&place, hash);
     *partition = (uint32_t) class->number << 16 | ring_partition(class, &place);

@@ -123,8 +123,9 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     if (scan->prefix_bytes >
         (scan->frozen ? TORC_SCAN_FROZEN_PREFIX_BYTES_MAX : TORC_SCAN_PREFIX_BYTES_MAX))
         return -TORC_ETOOBIG;
-    if (!client_has_slot(client) || client_ring_table(client) == NULL)
-        return -TORC_EAGAIN;
+    const int status = client_find_slot(client);
+    if (status != 0 || client_ring_table(client) == NULL)
+        return status != 0 ? status : -TORC_EAGAIN;
     const uint32_t partitions = client_bucket_partitions(client);
     const uint64_t partition = scan->cursor / TORC_SCAN_PLACES;
     if (partitions != 0 && partition >= partitions)
@@ -151,7 +152,7 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
 
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key)
 {
-    const uint8_t *at = scanned->result.value;
+    const uint8_t *at = scanned != NULL && key != NULL ? scanned->result.value : NULL;
     if (at == NULL)
         return false;
     const uint8_t *end = at + scanned->result.value_bytes;
@@ -171,7 +172,7 @@ bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_k
 bool torc_scanned_record_next(
     const struct torc_scanned *scanned, struct torc_scanned_record *record)
 {
-    const uint8_t *at = scanned->result.value;
+    const uint8_t *at = scanned != NULL && record != NULL ? scanned->result.value : NULL;
     if (at == NULL)
         return false;
     const uint8_t *end = at + scanned->result.value_bytes;

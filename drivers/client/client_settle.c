@@ -6,12 +6,31 @@
  */
 #include "drivers/client/client_host.h"
 
+struct resumption {
+    uint8_t *copy;
+    uint64_t deadline_ns;
+    int status;
+};
+
+static void settle_in_core(struct torc_client *client, void *context)
+{
+    struct resumption *what = context;
+    what->status = client_core_settle(client->core, what->copy, what->deadline_ns);
+}
+
+static void interrupt_kept(struct torc_client *client, void *unused)
+{
+    (void)unused;
+    client_core_interrupt(client->core, client->unsettled.slot);
+}
+
 /* Resumes the write whose callback is running. Its slot was the last one to be given back. */
 static int resume(struct torc_client *client, uint8_t *copy, uint64_t deadline_ns)
 {
-    const int status = client_core_settle(client->core, copy, deadline_ns);
-    if (status != 0)
-        return status;
+    struct resumption what = {.copy = copy, .deadline_ns = deadline_ns, .status = -TORC_ESTOPPED};
+    (void)client_guard(client, settle_in_core, &what);
+    if (what.status != 0)
+        return what.status;
     struct client_call_slot *slot = &client->slots[client->slot_free];
     client->slot_free = slot->next_free;
     slot->left = 1;
@@ -80,19 +99,19 @@ void client_drop_unsettled(struct torc_client *client)
         return;
     write->is_kept = false;
     if (write->slot != NULL)
-        client_core_interrupt(client->core, write->slot);
+        (void)client_guard(client, interrupt_kept, NULL);
 }
 
 int torc_settle(struct torc_client *client, uint64_t timeout_ns, struct torc_result *result)
 {
-    if (client == NULL || client->inside || !client->unsettled.is_kept)
+    if (client == NULL || client->inside || client_ready(client) != 0 || !client->unsettled.is_kept)
         return -TORC_EINVAL;
     struct client_unsettled *write = &client->unsettled;
     if (write->slot != NULL) {
         write->has_result = false;
         write->is_awaited = true;
         if (!client_poll_until(client, &write->has_result, client_deadline(timeout_ns)))
-            client_core_interrupt(client->core, write->slot); /* for the last status */
+            (void)client_guard(client, interrupt_kept, NULL); /* for the last status */
         write->is_awaited = false;
     }
     write->is_kept = write->slot != NULL;

@@ -8,6 +8,12 @@
 
 #include <torc/crypt.h>
 
+/* True if libcrypto, as it is configured, has the algorithms. Ask before anything else here. */
+bool crypt_works(void);
+#define CRYPT_MISSING                                                                              \
+    "OpenSSL offers no AES-128-GCM or HMAC-SHA-256: check its configuration (openssl.cnf, "        \
+    "OPENSSL_CONF)"
+
 /* Makes places for so many keys, which take memory once they are used. False: there is none. */
 bool crypt_create(struct torc_crypt *crypt, uint32_t places);
 /* The same with a certain library; of libipsec-mb false also where it is missing. */

@@ -4,12 +4,14 @@
  * context costs a fraction of a new key.
  */
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "drivers/crypt/crypt.h"
+#include "engine/base/assert.h"
 
 struct places {
     const struct crypt_library *library;
@@ -17,11 +19,27 @@ struct places {
     EVP_CIPHER_CTX *place[];
 };
 
-/* libcrypto fails only without memory. No packet may then pass for a protected one. */
+/* After crypt_works, libcrypto fails only without memory. No packet may then pass for a protected
+ * one: a node ends, and libtorc ends its calls. */
 static void need(int done)
 {
     if (done != 1)
-        abort();
+        base_assert_failed("libcrypto has memory and its algorithms", __FILE__, __LINE__);
+}
+
+bool crypt_works(void)
+{
+    static const uint8_t key[TORC_CRYPT_KEY_BYTES];
+    uint8_t hash[TORC_CRYPT_HASH_BYTES];
+    unsigned bytes = sizeof hash;
+    EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
+    (void)ERR_set_mark(); /* the program may use the queue of errors, too */
+    const bool works = cipher != NULL &&
+                       EVP_EncryptInit_ex(cipher, EVP_aes_128_gcm(), NULL, key, NULL) == 1 &&
+                       HMAC(EVP_sha256(), key, sizeof key, key, sizeof key, hash, &bytes) != NULL;
+    (void)ERR_pop_to_mark();
+    EVP_CIPHER_CTX_free(cipher);
+    return works;
 }
 
 static void set_key(void *context, uint32_t place, const uint8_t key[TORC_CRYPT_KEY_BYTES])

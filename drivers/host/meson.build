@@ -63,20 +63,24 @@ import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-no
   description: 'A node of the torc replication engine, to embed')
 
 # libtorc (../client), shared and static; the engine's parts that it needs are inside. Programs look for
-# it in this folder of the build.
-libtorc = both_libraries('torc',
-  client_sources,
-  c_args: '-D_GNU_SOURCE', include_directories: [include, root],
-  dependencies: [engine_deps, crypt_deps], link_whole: [engine, net_socket, host_text, host_seal, crypt],
+# it in this folder of the build. Our own link the internal archive, which shows all names.
+libtorc_internal = static_library('torc_client', client_sources, c_args: '-D_GNU_SOURCE', pic: true,
+  include_directories: [include, root], dependencies: [engine_deps, crypt_deps],
+  link_whole: [engine, net_socket, host_text, host_seal, crypt])
+libtorc_dep = declare_dependency(link_with: libtorc_internal,
+  include_directories: [include, root], dependencies: [engine_deps, crypt_deps])
+libtorc = shared_library('torc', link_whole: libtorc_internal, dependencies: [engine_deps, crypt_deps],
   link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed'], link_depends: client_map,
   version: meson.project_version(), soversion: '0', install: true)
-libtorc_dep = declare_dependency(link_with: libtorc.get_static_lib(),
-  include_directories: [include, root], dependencies: [engine_deps, crypt_deps])
-import('pkgconfig').generate(libtorc, name: 'torc', filebase: 'torc',
+libtorc_static = custom_target('libtorc.a', input: [libtorc_internal, libtorc], output: 'libtorc.a',
+  command: [client_archive, '@INPUT@', '@OUTPUT@', find_program('nm'), find_program('objcopy'), find_program('ar'),
+    cc.cmd_array(), no_lto_args],
+  install: true, install_dir: get_option('libdir'), install_tag: 'devel')
+import('pkgconfig').generate(libtorc, name: 'torc', filebase: 'torc', libraries_private: [engine_deps, crypt_deps],
   description: 'Client library of the torc replication engine')
 
 # For a project that has torc as a subproject.
-meson.override_dependency('torc', declare_dependency(link_with: libtorc.get_static_lib(),
+meson.override_dependency('torc', declare_dependency(link_with: libtorc_static,
   include_directories: include, dependencies: [engine_deps, crypt_deps], version: meson.project_version()))
 meson.override_dependency('torc-node', declare_dependency(link_with: libtorc_node,
   include_directories: include, version: meson.project_version()))

@@ -13,6 +13,8 @@ bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t lif
         .senders = HOST_SEAL_SENDERS};
     struct arena arena;
     *made = (struct host_seal){0};
+    if (!os_random(&config.first_count, sizeof config.first_count))
+        return false;
     arena_init(&arena, NULL, 0);
     (void)seal_create(&arena, &config);
     made->bytes = arena.used;

@@ -40,6 +40,7 @@ static void admin_send(struct client_core *core)
         return;
     const struct wire_packet header = {.type = WIRE_ADMIN,
         .sender = core->config.account,
+        .sender_worker = core->config.instance,
         .sender_incarnation = core->life,
         .receiver_incarnation = receiver(core, admin->to),
         .number = core->packet_number++};

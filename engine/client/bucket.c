@@ -1,11 +1,110 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a call gets from its bucket.
+ * What a call gets from its bucket: the id, and the time to live.
+ *
+ * Programs keep the numbers of their buckets, which are the cluster's ids. A cluster that was
+ * created again may give the same ids to other buckets. From then on the client's numbers stand for
+ * names, and further buckets get numbers that the program has never seen.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+
+/* ---- numbers ---- */
+
+uint16_t client_core_bucket_id(const struct client_core *core, uint16_t number)
+{
+    for (uint32_t i = 0; i < core->aliases; i++)
+        if (core->alias[i].number == number)
+            return core->alias[i].id;
+    return core->aliases == 0 ? number : CLIENT_NO_BUCKET;
+}
+
+const struct ring_bucket *client_core_bucket(const struct client_core *core, uint16_t number)
+{
+    const struct ring *ring = core->ring;
+    const uint16_t id = client_core_bucket_id(core, number);
+    return ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, id) : NULL;
+}
+
+uint16_t client_core_bucket_number(const struct client_core *core, uint16_t id)
+{
+    for (uint32_t i = 0; i < core->aliases; i++)
+        if (core->alias[i].id == id)
+            return core->alias[i].number;
+    return core->aliases == 0 ? id : CLIENT_NO_BUCKET;
+}
+
+/* True if the bucket with that id in the ring in use has the same id in the next one. */
+static bool keeps_id(const struct client_core *core, const struct ring *next, uint16_t id)
+{
+    const struct ring_bucket *old = ring_bucket_find(core->ring->bucket, core->ring->buckets, id);
+    const struct ring_bucket *new = ring_bucket_find(next->bucket, next->buckets, id);
+    return old != NULL && new != NULL &&strcmp(old->name, new->name) == 0;
+}
+
+static void add_alias(struct client_core *core, uint16_t number, const struct ring_bucket *bucket)
+{
+    struct client_alias *alias = &core->alias[core->aliases++];
+    *alias = (struct client_alias){.number = number, .id = bucket->id};
+    memcpy(alias->name, bucket->name, sizeof alias->name);
+}
+
+/* Begins aliases, unless each bucket keeps its id. */
+static void begin_aliases(struct client_core *core, const struct ring *next)
+{
+    const struct ring *ring = core->ring;
+    bool is_same = next->epoch > ring->epoch;
+    for (uint32_t i = 0; i < ring->buckets; i++)
+        is_same = is_same && keeps_id(core, next, ring->bucket[i].id);
+    for (uint32_t i = 0; i < ring->buckets && !is_same; i++)
+        add_alias(core, ring->bucket[i].id, &ring->bucket[i]);
+}
+
+static void resolve_aliases(struct client_core *core, const struct ring *next)
+{
+    for (uint32_t i = 0; i < core->aliases; i++)
+        core->alias[i].id = CLIENT_NO_BUCKET;
+    for (uint32_t i = 0; i < next->buckets; i++) {
+        const struct ring_bucket *bucket = &next->bucket[i];
+        uint32_t at = 0;
+        while (at < core->aliases && strcmp(core->alias[at].name, bucket->name) != 0)
+            at++;
+        if (at < core->aliases)
+            core->alias[at].id = bucket->id;
+        else if (at < CLIENT_ALIASES_MAX && core->bucket_highest + 1u < CLIENT_NO_BUCKET)
+            add_alias(core, ++core->bucket_highest, bucket);
+    }
+}
+
+/* Ends the calls that have an id which is no longer that of their bucket. */
+static void end_displaced(struct client_core *core, const struct ring *next)
+{
+    for (uint32_t i = 0; i < core->config.requests; i++) {
+        struct client_request *request = &core->requests[i];
+        if (request->state == CLIENT_FREE || !request->bound ||
+            keeps_id(core, next, request->bucket))
+            continue;
+        const bool is_void = request->sent && !client_is_read(request);
+        client_end(core, request, 0, is_void ? TORC_STATUS_UNKNOWN_SESSION : TORC_STATUS_NO_BUCKET);
+    }
+}
+
+void client_buckets_follow(struct client_core *core, const struct ring *ring, bool is_other)
+{
+    if (is_other && !MUTANT(bucket_numbers_kept)) {
+        end_displaced(core, ring);
+        if (core->aliases == 0)
+            begin_aliases(core, ring);
+    }
+    if (core->aliases != 0)
+        resolve_aliases(core, ring);
+    else if (ring->bucket[ring->buckets - 1].id > core->bucket_highest)
+        core->bucket_highest = ring->bucket[ring->buckets - 1].id;
+}
+
+/* ---- the time to live ---- */
 
 /* Returns the flags by which a write gets its bucket's time to live; 0: it gets none. A PUT or CAS
  * begins that time again. After other writes an existing key keeps its expiry. */
@@ -34,11 +133,10 @@ static void add_ttl(
 __attribute__((noinline)) void client_bucket_bind(
     struct client_core *core, struct client_request *request)
 {
-    const struct ring *ring = core->ring;
-    const struct ring_bucket *bucket =
-        ring_bucket_find(ring->bucket, ring->buckets, request->bucket);
+    const struct ring_bucket *bucket = client_core_bucket(core, request->bucket);
     TORC_ASSERT(!request->sent);
     request->bound = true;
+    request->bucket = bucket != NULL ? bucket->id : CLIENT_NO_BUCKET;
     if (bucket != NULL && bucket->ttl_ms != 0)
         add_ttl(core, request, bucket);
 }

@@ -45,6 +45,7 @@ struct client_config {
     uint64_t fetch_retry_ns; /* before the next seed is asked for the ring */
     uint64_t ring_poll_ns;   /* between polls for a newer ring, at first; later a few times that */
     uint16_t account;        /* id, as the secret says; 0: none */
+    uint16_t instance;       /* random, as `sender_worker`: with the life, it decides the key */
     bool is_signed;          /* its packets may be signed: see read_mask */
     bool spread_reads;       /* over all full members of a chain; else its tail answers them */
 };
@@ -107,9 +108,17 @@ struct client_core *client_core_create(
     const struct client_config *config, void *memory, size_t bytes);
 
 /*
+ * Makes the core a new client, whatever its state is. `config` differs from the first one at most
+ * in random, instance and account. Calls and sessions are forgotten, without done() or a packet.
+ * The ring and the numbers of buckets stay.
+ */
+void client_core_restart(struct client_core *core, const struct client_config *config);
+
+/*
  * Takes a call, which begins with the next step. 0; -TORC_EAGAIN: as many as configured are under
  * way; -TORC_ETOOBIG: key or value too long; -TORC_EINVAL: an empty key or an operation that is no
- * client's; -TORC_ESTOPPED. done() is called exactly once for each 0.
+ * client's; -TORC_ESTOPPED; -TORC_EIO: the core is damaged. done() is called exactly once for each
+ * 0.
  */
 int client_core_submit(struct client_core *core, const struct client_call *call);
 
@@ -139,6 +148,10 @@ void client_core_step(struct client_core *core, struct torc_burst *burst);
  * refused. */
 void client_core_stop(struct client_core *core);
 
+/* As stop, for a core whose state may be damaged: all calls end as UNKNOWN. Only restart may
+ * follow. */
+void client_core_abandon(struct client_core *core);
+
 /* After stop: gets packets that close this client's sessions, which otherwise end by idleness. Call
  * it again while it returns true. These packets get no answers. */
 bool client_core_leave(struct client_core *core, struct torc_burst *burst);
@@ -154,6 +167,15 @@ uint32_t client_core_pending(const struct client_core *core);
 
 /* The ring in use; NULL while none has come. Valid until the next step. */
 const struct ring *client_core_ring(const struct client_core *core);
+
+/*
+ * Calls name a bucket by a number. That is its id, until the cluster is created again: then a
+ * number stays with the bucket's name. Returns the bucket of a number in the ring in use, or NULL.
+ */
+#define CLIENT_NO_BUCKET UINT16_MAX /* no bucket has this id */
+const struct ring_bucket *client_core_bucket(const struct client_core *core, uint16_t number);
+uint16_t client_core_bucket_id(const struct client_core *core, uint16_t number);
+uint16_t client_core_bucket_number(const struct client_core *core, uint16_t id);
 
 /* Returns the client's problem as a sentence for a person; "" if none is known. */
 const char *client_core_trouble(const struct client_core *core);
@@ -226,6 +248,7 @@ int client_core_info(struct client_core *core, uint16_t member, enum wire_info_k
     X(ring_same, "times the ring was still the same")                                              \
     X(ring_bad, "ring images that were damaged or too large")                                      \
     X(ring_old, "rings older than the one in use, or of another cluster")                          \
+    X(clusters_followed, "times the client went over to a cluster that was created again")         \
     X(version_refusals, "answers that a node does not support this client's protocol version")     \
     X(gets_restarted, "large values that changed while they were read")                            \
     X(mtu_searches, "searches for the largest packet that the path carries")                       \

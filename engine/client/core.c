@@ -165,7 +165,6 @@ static bool is_too_long(const struct client_call *call)
 static void begin(const struct client_core *core, struct client_request *restrict request,
     const struct client_call *restrict call)
 {
-    TORC_ASSERT(request->state == CLIENT_FREE && !client_timer_is_armed(&request->timer));
     uint32_t payload = (uint32_t)call->key_bytes + call->value_bytes;
     if (TORC_UNLIKELY((call->flags & WIRE_EXPIRES) != 0)) {
         core->expiry[client_index(core, request)] = call->expiry;
@@ -213,6 +212,10 @@ int client_core_submit(struct client_core *core, const struct client_call *call)
     if (core->free_requests == 0)
         return -TORC_EAGAIN;
     const uint32_t index = core->free_request[--core->free_requests];
+    /* No assertion: the caller may be a program's callback, which libtorc cannot unwind. */
+    if (TORC_UNLIKELY(core->requests[index].state != CLIENT_FREE ||
+                      client_timer_is_armed(&core->requests[index].timer)))
+        return -TORC_EIO;
     begin(core, &core->requests[index], call);
     core->submitted[core->submitted_put++ & core->submitted_mask] = index;
     core->counters.calls++;
@@ -315,6 +318,23 @@ void client_core_stop(struct client_core *core)
         if (core->requests[i].state != CLIENT_FREE)
             client_end(core, &core->requests[i], 0, TORC_STATUS_STOPPED);
     core->submitted_taken = core->submitted_put;
+    client_end_asks(core, TORC_STATUS_STOPPED);
+}
+
+void client_core_abandon(struct client_core *core)
+{
+    const struct client_result result = {
+        .outcome = TORC_OUTCOME_UNKNOWN, .status = TORC_STATUS_STOPPED};
+    core->stopped = true;
+    core->answering = RING_NO_MEMBER;
+    for (uint32_t i = 0; i < core->config.requests; i++) {
+        struct client_request *request = &core->requests[i];
+        if (request->state == CLIENT_FREE)
+            continue;
+        request->state = CLIENT_FREE;
+        core->free_requests++;
+        client_report_unknown(core, request, &result);
+    }
     client_end_asks(core, TORC_STATUS_STOPPED);
 }
 

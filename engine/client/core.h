@@ -39,6 +39,22 @@ struct client_unknown {
     uint64_t calls; /* counters.calls when done() began */
 };
 
+/* What tells this cluster from one that was created again (history.c). */
+struct client_history {
+    uint64_t answerer;   /* incarnation of the node that sent the first piece of the ring */
+    uint64_t give_up_ns; /* on this cluster, unless it answers; 0: no other one was seen since */
+    uint64_t *former;    /* [members_max] incarnations in the cluster that the client has left */
+    uint32_t formers;
+};
+
+/* A bucket's number for the program, once numbers are no longer the cluster's ids (bucket.c). */
+struct client_alias {
+    uint16_t number;
+    uint16_t id; /* in the ring in use; CLIENT_NO_BUCKET: it has no bucket of that name */
+    char name[sizeof((struct ring_bucket *)0)->name];
+};
+#define CLIENT_ALIASES_MAX (2 * RING_BUCKETS_MAX)
+
 struct client_core {
     struct client_config config;
     uint64_t now_ns;
@@ -95,6 +111,11 @@ struct client_core {
     struct client_admin admin;
     client_info_done info_done;
     void *info_context;
+
+    struct client_history history;
+    struct client_alias *alias; /* [CLIENT_ALIASES_MAX] */
+    uint32_t aliases;           /* 0: numbers are ids */
+    uint16_t bucket_highest;    /* number that the program may have seen */
 
     uint32_t session_mask;    /* of the window in use */
     uint64_t session_idle_ns; /* after this idle time, the head may be about to end a session */
@@ -247,6 +268,20 @@ void client_end(struct client_core *core, struct client_request *request, enum t
 
 /* Gives a request what its bucket adds. Call it once, before the request is first sent. */
 void client_bucket_bind(struct client_core *core, struct client_request *request);
+
+/* Call before a ring is adopted. `is_other`: it may be that of another cluster. */
+void client_buckets_follow(struct client_core *core, const struct ring *ring, bool is_other);
+
+/* ---- history.c ---- */
+
+/* Notes who sent the first piece of a ring. */
+void client_history_answered(struct client_core *core, uint64_t incarnation);
+/* True if that node has taken the address of a member of the ring in use. */
+bool client_history_replaced(const struct client_core *core);
+/* True if no process is a member of both rings. */
+bool client_rings_are_disjoint(const struct ring *a, const struct ring *b);
+/* True if a fetched ring may follow the one in use. */
+bool client_history_accepts(struct client_core *core, const struct ring *ring);
 
 /* ---- settle.c ---- */
 
@@ -439,7 +474,8 @@ bool client_ask_control(struct client_core *core, const struct wire_packet *head
 void client_fetch_again(struct client_core *core);
 
 void client_fetch_step(struct client_core *core);
-void client_chunk(struct client_core *core, uint64_t number, const struct wire_chunk *chunk);
+void client_chunk(
+    struct client_core *core, const struct wire_packet *header, const struct wire_chunk *chunk);
 /* Copies a node's reason to `reason` from that byte on, and makes it the client's trouble. */
 void client_take_reason(struct client_core *core, uint32_t from, const struct wire_chunk *chunk);
 /* A node refused the packets of a fetch; or it answered one. */
@@ -461,6 +497,8 @@ void client_ring_seen(struct client_core *core, uint64_t epoch);
 /* When the ring may be asked for next. */
 uint64_t client_ring_due(const struct client_core *core);
 void client_ring_adopt(struct client_core *core);
+/* Makes a ring the one in use, in a core without calls or sessions. */
+void client_ring_resume(struct client_core *core, struct ring *ring);
 void client_ring_too_large(struct client_core *core);
 
 #endif

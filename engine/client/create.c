@@ -104,6 +104,8 @@ static void cut(struct client_core *core, struct arena *arena, const struct clie
     core->open_destination = ARENA_ARRAY(arena, uint32_t, destinations);
     core->ring_memory[0] = arena_take(arena, core->ring_capacity);
     core->ring_memory[1] = arena_take(arena, core->ring_capacity);
+    core->history.former = ARENA_ARRAY(arena, uint64_t, config->members_max);
+    core->alias = ARENA_ARRAY(arena, struct client_alias, CLIENT_ALIASES_MAX);
     core->large = ARENA_ARRAY(arena, struct client_large, config->large);
     for (uint32_t i = 0; i < config->large; i++) {
         uint8_t *value = arena_take(arena, TORC_VALUE_BYTES_MAX);
@@ -169,4 +171,23 @@ struct client_core *client_core_create(
     core->ring_wanted = true;
     core->answering = RING_NO_MEMBER;
     return core;
+}
+
+void client_core_restart(struct client_core *core, const struct client_config *config)
+{
+    const struct client_core old = *core;
+    memset(core->requests, 0, sizeof core->requests[0] * config->requests);
+    memset(core->large, 0, sizeof core->large[0] * config->large);
+    memset(core, 0, sizeof *core);
+    (void)client_core_create(config, core, client_core_bytes(config));
+    if (old.ring == NULL)
+        return;
+    core->now_ns = old.now_ns;
+    core->ring_image = old.ring_image;
+    core->ring_crc = old.ring_crc;
+    core->ring_head_crc = old.ring_head_crc;
+    core->history.formers = old.history.formers;
+    core->aliases = old.aliases;
+    core->bucket_highest = old.bucket_highest;
+    client_ring_resume(core, old.ring);
 }

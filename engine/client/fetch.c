@@ -48,6 +48,7 @@ static bool send_info(struct client_core *core, const struct client_fetch *fetch
 {
     const struct wire_packet header = {.type = WIRE_INFO,
         .sender = core->config.account,
+        .sender_worker = core->config.instance,
         .sender_incarnation = core->life,
         .receiver_incarnation = fetch->incarnation,
         .number = fetch->nonce + CLIENT_INFO_LEVEL + offset / CLIENT_PIECE_MIN};
@@ -431,7 +432,8 @@ static bool is_news(struct client_core *core, const struct wire_chunk *chunk)
     memcpy(&head, chunk + 1, sizeof head);
     const bool same = head.epoch == core->ring->epoch && head.bytes == core->ring_image &&
                       head.crc == core->ring_head_crc;
-    if (head.magic != RING_IMAGE_MAGIC || (!same && head.epoch >= core->ring->epoch))
+    if (head.magic != RING_IMAGE_MAGIC ||
+        (!same && (head.epoch >= core->ring->epoch || client_history_replaced(core))))
         return true;
     core->counters.ring_same += same;
     core->counters.ring_old += !same;
@@ -452,7 +454,8 @@ void client_take_reason(struct client_core *core, uint32_t from, const struct wi
     core->trouble = bytes > 0 ? core->reason : torc_status_text(chunk->status);
 }
 
-static void ring_chunk(struct client_core *core, const struct wire_chunk *chunk)
+static void ring_chunk(
+    struct client_core *core, const struct wire_chunk *chunk, uint64_t incarnation)
 {
     struct client_fetch *fetch = &core->ring_fetch;
     if (core->ring_unanswered != 0 && fetch->packet_bytes < core->packet_bytes)
@@ -475,6 +478,8 @@ static void ring_chunk(struct client_core *core, const struct wire_chunk *chunk)
         client_ring_too_large(core);
         return;
     }
+    if (fetch->first)
+        client_history_answered(core, incarnation);
     if (fetch->first && !is_news(core, chunk)) {
         fetch->active = false;
     } else if (take_chunk(core, fetch, chunk)) {
@@ -503,8 +508,10 @@ static bool is_answer(const struct client_fetch *fetch, uint32_t kind, uint64_t 
 
 /* A DENIED (engine/seal/refusal.c) is not signed, so it may be forged. It only explains why there
  * is no ring, or why an account gets no answers. */
-void client_chunk(struct client_core *core, uint64_t number, const struct wire_chunk *chunk)
+void client_chunk(
+    struct client_core *core, const struct wire_packet *header, const struct wire_chunk *chunk)
 {
+    const uint64_t number = header->number;
     const bool is_hint = chunk->status == TORC_STATUS_DENIED && !MUTANT(refusal_measures_path);
     if (is_hint && core->ring != NULL) {
         if (is_answer(&core->ring_fetch, WIRE_INFO_RING, number))
@@ -520,7 +527,7 @@ void client_chunk(struct client_core *core, uint64_t number, const struct wire_c
     if (!is_hint && client_mtu_chunk(core, number))
         return;
     if (is_answer(&core->ring_fetch, chunk->kind, number))
-        ring_chunk(core, chunk);
+        ring_chunk(core, chunk, header->sender_incarnation);
     else if (is_answer(&core->info_fetch, chunk->kind, number))
         info_chunk(core, chunk);
     else

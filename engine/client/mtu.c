@@ -157,6 +157,7 @@ static void ask(struct client_core *core)
     for (uint32_t i = 0; i < end; i++) {
         const struct wire_packet header = {.type = WIRE_INFO,
             .sender = core->config.account,
+            .sender_worker = core->config.instance,
             .sender_incarnation = core->life,
             .number = mtu->nonce | CLIENT_INFO_LEVEL | i};
         if (!client_ask_control(

@@ -92,7 +92,7 @@ void client_receive(struct client_core *core, const struct torc_rx *rx)
         replies(core, &view);
         break;
     case WIRE_CHUNK:
-        client_chunk(core, view.header.number, (const struct wire_chunk *)view.frames);
+        client_chunk(core, &view.header, (const struct wire_chunk *)view.frames);
         break;
     case WIRE_ANSWER:
         client_answer(core, (const struct wire_answer *)view.frames);

@@ -4,8 +4,8 @@
  * to the new head as the same request, so that its session recognizes it.
  *
  * Sessions exist as long as the cluster does. If a member has another incarnation at the same
- * epoch, the whole cluster has started again, empty. Its sessions are gone, and new ones may get
- * the same ids.
+ * epoch, or the epoch is lower (history.c), the cluster was created again. Its sessions are gone,
+ * and new ones may get the same ids.
  */
 #include <string.h>
 
@@ -56,8 +56,7 @@ static struct ring *read_image(struct client_core *core)
         client_ring_too_large(core);
         return NULL;
     }
-    if (core->ring != NULL && (ring->cluster != core->ring->cluster ||
-                                  (ring->epoch < core->ring->epoch && !MUTANT(ring_older_taken)))) {
+    if (core->ring != NULL && !client_history_accepts(core, ring)) {
         core->counters.ring_old++;
         return NULL;
     }
@@ -67,7 +66,8 @@ static struct ring *read_image(struct client_core *core)
 /* True if the sessions of the old ring do not exist in the new one. */
 static bool is_another_life(const struct ring *old, const struct ring *new)
 {
-    if (old->classes > new->classes)
+    if (old->classes > new->classes || old->epoch > new->epoch ||
+        old->class[0].session_window != new->class[0].session_window)
         return true;
     for (uint16_t i = 0; i < old->classes; i++)
         if (old->class[i].partitions != new->class[i].partitions ||
@@ -168,6 +168,7 @@ static void add_member(struct client_core *core, const struct ring *ring, uint16
             .address = member->address,
             .header = {.type = WIRE_REQUEST,
                 .sender = core->config.account,
+                .sender_worker = core->config.instance,
                 .sender_incarnation = core->life,
                 .receiver_worker = worker,
                 .receiver_incarnation = member->incarnation},
@@ -262,6 +263,23 @@ static void replace_in_flight(struct client_core *core)
     }
 }
 
+static void use_ring(struct client_core *core, struct ring *ring)
+{
+    build_destinations(core, ring);
+    build_routes(core, ring);
+    core->ring = ring;
+    core->ring_used = (void *)ring == core->ring_memory[1];
+    core->is_plain = ring->bucket[0].ttl_ms == 0 && wire_level_allows_all_calls(ring->level);
+    client_session_limit(core, &ring->class[0]);
+}
+
+void client_ring_resume(struct client_core *core, struct ring *ring)
+{
+    memset(core->sessions, 0, sizeof core->sessions[0] * ring->partitions);
+    reset_sessions(core, ring);
+    use_ring(core, ring);
+}
+
 void client_ring_adopt(struct client_core *core)
 {
     core->ring_whole = false;
@@ -278,18 +296,14 @@ void client_ring_adopt(struct client_core *core)
     const struct ring *former = core->ring;
     const bool sessions_end = former == NULL || is_another_life(former, ring);
     client_seal_all(core); /* answers of this burst may have begun packets to former destinations */
+    client_buckets_follow(core, ring, former != NULL && client_rings_are_disjoint(former, ring));
     if (former != NULL)
         uproot_all(core, sessions_end);
     if (sessions_end)
         reset_sessions(core, ring);
     else
         begin_sessions(core, ring, former->partitions); /* of classes that are new */
-    build_destinations(core, ring);
-    build_routes(core, ring);
-    core->ring = ring;
-    core->is_plain = ring->bucket[0].ttl_ms == 0 && wire_level_allows_all_calls(ring->level);
-    client_session_limit(core, &ring->class[0]);
-    core->ring_used = 1 - core->ring_used;
+    use_ring(core, ring);
     core->ring_image = bytes;
     core->ring_crc = crc;
     core->ring_head_crc = ((const struct ring_image_head *)core->ring_fetch.buffer)->crc;

@@ -18,7 +18,9 @@
  * Counts. The word contains a count, which grows with each packet of an end, so no nonce is used
  * twice. The count's upper half is a time in units of 4.3 s: that of the end's clock, or the latest
  * time in any packet that the end received, whichever is later. So clocks may differ, and an answer
- * never has an earlier time than its question.
+ * never has an earlier time than its question. Its lower half begins at a random number, so two
+ * ends that drew the same life and core still have other nonces, unless they send very many
+ * packets.
  *
  * Repeated packets. A receiver has a place for each sender, with a window of received counts. If it
  * needs a place, it takes the one of the sender that was silent for longest. The time of this
@@ -133,7 +135,8 @@ struct seal_config {
     const struct torc_crypt *crypt; /* with SEAL_CRYPT_PLACES(senders) for this seal alone */
     struct seal_keys *keys;         /* of the process */
     uint64_t life;                  /* incarnation of the node, or the client's life */
-    uint16_t core;                  /* worker; of a client 0 */
+    uint16_t core;                  /* worker; of a client its instance */
+    uint32_t first_count;           /* random: where counts begin in each unit of time */
     uint32_t senders;               /* places: a power of 2, at least SEAL_WAYS */
 };
 

@@ -10,7 +10,9 @@
 /* Returns a count that was not used before, since nonces contain it. */
 static uint64_t next_count(struct seal *seal)
 {
-    const uint64_t begun = seal_time(seal) << SEAL_TIME_BITS;
+    /* Half of a unit's counts are left: 500 million per second. */
+    const uint32_t first = MUTANT(count_from_zero) ? 0 : seal->config.first_count / 2;
+    const uint64_t begun = (seal_time(seal) << SEAL_TIME_BITS) + first;
     if (!MUTANT(nonce_again) || seal->count == 0)
         seal->count = seal->count >= begun ? seal->count + 1 : begun;
     return seal->count;

@@ -15,8 +15,14 @@
  *
  * Threads: only one thread at a time may use a client. Different threads may use different clients.
  * Callbacks run inside torc_client_poll, the synchronous calls and torc_client_close. A callback
- * may submit further calls. If it polls or makes a synchronous call, it gets -TORC_EINVAL; if it
- * closes the client, the process aborts.
+ * may submit further calls. If it polls or makes a synchronous call, it gets -TORC_EINVAL.
+ *
+ * Processes: after fork, a child's first call makes its copy a new client, with a socket of its own
+ * (ask for torc_client_fd again). Calls that were in flight belong to the parent, and get no
+ * callback in the child. No other thread may be using the client during the fork.
+ *
+ * Failures: libtorc never ends the program. After an internal error, calls in flight end as UNKNOWN
+ * with status STOPPED, torc_client_trouble has the reason, and the client starts again.
  *
  * Outcomes (enum torc_outcome): every submitted call ends exactly once, at its deadline at the
  * latest. Two calls in flight may take effect in either order, also on the same key.
@@ -31,6 +37,7 @@
 #define TORC_CLIENT_H
 
 #include <torc/error.h>
+#include <torc/ring.h>
 #include <torc/types.h>
 
 #ifdef __cplusplus
@@ -63,18 +70,21 @@ struct torc_client_options {
 /*
  * Opens a client. `seeds` lists up to 16 nodes as "ADDRESS[:PORT],...", with IPv4 addresses or host
  * names; one of them must answer. Returns at once: the first calls fetch the ring. The client
- * allocates memory here and nowhere else. On an error, `error` (may be NULL) gets one line of text.
- * -TORC_EINVAL: a seed is no address, or an option is out of range; -TORC_ENOMEM; -TORC_EINUSE,
- * -TORC_ENODEV, -TORC_EIO: the socket cannot be opened; -TORC_ENOTFOUND, -TORC_EPERM,
+ * allocates memory here, and again after a fork. On an error, `error` (may be NULL) gets one line
+ * of text. -TORC_EINVAL: a seed is no address, or an option is out of range; -TORC_ENOMEM;
+ * -TORC_EINUSE, -TORC_ENODEV, -TORC_EIO: the socket cannot be opened; -TORC_ENOTFOUND, -TORC_EPERM,
  * -TORC_ECONFIG: the key file is missing, not for this user to read or not safe from others, or
- * wrong; -TORC_EPERM also: `account` or `secret` does not have the form of one.
+ * wrong; -TORC_EPERM also: `account` or `secret` does not have the form of one; -TORC_ECONFIG also:
+ * OpenSSL lacks the algorithms.
  */
 int torc_client_create(const char *seeds, const struct torc_client_options *options,
     struct torc_client **client, char *error, size_t error_bytes);
 
 /*
  * Ends all calls with status STOPPED, runs their callbacks, and frees the client. Calls that were
- * never sent end as REFUSED, the others as UNKNOWN. NULL is allowed.
+ * never sent end as REFUSED, the others as UNKNOWN. NULL is allowed. From a callback it
+ * frees nothing: calls end after the callback, later ones get -TORC_ESTOPPED, and the program
+ * closes the client again outside of callbacks.
  */
 void torc_client_close(struct torc_client *client);
 
@@ -367,67 +377,13 @@ int torc_call(struct torc_client *client, const struct torc_call *call, void *bu
  */
 int torc_settle(struct torc_client *client, uint64_t timeout_ns, struct torc_result *result);
 
-/* ---- the ring ---- */
-
-#define TORC_DECIMAL_BYTES     50u /* a point or hash of 160 bits in decimal, with the final 0 */
-#define TORC_MEMBER_NAME_BYTES 32u
-
-struct torc_ring_info {
-    uint64_t cluster, epoch;
-    uint32_t partitions;
-    uint16_t replicas, members;
-    enum torc_hash hash;
-    enum torc_claim claim;
-};
-
-/*
- * Describes the ring that the client uses. Waits up to timeout_ns for the first one.
- * -TORC_ETIMEDOUT: no node answered, or none has a ring yet; -TORC_EVERSION: the nodes use another
- * protocol version; -TORC_EPERM: they refuse the client's account.
- */
-int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct torc_ring_info *info);
-
-struct torc_partition_info {
-    char point[TORC_DECIMAL_BYTES]; /* (index + 1) * step; a key belongs to the next point after its
-                                       hash */
-    uint32_t owner;                 /* node id */
-    uint32_t length;                /* of the chain */
-    uint32_t chain[TORC_REPLICAS_MAX + 1];  /* node ids, head first */
-    uint32_t worker[TORC_REPLICAS_MAX + 1]; /* the core of that node */
-    uint64_t epoch;                         /* of the ring that last changed the chain */
-};
-
-/*
- * `index` counts from 0. Buckets with other replicas, hash or durability than the first have
- * partitions of their own, whose numbers torc_client_locate tells. -TORC_EAGAIN: no ring yet;
- * -TORC_ENOTFOUND: no such partition.
- */
-int torc_client_partition(
-    const struct torc_client *client, uint32_t index, struct torc_partition_info *info);
-
-struct torc_member_info {
-    uint32_t id;
-    uint32_t workers;
-    struct torc_addr address; /* of worker 0; worker i has port + i */
-    uint64_t incarnation;     /* 0: not known yet */
-    bool lost;                /* always false: a member that restarts joins again */
-    char name[TORC_MEMBER_NAME_BYTES];
-};
-
-/* Member number `index`, from 0. -TORC_EAGAIN: no ring yet; -TORC_ENOTFOUND: no such member. */
-int torc_client_member(
-    const struct torc_client *client, uint32_t index, struct torc_member_info *info);
-
-/* Computes the hash (may be NULL) and the partition of a key, in the bucket that calls use.
- * -TORC_EAGAIN: no ring yet. */
-int torc_client_locate(const struct torc_client *client, const void *key, size_t key_bytes,
-    char hash[TORC_DECIMAL_BYTES], uint32_t *partition);
-
 /* ---- buckets ---- */
 
 /*
  * A bucket has keys of its own: the same key in two buckets is two keys. Every cluster has the
- * bucket "default", whose number is 0; `torc bucket create` makes others.
+ * bucket "default", whose number is 0; `torc bucket create` makes others. Numbers are the
+ * cluster's ids. If the cluster is created again while the client runs, they stay with their names,
+ * and are then valid for this client only.
  */
 #define TORC_BUCKET_NAME_BYTES 32u
 

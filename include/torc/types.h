@@ -79,8 +79,9 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(NO_MEMBER, 23, "the node is not a member of its cluster; torc member add adds it")           \
     X(NOT_A_NUMBER, 26, "the value is not a decimal number of 64 bits")                            \
     X(DENIED, 27,                                                                                  \
-        "the node does not take this client's packets: use a valid account's file (torc account) " \
-        "or the cluster's key file (torc key)")                                                    \
+        "the node does not take this client's packets: name a valid account's file (torc "         \
+        "account) "                                                                                \
+        "or the cluster's key file (torc key) in TORC_KEYS")                                       \
     X(NO_BUCKET, 28, "there is no such bucket")                                                    \
     X(SMALL_MTU, 29, "the network path has an MTU below 1280 bytes; raise it")                     \
     X(OUT_OF_RANGE, 30, "the sum does not fit 64 bits; the number stays as it is")                 \

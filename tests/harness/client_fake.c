@@ -227,8 +227,10 @@ static void answer_info(
     if (fake->silent_about_ring || (fake->gone >> member & 1) != 0 || info->kind != WIRE_INFO_RING)
         return;
     assert_int_equal(view->header.receiver_incarnation, 0);
-    const struct wire_packet header = {
-        .type = WIRE_CHUNK, .sender = fake->member[member].id, .number = view->header.number};
+    const struct wire_packet header = {.type = WIRE_CHUNK,
+        .sender = fake->member[member].id,
+        .sender_incarnation = fake->member[member].incarnation,
+        .number = view->header.number};
     struct wire_chunk chunk = {.frame = {.type = WIRE_FRAME_CHUNK},
         .kind = WIRE_INFO_RING,
         .offset = info->offset,

@@ -1,43 +1,69 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * libtorc inside a program, against real nodes.
+ * libtorc inside a program, against real nodes that sign their packets.
  */
 #include "tests/lab/torcd_process.h"
 
+#include <fcntl.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
-#include <torc/client.h>
+#include <torc/account.h>
+
+#include "drivers/client/client_host.h"
+#include "engine/client/core.h"
 
 #define SECOND   1000000000ull
+#define DIGITS   "11111111111111111111111111111111"
 #define SHORT_NS (SECOND / 50)
 #define LONG_NS  (30 * SECOND)
 
 static struct torcd_cluster cluster;
 static char seed[32];
 
+static char keys[96];
+
+static void write_file(const char *path, const char *text)
+{
+    char temporary[128];
+    snprintf(temporary, sizeof temporary, "%s.new", path);
+    const int file = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    assert_int_equal(write(file, text, strlen(text)), strlen(text));
+    close(file);
+    assert_int_equal(rename(temporary, path), 0);
+}
+
+static void start_all(void)
+{
+    for (unsigned node = 1; node <= TORCD_NODES; node++)
+        torcd_start(&cluster, node);
+    for (unsigned node = 1; node <= TORCD_NODES; node++)
+        assert_true(torcd_says(&cluster, node, ": serving\n"));
+}
+
 static int start_nodes(void **state)
 {
     (void)state;
     torcd_cluster_make(&cluster, 1, 0, "");
     snprintf(seed, sizeof seed, "127.0.0.1:%u", cluster.port[0]);
-    for (unsigned node = 1; node <= TORCD_NODES; node++)
-        torcd_start(&cluster, node);
-    for (unsigned node = 1; node <= TORCD_NODES; node++)
-        assert_true(torcd_says(&cluster, node, ": serving\n"));
+    snprintf(keys, sizeof keys, "%s/keys", cluster.folder);
+    write_file(keys, "protect: encrypt\nkey 1 " DIGITS DIGITS "\n");
+    start_all();
     return 0;
 }
 
 static int end_nodes(void **state)
 {
     (void)state;
+    unlink(keys);
     torcd_cluster_end(&cluster);
     return 0;
 }
@@ -66,7 +92,7 @@ static int64_t add(struct torc_client *client, const char *key, int64_t number)
 /* A client that has a session for the key, whose number is 1. */
 static struct torc_client *client_with(const char *key, uint32_t requests)
 {
-    const struct torc_client_options options = {.requests = requests};
+    const struct torc_client_options options = {.requests = requests, .keys = keys};
     struct torc_client *client;
     assert_int_equal(torc_client_create(seed, &options, &client, NULL, 0), 0);
     assert_int_equal(add(client, key, 1), 1);
@@ -147,12 +173,223 @@ static void a_callback_settles_its_write(void **state)
     torc_client_close(write.client);
 }
 
+/* ---- fork ---- */
+
+/* A child must not use assertions: a failed one would go on with the other tests. */
+static void in_child(struct torc_client *client, bool (*holds)(struct torc_client *))
+{
+    int status;
+    const pid_t child = fork();
+    if (child == 0)
+        _exit(holds(client) ? 0 : 1);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
+static void count(void *context, const struct torc_result *result)
+{
+    ++*(unsigned *)context;
+    (void)result;
+}
+
+static unsigned callbacks;
+
+static bool adds_as_a_new_client(struct torc_client *client)
+{
+    const uint64_t life = client_core_life(client->core), inode = client->inode;
+    const bool holds = torc_client_pending(client) == 0 &&
+                       torc_add(client, "e", 1, 1, LONG_NS, NULL, NULL) == 0 &&
+                       client_core_life(client->core) != life && client->inode != inode;
+    torc_client_close(client);
+    return holds && callbacks == 0;
+}
+
+static bool has_a_child_that_adds_too(struct torc_client *client)
+{
+    int status;
+    if (torc_client_fd(client) < 0)
+        return false;
+    if (fork() == 0)
+        _exit(adds_as_a_new_client(client) ? 0 : 1);
+    return wait(&status) > 0 && status == 0 &&
+           torc_add(client, "e", 1, 1, LONG_NS, NULL, NULL) == 0;
+}
+
+static bool only_closes(struct torc_client *client)
+{
+    torc_client_close(client);
+    return callbacks == 0;
+}
+
+static bool keeps_a_file_with_the_sockets_number(struct torc_client *client)
+{
+    const int number = client->descriptor;
+    return dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), number) == number &&
+           adds_as_a_new_client(client) && fcntl(number, F_GETFD) >= 0;
+}
+
+static void children_are_new_clients_and_leave_the_parent_alone(void **state)
+{
+    (void)state;
+    struct torc_client *client = client_with("e", 4);
+    assert_int_equal(torc_client_add(client, "e", 1, 100, LONG_NS, count, &callbacks), 0);
+    in_child(client, adds_as_a_new_client);
+    in_child(client, adds_as_a_new_client);
+    in_child(client, has_a_child_that_adds_too);
+    in_child(client, only_closes);
+    in_child(client, keeps_a_file_with_the_sockets_number);
+    while (torc_client_pending(client) > 0)
+        torc_client_poll(client, LONG_NS);
+    assert_int_equal(callbacks, 1);
+    assert_int_equal(add(client, "e", 0), 106);
+    assert_int_equal(client_core_counters(client->core)->sessions_opened, 1);
+    torc_client_close(client);
+}
+
+/* ---- the program goes on ---- */
+
+static void a_failed_assertion_ends_calls_and_not_the_program(void **state)
+{
+    (void)state;
+    struct torc_client *client = client_with("f", 4);
+    struct torc_result result;
+    uint32_t partition;
+    assert_int_equal(torc_client_locate(client, "f", 1, NULL, &partition), 0);
+    memset(client->core->sessions[partition].numbers, 0, CLIENT_SESSION_MAX * sizeof(uint32_t));
+    assert_int_equal(torc_add(client, "f", 1, 1, LONG_NS, NULL, &result), -TORC_EUNKNOWN);
+    assert_int_equal(result.status, TORC_STATUS_STOPPED);
+    assert_non_null(strstr(torc_client_trouble(client), "session.c"));
+    assert_int_equal(add(client, "f", 1), 2);
+    assert_string_equal(torc_client_trouble(client), "");
+    torc_client_close(client);
+}
+
+static void close_it(void *context, const struct torc_result *result)
+{
+    (void)result;
+    torc_client_close(context);
+}
+
+static void a_callback_that_closes_its_client_stops_it(void **state)
+{
+    (void)state;
+    struct torc_client *client = client_with("g", 4);
+    assert_int_equal(torc_client_get(client, "g", 1, LONG_NS, close_it, client), 0);
+    assert_int_equal(torc_client_poll(client, LONG_NS), 1);
+    assert_int_equal(torc_put(client, "g", 1, "v", 1, LONG_NS, NULL), -TORC_ESTOPPED);
+    torc_client_close(client);
+}
+
+/* ---- changes of the cluster ---- */
+
+static uint16_t create_bucket(struct torc_client *client, const char *name)
+{
+    struct torc_bucket_info wanted = {0};
+    struct torc_changed changed;
+    uint16_t number;
+    snprintf(wanted.name, sizeof wanted.name, "%s", name);
+    assert_int_equal(
+        torc_client_bucket_change(client, TORC_BUCKET_CREATE, &wanted, 0, LONG_NS, &changed), 0);
+    for (unsigned tries = 0; torc_client_bucket(client, name, LONG_NS, &number) != 0; tries++)
+        assert_in_range(tries, 0, 60);
+    return number;
+}
+
+static void a_running_client_learns_of_a_new_ttl(void **state)
+{
+    (void)state;
+    struct torc_client *admin = client_with("h", 4), *client;
+    const struct torc_bucket_info wanted = {.name = "short", .ttl_ms = 3600000};
+    struct torc_changed changed;
+    struct torc_look look = {0};
+    uint16_t number;
+    create_bucket(admin, "short");
+    client = client_with("i", 4);
+    assert_int_equal(torc_client_bucket(client, "short", LONG_NS, &number), 0);
+    torc_client_use(client, number);
+    add(client, "first", 1);
+    assert_int_equal(torc_client_bucket_change(
+                         admin, TORC_BUCKET_CHANGE, &wanted, TORC_BUCKET_TTL, LONG_NS, &changed),
+        0);
+    for (unsigned tries = 0; look.expiry_ms == 0; tries++) {
+        assert_in_range(tries, 0, 300);
+        torc_client_poll(client, SECOND / 10);
+        assert_int_equal(torc_put(client, "k", 1, "v", 1, LONG_NS, NULL), 0);
+        assert_int_equal(torc_look(client, "k", 1, LONG_NS, &look, NULL), 0);
+    }
+    torc_client_close(client);
+    torc_client_close(admin);
+}
+
+/* Adds an account, and writes its file. */
+static void add_account(struct torc_client *admin, const char *name, const char *path)
+{
+    struct torc_account wanted = {.rights = TORC_RIGHT_READ | TORC_RIGHT_WRITE};
+    struct torc_changed changed;
+    char secret[TORC_ACCOUNT_SECRET_BYTES], text[256];
+    snprintf(wanted.name, sizeof wanted.name, "%s", name);
+    assert_int_equal(
+        torc_client_account_change(admin, TORC_ACCOUNT_ADD, &wanted, LONG_NS, secret, &changed), 0);
+    snprintf(text, sizeof text, "account %s %s\n", name, secret);
+    write_file(path, text);
+}
+
+static void reads(struct torc_client *client, const char *key, char expected)
+{
+    char value = 0;
+    for (unsigned tries = 0; torc_get(client, key, strlen(key), &value, 1, SECOND, NULL) != 0;
+         tries++) {
+        assert_in_range(tries, 0, 300);
+        torc_client_poll(client, SECOND / 10);
+    }
+    assert_int_equal(value, expected);
+}
+
+static void running_clients_follow_a_cluster_that_was_created_again(void **state)
+{
+    (void)state;
+    char file[128];
+    struct torc_client *client = client_with("j", 4), *of_account;
+    create_bucket(client, "first");
+    create_bucket(client, "second");
+    torc_client_use(client, create_bucket(client, "carts"));
+    snprintf(file, sizeof file, "%s/account", cluster.folder);
+    add_account(client, "shop", file);
+    const struct torc_client_options options = {.keys = file};
+    assert_int_equal(torc_client_create(seed, &options, &of_account, NULL, 0), 0);
+    reads(of_account, "j", '1');
+
+    for (unsigned node = 1; node <= TORCD_NODES; node++) {
+        kill(cluster.pid[node - 1], SIGKILL);
+        torcd_wait(&cluster, node);
+    }
+    start_all();
+    struct torc_client *admin = client_with("k", 4);
+    add_account(admin, "takes-the-first-id", file);
+    add_account(admin, "shop", file);
+    torc_client_use(admin, create_bucket(admin, "carts"));
+    add(admin, "cart", 7);
+    reads(client, "cart", '7');
+    assert_int_equal(client_core_counters(client->core)->clusters_followed, 1);
+    assert_int_equal(add(client, "cart", 1), 8);
+    reads(of_account, "k", '1');
+    unlink(file);
+    torc_client_close(admin);
+    torc_client_close(of_account);
+    torc_client_close(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_waiting_write_is_settled_with_its_result),
         cmocka_unit_test(another_call_gives_an_unknown_write_up),
         cmocka_unit_test(a_callback_settles_its_write),
+        cmocka_unit_test(children_are_new_clients_and_leave_the_parent_alone),
+        cmocka_unit_test(a_failed_assertion_ends_calls_and_not_the_program),
+        cmocka_unit_test(a_callback_that_closes_its_client_stops_it),
+        cmocka_unit_test(a_running_client_learns_of_a_new_ttl),
+        cmocka_unit_test(running_clients_follow_a_cluster_that_was_created_again),
     };
     return cmocka_run_group_tests(tests, start_nodes, end_nodes);
 }

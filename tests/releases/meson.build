@@ -8,7 +8,7 @@ endforeach
 # Programs without a sanitizer cannot load libraries that have one.
 if get_option('b_sanitize') == 'none'
   test('upgrade-old-programs', own_net, args: files('lab_old_programs'), env: lab_env,
-    depends: [torcd, torc, libtorc.get_shared_lib()], suite: ['cluster', 'plain'], timeout: 600)
+    depends: [torcd, torc, libtorc], suite: ['cluster', 'plain'], timeout: 600)
   test('abi', python, args: [files('abi.py'), meson.project_source_root(), meson.project_build_root()],
-    depends: [libtorc.get_shared_lib(), libtorc_node], suite: ['unit', 'house'], timeout: 600)
+    depends: [libtorc, libtorc_node], suite: ['unit', 'house'], timeout: 600)
 endif

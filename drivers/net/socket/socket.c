@@ -549,6 +549,11 @@ int torc_socket_descriptor(const struct torc_net *net, unsigned number)
     return ((const struct socket_net *)net)->fd[number];
 }
 
+void torc_socket_disown(struct torc_net *net, unsigned number)
+{
+    socket_of(net)->fd[number] = -1;
+}
+
 bool torc_socket_too_long(struct torc_net *net, struct torc_addr *to)
 {
     struct sockaddr_in *in = &socket_of(net)->queue[0].too_long_to;

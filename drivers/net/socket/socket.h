@@ -52,5 +52,7 @@ bool torc_socket_too_long(struct torc_net *net, struct torc_addr *to);
 
 /* The descriptor of port number `number`, for a caller's own poll. Any thread. */
 int torc_socket_descriptor(const struct torc_net *net, unsigned number);
+/* Others have closed that descriptor, so `close` must leave its number alone. */
+void torc_socket_disown(struct torc_net *net, unsigned number);
 
 #endif

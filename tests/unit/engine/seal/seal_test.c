@@ -453,6 +453,21 @@ static void a_client_without_key_hears_why(void **state)
     end_two(two);
 }
 
+static void two_ends_that_drew_the_same_life_have_other_nonces(void **state)
+{
+    (void)state;
+    uint64_t word[2];
+    for (unsigned i = 0; i < 2; i++) {
+        struct seal_end *end = seal_end_create(5, SEAL_SIGN);
+        end->seal->config.first_count = UINT32_MAX >> i;
+        assert_int_equal(seal_end_send(end, end, (enum sample)0, 0), 1);
+        memcpy(&word[i], end->tx[0].data + end->tx[0].bytes - WIRE_AUTH_BYTES, sizeof word[i]);
+        assert_int_equal((word[i] & SEAL_COUNT) >> SEAL_TIME_BITS, end->now_ns >> SEAL_TIME_BITS);
+        seal_end_destroy(end);
+    }
+    assert_int_not_equal(word[0], word[1]);
+}
+
 TEST_GROUP(seal)
 {
     const struct CMUnitTest tests[] = {
@@ -473,6 +488,7 @@ TEST_GROUP(seal)
         cmocka_unit_test(any_change_of_all_files_loses_nobody),
         cmocka_unit_test(packets_are_doubled_only_at_first),
         cmocka_unit_test(a_client_without_key_hears_why),
+        cmocka_unit_test(two_ends_that_drew_the_same_life_have_other_nonces),
     };
     return GROUP_RUN(tests);
 }

@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A client whose cluster is created again, and rings that only look like that.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/harness/client_fake.h"
+#include "tests/harness/group.h"
+
+#define OLD_EPOCH 9u
+#define OLD       1000u /* incarnation of the first member; the others follow */
+#define NEW       2000u
+
+static const struct ring_bucket old_buckets[] = {
+    {.name = RING_BUCKET_FIRST_NAME}, {.id = 2, .name = "carts"}, {.id = 3, .name = "pages"}};
+
+/* From now on nodes have this ring. Members that are not `up` have no incarnation, and are silent.
+ */
+static void serve(struct fake *fake, uint64_t epoch, uint64_t incarnation, uint32_t up)
+{
+    for (uint32_t i = 0; i < FAKE_MEMBERS; i++)
+        fake->member[i].incarnation = (up >> i & 1) != 0 ? incarnation + i : 0;
+    fake->gone = ~up;
+    fake->spec.epoch = epoch;
+    fake_ring(fake);
+}
+
+/* Lets the client poll, and returns the epoch of its ring. */
+static uint64_t epoch_after(struct fake *fake, uint64_t ns)
+{
+    for (uint64_t passed = 0; passed < ns; passed += 10 * MS) {
+        client_core_look(fake->core);
+        fake_run(fake, 10 * MS, MS);
+    }
+    return client_core_ring(fake->core)->epoch;
+}
+
+static int setup(void **state)
+{
+    struct fake *fake = *state = fake_new();
+    fake->spec.epoch = OLD_EPOCH;
+    fake->spec.bucket = old_buckets;
+    fake->spec.buckets = 3;
+    fake_start(fake);
+    assert_int_equal(epoch_after(fake, 10 * MS), OLD_EPOCH);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    fake_free(*state);
+    return 0;
+}
+
+static void a_new_cluster_is_followed_and_gets_no_write_of_the_old_one(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result sent, later;
+    assert_int_equal(fake_submit(fake, WIRE_OP_PUT, "key", "v", 1, 0, 9000 * MS, &sent), 0);
+    fake_settle(fake);
+    serve(fake, 2, NEW, 7);
+    assert_int_equal(epoch_after(fake, 100 * MS), 2);
+    assert_int_equal(sent.outcome, TORC_OUTCOME_UNKNOWN);
+    assert_int_equal(sent.status, TORC_STATUS_UNKNOWN_SESSION);
+    fake_forget(fake);
+    assert_int_equal(fake_put(fake, "key", "w", &later), 0);
+    fake_step(fake);
+    assert_int_equal(fake_count(fake, WIRE_OP_SESSION_OPEN), 1);
+    assert_int_equal(fake_count(fake, WIRE_OP_PUT), 0);
+}
+
+static void a_survivor_does_not_draw_the_client_back(void **state)
+{
+    struct fake *fake = *state;
+    serve(fake, 2, NEW, 3);
+    assert_int_equal(epoch_after(fake, 200 * MS), 2);
+    serve(fake, OLD_EPOCH + 1, OLD, 4);
+    assert_int_equal(epoch_after(fake, 3000 * MS), 2);
+}
+
+/* The client knows no process at that node's address, so the node may have run there for long. */
+static void an_old_ring_of_a_removed_node_is_no_new_cluster(void **state)
+{
+    struct fake *fake = *state;
+    serve(fake, OLD_EPOCH + 1, OLD, 6);
+    assert_int_equal(epoch_after(fake, 200 * MS), OLD_EPOCH + 1);
+    serve(fake, 2, OLD - 100, 7);
+    fake->gone = 6;
+    assert_int_equal(epoch_after(fake, 3000 * MS), OLD_EPOCH + 1);
+}
+
+static void an_old_ring_of_a_node_that_restarted_is_no_new_cluster(void **state)
+{
+    struct fake *fake = *state;
+    serve(fake, 2, OLD - 100, 7);
+    for (uint32_t i = 0; i < FAKE_MEMBERS; i++) /* they answer, and the ring does not have them */
+        fake->member[i].incarnation = NEW + i;
+    assert_int_equal(epoch_after(fake, 3000 * MS), OLD_EPOCH);
+}
+
+static void a_lone_new_node_counts_only_once_the_old_cluster_is_silent(void **state)
+{
+    struct fake *fake = *state;
+    for (unsigned i = 0; i < 4; i++) {
+        serve(fake, 2, NEW, 1);
+        assert_int_equal(epoch_after(fake, 1000 * MS), OLD_EPOCH);
+        serve(fake, OLD_EPOCH, OLD, 7);
+        assert_int_equal(epoch_after(fake, 100 * MS), OLD_EPOCH);
+    }
+    serve(fake, 2, NEW, 1);
+    assert_int_equal(epoch_after(fake, 2500 * MS), 2);
+}
+
+static void note_status(void *context, const struct client_result *result)
+{
+    *(enum torc_status *)context = result->status;
+}
+
+/* Returns the id with which a get of that bucket goes out; CLIENT_NO_BUCKET: it does not. */
+static uint16_t get_in(struct fake *fake, uint16_t number, enum torc_status *status)
+{
+    const struct client_call call = {.key = "key",
+        .key_bytes = 3,
+        .operation = WIRE_OP_GET,
+        .bucket = number,
+        .deadline_ns = fake->now_ns + 9000 * MS,
+        .done = note_status,
+        .context = status};
+    *status = TORC_STATUS_OK;
+    fake_forget(fake);
+    assert_int_equal(client_core_submit(fake->core, &call), 0);
+    fake_step(fake);
+    const struct fake_frame *frame = fake_last(fake, WIRE_OP_GET);
+    return frame != NULL ? frame->request.bucket : CLIENT_NO_BUCKET;
+}
+
+static void numbers_of_buckets_stay_with_their_names(void **state)
+{
+    static const struct ring_bucket restored[] = {{.name = RING_BUCKET_FIRST_NAME},
+        {.id = 1, .name = "carts"}, {.id = 2, .name = "pages"}, {.id = 3, .name = "users"}};
+    /* The epoch of the new cluster may be lower or higher. */
+    for (uint64_t epoch = 2; epoch <= 20; epoch += 18) {
+        struct fake *fake = *state;
+        enum torc_status early, status;
+        assert_int_equal(get_in(fake, 2, &early), 2);
+        fake->spec.bucket = restored;
+        fake->spec.buckets = 1;
+        serve(fake, epoch, NEW, 7);
+        assert_int_equal(epoch_after(fake, 100 * MS), epoch);
+        assert_int_equal(early, TORC_STATUS_NO_BUCKET);
+        fake->spec.buckets = 4;
+        serve(fake, epoch + 1, NEW, 7);
+        assert_int_equal(epoch_after(fake, 100 * MS), epoch + 1);
+        for (unsigned forks = 0; forks < 2; forks++) {
+            assert_int_equal(get_in(fake, 1, &status), CLIENT_NO_BUCKET); /* removed long ago */
+            assert_int_equal(status, TORC_STATUS_NO_BUCKET);
+            assert_int_equal(get_in(fake, 0, &status), 0);
+            assert_int_equal(get_in(fake, 2, &status), 1);
+            assert_int_equal(get_in(fake, 3, &status), 2);
+            assert_int_equal(client_core_bucket_number(fake->core, 3), 4);
+            assert_int_equal(get_in(fake, 4, &status), 3);
+            client_core_restart(fake->core, &fake->config);
+        }
+        teardown(state);
+        setup(state);
+    }
+}
+
+TEST_GROUP(client_history)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_new_cluster_is_followed_and_gets_no_write_of_the_old_one, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_survivor_does_not_draw_the_client_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_old_ring_of_a_removed_node_is_no_new_cluster, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_old_ring_of_a_node_that_restarted_is_no_new_cluster, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_lone_new_node_counts_only_once_the_old_cluster_is_silent, setup, teardown),
+        cmocka_unit_test_setup_teardown(numbers_of_buckets_stay_with_their_names, setup, teardown),
+    };
+    return GROUP_RUN(tests);
+}
