@@ -13,3 +13,4 @@ cluster:
     - {id: 1, name: n1, address: 127.0.0.1}
 memory:
   kv: 256MiB              # for keys and values
+  partitions: 64          # for one bucket with partitions of its own, such as a cache

@@ -38,6 +38,19 @@ def dependencies(root: pathlib.Path, _build: pathlib.Path) -> None:
     assert libraries and not lacks, f"Build-Depends in debian/control lacks {' '.join(lacks)}"
 
 
+def development(root: pathlib.Path, build: pathlib.Path) -> None:
+    """pkg-config prints no flags for torc unless it finds each library that torc.pc names."""
+    if not shutil.which("dpkg"):
+        return
+    package = re.search(r"^Package: libtorc-dev$.*?^Description", (root / "debian/control").read_text(), re.M | re.S)
+    assert package, "debian/control has no libtorc-dev"
+    paths = run("dpkg", "-L", *re.findall(r"^ +(lib(?!ipsec)[\w.+-]+-dev),", package[0], re.M)).split()
+    brought = {pathlib.Path(file).stem for file in paths if file.endswith(".pc")}
+    needed = run("pkg-config", "--print-requires-private", build / "meson-private/torc.pc").splitlines()
+    lacks = {line.split()[0] for line in needed} - brought
+    assert needed and not lacks, f"libtorc-dev depends on no package with {' '.join(lacks)}"
+
+
 def files(root: pathlib.Path, build: pathlib.Path) -> None:
     """What "meson install" installs is in a package, or in debian/not-installed; and no package wants more."""
     installed = {re.sub(r"^/?usr/local/", "usr/", path.lstrip("/"))
@@ -95,7 +108,7 @@ def container(root: pathlib.Path, _build: pathlib.Path) -> None:
 def main() -> None:
     root, build = (pathlib.Path(argument).resolve() for argument in sys.argv[1:])
     failed = 0
-    for check in (versions, dependencies, files, symbols, units, configurations, container):
+    for check in (versions, dependencies, development, files, symbols, units, configurations, container):
         try:
             check(root, build)
             print(f"ok: {check.__name__}")
