@@ -24,7 +24,8 @@ local frame_types = {
 }
 local operations = {
     [1] = "SESSION_OPEN", [2] = "SESSION_CLOSE", [3] = "NOOP", [4] = "TIME", [5] = "DIGEST", [6] = "DIVIDE",
-    [7] = "LIMITS", [8] = "HOLD", [9] = "COMMIT", [10] = "VOID", [11] = "END", [12] = "CLEAR", [16] = "PUT",
+    [7] = "LIMITS", [8] = "HOLD", [9] = "COMMIT", [10] = "VOID", [11] = "END", [12] = "CLEAR", [13] = "CLOCK",
+    [16] = "PUT",
     [17] = "DELETE", [18] = "CAS", [19] = "ADD", [20] = "EXPIRE", [128] = "GET", [129] = "LOOK", [240] = "SCAN",
     [241] = "VERDICT", [242] = "DOUBTS",
 }
@@ -69,6 +70,7 @@ local structs = {
     snapshot_piece = { bytes = 64, {16, 8, "snapshot"}, {24, 16, "cursor"}, {40, 16, "next"},
         {56, 2, "part"}, {58, 2, "next_part"}, {60, 2, "bytes"} },
     vnode_record = { bytes = 32, {0, 8, "time"}, {8, 8, "limits"}, {16, 8, "ahead"}, {24, 8, "raised"} },
+    time_base = { bytes = 24, {0, 8, "day_offset_ms"}, {8, 8, "lead_ms"}, {16, 8, "day_floor_ms"} },
     joined = { bytes = 32, {16, 8, "serial"}, {24, 8, "number"} },
     durable = { bytes = 24, {16, 8, "sequence"} },
     read_index_request = { bytes = 24, {16, 8, "number"} },
@@ -79,6 +81,7 @@ local structs = {
         {36, 4, "silent"}, {40, 8, "clock"} },
     silent = { bytes = 8, {0, 4, "id"}, {4, 4, "for_ms"} },
     grant = { bytes = 48, {16, 8, "serial"}, {24, 8, "epoch"}, {32, 8, "length_ns"}, {40, 8, "clock"} },
+    grant_time = { bytes = 24, {0, 8, "time_ns"}, {8, 8, "serial"}, {16, 8, "held_ns"} },
     report = { bytes = 16 },
     fact = { bytes = 16, {0, 4, "partition"}, {4, 1, "what"}, {5, 1, "suspect"}, {6, 2, "worker"},
         {8, 8, "chain_epoch"} },
@@ -145,6 +148,7 @@ local extra = {
     data = ProtoField.bytes("torc.data", "data"),
     seal = ProtoField.bytes("torc.seal", "seal"),
     mark_epoch = ProtoField.uint64("torc.mark.epoch", "epoch"),
+    cluster_time = ProtoField.uint64("torc.heartbeat.time_ns", "time_ns"),
     mark_number = ProtoField.uint64("torc.mark.number", "first number"),
     committed_partition = ProtoField.uint16("torc.committed.partition", "partition"),
     committed_number = ProtoField.uint64("torc.committed.number", "sequence"),
@@ -237,7 +241,12 @@ local follows = {
             tree:add_le(extra.mark_number, bytes(at + 8, 8))
         end
     end,
-    HEARTBEAT = function(bytes, at, tree) add_records("silent", bytes, at, tree) end,
+    HEARTBEAT = function(bytes, at, tree)
+        local time_bytes = bytes(1, 1):uint() % 2 * 8
+        add_records("silent", bytes(0, bytes:len() - time_bytes):tvb(), at, tree)
+        if time_bytes > 0 then tree:add_le(extra.cluster_time, bytes(bytes:len() - 8, 8)) end
+    end,
+    GRANT = function(bytes, at, tree) add_records("grant_time", bytes, at, tree) end,
     REPORT = function(bytes, at, tree) add_records("fact", bytes, at, tree) end,
 }
 

@@ -121,8 +121,23 @@
     X(kv_add_wraps, "a sum beyond 64 bits begins again at the other end")                          \
     /* time */                                                                                     \
     X(time_goes_back, "the entries of a head go back in time with its clock")                      \
-    X(clock_unbounded, "a head believes its clock, however far it is ahead of the others")         \
-    X(first_clock_believed, "a new leader tells the time by the first clock that it hears")        \
+    X(own_clock_believed, "a head goes by its own time of day")                                    \
+    X(leader_clock_believed, "the leader's clock needs no confirmation after a long step")         \
+    X(one_clock_suffices, "one member's time of day counts as a majority")                         \
+    X(long_step_believed, "all of a long step of the steady clock counts as elapsed")              \
+    X(drift_ignored, "a node stays as sure of the time without a leader")                          \
+    X(margin_left_out, "a time to live begins at the earliest possible time")                      \
+    X(time_follows_day, "the cluster time steps with the time of day")                             \
+    X(time_by_day_alone, "a new leader takes the time of day, although members know the time")     \
+    X(offset_never_changes, "the time of day is never corrected")                                  \
+    X(offset_forgotten, "after a restart of all nodes, the cluster time is the time of day")       \
+    X(log_stays_ahead, "a log that is ahead of the cluster time waits for it")                     \
+    X(lead_forgotten, "a CLOCK entry sets the expiries' time back")                                \
+    X(day_goes_back, "a service sees the time of day go back")                                     \
+    X(time_base_not_given, "a snapshot does not say how its times convert")                        \
+    X(expiry_before_clock, "a write gets an expiry before the vnode has the offset")               \
+    X(overdue_is_read, "a key is shown for as long as no entry ends it")                           \
+    X(write_without_time, "a write sees expired keys while the time is not known")                 \
     X(time_not_given, "a snapshot does not say how late it is")                                    \
     X(time_never_added, "where nobody writes, no time passes")                                     \
     X(due_forgotten, "a member that gets a snapshot does not know when keys end")                  \

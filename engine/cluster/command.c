@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "engine/wire/wire.h"
+
 /* A command has `bytes`, and `each` more for every unit of its head's count. */
 static const struct layout {
     uint16_t bytes, each;
@@ -30,6 +32,7 @@ static const struct layout {
     [COMMAND_PLAN] = {.bytes = sizeof(struct command_member)},
     [COMMAND_TRANSFERS] = {.bytes = sizeof(struct command_transfers)},
     [COMMAND_LEVEL] = {.bytes = sizeof(struct command_raise)},
+    [COMMAND_CLOCK] = {.bytes = sizeof(struct command_clock)},
     [COMMAND_QUOTA] = {.bytes = sizeof(struct command_quota)},
 };
 
@@ -114,6 +117,8 @@ bool command_sound(const void *bytes, size_t count)
     case COMMAND_TRANSFERS:
         return ((const struct command_transfers *)bytes)->limits.fields <
                2 * (uint64_t)WIRE_TRANSFERS_RESUME;
+    case COMMAND_CLOCK:
+        return wire_day_offset_is_sane(((const struct command_clock *)bytes)->day_offset_ms);
     case COMMAND_ISOLATE:
         return ((const struct command_isolate *)bytes)->on <= 1;
     case COMMAND_REASON:
@@ -144,6 +149,8 @@ uint16_t command_level(const void *command)
         return head->count > COMMAND_CLAIM_SPREADS ? head->count - COMMAND_CLAIM_SPREADS : 0;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
+    case COMMAND_CLOCK:
+        return LEVEL_TIME_OFFSET;
     default:
         return 0;
     }

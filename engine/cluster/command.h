@@ -46,6 +46,7 @@ enum command_type {
     COMMAND_LEVEL = 19,     /* the cluster's level rises */
     /* Reserved: 20, a log that begins behind a number. */
     COMMAND_QUOTA = 21, /* how much a vnode may hold */
+    COMMAND_CLOCK = 24, /* the time of day has another offset from the cluster time */
 };
 
 struct COMMAND_PACKED command_head {
@@ -98,6 +99,12 @@ struct COMMAND_PACKED command_add {
     char name[COMMAND_NAME];
 };
 static_assert(sizeof(struct command_add) == 60, "add");
+
+struct COMMAND_PACKED command_clock {
+    struct command_head head;
+    int64_t day_offset_ms;
+};
+static_assert(sizeof(struct command_clock) == 16, "clock");
 
 struct COMMAND_PACKED command_up {
     struct command_head head;

@@ -129,15 +129,20 @@ uint64_t lease_keep_request(struct lease_keep *keep)
     return keep->serial;
 }
 
+bool lease_keep_age(const struct lease_keep *keep, uint64_t serial, uint64_t *age_ns)
+{
+    *age_ns = keep->now_ns - keep->sent_ns[serial % LEASE_REQUESTS];
+    return serial > keep->void_to && serial <= keep->serial &&
+           keep->serial - serial < LEASE_REQUESTS;
+}
+
 bool lease_keep_granted(
     struct lease_keep *keep, uint64_t serial, uint64_t epoch, uint64_t length_ns)
 {
-    bool known =
-        serial > keep->void_to && serial <= keep->serial && keep->serial - serial < LEASE_REQUESTS;
-    if (!known)
+    uint64_t age_ns;
+    if (!lease_keep_age(keep, serial, &age_ns))
         return false;
-    uint64_t from_ns =
-        MUTANT(lease_from_grant) ? keep->now_ns : keep->sent_ns[serial % LEASE_REQUESTS];
+    uint64_t from_ns = keep->now_ns - (MUTANT(lease_from_grant) ? 0 : age_ns);
     uint64_t until_ns = from_ns + length_ns;
     if (until_ns < from_ns || until_ns <= keep->until_ns || epoch < keep->epoch)
         return false;

@@ -108,6 +108,9 @@ bool lease_keep_clock(struct lease_keep *keep, uint64_t now_ns);
 /* Notes a request that is sent now. Returns its serial. */
 uint64_t lease_keep_request(struct lease_keep *keep);
 
+/* Sets *age_ns to the time since that request was sent. False: it is not known any more. */
+bool lease_keep_age(const struct lease_keep *keep, uint64_t serial, uint64_t *age_ns);
+
 /* Notes a grant. True if the lease has changed: then publish until_ns and epoch. */
 bool lease_keep_granted(
     struct lease_keep *keep, uint64_t serial, uint64_t epoch, uint64_t length_ns);

@@ -155,6 +155,7 @@ void state_apply(
         state_refuse(result, TORC_STATUS_INVALID, "the cluster does not exist yet");
         return;
     }
+    const struct command_clock *clock = command;
     switch ((enum command_type)command_type(command)) {
     case COMMAND_FORM:
         form_apply(state, command, result);
@@ -182,6 +183,10 @@ void state_apply(
         break;
     case COMMAND_LEVEL:
         state_apply_level(state, command, result);
+        break;
+    case COMMAND_CLOCK: /* it changes no chain, so the epoch stays */
+        result->changed = state->day_offset_ms != clock->day_offset_ms;
+        state->day_offset_ms = clock->day_offset_ms;
         break;
     case COMMAND_CLAIM:
         state_apply_claim(state, command, result);

@@ -115,6 +115,7 @@ struct state {
     uint16_t bucket_next; /* id of the next one that is made */
     uint32_t committed;   /* number of the plan that was committed last; 0: none was */
     struct state_transfers transfers;
+    int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
     uint16_t account_last;         /* id of the account that was added last */
     uint16_t *owner;               /* [places_max] scratch of the claim */

@@ -11,6 +11,7 @@
 #include <xxhash.h>
 
 #include "engine/cluster/state_internal.h"
+#include "engine/wire/wire.h"
 
 #define IMAGE_MAGIC    0x54535443u /* "CTST" */
 #define IMAGE_VERSION  2u
@@ -43,7 +44,7 @@ struct COMMAND_PACKED image_class {
     uint16_t reserved;
     uint32_t committed; /* of the first class: the plan that was committed last; else 0 */
     struct state_transfers transfers; /* of the first class; else 0 */
-    uint64_t reserved_too[1];
+    int64_t day_offset_ms;            /* of the first class; else 0 */
     char service[32];
 };
 static_assert(sizeof(struct image_class) == 96, "image class");
@@ -143,7 +144,8 @@ static struct image_class class_of(const struct state *state, uint16_t number)
         .kv_blocks = class->kv_blocks,
         .kv_first = class->kv_first,
         .bucket_next = number == 0 ? state->bucket_next : 0,
-        .committed = number == 0 ? state->committed : 0};
+        .committed = number == 0 ? state->committed : 0,
+        .day_offset_ms = number == 0 ? state->day_offset_ms : 0};
     if (number == 0)
         record.transfers = state->transfers;
     memcpy(record.service, class->service, sizeof record.service);
@@ -304,7 +306,8 @@ static bool class_is_known(const struct image_class *record)
            record->flags == 0 && record->reserved == 0 && record->transfers.paused <= 1 &&
            (record->number == 0 ||
                memcmp(&record->transfers, &zero.transfers, sizeof zero.transfers) == 0) &&
-           memcmp(record->reserved_too, zero.reserved_too, sizeof zero.reserved_too) == 0;
+           (record->number == 0 ? wire_day_offset_is_sane(record->day_offset_ms)
+                                : record->day_offset_ms == 0);
 }
 
 /* Reads the class records, of which the first must agree with the form. False if one is invalid. */
@@ -512,6 +515,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     memset(state->member, 0, sizeof *state->member * state->slots_max);
     state_shape_set(state, &head->form);
     state->committed = image.first.committed;
+    state->day_offset_ms = image.first.day_offset_ms;
     state->transfers = image.first.transfers;
     read_rows(state, &image);
     state_accounts_read(state, image.accounts, image.accounts_bytes);

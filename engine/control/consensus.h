@@ -9,6 +9,7 @@
 
 #include "engine/base/text.h"
 #include "engine/cluster/lease.h"
+#include "engine/control/clocks.h"
 #include "engine/control/peers/peers.h"
 
 /*
@@ -62,19 +63,6 @@ struct heartbeat {
     uint64_t kept_to;      /* the leader that gets this, and whether it knows this incarnation */
     struct lease_keep lease;
     uint64_t granted_ns; /* length of the leases that the leader grants; 0: none yet */
-};
-
-struct member_clock {
-    uint64_t incarnation; /* of the member that sent it; 0: none did */
-    int64_t ahead_ms;     /* of the leader's clock */
-};
-
-/* The time of day (clocks.c). */
-struct clocks {
-    struct member_clock *member; /* the leader: [members_max] by slot */
-    int64_t median_ms;           /* the leader: of all `ahead_ms` */
-    uint64_t look_ns;            /* when to compute that again */
-    uint64_t all_ns; /* the median by the last GRANT, like `wall_ns` of struct shared; 0: none */
 };
 
 /* ---- consensus.c ---- */
@@ -132,21 +120,5 @@ uint64_t lease_length_silence_ns(const struct membership *m, const struct state_
 uint64_t lease_length_heartbeat_ns(const struct membership *m);
 /* The leader grants a lease of that length. Returns the length that this node may use. */
 uint64_t lease_length_take(struct membership *m, uint64_t length_ns);
-
-/* ---- clocks.c ---- */
-
-/* This node's time of day in ms since 1970; 0: not known. */
-uint64_t clocks_own_ms(const struct membership *m);
-/* Publishes the time that heads of this node write into entries. */
-void clocks_publish(struct membership *m);
-/* Notes the median time of day from a GRANT; 0: it has none. */
-void clocks_granted(struct membership *m, uint64_t all_ms);
-/* The leader notes the time of day from a member's heartbeat; 0: it has none. */
-void clocks_note(struct membership *m, uint16_t slot, uint64_t incarnation, uint64_t its_ms);
-/* Median of the members' clocks, in ms since 1970; 0: not known. */
-uint64_t clocks_median_ms(struct membership *m);
-/* Appends " clock_ahead_ms=230" or " clock_behind_ms=230" if the member's clock is that far from
- * the median. */
-void clocks_tell_why(struct membership *m, struct text *text, uint16_t slot);
 
 #endif

@@ -67,6 +67,7 @@ bool control_send(struct control *control, const struct wire_packet *header,
     struct wire_builder builder;
     wire_start(&builder, packet, sizeof packet, header);
     struct wire_frame *at = wire_add(&builder, type, bytes);
+    at->flags = ((const struct wire_frame *)frame)->flags;
     memcpy(at + 1, (const uint8_t *)frame + sizeof *at, bytes - sizeof *at);
     if (mailbox_put(
             &control->shared->from_control, packet, wire_seal(&builder, control->cluster), to))

@@ -149,9 +149,9 @@ struct control {
     struct control_counters counters;
     struct monotonic clock;
     uint64_t now_ns;
-    uint64_t wall_ns;                            /* by this node's own clock: as in struct shared */
-    struct health facts;                         /* what stands in the way */
-    uint64_t state;                              /* enum torc_node_state; read by any thread */
+    uint64_t wall_ns;    /* this node's time of day minus the host's clock; 0: not known */
+    struct health facts; /* what stands in the way */
+    uint64_t state;      /* enum torc_node_state; read by any thread */
     uint64_t trouble[CONTROL_TROUBLE_BYTES / 8]; /* text; read by any thread, word by word */
 };
 

@@ -15,7 +15,7 @@ void heartbeat_granted(struct membership *m, const struct wire_grant *grant)
 {
     struct shared *shared = m->control->shared;
     m->counters.grants_received++;
-    clocks_granted(m, grant->clock);
+    clocks_granted(m, grant);
     if (grant->length_ns == 0)
         return;
     const uint64_t length_ns = lease_length_take(m, grant->length_ns);
@@ -30,18 +30,22 @@ static void heartbeat_send(struct membership *m, const struct peer *leader)
     uint32_t count = silence->count;
     if (disk_ms >= DISKS_REPORTED_MS && count < WIRE_SILENT_MAX)
         count++; /* else the disk replaces the shortest silence */
+    uint64_t time_ns;
+    const uint8_t flags = clocks_report(m, &time_ns);
     const uint32_t bytes =
-        (uint32_t)(sizeof(struct wire_heartbeat) + count * sizeof(struct wire_silent));
+        (uint32_t)(sizeof(struct wire_heartbeat) + (flags != 0 ? sizeof time_ns : 0) +
+                   count * sizeof(struct wire_silent));
     struct WIRE_PACKED {
         struct wire_heartbeat head;
-        struct wire_silent silent[WIRE_SILENT_MAX];
-    } heartbeat = {.head = {.frame.length = (uint16_t)bytes,
+        struct wire_silent silent[WIRE_SILENT_MAX + 1]; /* the time takes the size of one */
+    } heartbeat = {.head = {.frame = {.flags = flags, .length = (uint16_t)bytes},
                        .serial = lease_keep_request(&m->heartbeat.lease),
                        .adopted = m->ring.adopted,
                        .asked = silence->asked,
                        .silent = silence->mute,
                        .clock = clocks_own_ms(m)}};
-    memcpy(heartbeat.silent, silence->silent, sizeof heartbeat.silent);
+    memcpy(heartbeat.silent, silence->silent, sizeof silence->silent);
+    memcpy(&heartbeat.silent[count], &time_ns, sizeof time_ns);
     if (disk_ms >= DISKS_REPORTED_MS)
         heartbeat.silent[count - 1] = (struct wire_silent){.id = own_id(m), .for_ms = disk_ms};
     if (m->leader.leading) {

@@ -82,7 +82,7 @@ static void take(struct membership *m, struct arena *arena)
     m->status.text = arena_take(arena, m->status.capacity);
     m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
     isolated_create(m, arena);
-    m->clocks.member = ARENA_ARRAY(arena, struct member_clock, members);
+    clocks_create(m, arena);
     take_raft(m, arena);
     m->plan.member = ARENA_ARRAY(arena, struct plan_member, members);
     m->plan.chain = ARENA_ARRAY(arena, struct plan_chain, places);
@@ -129,7 +129,7 @@ void membership_clock(struct membership *m, uint64_t raw_ns)
     lease_book_clock(&m->leader.leases, raw_ns);
     if (lease_keep_clock(&m->heartbeat.lease, raw_ns))
         shared_lease_write(&m->control->shared->lease, m->heartbeat.lease.epoch, 0);
-    clocks_publish(m);
+    clocks_advance(m, raw_ns);
 }
 
 uint64_t membership_step(struct membership *m)

@@ -12,7 +12,7 @@
  *              fixed_config.c    what no restart may change
  *              heartbeat.c       heartbeats, lease requests, reports
  *              lease_length.c    members whose lease and heartbeat differ
- *              clocks.c          the time of day
+ *              clocks.c          the cluster time; leader/clock_vote.c decides it
  * levels.h     levels.c          members of different releases
  * leader.h     leader.c          which members are up or down, and which get a lease
  *              leader_chains.c   steps of chains

@@ -5,6 +5,7 @@
 #include "engine/kv/kv_in_place.h"
 #include "engine/ring/ring.h"
 #include "engine/wire/messages.h"
+#include "engine/wire/wire.h"
 
 static_assert(KV_PUT == (int)WIRE_OP_PUT && KV_DELETE == (int)WIRE_OP_DELETE &&
                   KV_CAS == (int)WIRE_OP_CAS && KV_ADD == (int)WIRE_OP_ADD &&
@@ -316,10 +317,11 @@ static uint16_t kv_accepts(uint16_t operation, uint64_t argument)
 }
 
 /* Expiry and length. */
-static void kv_look(
-    const struct kv_item *item, uint8_t *out, uint32_t out_bytes, struct torc_answer *answer)
+static void kv_look(const struct kv_item *item, const struct torc_command *command, uint8_t *out,
+    uint32_t out_bytes, struct torc_answer *answer)
 {
-    const uint64_t found[2] = {kv_item_expiry(item), item->value_bytes};
+    const uint64_t found[2] = {
+        wire_time_moved(kv_item_expiry(item), command->day_ahead_ms), item->value_bytes};
     answer->status = TORC_STATUS_OK;
     answer->version = item->version;
     answer->total = sizeof found;
@@ -347,7 +349,7 @@ static void kv_read(struct torc_service *service, uint32_t vnode,
         return;
     }
     if (command->operation == KV_LOOK) {
-        kv_look(item, out, out_bytes, answer);
+        kv_look(item, command, out, out_bytes, answer);
         return;
     }
     uint32_t from = (uint32_t)command->argument;

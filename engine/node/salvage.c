@@ -65,12 +65,13 @@ int node_salvage_read(struct node *node, const struct node_salvaged *replica, co
     const struct vnode_set *set = &node->worker[replica->worker]->vnodes;
     struct torc_service *service = set->service;
     struct torc_scan_frozen question = {.wanted = TORC_SCAN_RECORDS, .all_buckets = 1};
-    const struct torc_command scan = {.operation = TORC_OPERATION_SCAN,
+    struct torc_command scan = {.operation = TORC_OPERATION_SCAN,
         .key = (const uint8_t *)&question,
         .key_bytes = sizeof question,
         .value = prefix,
         .value_bytes = prefix_bytes,
         .time_ms = replica->time_ms};
+    vnode_command_time(set, replica->vnode, &scan); /* so expiries come as times of day */
     struct torc_scan_frozen_head head = {0};
     uint8_t piece[SALVAGE_PIECE_BYTES];
     int result = service->ops->freeze(

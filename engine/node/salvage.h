@@ -35,8 +35,8 @@ void node_salvage_begin(struct node *node, uint32_t kv_blocks);
 int node_salvage_find(
     struct node *node, uint16_t class, uint16_t partition, struct node_salvaged *replica);
 
-/* Gets a piece of records, as a frozen scan has them. It may change them. False ends the read. */
-typedef bool node_salvage_take(void *context, uint8_t *records, uint32_t bytes);
+/* Gets a piece of records, as a frozen scan has them. False ends the read. */
+typedef bool node_salvage_take(void *context, const uint8_t *records, uint32_t bytes);
 
 /*
  * Gives all keys of a replica to `take`, of all buckets, if they begin with the prefix. Returns 0,

@@ -114,6 +114,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->vnodes.vnode = ARENA_ARRAY(arena, struct vnode, vnodes);
     w->vnodes.limits = ARENA_ARRAY(arena, uint64_t, vnodes);
     w->vnodes.raised = ARENA_ARRAY(arena, uint64_t, vnodes);
+    w->vnodes.time_base = ARENA_ARRAY(arena, struct wire_time_base, vnodes);
     w->vnodes.by_place = ARENA_ARRAY(arena, uint32_t, places);
     w->seen_epoch = ARENA_ARRAY(arena, uint64_t, places);
     w->link_by_peer = ARENA_ARRAY(arena, uint32_t, (size_t)w->members * w->workers_max);
@@ -375,6 +376,16 @@ static void worker_write(struct worker *worker, struct torc_burst *burst)
         __atomic_store_n(&worker->side->disk, state, __ATOMIC_RELAXED);
 }
 
+/* Reads the cluster time, which then holds until its ms changes. */
+static __attribute__((noinline)) void worker_read_time(struct worker *worker, uint64_t clock_ns)
+{
+    shared_time_read(&worker->shared->time, &worker->time);
+    const struct cluster_time now = cluster_time_at(&worker->time, clock_ns);
+    vnode_clock_set(&worker->vnodes, &now);
+    worker->time_from_ns = clock_ns;
+    worker->time_for_ns = 1000000 - now.earliest_ns % 1000000;
+}
+
 void worker_step(struct worker *worker, struct torc_burst *burst)
 {
     uint64_t now_ns = monotonic_from(&worker->clock, burst->now_ns);
@@ -386,9 +397,8 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
     outbox_begin(&worker->vnodes.outbox, burst);
     worker_read_ring(worker);
     worker_read_lease(worker, burst->now_ns);
-    /* The time since 1970, for entries that heads create in this step. */
-    const uint64_t wall_ns = __atomic_load_n(&worker->shared->wall_ns, __ATOMIC_RELAXED);
-    worker->vnodes.time_ms = wall_ns == 0 ? 0 : (burst->now_ns + wall_ns) / 1000000;
+    if (TORC_UNLIKELY(burst->now_ns - worker->time_from_ns >= worker->time_for_ns))
+        worker_read_time(worker, burst->now_ns);
     if (TORC_UNLIKELY(worker->vnodes.disk != NULL))
         vnode_disk_synced(&worker->vnodes);
     if (worker->number == 0)

@@ -47,10 +47,13 @@ struct worker {
     struct vnode_set vnodes;
     struct shared *shared;
     struct shared_worker *side;
-    const struct ring *ring; /* as read in this step */
-    uint64_t revision;       /* of the ring that was adopted last */
-    uint64_t epoch;          /* and its epoch */
-    uint64_t incarnation;    /* of this node */
+    const struct ring *ring;  /* as read in this step */
+    struct cluster_time time; /* as control published it last */
+    uint64_t time_from_ns,
+        time_for_ns;      /* the vnodes' time holds for so long, by the host's clock */
+    uint64_t revision;    /* of the ring that was adopted last */
+    uint64_t epoch;       /* and its epoch */
+    uint64_t incarnation; /* of this node */
     uint64_t cluster;
     uint32_t self_id;
     uint16_t number;      /* of this worker */

@@ -26,8 +26,8 @@ static void vnode_command_flags(struct vnode_set *set, uint32_t vnode,
         vnode_restores(set, vnode, entry, command);
     if ((request->flags & WIRE_EXPIRES) == 0)
         return;
-    command->expiry_ms = wire_request_expiry(request, command->time_ms);
-    vnode_due_at(set, command->expiry_ms);
+    command->expiry_ms = wire_request_expiry(request, command->time_ms, command->day_ahead_ms);
+    vnode_due_at(set, vnode_cluster_time(set, vnode, command->expiry_ms));
 }
 
 __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const struct chain *chain,
@@ -60,6 +60,7 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
     }
     struct torc_command command =
         vnode_command(request, entry->hash, entry->sequence + chain->ahead, chain->time_ms);
+    vnode_command_time(set, vnode, &command);
     if (TORC_UNLIKELY(request->flags != 0))
         vnode_command_flags(set, vnode, entry, &command);
     if (MUTANT(deletes_at_tail_only) && !chain_is_tail(chain) &&
@@ -69,9 +70,10 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
     session_applied(set->sessions, vnode, session, request, answer);
 }
 
-/* Applies an entry with one of the engine's own operations. */
+/* Applies an entry with one of the engine's own operations. `before_ms` is the time of the one
+ * before it. */
 static __attribute__((noinline)) void vnode_apply_own(
-    struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+    struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry, uint64_t before_ms)
 {
     const struct wire_request *request = &entry->request;
     struct wire_session session = request->session;
@@ -92,13 +94,17 @@ static __attribute__((noinline)) void vnode_apply_own(
         break;
     case WIRE_OP_TIME:
         if (set->service->ops->due != NULL) {
-            const struct torc_command command = {.operation = TORC_OPERATION_TIME,
+            struct torc_command command = {.operation = TORC_OPERATION_TIME,
                 .sequence = vnode_service_number(set, vnode, entry->sequence),
                 .time_ms = set->chains.chain[vnode].time_ms};
             struct torc_answer unused;
 
+            vnode_command_time(set, vnode, &command);
             set->service->ops->apply(set->service, vnode, &command, &unused);
         }
+        break;
+    case WIRE_OP_CLOCK:
+        vnode_clock_apply(set, vnode, entry, before_ms);
         break;
     case WIRE_OP_CLEAR:
         vnode_clear_apply(set, vnode, entry);
@@ -116,9 +122,10 @@ static __attribute__((noinline)) void vnode_apply_own(
 __attribute__((noinline)) void vnode_apply_alone(
     struct vnode_set *set, struct chain *chain, const struct wire_entry *entry)
 {
+    const uint64_t before_ms = chain->time_ms;
     chain->time_ms = wire_entry_time(entry);
     if (entry->request.operation < WIRE_OP_PUT) {
-        vnode_apply_own(set, chain->vnode, entry);
+        vnode_apply_own(set, chain->vnode, entry, before_ms);
         return;
     }
     struct torc_answer answer;

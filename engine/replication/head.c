@@ -19,7 +19,7 @@ static inline bool head_write(
     struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client)
 {
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
-    if (TORC_UNLIKELY(!wire_request_is_usual(request) || set->draining || set->no_space))
+    if (TORC_UNLIKELY(!wire_request_is_usual(request) || set->writes_are_unusual != 0))
         return false;
     const uint64_t hash = ring_hash_quick(wire_usual_key(request), request->key_bytes);
 
@@ -42,7 +42,7 @@ static inline bool head_write(
             !session_take(set->sessions, vnode, request, client->life, set->chains.now_ns)))
         return false;
 
-    head_create(set, chain, request, client->address, hash, position);
+    head_create(set, chain, request, client->address, hash, position, 0);
     vnode_advance_soon(set, chain);
     return true;
 }

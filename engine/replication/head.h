@@ -26,11 +26,12 @@ static inline uint64_t *chain_refuses(
 
 /*
  * Appends the next entry (rule 1), signs it and sends it on. A chain of one commits it at once.
- * chain_log_accepts has just returned true. `hash` and `stamp` are the entry's.
+ * chain_log_accepts has just returned true. `hash` and `stamp` are the entry's. Its time to live
+ * is longer than the request's by `margin_ms`.
  */
 static inline __attribute__((always_inline)) const struct wire_entry *chain_create(
     struct chain_set *set, struct chain *chain, const struct wire_request *request,
-    struct torc_addr client, uint64_t hash, uint64_t stamp)
+    struct torc_addr client, uint64_t hash, uint64_t stamp, uint64_t margin_ms)
 {
     const uint32_t length = request->length, bytes = head_entry_bytes(request);
     TORC_ASSERT(chain_is_head(chain) || MUTANT(two_writers));
@@ -43,6 +44,10 @@ static inline __attribute__((always_inline)) const struct wire_entry *chain_crea
         .stamp = stamp};
     wire_entry_make(entry, &head, request);
     wire_copy(&entry->request, request, length);
+    if (margin_ms != 0) {
+        wire_request_prolong(&entry->request, margin_ms);
+        wire_entry_sign(entry);
+    }
     COUNT(set->counters->entries_created);
     set->created = chain->vnode;
     chain_appended(set, chain, entry, bytes);
@@ -52,14 +57,15 @@ static inline __attribute__((always_inline)) const struct wire_entry *chain_crea
 /* The same with the present time. Without a key, `hash` and `position` are 0. */
 static inline __attribute__((always_inline)) void head_create(struct vnode_set *set,
     struct chain *chain, const struct wire_request *request, struct torc_addr client, uint64_t hash,
-    uint16_t position)
+    uint16_t position, uint64_t margin_ms)
 {
     if (MUTANT(reply_before_commit) && request->operation >= WIRE_OP_PUT) {
         const struct wire_frame frame = {.class = chain->class, .partition = chain->partition};
         const struct vnode_caller caller = vnode_caller_of(&frame, request, client);
         vnode_reply(set, &caller, TORC_STATUS_OK, chain->log.last + 1, 0);
     }
-    chain_create(&set->chains, chain, request, client, hash, vnode_stamp(set, chain, position));
+    chain_create(
+        &set->chains, chain, request, client, hash, vnode_stamp(set, chain, position), margin_ms);
 }
 
 /* ---- head_request.c ---- */
@@ -88,6 +94,9 @@ void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_reques
 /* Answers a request that its session did not call new, if an answer is due. */
 void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdict verdict,
     const struct vnode_caller *caller, const struct torc_answer *answer);
+
+/* True if the log takes an entry without a key now. */
+bool head_has_room(struct vnode_set *set, uint32_t vnode);
 
 /* False while the node stops, or its disk is full. */
 bool head_takes_entries(const struct vnode_set *set, uint32_t vnode);

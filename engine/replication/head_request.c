@@ -46,11 +46,22 @@ static void head_busy(
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce_of(request), VNODE_BUSY_DELAY_US);
 }
 
+/* A new log begins with its CLOCK entry, if it needs one. Else its service could see a wrong time
+ * of day, below which it never goes again. */
+static bool head_awaits_clock(const struct vnode_set *set, uint32_t vnode)
+{
+    return log_last(set->chains.log, vnode) == 0 && vnode_clock_is_needed(set, vnode);
+}
+
 void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     uint64_t hash, uint16_t position, const struct vnode_caller *caller)
 {
     if (set->draining) {
         COUNT(set->counters->busy_draining);
+        head_busy(set, request, caller);
+        return;
+    }
+    if (head_awaits_clock(set, vnode)) {
         head_busy(set, request, caller);
         return;
     }
@@ -95,17 +106,34 @@ __attribute__((noinline)) uint16_t head_accepts(
                : service_accepts(set->service, vnode, request->operation, request->argument);
 }
 
-bool vnode_may_append(struct vnode_set *set, uint32_t vnode)
+bool head_has_room(struct vnode_set *set, uint32_t vnode)
 {
     return head_takes_entries(set, vnode) && chain_refuses(&set->chains, &set->chains.chain[vnode],
                                                  (uint32_t)sizeof(struct wire_entry)) == NULL;
+}
+
+bool vnode_may_append(struct vnode_set *set, uint32_t vnode)
+{
+    return head_has_room(set, vnode) && !head_awaits_clock(set, vnode);
+}
+
+bool vnode_log_has(const struct vnode_set *set, uint32_t vnode, uint8_t operation)
+{
+    const struct log_stream *log = set->chains.log;
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++)
+        if (log_entry(log, vnode, i)->request.operation == operation)
+            return true;
+    return false;
 }
 
 void head_create_rare(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     struct torc_addr client, uint64_t hash, uint16_t position)
 {
     TORC_ASSERT(wire_operations[request->operation].level <= set->ring->level); /* U1, U2 */
-    head_create(set, &set->chains.chain[vnode], request, client, hash, position);
+    /* The entry gets the earliest possible time, but a time to live begins at the latest. */
+    const bool expires = (request->flags & WIRE_EXPIRES) != 0 && !MUTANT(margin_left_out);
+    head_create(set, &set->chains.chain[vnode], request, client, hash, position,
+        expires ? set->clock.margin_ms : 0);
     vnode_advance(set, vnode);
 }
 
@@ -198,8 +226,6 @@ static uint16_t vnode_unknown(
         if (request->flags > (WIRE_EXPIRES | WIRE_KEEPS_EXPIRY) ||
             request->operation < WIRE_OP_PUT || service->ops->due == NULL)
             return TORC_STATUS_INVALID;
-        if (set->time_ms == 0)
-            return TORC_STATUS_NOT_READY; /* without a clock, there is no expiry */
     }
     if (request->operation < WIRE_OP_PUT)
         return wire_operation_is_reserved(request->operation) ? TORC_STATUS_NO_SERVICE
@@ -239,6 +265,11 @@ void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_reque
     }
     if (vnode_refused(set, vnode, caller, 0))
         return;
+    const uint16_t untimely = vnode_time_refusal(set, vnode, request);
+    if (untimely != TORC_STATUS_OK) {
+        vnode_reply(set, caller, untimely, 0, VNODE_BUSY_DELAY_US);
+        return;
+    }
     uint16_t position;
     uint64_t hash = vnode_hash(request);
     if (vnode_places_key(

@@ -6,7 +6,8 @@ engine_sources += files('join/join_log.c', 'join/join_pace.c', 'join/join_source
   'join/joiner.c')
 engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journal/durable.c',
   'journal/journal_replay.c', 'journal/journal_snapshot.c', 'journal/journal_write.c')
-engine_sources += files('operations/backup_versions.c', 'operations/digest.c', 'operations/expiry.c',
+engine_sources += files('operations/backup_versions.c',
+  'operations/clock.c', 'operations/digest.c', 'operations/expiry.c',
   'operations/frozen_scan.c', 'operations/limits.c', 'operations/removed_buckets.c')
 engine_sources += files('send/datagram.c', 'send/outbox.c', 'send/pending.c', 'send/reply.c', 'send/send.c',
   'send/send_rare.c')

@@ -100,8 +100,15 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
 {
     struct vnode_caller caller = vnode_caller_of(frame, request, client);
     uint8_t flags = frame->flags == WIRE_READ_LOCAL ? WIRE_REPLY_STALE : 0;
-    const uint64_t time_ms = MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms;
-    struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0, time_ms);
+    struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0,
+        MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms);
+    if (TORC_UNLIKELY(vnode_any_is_overdue(set)) &&
+        !vnode_late_read_time(set, vnode, request, frame->flags, &command.time_ms)) {
+        COUNT(set->counters->busy_reads);
+        vnode_reply(set, &caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
+        return;
+    }
+    vnode_command_time(set, vnode, &command);
     const uint32_t max = wire_read_value_max(request);
     /* A scan fills all the space that it gets. */
     const bool fills = request->operation == WIRE_OP_SCAN;

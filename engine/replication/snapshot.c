@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -33,6 +34,11 @@ int vnode_piece_read(
         piece->read.bytes = (uint32_t)sizeof record;
         piece->read.ended = true;
         memcpy(piece->out, &record, sizeof record);
+        if (!wire_time_base_is_zero(&frozen->time_base) && !MUTANT(time_base_not_given)) {
+            piece->read.bytes += (uint32_t)sizeof frozen->time_base;
+            TORC_ASSERT(piece->read.bytes <= piece->capacity);
+            memcpy(piece->out + sizeof record, &frozen->time_base, sizeof frozen->time_base);
+        }
     } else {
         result = set->service->ops->frozen_read(
             set->service, frozen->vnode, &piece->cursor, piece->out, piece->capacity, &piece->read);
@@ -59,6 +65,7 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
 {
     const struct torc_service_ops *ops = set->service->ops;
     struct wire_vnode_record record;
+    struct wire_time_base base = {0};
     int result;
 
     switch (part) {
@@ -70,10 +77,11 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
         result = session_restore(set->sessions, vnode, records, bytes);
         return result == 0 && ends ? session_restore_end(set->sessions, vnode) : result;
     case WIRE_SNAPSHOT_VNODE:
-        if (bytes != sizeof record)
+        if (bytes != sizeof record && bytes != sizeof record + sizeof base)
             return -TORC_EINVAL;
         memcpy(&record, records, sizeof record);
-        if (record.time > WIRE_TIME_MAX ||
+        memcpy(&base, (const uint8_t *)records + sizeof record, bytes - sizeof record);
+        if (record.time > WIRE_TIME_MAX || !vnode_clock_restore(set, vnode, &base) ||
             (record.limits != 0 && !wire_limits_are_sane(record.limits)) ||
             !vnode_raise_taken(set, vnode, number, &record))
             return -TORC_EINVAL;

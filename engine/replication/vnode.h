@@ -19,6 +19,7 @@
 #include "engine/replication/chain.h"
 #include "engine/replication/send/outbox.h"
 #include "engine/replication/session/session.h"
+#include "engine/replication/vnode_time.h"
 #include "engine/ring/ring.h"
 #include "engine/shared/transfer.h"
 
@@ -88,10 +89,11 @@ struct vnode_frozen {
     uint64_t number;
     uint64_t touched_ns;
     struct epoch_history history;
-    uint64_t limits;  /* of the vnode, as of `number` */
-    uint64_t time_ms; /* likewise */
-    uint64_t ahead;   /* likewise */
-    uint64_t raised;  /* likewise */
+    uint64_t limits;                 /* of the vnode, as of `number` */
+    uint64_t time_ms;                /* likewise */
+    uint64_t ahead;                  /* likewise */
+    uint64_t raised;                 /* likewise */
+    struct wire_time_base time_base; /* likewise */
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;
@@ -201,6 +203,7 @@ struct vnode_set {
     bool accepted[UINT8_MAX + 1]; /* by operation: the service accepts it with argument 0 */
     uint64_t *limits; /* [vnodes] argument of the last LIMITS entry applied; 0: none yet */
     uint64_t *raised; /* [vnodes] number of the entry that raised chain.ahead; 0: none did */
+    struct wire_time_base *time_base;        /* [vnodes] */
     uint64_t first_blocks[RING_CLASSES_MAX]; /* quota of a vnode of each class until then */
     uint8_t served_by[RING_CLASSES_MAX];     /* by class: service_number */
     uint64_t former_blocks;        /* quota of class 0 for logs of disk format 1; 0: not known */
@@ -210,12 +213,19 @@ struct vnode_set {
     struct assembly_pool requests; /* large requests from clients */
     struct outbox outbox;
     const struct ring *ring; /* of this step; NULL: none yet */
-    uint64_t time_ms;        /* of this step, since 1970; 0: not known */
+    uint64_t time_ms;        /* the earliest cluster time of this step; 0: not known */
     uint64_t due_ms;         /* when to look whether keys are due; UINT64_MAX: none will be */
     struct counters *counters;
     struct durations *durations;
-    bool draining;
-    bool no_space;          /* this member's disk is full: heads of durable vnodes take no writes */
+    struct vnode_clock clock;
+    union {
+        uint32_t writes_are_unusual; /* 0 in the common case */
+        struct {
+            bool draining;
+            bool no_space; /* this member's disk is full: heads of durable vnodes take no writes */
+            bool checks_time; /* keys may expire, and this node is not sure of the time */
+        };
+    };
     uint32_t scan;          /* next vnode to look at in vnode_scan */
     uint32_t scan_rare;     /* vnodes still to be looked at for what is rare */
     uint64_t scan_revision; /* of the ring at the last scan */
@@ -424,11 +434,7 @@ static inline void vnode_burst_add(
     burst->key[at].vnode = chain->vnode;
 }
 
-/* ---- expiry.c ---- */
-
-/* Call it in each loop. If a key expires and no write comes, the head appends a TIME entry. Lowers
- * *wake_ns to the next expiry. */
-void vnode_time_look(struct vnode_set *set, uint64_t *wake_ns);
+/* Call it in each loop: see vnode_time_look. */
 static inline void vnode_time(struct vnode_set *set, uint64_t *wake_ns)
 {
     if (TORC_UNLIKELY(set->due_ms != UINT64_MAX))

@@ -232,6 +232,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
             return false;
         vnode_limits_set(set, vnode, 0);
         set->chains.chain[vnode].ahead = set->raised[vnode] = 0;
+        set->time_base[vnode] = (struct wire_time_base){0};
         set->vnode[vnode].empty = true;
     }
     return true;

@@ -257,15 +257,37 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
 
 /* vnode_may_append, and the chain takes writes now. */
 bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode);
-/* Notes that a key may expire at this time. */
+/* Notes that a key may expire at this cluster time. With 0, all vnodes are looked at. */
 static inline void vnode_due_at(struct vnode_set *set, uint64_t expiry_ms)
 {
     if (expiry_ms < set->due_ms)
         set->due_ms = expiry_ms;
+    if (expiry_ms < set->clock.first_due_ms)
+        set->clock.first_due_ms = expiry_ms;
+    set->checks_time = !set->clock.is_sure;
 }
-/* True if the key of a read expires by the time of the last entry that is not applied yet. */
-bool vnode_time_matters(
-    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request);
+/* The cluster time at which the vnode's log has that time. */
+static inline uint64_t vnode_cluster_time(
+    const struct vnode_set *set, uint32_t vnode, uint64_t log_ms)
+{
+    if (TORC_LIKELY(!set->clock.has_bases))
+        return log_ms;
+    return wire_time_moved(log_ms, -(int64_t)set->time_base[vnode].lead_ms);
+}
+/* Completes the times of a command from vnode_command. */
+static inline void vnode_command_time(
+    const struct vnode_set *set, uint32_t vnode, struct torc_command *command)
+{
+    command->day_ms = command->time_ms;
+    command->day_ahead_ms = 0;
+    if (TORC_UNLIKELY(set->clock.has_bases))
+        vnode_clock_convert(set, &set->time_base[vnode], command);
+}
+/* True if a key of this worker should have expired, and may not have. */
+static inline bool vnode_any_is_overdue(const struct vnode_set *set)
+{
+    return set->clock.first_due_ms <= set->clock.overdue_ms;
+}
 
 /* removed_buckets.c: the head appends a CLEAR entry if one is due; every member applies it. */
 void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode);
@@ -306,8 +328,7 @@ static inline bool vnode_places_key(const struct ring *ring, const struct ring_c
     return vnode_places_key_any(ring, class, request, hash, partition, position);
 }
 
-/* Returns the wire_stamp of a new entry. Time never goes back in a log, whatever the clocks of its
- * heads do. */
+/* Returns the wire_stamp of a new entry. Time goes back in a log only at a CLOCK entry. */
 static inline uint64_t vnode_stamp(
     const struct vnode_set *set, struct chain *chain, uint16_t position)
 {
@@ -318,6 +339,8 @@ static inline uint64_t vnode_stamp(
 
 /* True if the head may append an entry of its own, without a client's request. */
 bool vnode_may_append(struct vnode_set *set, uint32_t vnode);
+/* True if an entry with that operation is in the log, and is not applied yet. */
+bool vnode_log_has(const struct vnode_set *set, uint32_t vnode, uint8_t operation);
 /* Signs and appends such a request, which has no key. */
 void vnode_append_own(struct vnode_set *set, uint32_t vnode, struct wire_request *request);
 

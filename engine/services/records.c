@@ -10,6 +10,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_store.h"
 #include "engine/services/user.h"
+#include "engine/wire/wire.h"
 
 /* True if a user's function may return this status. Others would make the client ask again. */
 static bool is_final(uint16_t status)
@@ -43,6 +44,17 @@ static struct torc_command store_command(const struct torc_command *command, uin
     changed.argument = 0;
     changed.value = NULL;
     changed.value_bytes = 0;
+    return changed;
+}
+
+/* The command as the user's function gets it, with times of day. */
+static struct torc_command user_command(const struct torc_command *command)
+{
+    struct torc_command changed = *command;
+    changed.time_ms = command->day_ms;
+    changed.day_ahead_ms = 0;
+    if ((command->flags & TORC_COMMAND_EXPIRES) != 0)
+        changed.expiry_ms = wire_time_moved(command->expiry_ms, command->day_ahead_ms);
     return changed;
 }
 
@@ -92,8 +104,9 @@ static void records_apply(struct torc_service *service, uint32_t vnode,
     struct torc_record record = fetch(service, vnode, command, user->value);
     const bool existed = record.exists;
     const uint64_t version = record.version;
+    const struct torc_command asked = user_command(command);
     user_enter(user->type, "write", command->operation);
-    const uint16_t returned = user->type->write(command, &record);
+    const uint16_t returned = user->type->write(&asked, &record);
     user_leave();
     const uint16_t status = checked(returned, &record);
     *answer = (struct torc_answer){.status = status, .version = version};
@@ -119,7 +132,7 @@ static void records_read(struct torc_service *service, uint32_t vnode,
         return;
     const struct torc_record record = fetch(service, vnode, command, user->value);
     struct torc_record reply = {.value = user->answer};
-    struct torc_command asked = *command;
+    struct torc_command asked = user_command(command);
     asked.argument >>= 32;
     user_enter(user->type, "read", command->operation);
     const uint16_t status = user->type->read(&asked, &record, &reply);

@@ -10,6 +10,7 @@
 #include "engine/base/durations.h"
 #include "engine/base/mailbox.h"
 #include "engine/ring/ring.h"
+#include "engine/shared/cluster_time.h"
 #include "engine/shared/publish.h"
 #include "engine/wire/wire.h"
 
@@ -153,10 +154,9 @@ struct shared {
     uint64_t stopping;           /* likewise: the node leaves its chains, and then stops */
     uint64_t left;               /* written by control: enum shared_left */
     struct shared_lease lease;   /* written by control */
-    uint64_t wall_ns;   /* likewise: added to the host's clock, it gives the time since 1970
-                           that heads write into entries; 0: not known */
-    uint64_t renew;     /* written by control: grows when snapshots of all are wanted */
-    uint64_t bandwidth; /* likewise: of this node for transfers (shared/transfer.h) */
+    struct shared_time time;     /* likewise */
+    uint64_t renew;              /* written by control: grows when snapshots of all are wanted */
+    uint64_t bandwidth;          /* likewise: of this node for transfers (shared/transfer.h) */
     /* [places] What was kept of partitions of class 0, by partition; then of others, in the order
      * of kept_name. NULL: no class is on disk. */
     struct shared_kept *kept;

@@ -61,7 +61,7 @@ struct WIRE_PACKED wire_heartbeat {
     uint64_t adopted; /* epoch of the ring that all its workers use */
     uint32_t asked;   /* members that its workers send to on the data path */
     uint32_t silent;  /* of these, the silent ones; the longest silent follow */
-    uint64_t clock;   /* of the member, in ms since 1970; 0: not given */
+    uint64_t clock;   /* the member's time of day, in ms since 1970; 0: not given */
 };
 static_assert(sizeof(struct wire_heartbeat) == 48, "heartbeat");
 /* Behind a HEARTBEAT: a member that does not answer on the data path. */
@@ -71,14 +71,39 @@ struct WIRE_PACKED wire_silent {
 };
 #define WIRE_SILENT_MAX 8u
 
+/* Flags of a HEARTBEAT, from LEVEL_TIME_OFFSET on. */
+#define WIRE_HEARTBEAT_TIME 1u /* its last 8 bytes are the member's cluster time, in ns */
+#define WIRE_HEARTBEAT_SURE 2u /* the member is sure of that time */
+#define WIRE_CLOCK_NS_MAX   ((UINT64_C(1) << 42) * 1000000)
+
+static inline uint32_t wire_heartbeat_time_bytes(const struct wire_heartbeat *heartbeat)
+{
+    return (heartbeat->frame.flags & WIRE_HEARTBEAT_TIME) != 0 ? sizeof(uint64_t) : 0;
+}
+
+static inline uint64_t wire_heartbeat_time(const struct wire_heartbeat *heartbeat)
+{
+    uint64_t time_ns;
+    __builtin_memcpy(&time_ns,
+        (const uint8_t *)heartbeat + heartbeat->frame.length - sizeof time_ns, sizeof time_ns);
+    return time_ns;
+}
+
 struct WIRE_PACKED wire_grant {
     struct wire_frame frame;
     uint64_t serial; /* of the lease request */
     uint64_t epoch;  /* a worker whose ring is older does not hold the lease */
     uint64_t length_ns;
-    uint64_t clock; /* the median of all members' clocks; 0: not given */
+    uint64_t clock; /* below LEVEL_TIME_OFFSET: the cluster time in ms; 0: not given */
 };
 static_assert(sizeof(struct wire_grant) == 48, "grant");
+/* Behind a GRANT, from LEVEL_TIME_OFFSET on, if the leader knows the cluster time. */
+struct WIRE_PACKED wire_grant_time {
+    uint64_t time_ns; /* the cluster time */
+    uint64_t serial;  /* of the member's last HEARTBEAT */
+    uint64_t held_ns; /* since that came */
+};
+static_assert(sizeof(struct wire_grant_time) == 24, "grant time");
 
 enum wire_fact_what {
     WIRE_FACT_CAUGHT_UP = 1, /* from the tail: its joiner may be promoted */

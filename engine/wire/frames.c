@@ -63,6 +63,28 @@ static enum wire_drop check_refuse(const struct wire_frame *frame)
     return refuse->version_min <= refuse->version_max ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
 
+static enum wire_drop check_heartbeat(const struct wire_frame *frame)
+{
+    const struct wire_heartbeat *heartbeat = (const struct wire_heartbeat *)frame;
+    const size_t fixed = sizeof *heartbeat + wire_heartbeat_time_bytes(heartbeat);
+    if (frame->flags == WIRE_HEARTBEAT_SURE)
+        return WIRE_DROP_bad_flags;
+    return frame->length - fixed <= WIRE_SILENT_MAX * sizeof(struct wire_silent)
+               ? WIRE_TAKEN
+               : WIRE_DROP_bad_frame_length;
+}
+
+static enum wire_drop check_grant(const struct wire_frame *frame)
+{
+    const struct wire_grant *grant = (const struct wire_grant *)frame;
+    const struct wire_grant_time *time = (const struct wire_grant_time *)(grant + 1);
+    if (frame->length == sizeof *grant)
+        return WIRE_TAKEN;
+    if (frame->length != sizeof *grant + sizeof *time)
+        return WIRE_DROP_bad_frame_length;
+    return time->time_ns - 1 < WIRE_CLOCK_NS_MAX ? WIRE_TAKEN : WIRE_DROP_bad_request;
+}
+
 bool wire_history_is_sound(const struct wire_epoch_start *start, uint32_t count, uint64_t last)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -248,7 +270,9 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_DIGEST:
         return check_digest(frame);
     case WIRE_FRAME_HEARTBEAT:
+        return check_heartbeat(frame);
     case WIRE_FRAME_GRANT:
+        return check_grant(frame);
     case WIRE_FRAME_RAFT: /* raft_message_decode checks it */
     case WIRE_FRAME_EPOCH:
     case WIRE_FRAME_SYNC:

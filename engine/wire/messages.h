@@ -179,6 +179,7 @@ enum wire_operation {
     WIRE_OP_CLEAR = 12, /* written by the head: removes some keys of the request's bucket, which
                            goes. Argument: engine/replication/operations/removed_buckets.c */
     /* the key-value store's; a service of your own numbers 16 to 127 itself */
+    WIRE_OP_CLOCK = 13, /* written by the head: the argument is the offset of the time of day */
     WIRE_OP_PUT = 16,
     WIRE_OP_DELETE = 17, /* argument: the version that the key must have, 0: any */
     WIRE_OP_CAS = 18,    /* argument: expected version, 0: the key must not exist */
@@ -447,12 +448,19 @@ static inline bool wire_limits_are_sane(uint64_t limits)
 
 /* Part VNODE: one of these. */
 struct WIRE_PACKED wire_vnode_record {
-    uint64_t time;   /* of the last applied entry, in ms since 1970 */
+    uint64_t time;   /* of the last applied entry, in ms */
     uint64_t limits; /* argument of the last LIMITS entry; 0: there was none yet */
     uint64_t ahead;  /* versions are so much higher than the numbers of their entries, */
     uint64_t raised; /* since this entry, which had WIRE_RESTORES; 0, both: since none */
 };
 static_assert(sizeof(struct wire_vnode_record) == 32, "vnode record");
+/* Behind it, unless all is 0: how the vnode's times convert, by its CLOCK entries. */
+struct WIRE_PACKED wire_time_base {
+    int64_t day_offset_ms; /* the time of day minus the entries' time */
+    uint64_t lead_ms;      /* stored expiries are so much ahead of the entries' time */
+    uint64_t day_floor_ms; /* services see no earlier time of day */
+};
+static_assert(sizeof(struct wire_time_base) == 24, "time base");
 
 struct WIRE_PACKED wire_snapshot_ask {
     struct wire_frame frame;

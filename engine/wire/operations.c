@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/wire/operations.h"
 
+#include "engine/wire/level.h"
+#include "engine/wire/wire.h"
+
 static bool has_no_session(const struct wire_request *request)
 {
     return (request->session.epoch | request->session.number) == 0;
@@ -37,6 +40,17 @@ static bool clear_is_sound(const struct wire_request *request)
     return has_no_session(request) && request->bucket != 0;
 }
 
+static bool clock_is_sound(const struct wire_request *request)
+{
+    return has_no_session(request) && wire_day_offset_is_sane((int64_t)request->argument);
+}
+
+static bool always(const struct wire_request *request)
+{
+    (void)request;
+    return true;
+}
+
 const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
     [WIRE_OP_SESSION_OPEN] = {.name = "session-open",
         .sender = WIRE_SENDER_CLIENT,
@@ -56,6 +70,12 @@ const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
         .sender = WIRE_SENDER_HEAD,
         .is_sound = clear_is_sound,
         .has_bucket = true},
+    /* Its time may be lower than that of the entries before it, which may end keys. */
+    [WIRE_OP_CLOCK] = {.name = "clock",
+        .level = LEVEL_TIME_OFFSET,
+        .sender = WIRE_SENDER_HEAD,
+        .is_sound = clock_is_sound,
+        .holds_reads = always},
     [WIRE_OP_PUT] = {.name = "put"},
     [WIRE_OP_DELETE] = {.name = "delete"},
     [WIRE_OP_CAS] = {.name = "cas"},

@@ -40,3 +40,14 @@ enum wire_drop wire_entry_check(const struct wire_entry *entry, size_t bytes)
 {
     return check_entry(entry, bytes);
 }
+
+void wire_request_prolong(struct wire_request *request, uint64_t by_ms)
+{
+    uint64_t expiry;
+    memcpy(&expiry, request + 1, sizeof expiry);
+    if (expiry <= WIRE_EXPIRY_IN || expiry - WIRE_EXPIRY_IN >= WIRE_TIME_MAX)
+        return;
+    expiry += by_ms;
+    memcpy(request + 1, &expiry, sizeof expiry);
+    wire_request_sign(request);
+}

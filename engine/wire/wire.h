@@ -317,6 +317,22 @@ static inline uint64_t wire_stamp(uint64_t time_ms, uint16_t position)
     return time_ms | (uint64_t)position << 48;
 }
 #define WIRE_TIME_MAX ((UINT64_C(1) << 48) - 1)
+static inline bool wire_day_offset_is_sane(int64_t offset_ms)
+{
+    return offset_ms >= -(int64_t)WIRE_TIME_MAX && offset_ms <= (int64_t)WIRE_TIME_MAX;
+}
+static inline bool wire_time_base_is_zero(const struct wire_time_base *base)
+{
+    return base->day_offset_ms == 0 && base->lead_ms == 0 && base->day_floor_ms == 0;
+}
+/* A time on another scale, from 1 to WIRE_TIME_MAX. 0, which is no time, stays 0. */
+static inline uint64_t wire_time_moved(uint64_t time_ms, int64_t by_ms)
+{
+    const int64_t moved = (int64_t)time_ms + by_ms;
+    if (time_ms == 0)
+        return 0;
+    return moved < 1 ? 1 : moved > (int64_t)WIRE_TIME_MAX ? WIRE_TIME_MAX : (uint64_t)moved;
+}
 static inline uint64_t wire_entry_time(const struct wire_entry *entry)
 {
     uint64_t word; /* ends with the time, so a shift needs no mask */
@@ -387,16 +403,22 @@ static inline uint32_t wire_request_value_bytes(const struct wire_request *reque
 {
     return wire_usual_value_bytes(request) - wire_expiry_bytes(request);
 }
-/* When the key of an entry ends, in ms since 1970, and never 0; of a request with WIRE_EXPIRES. */
-static inline uint64_t wire_request_expiry(const struct wire_request *request, uint64_t time_ms)
+/* When the key of an entry ends, and never 0; of a request with WIRE_EXPIRES. The result is on the
+ * scale of `time_ms`, of which the time of day is `day_ahead_ms` ahead. */
+static inline uint64_t wire_request_expiry(
+    const struct wire_request *request, uint64_t time_ms, int64_t day_ahead_ms)
 {
     uint64_t expiry;
     memcpy(&expiry, request + 1, sizeof expiry);
-    const uint64_t in_ms = expiry & ~WIRE_EXPIRY_IN;
-    if ((expiry & WIRE_EXPIRY_IN) != 0)
-        expiry = in_ms < WIRE_TIME_MAX - time_ms ? time_ms + in_ms : WIRE_TIME_MAX;
-    return expiry == 0 ? 1 : expiry < WIRE_TIME_MAX ? expiry : WIRE_TIME_MAX;
+    const uint64_t given_ms = expiry & ~WIRE_EXPIRY_IN;
+    const uint64_t ms = given_ms < WIRE_TIME_MAX ? given_ms : WIRE_TIME_MAX;
+    const bool is_relative = (expiry & WIRE_EXPIRY_IN) != 0;
+    expiry = is_relative ? wire_time_moved(time_ms + ms, 0) : wire_time_moved(ms, -day_ahead_ms);
+    return expiry == 0 ? 1 : expiry;
 }
+/* Lengthens the time to live of a request with WIRE_EXPIRES, and signs it again. An absolute expiry
+ * and one of 0 ms stay. */
+void wire_request_prolong(struct wire_request *request, uint64_t by_ms);
 
 /*
  * CRC32C, continued from `seed` (start with WIRE_CRC_START). The value is the bare register, which

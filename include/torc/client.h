@@ -261,8 +261,9 @@ int64_t torc_result_number(const struct torc_result *result);
 
 /*
  * Expiry: a key may have a time at which it is gone. That is a number: milliseconds since 1970, or
- * one of these. The cluster's nodes decide by their clocks, up to 20 ms late, or later while they
- * make up for one that failed. All replicas agree. In a bucket with a time to live, a put with
+ * one of these. The cluster counts elapsed time from the write on, so setting a clock moves no
+ * expiry. A key never ends early; it usually ends within 20 ms, and is never shown more than 1 s
+ * late. In a bucket with a time to live, a key that is written with
  * TORC_EXPIRY_NEVER gets that time; torc_expire removes it.
  */
 #define TORC_EXPIRY_NEVER  UINT64_C(0)

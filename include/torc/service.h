@@ -59,11 +59,15 @@ struct torc_command {
     /*
      * Milliseconds since 1970, as the entry says them: the same on all members, and never lower
      * than in the entry before. Reads have the time of the last entry that was applied. 0: no clock
-     * was known.
+     * was known. For a service with `due` it only counts elapsed time, so it differs from the time
+     * of day once the servers' clocks have been set.
      */
     uint64_t time_ms;
     uint64_t expiry_ms; /* with TORC_COMMAND_EXPIRES, else undefined: when the key is to be gone */
     uint16_t bucket;    /* the same key in two buckets is two keys; 0: the first */
+    /* Since release 0.2.0, for services with `due`: */
+    uint64_t day_ms;      /* the time of day, with the other properties of time_ms */
+    int64_t day_ahead_ms; /* add it to an expiry to get the time of day at which the key is gone */
 };
 
 enum torc_command_flag {

@@ -15,7 +15,7 @@
 #include "tests/harness/group.h"
 
 /* Counts records of keys that have no expiry and fit one record. */
-static bool count_keys(void *context, uint8_t *records, uint32_t bytes)
+static bool count_keys(void *context, const uint8_t *records, uint32_t bytes)
 {
     struct kv_record record;
     for (uint32_t at = 0; at < bytes;
@@ -57,10 +57,43 @@ static void an_answered_write_is_saved_before_the_head_knows_its_commit(void **s
     world_destroy(world);
 }
 
+static bool take_expiry(void *context, const uint8_t *records, uint32_t bytes)
+{
+    if (bytes != 0)
+        memcpy(context, records + sizeof(struct kv_record), sizeof(uint64_t));
+    return true;
+}
+
+static void an_expiry_is_saved_as_a_time_of_day_after_clocks_were_set(void **state)
+{
+    (void)state;
+    const int64_t ahead_ms = 86400000;
+    struct hand hand;
+    struct node_salvaged replica;
+    char key[16];
+    struct world *world = durable_small(42, &hand, 0);
+    for (unsigned id = 1; id <= 3; id++)
+        world_day_ahead(world, id, ahead_ms);
+    world_run(world, 400000000);
+    hand_key(world, 0, 0, key);
+    hand.flags = WIRE_EXPIRES;
+    hand.expiry = world_day_ms(world) + (uint64_t)ahead_ms + 5000;
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, "v", 0).status, TORC_STATUS_OK);
+    world_kill(world, 1);
+    world_start(world, 1);
+    uint64_t expiry_ms = 0;
+    struct node *node = world_node(world, 1);
+    assert_int_equal(node_salvage_find(node, 0, 0, &replica), 0);
+    assert_int_equal(node_salvage_read(node, &replica, "", 0, take_expiry, &expiry_ms), 0);
+    assert_true(expiry_ms == hand.expiry);
+    world_destroy(world);
+}
+
 TEST_GROUP(salvage)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answered_write_is_saved_before_the_head_knows_its_commit),
+        cmocka_unit_test(an_expiry_is_saved_as_a_time_of_day_after_clocks_were_set),
     };
     return GROUP_RUN(tests);
 }

@@ -88,12 +88,19 @@ void world_day_ahead(struct world *world, unsigned id, int64_t ahead_ms)
     world->node[id].day_ahead_ms = ahead_ms;
 }
 
+uint64_t world_clock_jumped_ns(const struct world *world)
+{
+    return world->jumped_ns;
+}
+
 void world_clock(struct world *world, unsigned id, int drift_ppm, int64_t jump_ns)
 {
     struct world_node *node = &world->node[id];
     node->shown_ns = clock_at(node, world->now_ns) + (uint64_t)jump_ns;
     node->since_ns = world->now_ns;
     node->drift_ppm = drift_ppm;
+    if (jump_ns != 0)
+        world->jumped_ns = world->now_ns;
     for (unsigned w = 0; w < world->config.workers; w++)
         end_wake(world, world_end(world, world_address(id, w)), world->now_ns);
     node->control_ns = world->now_ns;

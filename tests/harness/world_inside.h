@@ -65,6 +65,7 @@ struct world_node {
 
 struct world {
     struct world_config config;
+    uint64_t jumped_ns;
     uint64_t now_ns;
     struct net_sim *net;
     struct ring *plan;

@@ -20,7 +20,8 @@
     100000000ull /* who gets his session later may have no time for an answer                      \
                   */
 
-#define CREW_RING_NS 10000000ull /* until a client looks whether its ring knows a bucket now */
+#define CREW_EXPIRING 16u         /* keys of crew_put_expiring */
+#define CREW_RING_NS  10000000ull /* until a client looks whether its ring knows a bucket now */
 
 struct call {
     struct load_call slot; /* first: the window returns its address */
@@ -56,10 +57,8 @@ struct crew {
     struct load_sizes sizes;
     struct crew_client client[WORLD_CLIENTS_MAX];
     struct crew_key *key;
-    uint64_t values; /* last number given to a value */
-    uint64_t
-        *over_ns; /* [values_capacity] when its key is gone at the latest; 0: it does not end */
-    uint64_t values_capacity;
+    uint64_t values;  /* last number given to a value */
+    uint32_t ends_ms; /* while not 0, each put gets this time to live: crew_put_expiring */
     unsigned pending, unread;
     uint32_t final_next;    /* keys of crew_read_all still to be begun: from here, */
     uint16_t final_buckets; /* in the first so many buckets, */
@@ -119,18 +118,6 @@ static bool call_was_crowded(const struct crew_client *client, const struct hist
     return session->full_ns != 0 && session->full_ns + CREW_SESSION_NS > world_now_ns(crew->world);
 }
 
-/* Times of day are wrong by some seconds, and expiries follow that of the head. */
-#define CREW_OVER_NS 5000000000ull
-
-/* A key that ended is gone, at the latest where everything healed. */
-static void check_over(struct crew *crew, const struct history_op *op)
-{
-    const uint64_t over_ns = op->value != HISTORY_NOTHING ? crew->over_ns[op->value] : 0;
-    if (over_ns != 0 && op->start_ns > over_ns && crew->broken[0] == 0)
-        snprintf(crew->broken, sizeof crew->broken, "key %u is still there, %llu ms after its end",
-            op->key, (unsigned long long)(op->start_ns - over_ns + CREW_OVER_NS) / 1000000);
-}
-
 static void call_done(void *context, const struct client_result *result)
 {
     struct call *call = context;
@@ -158,8 +145,6 @@ static void call_done(void *context, const struct client_result *result)
         op->value = result->status == TORC_STATUS_OK
                         ? value_number(crew, result->value, result->value_bytes)
                         : HISTORY_NOTHING;
-    if (call->final && op->kind == HISTORY_GET && result->outcome == TORC_DONE)
-        check_over(crew, op);
     op->crowded = call_was_crowded(client, op);
     if (result->version != 0)
         crew->key[op->key % crew->plan->keys].version = result->version;
@@ -181,35 +166,23 @@ static uint16_t call_operation(enum history_kind kind)
     return operations[kind];
 }
 
-/* Does the key of this put end? Returns the expiry: relative, as a request has it. */
+/* Does the key of this put end? Returns the expiry as a request has it, or 0. */
 static uint64_t draw_expiry(struct crew *crew, struct history_op *op)
 {
     const struct plan *plan = crew->plan;
-    if (op->kind != HISTORY_PUT || prng_below(&crew->prng, 100) >= plan->ends)
+    if (op->kind != HISTORY_PUT ||
+        (crew->ends_ms == 0 && prng_below(&crew->prng, 100) >= plan->ends))
         return 0;
-    const uint64_t ms = 1 + prng_below(&crew->prng, plan->ends_ms);
     op->ends = true;
-    if (plan->clock_every_ns == 0) /* else nobody knows when it is over */
-        crew->over_ns[op->value] = op->start_ns + plan->deadline_ns + ms * 1000000 + CREW_OVER_NS;
-    return WIRE_EXPIRY_IN | ms;
-}
-
-static uint64_t next_value(struct crew *crew)
-{
-    if (++crew->values >= crew->values_capacity) {
-        const uint64_t capacity = crew->values * 2 + 1024;
-        crew->over_ns = realloc(crew->over_ns, capacity * sizeof *crew->over_ns);
-        memset(crew->over_ns + crew->values_capacity, 0,
-            (capacity - crew->values_capacity) * sizeof *crew->over_ns);
-        crew->values_capacity = capacity;
-    }
-    return crew->values;
+    op->ends_ms = crew->ends_ms != 0 ? crew->ends_ms : 1 + prng_below(&crew->prng, plan->ends_ms);
+    op->ends_by_day = crew->ends_ms != 0 && op->key % 2 == 0;
+    return op->ends_ms + (op->ends_by_day ? world_day_ms(crew->world) : WIRE_EXPIRY_IN);
 }
 
 /* Returns its length. */
 static uint32_t call_write_value(struct crew *crew, struct call *call, struct history_op *op)
 {
-    op->value = next_value(crew);
+    op->value = ++crew->values;
     uint32_t bytes = load_value_bytes(&crew->sizes, op->value);
     if (call->capacity < bytes) {
         call->slot.value = realloc(call->slot.value, bytes);
@@ -384,7 +357,6 @@ void crew_destroy(struct crew *crew)
     }
     guests_destroy(crew->guests);
     free(crew->key);
-    free(crew->over_ns);
     free(crew);
 }
 
@@ -400,18 +372,20 @@ unsigned crew_pending(const struct crew *crew)
     return crew->pending + more;
 }
 
-uint64_t crew_over_ns(const struct crew *crew)
+void crew_put_expiring(struct crew *crew, uint32_t ends_ms)
 {
-    uint64_t last_ns = 0;
-    for (uint64_t i = 1; i <= crew->values; i++)
-        last_ns = crew->over_ns[i] > last_ns ? crew->over_ns[i] : last_ns;
-    return last_ns;
+    crew->finals = false;
+    crew->ends_ms = ends_ms;
+    for (uint32_t key = 0; key < crew->plan->keys && key < CREW_EXPIRING; key++)
+        (void)call_begin(&crew->client[0], key, HISTORY_PUT);
+    world_client(crew->world, 0, crew_step, &crew->client[0]);
 }
 
 void crew_read_all(struct crew *crew, uint16_t buckets)
 {
     crew->final_buckets = buckets;
     crew->finals = true;
+    crew->final_next = 0;
     world_client(crew->world, 0, crew_step, &crew->client[0]);
 }
 

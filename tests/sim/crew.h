@@ -30,8 +30,8 @@ const char *crew_key(const struct crew *crew, unsigned key);
 /* The place of its partition in the ring; 0 while there is no ring that has its bucket. */
 unsigned crew_place(const struct crew *crew, unsigned key);
 
-/* When all keys that end are gone; 0: there are none. */
-uint64_t crew_over_ns(const struct crew *crew);
+/* Puts some keys with that time to live. Every other one gets it as a time of day. */
+void crew_put_expiring(struct crew *crew, uint32_t ends_ms);
 
 /* Reads every key of the first so many buckets once. */
 void crew_read_all(struct crew *crew, uint16_t buckets);

@@ -6,6 +6,7 @@
 #include "engine/control/internal.h"
 #include "engine/node/internal.h"
 #include "tests/sim/buckets.h"
+#include "tests/sim/expiry.h"
 #include "tests/sim/run_internal.h"
 #include "tests/sim/state.h"
 
@@ -16,6 +17,7 @@
 #define RUN_ADOPTED_NS      (10 * MS) /* then all members have a new ring, and have compared logs */
 #define RUN_SETTLE_NS       400000000ull /* twice the longest timeout of a link */
 #define RUN_SETTLE_TIGHT_NS 3000000000ull
+#define RUN_EXPIRY_MS       300u
 #define RUN_LOOK_AGAIN_NS   50000000u
 
 /* "BUSY is a hint with a delay, never silence" (rule 12). */
@@ -188,6 +190,7 @@ static void run_heal(struct run *run)
 {
     upgrades_stop(run->upgrades);
     weather_clear(run->weather);
+    days_heal(&run->days);
     if (run->plan.world.class.durability == RING_DURABILITY_DISK) {
         world_run(run->world, RUN_LOOK_AGAIN_NS);
         weather_look_again(run->weather);
@@ -212,6 +215,17 @@ static void run_read_all(struct run *run)
         run_fail(run, "liveness", "a read has no outcome although its deadline passed");
     if (crew_unread(run->crew) > 0)
         run_fail(run, "liveness", "a key cannot be read although everything healed");
+}
+
+/* All clocks are right again. So new expiries must be right, also those given as a time of day. */
+static void run_expire(struct run *run)
+{
+    world_run(run->world, run->plan.ends_ms * MS + EXPIRY_LATE_NS + RUN_SETTLE_NS);
+    run_read_all(run);
+    crew_put_expiring(run->crew, RUN_EXPIRY_MS);
+    world_run(run->world, RUN_EXPIRY_MS * MS / 2);
+    run_read_all(run);
+    world_run(run->world, RUN_EXPIRY_MS * MS + EXPIRY_LATE_NS);
 }
 
 /* Chains may be complete and balanced while the leader still changes their order. */
@@ -249,9 +263,8 @@ void run_finish(struct run *run)
     run_look(run);
     if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
         run_settle(run);
-    const uint64_t over_ns = crew_over_ns(run->crew);
-    if (over_ns > world_now_ns(run->world))
-        world_run(run->world, over_ns - world_now_ns(run->world) + 1);
+    if (run->plan.ends != 0)
+        run_expire(run);
     run_read_all(run);
     run_until_rest(run);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++)

@@ -28,12 +28,14 @@ struct history_op {
     uint64_t expected; /* cas: the version it asked for; 0: no such key. delete: likewise; 0: any */
     uint32_t key;
     uint16_t client;
-    uint8_t kind;    /* enum history_kind */
-    uint8_t outcome; /* enum torc_outcome; 0: never ended */
-    uint16_t status; /* enum torc_status */
-    bool ends;       /* a put whose key may be gone any time after */
-    bool crowded;    /* shortly before it ended, the head had no room for its client's session; or a
-                        frozen scan, which may wait, too */
+    uint8_t kind;     /* enum history_kind */
+    uint8_t outcome;  /* enum torc_outcome; 0: never ended */
+    uint16_t status;  /* enum torc_status */
+    uint32_t ends_ms; /* with `ends`: the key's time to live */
+    bool ends;        /* a put with an expiry */
+    bool ends_by_day; /* which was given as a time of day */
+    bool crowded; /* shortly before it ended, the head had no room for its client's session; or a
+                     frozen scan, which may wait, too */
 };
 
 struct history {

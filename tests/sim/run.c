@@ -10,6 +10,7 @@
 #include "engine/replication/chain.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/checker.h"
+#include "tests/sim/expiry.h"
 #include "tests/sim/remains.h"
 #include "tests/sim/run_internal.h"
 
@@ -45,6 +46,8 @@ void run_look(struct run *run)
         run_fail(run, "value", crew_damage(run->crew));
     if (crew_broken(run->crew) != NULL)
         run_fail(run, "outcome", crew_broken(run->crew));
+    if (run->days.broken[0] != 0)
+        run_fail(run, "expiry", run->days.broken);
     if (scans_broken(run->scans) != NULL)
         run_fail(run, "scan", scans_broken(run->scans));
     if (run->digests.broken != NULL)
@@ -69,6 +72,7 @@ static void run_watch_control(void *context, unsigned id)
     struct run *run = context;
     fate_follow(run->fate, id);
     upgrades_look(run->upgrades, id);
+    days_follow(&run->days, id);
     planner_look(run->planner);
     transfer_rules_look(run->transfers, id);
     weather_reported(run->weather, id);
@@ -195,8 +199,11 @@ static struct history run_lives(const struct run *run)
 static void run_check_history(struct run *run)
 {
     struct history lives = run_lives(run);
-    history_add_ends(&lives);
+    char why[200];
     buckets_add_evictions(&run->plan, &lives);
+    if (!expiry_check(&lives, &run->days, why, sizeof why))
+        run_fail(run, "expiry", why);
+    history_add_ends(&lives);
     struct checker_verdict verdict = checker_check(&lives);
     if (!verdict.holds)
         run_tell_verdict(run, &lives, &verdict);
@@ -261,22 +268,13 @@ static void run_end_checks(struct run *run)
     echo_destroy(run->echo);
 }
 
-/* Times of day, some of them more wrong than heads believe. Drawn apart: older seeds stay the
- * worlds that they were. */
-static void run_set_days(struct world *world, const struct world_config *config)
-{
-    struct prng prng = {config->seed ^ 0xda45ull};
-    for (unsigned id = 1; id <= config->nodes; id++)
-        world_day_ahead(world, id, (int64_t)prng_below(&prng, 4000) - 2000);
-}
-
 struct run_result run_seed(uint64_t seed, const struct run_options *options)
 {
     struct run run = {.options = options, .plan = plan_draw(seed, &options->plan)};
     run.result.passed = true;
     history_init(&run.history);
     run.world = world_create(&run.plan.world);
-    run_set_days(run.world, &run.plan.world);
+    days_begin(&run.days, run.world, &run.plan);
     run_begin_checks(&run);
     world_started(run.world, run_started, &run);
     if (options->trace != NULL)

@@ -6,6 +6,7 @@
 #define SIM_RUN_INTERNAL_H
 
 #include "tests/sim/admin.h"
+#include "tests/sim/days.h"
 #include "tests/sim/digests.h"
 #include "tests/sim/echo.h"
 #include "tests/sim/fate.h"
@@ -32,6 +33,7 @@ struct run {
     struct fate *fate;
     struct admin *admin;
     struct history history;
+    struct days days;
     struct strays strays;
     struct echo *echo;
     struct upgrades *upgrades;

@@ -249,25 +249,9 @@ struct copy {
     struct backup_partition where;
 };
 
-/* Converts an expiry as a replica stores it to milliseconds since 1970, as a backup has it. */
-static uint64_t expiry_since_1970(const struct copy *copy, uint64_t stored_ms)
-{
-    (void)copy;
-    return stored_ms;
-}
-
-static bool take_records(void *context, uint8_t *records, uint32_t bytes)
+static bool take_records(void *context, const uint8_t *records, uint32_t bytes)
 {
     const struct copy *copy = context;
-    const struct torc_scanned piece = {.result = {.value = records, .value_bytes = bytes}};
-    struct torc_scanned_record record = {0};
-    while (torc_scanned_record_next(&piece, &record)) {
-        if (record.expiry_ms == 0)
-            continue;
-        const uint64_t expiry_ms = expiry_since_1970(copy, record.expiry_ms);
-        uint8_t *key = records + ((const uint8_t *)record.key - records);
-        memcpy(key - sizeof expiry_ms, &expiry_ms, sizeof expiry_ms);
-    }
     return backup_write_records(copy->all->writer, copy->where, records, bytes);
 }
 

@@ -53,6 +53,8 @@ static const char *command_name(enum command_type type)
         return "transfers";
     case COMMAND_LEVEL:
         return "level";
+    case COMMAND_CLOCK:
+        return "clock";
     case COMMAND_QUOTA:
         return "quota";
     }

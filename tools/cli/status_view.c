@@ -149,8 +149,8 @@ static void print_clock(const json_t *member)
     const long long ahead = status_number(member, "clock_ahead_ms");
     const long long behind = status_number(member, "clock_behind_ms");
     if (ahead + behind != 0)
-        printf("%6s  its clock is %lld ms %s the others': set it by NTP, since keys expire by this "
-               "clock\n",
+        printf("%6s  its clock is %lld ms %s the others': set it by NTP. It changes nothing "
+               "while most clocks are right\n",
             "", ahead + behind, ahead != 0 ? "ahead of" : "behind");
 }
 

@@ -75,7 +75,8 @@ void isolated_note(struct membership *m, uint16_t slot, uint64_t incarnation,
     const struct wire_heartbeat *heartbeat)
 {
     struct silence *report = &m->isolation.report[slot];
-    const uint32_t bytes = heartbeat->frame.length - (uint32_t)sizeof *heartbeat;
+    const uint32_t bytes = heartbeat->frame.length - (uint32_t)sizeof *heartbeat -
+                           wire_heartbeat_time_bytes(heartbeat);
     const struct wire_silent *silent = (const struct wire_silent *)(heartbeat + 1);
     *report = (struct silence){
         .incarnation = incarnation, .asked = heartbeat->asked, .mute = heartbeat->silent};

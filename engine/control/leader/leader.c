@@ -31,6 +31,7 @@ void leader_begin(struct membership *m)
     m->capacity.lacks_ns = m->capacity.asked_ns = m->capacity.news = 0;
     m->leader.handed_ns = 0;
     memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_max);
+    clock_vote_begin(m);
     isolated_begin(m);
     digests_begin(m);
 }
@@ -58,7 +59,7 @@ void leader_heartbeat(
         recovered_heard(m, slot, peer, incarnation);
     }
     isolated_note(m, slot, incarnation, heartbeat);
-    clocks_note(m, slot, incarnation, heartbeat->clock);
+    clock_vote_note(m, slot, incarnation, heartbeat);
     lease_book_request(
         &m->leader.leases, slot, incarnation, heartbeat->serial, raft_round(m->consensus.raft));
 }
@@ -66,18 +67,22 @@ void leader_heartbeat(
 static void grant(struct membership *m, uint16_t slot, uint64_t serial)
 {
     const struct state_member *member = &m->state.member[slot];
-    struct wire_grant out = {.serial = serial,
-        .epoch = m->state.epoch,
-        .length_ns = lease_length_granted(m, member),
-        .clock = clocks_median_ms(m)};
+    struct WIRE_PACKED {
+        struct wire_grant grant;
+        struct wire_grant_time time;
+    } out = {.grant = {.serial = serial,
+                 .epoch = m->state.epoch,
+                 .length_ns = lease_length_granted(m, member)}};
+    const uint32_t bytes =
+        (uint32_t)sizeof out.grant + clock_vote_grant(m, slot, &out.grant, &out.time);
     m->counters.grants_sent++;
     if (member->id == own_id(m)) {
-        heartbeat_granted(m, &out);
+        heartbeat_granted(m, &out.grant);
         return;
     }
     const struct peer *peer = peer_of(m, member);
     if (peer != NULL)
-        (void)packet_send(m, peer, WIRE_FRAME_GRANT, &out, sizeof out);
+        (void)packet_send(m, peer, WIRE_FRAME_GRANT, &out, bytes);
 }
 
 /* Grants the requests that a majority's answer to a later round of Raft's heartbeats allows. */
@@ -355,7 +360,7 @@ static void lead_propose(struct membership *m)
     if (lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) || lead_up(m) ||
         lead_claim(m))
         return;
-    if (m->state.claimed && isolated_propose(m))
+    if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m)))
         return;
     if (m->state.claimed && (leader_plan_chains(m) || capacity_propose_quota(m) || lead_remove(m) ||
                                 buckets_propose_forget(m)))
@@ -369,6 +374,7 @@ uint64_t leader_step(struct membership *m)
         return UINT64_MAX;
     lease_length_await_others(m);
     lease_length_set_pace(m);
+    clock_vote_step(m);
     grant_leases(m);
     /* As long as the next command can be decided at once. */
     for (unsigned i = 0; i < 64 && m->leader.leading && m->consensus.inflight == 0 &&

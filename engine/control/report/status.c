@@ -79,7 +79,7 @@ static void status_member(
     levels_tell_member(m, text, member);
     isolated_tell_by(m, text, member->id);
     isolated_tell_why(m, text, slot);
-    clocks_tell_why(m, text, slot);
+    clock_vote_tell(m, text, slot);
     /* Without a leader, a member that is up in the cluster state may be down. */
     const bool is_up =
         member->state == STATE_UP && !has_restarted(m, member) && consensus_leader_id(m) != 0;

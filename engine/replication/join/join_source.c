@@ -118,7 +118,8 @@ struct vnode_frozen *vnode_frozen_begin(
         .limits = set->limits[vnode],
         .time_ms = set->chains.chain[vnode].time_ms,
         .ahead = set->chains.chain[vnode].ahead,
-        .raised = set->raised[vnode]};
+        .raised = set->raised[vnode],
+        .time_base = set->time_base[vnode]};
     history_cut(&frozen->history, number);
     if (for_whom == VNODE_FOR_JOINER)
         COUNT(set->counters->snapshots_begun);

@@ -31,10 +31,7 @@ uint16_t vnode_restores_refusal(const struct vnode_set *set, const struct wire_r
 {
     if (!wire_restores_soundly(request))
         return TORC_STATUS_INVALID;
-    if (!service_has_records(set->service))
-        return TORC_STATUS_NO_SERVICE;
-    return (request->flags & WIRE_EXPIRES) != 0 && set->time_ms == 0 ? TORC_STATUS_NOT_READY
-                                                                     : TORC_STATUS_OK;
+    return service_has_records(set->service) ? TORC_STATUS_OK : TORC_STATUS_NO_SERVICE;
 }
 
 bool vnode_raise_taken(

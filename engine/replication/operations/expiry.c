@@ -1,79 +1,163 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Expires keys although no client writes. Every entry has a time, and a key is gone once the log
- * has reached its expiry. If no entry comes by then, the head appends a TIME entry, at most every
- * VNODE_TIME_MS.
+ * Expiry (rule 14). Every entry has a time, and a key is gone once the log has reached its expiry.
+ * If no entry comes by then, the head appends a TIME entry, at most every VNODE_TIME_MS. If that
+ * entry does not arrive, or a node is not sure of the time, calls that could show the key wait.
  */
 #include "engine/base/mutant.h"
-#include "engine/replication/vnode_internal.h"
+#include "engine/replication/head.h"
 
 #define VNODE_TIME_MS 10u
 
-bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
+/* False while the chain takes no writes. */
+static bool chain_takes_writes(const struct vnode_set *set, uint32_t vnode, uint8_t ignored)
 {
-    const struct vnode *state = &set->vnode[vnode];
-    const struct chain *chain = &set->chains.chain[vnode];
-    return state->gave_up == 0 &&
-           (chain->refuses == 0 ||
-               (chain->refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease)) &&
-           vnode_may_append(set, vnode);
+    const uint8_t refuses = set->chains.chain[vnode].refuses & (uint8_t)~ignored;
+    return set->vnode[vnode].gave_up == 0 &&
+           (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
 }
 
-/* Appends a TIME entry if it is due. Returns when to look again, in ms since 1970. */
-static uint64_t time_of_vnode(struct vnode_set *set, uint32_t vnode)
+bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
 {
-    const struct vnode *state = &set->vnode[vnode];
+    return chain_takes_writes(set, vnode, 0) && vnode_may_append(set, vnode);
+}
+
+/* The cluster time at which the vnode's next key expires; UINT64_MAX: none does. */
+static uint64_t due_of(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    const uint64_t due_ms = ops->due != NULL ? ops->due(set->service, vnode) : 0;
+    return due_ms != 0 ? vnode_cluster_time(set, vnode, due_ms) : UINT64_MAX;
+}
+
+/* The same, but 0 if an entry that is not applied yet has an expiry. */
+static uint64_t due_with_log(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct log_stream *log = set->chains.log;
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++)
+        if ((log_entry(log, vnode, i)->request.flags & WIRE_EXPIRES) != 0)
+            return 0;
+    return due_of(set, vnode);
+}
+
+/* ---- the head ---- */
+
+/* Appends the entry that is due. Returns when to look again. */
+static uint64_t head_look(struct vnode_set *set, uint32_t vnode, uint64_t due_ms)
+{
     const struct chain *chain = &set->chains.chain[vnode];
-    if (state->use != VNODE_IN_CHAIN || !chain_is_head(chain))
-        return UINT64_MAX;
-    const uint64_t due_ms = set->service->ops->due(set->service, vnode);
-    if (due_ms == 0)
-        return UINT64_MAX;
+    const uint64_t again_ms = set->time_ms + VNODE_TIME_MS;
+    const bool under_way = log_last(set->chains.log, vnode) > chain->applied;
+    if (vnode_clock_is_needed(set, vnode)) {
+        if (!vnode_log_has(set, vnode, WIRE_OP_CLOCK) && head_has_room(set, vnode) &&
+            chain_takes_writes(set, vnode, CHAIN_REFUSES_NO_QUOTA))
+            vnode_clock_append(set, vnode);
+        return again_ms;
+    }
     const uint64_t next_ms = chain->made_ms + VNODE_TIME_MS;
     const uint64_t at_ms = due_ms > next_ms ? due_ms : next_ms;
     if (at_ms > set->time_ms)
         return at_ms;
-    const bool under_way = log_last(set->chains.log, vnode) > chain->applied;
     if ((under_way && chain->made_ms >= due_ms) || !vnode_may_append_unasked(set, vnode) ||
         MUTANT(time_never_added))
-        return set->time_ms + VNODE_TIME_MS;
+        return again_ms;
     struct wire_request request = {.length = sizeof request, .operation = WIRE_OP_TIME};
     vnode_append_own(set, vnode, &request);
-    return set->time_ms + VNODE_TIME_MS;
+    return again_ms;
+}
+
+/* Finds the worker's first expiry, and lets its heads append what is due. */
+static void look_at_all(struct vnode_set *set)
+{
+    uint64_t look_ms = UINT64_MAX, first_ms = UINT64_MAX;
+    set->due_ms = UINT64_MAX;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++) {
+        if (set->vnode[i].use != VNODE_IN_CHAIN || set->vnode[i].join != VNODE_JOIN_NONE)
+            continue;
+        const uint64_t due_ms = due_of(set, i);
+        const bool acts = set->time_ms != 0 && chain_is_head(&set->chains.chain[i]);
+        const uint64_t next_ms = acts ? head_look(set, i, due_ms) : due_ms;
+        const uint64_t soonest_ms = set->clock.is_sure ? due_ms : due_with_log(set, i);
+        look_ms = next_ms < look_ms ? next_ms : look_ms;
+        first_ms = soonest_ms < first_ms ? soonest_ms : first_ms;
+    }
+    /* A walk takes long with many vnodes, so the next one waits. */
+    const uint64_t wait_ms = set->time_ms + VNODE_TIME_MS;
+    first_ms = set->due_ms < first_ms ? set->due_ms : first_ms; /* by entries applied meanwhile */
+    set->due_ms = look_ms < set->due_ms ? look_ms : set->due_ms;
+    set->due_ms = set->due_ms > wait_ms ? set->due_ms : wait_ms;
+    set->clock.first_due_ms = first_ms;
+    set->checks_time = !set->clock.is_sure && first_ms != UINT64_MAX;
 }
 
 void vnode_time_look(struct vnode_set *set, uint64_t *wake_ns)
 {
-    if (TORC_LIKELY(set->due_ms == UINT64_MAX) || set->time_ms == 0 ||
-        set->service->ops->due == NULL)
-        return;
-    if (set->time_ms >= set->due_ms) {
-        set->due_ms = UINT64_MAX;
-        for (uint32_t i = 0; i < set->chains.vnodes; i++)
-            vnode_due_at(set, time_of_vnode(set, i));
-        if (set->due_ms < set->time_ms + VNODE_TIME_MS)
-            set->due_ms = set->time_ms + VNODE_TIME_MS; /* a walk takes long with many vnodes */
-    }
+    if (set->time_ms >= set->due_ms)
+        look_at_all(set);
     const uint64_t left_ms = set->due_ms - set->time_ms;
-    if (left_ms < VNODE_TIME_MS * 100 && set->chains.now_ns + left_ms * 1000000 < *wake_ns)
+    if (set->time_ms != 0 && left_ms < VNODE_TIME_MS * 100 &&
+        set->chains.now_ns + left_ms * 1000000 < *wake_ns)
         *wake_ns = set->chains.now_ns + left_ms * 1000000;
+}
+
+uint16_t vnode_time_refusal(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    if ((request->flags & WIRE_EXPIRES) != 0) {
+        if (!set->clock.is_sure)
+            return TORC_STATUS_NOT_READY;
+        return vnode_clock_is_needed(set, vnode) && !MUTANT(expiry_before_clock) ? TORC_STATUS_BUSY
+                                                                                 : TORC_STATUS_OK;
+    }
+    /* The entry would get too low a time, and its answer would show a key that has expired. */
+    const bool is_blind = request->operation == WIRE_OP_PUT && request->flags == 0;
+    if (set->checks_time && !is_blind && due_with_log(set, vnode) <= set->clock.overdue_ms &&
+        !MUTANT(write_without_time))
+        return TORC_STATUS_NOT_READY;
+    return TORC_STATUS_OK;
+}
+
+/* ---- reads ---- */
+
+/* True if the read has another answer at that cluster time than at the last applied entry's. */
+static bool changes_by(const struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, uint64_t then_ms)
+{
+    const uint64_t times_ms[2] = {set->chains.chain[vnode].time_ms, then_ms};
+    struct torc_answer answer[2] = {{0}, {0}};
+    for (unsigned i = 0; i < 2; i++) {
+        struct torc_command command =
+            vnode_command(request, vnode_usual_hash(request), 0, times_ms[i]);
+        uint8_t none[1];
+        vnode_command_time(set, vnode, &command);
+        set->service->ops->read(set->service, vnode, &command, none, 0, &answer[i]);
+    }
+    return answer[0].status != answer[1].status || answer[0].version != answer[1].version;
 }
 
 bool vnode_time_matters(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
-    const struct torc_service_ops *ops = set->service->ops;
     const struct log_stream *log = set->chains.log;
     const uint64_t then_ms = wire_entry_time(log_entry(log, vnode, log_last(log, vnode)));
-    const uint64_t due_ms = ops->due == NULL ? 0 : ops->due(set->service, vnode);
-    if (due_ms == 0 || due_ms > then_ms || MUTANT(due_is_clean))
-        return false;
-    struct torc_command command =
-        vnode_command(request, vnode_usual_hash(request), 0, set->chains.chain[vnode].time_ms);
-    struct torc_answer now = {0}, then = {0};
-    uint8_t none[1];
-    ops->read(set->service, vnode, &command, none, 0, &now);
-    command.time_ms = then_ms;
-    ops->read(set->service, vnode, &command, none, 0, &then);
-    return now.status != then.status || now.version != then.version;
+    return due_of(set, vnode) <= then_ms && !MUTANT(due_is_clean) &&
+           changes_by(set, vnode, request, then_ms);
+}
+
+bool vnode_late_read_time(const struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, uint8_t level, uint64_t *time_ms)
+{
+    const uint64_t overdue_ms = set->clock.overdue_ms;
+    if (*time_ms >= overdue_ms || due_of(set, vnode) > overdue_ms || MUTANT(overdue_is_read))
+        return true;
+    /* Scans and local reads must work while the chain takes no entries, so they leave out what has
+     * certainly expired. */
+    const bool is_scan = request->operation == WIRE_OP_SCAN;
+    if (level == WIRE_READ_LOCAL || (is_scan && set->clock.is_sure)) {
+        const uint64_t over_ms = overdue_ms < set->time_ms ? overdue_ms : set->time_ms;
+        *time_ms = over_ms > *time_ms ? over_ms : *time_ms;
+        return true;
+    }
+    /* Only an entry may say that the key is gone: one that is under way may still prolong it. */
+    return !is_scan && !changes_by(set, vnode, request, overdue_ms);
 }

@@ -42,9 +42,13 @@ static struct vnode_frozen *scan_begin(
             return NULL;
         vnode_frozen_give(set, frozen);
     }
+    uint64_t time_ms = set->chains.chain[vnode].time_ms;
+    if (!vnode_late_read_time(set, vnode, request, WIRE_READ_TAIL, &time_ms))
+        return NULL;
     frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_SCAN);
     if (frozen == NULL)
         return NULL;
+    frozen->time_ms = time_ms;
     /* An epoch has one tail, so no other member ever uses this id. */
     frozen->id = set->chains.chain[vnode].epoch << SCAN_ID_BITS |
                  (frozen->id & ((UINT64_C(1) << SCAN_ID_BITS) - 1));
@@ -76,6 +80,7 @@ static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     const uint32_t capacity = wire_read_value_max(request);
     struct torc_command command =
         vnode_command(request, 0, 0, MUTANT(due_by_clock) ? set->time_ms : frozen->time_ms);
+    vnode_clock_convert(set, &frozen->time_base, &command);
     struct torc_answer answer = {0};
     struct torc_scan_frozen_head head;
     struct wire_builder *builder = outbox_open(

@@ -140,15 +140,6 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
 }
 
 /* True if the log has a LIMITS entry that is not applied yet. */
-static bool limits_in_flight(const struct vnode_set *set, uint32_t vnode)
-{
-    const struct log_stream *log = set->chains.log;
-    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++)
-        if (log_entry(log, vnode, i)->request.operation == WIRE_OP_LIMITS)
-            return !MUTANT(limit_repeated);
-    return false;
-}
-
 static bool limits_may_change(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
@@ -260,7 +251,8 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
         blocks == has && ((limits ^ set->limits[vnode]) & WIRE_LIMITS_EVICTS) == 0;
     /* A log on disk is read before there is a ring, so it must contain its quota. */
     const bool is_logged = set->limits[vnode] != 0 || !set->vnode[vnode].durable;
-    if (TORC_LIKELY(is_alike && is_logged) || blocks == 0 || limits_in_flight(set, vnode) ||
+    if (TORC_LIKELY(is_alike && is_logged) || blocks == 0 ||
+        (vnode_log_has(set, vnode, WIRE_OP_LIMITS) && !MUTANT(limit_repeated)) ||
         (blocks > has && !limits_fit(set, vnode, blocks)) || !vnode_may_append(set, vnode))
         return;
     if (MUTANT(limit_at_once) || (MUTANT(evicts_at_once) && blocks == has)) {

@@ -117,8 +117,7 @@ static void check_days(struct sim *sim, uint32_t ticks)
     for (uint32_t tick = 0; tick < ticks; tick++) {
         sim_tick(sim);
         for (uint32_t i = 0; i < 3; i++) {
-            const uint64_t reported_ns =
-                sim->node[i].shared.wall_ns + sim_clock(sim, &sim->node[i]);
+            const uint64_t reported_ns = sim->node[i].shared.time.time.earliest_ns;
             const uint64_t day_ns = UINT64_C(1700000000000) * MS + sim->now_ns;
             assert_true(reported_ns < day_ns + 2000 * MS);
         }
@@ -153,7 +152,7 @@ static void a_wrong_clock_does_not_count_at_the_start(void **unused)
             tell_day(sim, i, i == wrong ? YEAR_MS : 0);
         check_days(sim, 3000);
         for (uint32_t i = 0; i < 3; i++)
-            assert_int_not_equal(sim->node[i].shared.wall_ns, 0);
+            assert_int_not_equal(sim->node[i].shared.time.time.earliest_ns, 0);
         sim_end(sim);
     }
 }

@@ -99,7 +99,7 @@ static void only_a_head_creates(void **state)
     fixture_chains(&fixture, 1, 1, 3, CHAINS_WINDOW);
     const struct wire_entry *entry = fixture_entry(0, 1, 10);
     EXPECT_ASSERTION(chain_create(
-        &fixture.set, &fixture.set.chain[0], &entry->request, (struct torc_addr){0}, 0, 0));
+        &fixture.set, &fixture.set.chain[0], &entry->request, (struct torc_addr){0}, 0, 0, 0));
     free(fixture.memory);
 }
 

@@ -179,7 +179,7 @@ static inline const struct wire_entry *fixture_create(
         fixture_entry(vnode, log_last(fixture->set.log, vnode) + 1, value_bytes);
     assert_null(chain_refuses(&fixture->set, &fixture->set.chain[vnode], wire_entry_bytes(entry)));
     return chain_create(&fixture->set, &fixture->set.chain[vnode], &entry->request,
-        (struct torc_addr){.ip = 0x7f000001, .port = 9}, 7, 8);
+        (struct torc_addr){.ip = 0x7f000001, .port = 9}, 7, 8, 0);
 }
 
 static inline void fixture_see(struct chain_fixture *fixture, const struct torc_tx *tx,

@@ -70,6 +70,33 @@ static void frames_stay_in_their_packets(void **state)
     assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN); /* several at once */
 }
 
+static enum wire_drop open_heartbeat(uint8_t flags, uint32_t words)
+{
+    struct built built;
+    uint8_t *at = begin(&built, WIRE_CONTROL, WIRE_FRAME_HEARTBEAT, 48 + 8 * words);
+    ((struct wire_frame *)at)->flags = flags;
+    return open_with(&built, CLUSTER);
+}
+
+static void the_cluster_time_has_one_place_in_heartbeats_and_grants(void **state)
+{
+    (void)state;
+    assert_int_equal(open_heartbeat(WIRE_HEARTBEAT_TIME, 0), WIRE_DROP_bad_frame_length);
+    assert_int_equal(open_heartbeat(WIRE_HEARTBEAT_TIME, WIRE_SILENT_MAX + 1), WIRE_TAKEN);
+    assert_int_equal(open_heartbeat(0, WIRE_SILENT_MAX + 1), WIRE_DROP_bad_frame_length);
+    assert_int_equal(open_heartbeat(WIRE_HEARTBEAT_SURE, 1), WIRE_DROP_bad_flags);
+    struct built built;
+    (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_GRANT, 48 + 8);
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_length);
+    uint8_t *at = begin(&built, WIRE_CONTROL, WIRE_FRAME_GRANT, 48 + 24);
+    struct wire_grant_time *time = (struct wire_grant_time *)(at + 48);
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
+    time->time_ns = WIRE_CLOCK_NS_MAX;
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN);
+    time->time_ns++;
+    assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
+}
+
 static void a_report_holds_whole_facts_that_exist(void **state)
 {
     (void)state;
@@ -170,6 +197,7 @@ TEST_GROUP(wire_control)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(control_is_for_one_cluster_and_the_others_name_theirs),
         cmocka_unit_test(frames_stay_in_their_packets),
+        cmocka_unit_test(the_cluster_time_has_one_place_in_heartbeats_and_grants),
         cmocka_unit_test(a_report_holds_whole_facts_that_exist),
         cmocka_unit_test(a_digest_names_a_comparison_and_what_is_wanted),
         cmocka_unit_test(a_heartbeat_names_some_of_the_silent),

@@ -65,8 +65,9 @@ static void operations_of_the_engine_have_one_shape(void **state)
     struct wire_request *request = make_request(WIRE_OP_NOOP, 0, 0);
     for (uint8_t operation = 0; operation < 16; operation++) {
         const bool open_or_noop = operation == WIRE_OP_SESSION_OPEN || operation == WIRE_OP_NOOP ||
-                                  operation == WIRE_OP_TIME;
+                                  operation == WIRE_OP_TIME || operation == WIRE_OP_CLOCK;
         const bool kept = operation > WIRE_OP_TIME && operation != WIRE_OP_LIMITS &&
+                          operation != WIRE_OP_CLOCK &&
                           operation != WIRE_OP_CLEAR; /* which needs a bucket */
         request->operation = operation;
         request->session = (struct wire_session){0, 0};

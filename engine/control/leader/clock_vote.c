@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader's part in the cluster time (rule 14). It collects the members' clocks in rounds, and
+ * decides two things by them:
+ *
+ * - The cluster time. After its election, and after a long step of its own clock, the leader gives
+ *   out no time until the members have confirmed or corrected its own. From then on it is settled,
+ *   and its steady clock defines the time.
+ * - The offset of the time of day, which changes when a majority of all members says so.
+ *
+ * A delayed heartbeat makes a clock look slow, never fast. So each member's highest value of a
+ * round counts.
+ */
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+#define MS_NS            INT64_C(1000000)
+#define ROUND_HEARTBEATS 4u
+#define ROUND_SETTLED_NS (100 * MS_NS)  /* at least; a round is long with many members */
+#define RESUME_WAIT_NS   (3000 * MS_NS) /* for a majority of clocks that agree */
+#define AGREE_NS         ((int64_t)CLUSTER_TIME_SURE_NS) /* clocks this close to each other agree */
+#define OFFSET_STEP_MS   50  /* the offset follows no smaller difference */
+#define REPORTED_MS      100 /* a time of day that is further from the median is named */
+
+static uint64_t host_ns(const struct membership *m)
+{
+    return m->clocks.own.time.at_ns;
+}
+
+static void round_begin(struct membership *m)
+{
+    m->clocks.round++;
+    m->clocks.round_ns = membership_now(m);
+}
+
+void clock_vote_begin(struct membership *m)
+{
+    m->clocks.settled = false;
+    m->clocks.offset_is_wanted = false;
+    round_begin(m);
+}
+
+bool clock_vote_is_settled(const struct membership *m)
+{
+    return m->leader.leading && m->clocks.settled;
+}
+
+/* ---- heartbeats and GRANTs ---- */
+
+static int64_t higher(int64_t one, int64_t other)
+{
+    return one > other ? one : other;
+}
+
+void clock_vote_note(
+    struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_heartbeat *beat)
+{
+    struct member_clock *clock = &m->clocks.member[slot];
+    const uint64_t own_ns = m->clocks.own.likely_ns;
+    if (beat->clock == 0)
+        return;
+    if (clock->incarnation != incarnation)
+        *clock = (struct member_clock){.incarnation = incarnation};
+    if (clock->round != m->clocks.round) {
+        clock->round = m->clocks.round;
+        clock->day_ns = clock->time_ns = clock->day_offset_ns = CLOCK_NONE;
+    }
+    clock->serial = beat->serial;
+    clock->heard_ns = host_ns(m);
+    const int64_t day_ns = (int64_t)earlier(beat->clock, CLOCK_MS_MAX) * MS_NS;
+    clock->day_ns = higher(clock->day_ns, day_ns - (int64_t)host_ns(m));
+
+    /* A node's own two clocks are read at one moment, so their difference includes no delay. */
+    int64_t time_ns = (int64_t)own_ns;
+    clock->sure = (beat->frame.flags & WIRE_HEARTBEAT_SURE) != 0;
+    if ((beat->frame.flags & WIRE_HEARTBEAT_TIME) != 0) {
+        const int64_t its_ns = (int64_t)earlier(wire_heartbeat_time(beat), CLOCK_MS_MAX * MS_NS);
+        clock->time_ns = higher(clock->time_ns, its_ns - (int64_t)host_ns(m));
+        if (clock->sure && its_ns <= time_ns)
+            time_ns = its_ns;
+    }
+    clock->day_offset_ns = higher(clock->day_offset_ns, day_ns - time_ns);
+}
+
+uint32_t clock_vote_grant(const struct membership *m, uint16_t slot, struct wire_grant *grant,
+    struct wire_grant_time *time)
+{
+    const struct member_clock *clock = &m->clocks.member[slot];
+    const uint64_t time_ns = m->clocks.own.likely_ns;
+    if (!clock_vote_is_settled(m))
+        return 0;
+    if (m->state.level < LEVEL_TIME_OFFSET) {
+        grant->clock = time_ns / MS_NS;
+        return 0;
+    }
+    if (clock->incarnation != m->state.member[slot].incarnation || clock->heard_ns > host_ns(m))
+        return 0;
+    *time = (struct wire_grant_time){
+        .time_ns = time_ns, .serial = clock->serial, .held_ns = host_ns(m) - clock->heard_ns};
+    return sizeof *time;
+}
+
+/* ---- counting ---- */
+
+/* The member's clocks, if it has reported them in this round. */
+static struct member_clock *clock_heard(const struct membership *m, uint16_t slot)
+{
+    struct member_clock *clock = &m->clocks.member[slot];
+    return m->state.member[slot].id != 0 && clock->round == m->clocks.round ? clock : NULL;
+}
+
+/* More than half of the members that have ever run, whether they run now or not. */
+static uint32_t majority(const struct membership *m)
+{
+    uint32_t members = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        members += m->state.member[i].id != 0 && m->state.member[i].incarnation != 0;
+    return MUTANT(one_clock_suffices) ? 1 : members / 2 + 1;
+}
+
+static uint32_t votes_up_to(const int64_t *vote, uint32_t count, int64_t limit)
+{
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < count; i++)
+        found += vote[i] <= limit;
+    return found;
+}
+
+/* The vote with that rank, where 1 is the lowest. Found bit by bit, since the engine has no sort.
+ */
+static int64_t vote_ranked(const int64_t *vote, uint32_t count, uint32_t rank)
+{
+    TORC_ASSERT(rank >= 1 && rank <= count);
+    __int128 found = INT64_MIN;
+    for (__int128 step = (__int128)1 << 63; step != 0; step /= 2)
+        if (votes_up_to(vote, count, (int64_t)(found + step - 1)) < rank)
+            found += step;
+    return (int64_t)found;
+}
+
+/* Of two in the middle the lower one, since a low time ends no key early. */
+static int64_t vote_median(const int64_t *vote, uint32_t count)
+{
+    return vote_ranked(vote, count, (count + 1) / 2);
+}
+
+/* ---- the cluster time ---- */
+
+/* Collects the cluster times of the members that are sure of it. Returns their number. */
+static uint32_t votes_of_sure_members(struct membership *m)
+{
+    const struct cluster_clock *own = &m->clocks.own;
+    uint32_t count = 0;
+    if (MUTANT(time_by_day_alone))
+        return 0;
+    if (cluster_clock_is_sure(own))
+        m->clocks.vote[count++] = (int64_t)own->likely_ns;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct member_clock *clock = clock_heard(m, i);
+        if (clock != NULL && clock->sure && i != own_slot(m))
+            m->clocks.vote[count++] = clock->time_ns + (int64_t)host_ns(m);
+    }
+    return count;
+}
+
+/* The same if nobody is sure, as all have paused or restarted. A member that has restarted can only
+ * go by its time of day. */
+static uint32_t votes_of_all_members(struct membership *m)
+{
+    const int64_t offset_ns = MUTANT(offset_forgotten) ? 0 : m->state.day_offset_ms * MS_NS;
+    uint32_t count = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct member_clock *clock = clock_heard(m, i);
+        if (clock == NULL)
+            continue;
+        const bool has_time = clock->time_ns != CLOCK_NONE && !MUTANT(time_by_day_alone);
+        m->clocks.vote[count++] =
+            (has_time ? clock->time_ns : clock->day_ns - offset_ns) + (int64_t)host_ns(m);
+    }
+    return count;
+}
+
+static bool majority_agrees(const struct membership *m, uint32_t count, int64_t time_ns)
+{
+    const int64_t *vote = m->clocks.vote;
+    return votes_up_to(vote, count, time_ns + AGREE_NS) -
+               votes_up_to(vote, count, time_ns - AGREE_NS) >=
+           majority(m);
+}
+
+static void set_time(struct membership *m, int64_t time_ns)
+{
+    const uint64_t positive_ns = (uint64_t)higher(time_ns, MS_NS);
+    cluster_clock_set(&m->clocks.own, earlier(positive_ns, CLOCK_MS_MAX * MS_NS));
+    clocks_publish(m);
+}
+
+static void settle(struct membership *m)
+{
+    const struct cluster_clock *own = &m->clocks.own;
+    const uint32_t sure = votes_of_sure_members(m);
+    const uint32_t count = sure != 0 ? sure : votes_of_all_members(m);
+    if (count == 0)
+        return;
+    int64_t time_ns = vote_median(m->clocks.vote, count);
+    const enum clock_source source = sure != 0                            ? CLOCK_FROM_SURE
+                                     : majority_agrees(m, count, time_ns) ? CLOCK_FROM_MAJORITY
+                                                                          : CLOCK_FROM_FEW;
+    if (source == CLOCK_FROM_FEW && membership_now(m) - m->clocks.round_ns < RESUME_WAIT_NS)
+        return;
+    /* Votes are late by the network's delay. So the own interval counts where they agree with it.
+     */
+    const int64_t earliest_ns = (int64_t)own->time.earliest_ns, likely_ns = (int64_t)own->likely_ns;
+    if (cluster_clock_is_known(own) && time_ns > earliest_ns - AGREE_NS &&
+        time_ns < likely_ns + AGREE_NS)
+        time_ns = time_ns > likely_ns ? likely_ns : higher(time_ns, earliest_ns);
+    if (MUTANT(leader_clock_believed) && cluster_clock_is_known(own))
+        time_ns = likely_ns;
+    set_time(m, time_ns);
+    m->clocks.settled = true;
+    m->clocks.settled_ns = membership_now(m);
+    m->clocks.source = source;
+    round_begin(m);
+}
+
+/* ---- the time of day ---- */
+
+static void follow_day(struct membership *m, int64_t offset_ms)
+{
+    if (m->state.level >= LEVEL_TIME_OFFSET && !MUTANT(time_follows_day)) {
+        m->clocks.wanted_offset_ms = offset_ms;
+        m->clocks.offset_is_wanted = true;
+    } else { /* nodes of level 0 know no offset, so the cluster time itself must step */
+        set_time(m, (int64_t)m->clocks.own.likely_ns + offset_ms * MS_NS);
+    }
+}
+
+static void count_days(struct membership *m)
+{
+    int64_t *vote = m->clocks.vote;
+    uint32_t count = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct member_clock *clock = clock_heard(m, i);
+        if (clock != NULL)
+            vote[count++] = clock->day_offset_ns / MS_NS;
+    }
+    const int64_t median_ms = count != 0 ? vote_median(vote, count) : 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        struct member_clock *clock = clock_heard(m, i);
+        if (clock != NULL)
+            clock->ahead_ms = clock->day_offset_ns / MS_NS - median_ms;
+    }
+    const uint32_t needed = majority(m);
+    m->clocks.offset_is_wanted = false;
+    if (count < needed || MUTANT(offset_never_changes))
+        return;
+    const int64_t at_least_ms = vote_ranked(vote, count, count + 1 - needed);
+    const int64_t at_most_ms = vote_ranked(vote, count, needed);
+    if (at_least_ms > m->state.day_offset_ms + OFFSET_STEP_MS)
+        follow_day(m, at_least_ms);
+    else if (at_most_ms < m->state.day_offset_ms - OFFSET_STEP_MS)
+        follow_day(m, at_most_ms);
+}
+
+void clock_vote_step(struct membership *m)
+{
+    struct clocks *clocks = &m->clocks;
+    const uint64_t now_ns = membership_now(m), lasted_ns = now_ns - clocks->round_ns;
+    if (lasted_ns < ROUND_HEARTBEATS * m->config.heartbeat_ns || now_ns < clocks->look_ns)
+        return;
+    clocks->look_ns = now_ns + m->config.heartbeat_ns / 2;
+    if (!clocks->settled && m->state.claimed) {
+        settle(m);
+    } else if (lasted_ns >= ROUND_SETTLED_NS) { /* before the claim, its members are not known */
+        if (clocks->settled)
+            count_days(m);
+        round_begin(m);
+    }
+}
+
+bool clock_vote_propose(struct membership *m)
+{
+    if (!m->clocks.offset_is_wanted || m->clocks.wanted_offset_ms == m->state.day_offset_ms)
+        return false;
+    const struct command_clock command = {
+        .head = command_head(COMMAND_CLOCK, 0), .day_offset_ms = m->clocks.wanted_offset_ms};
+    return consensus_propose(m, &command);
+}
+
+void clock_vote_tell(const struct membership *m, struct text *text, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    const struct member_clock *clock = &m->clocks.member[slot];
+    if (!m->leader.leading || member->state != STATE_UP ||
+        clock->incarnation != member->incarnation)
+        return;
+    if (clock->ahead_ms > REPORTED_MS)
+        text_add_field(text, " clock_ahead_ms=", (uint64_t)clock->ahead_ms);
+    else if (clock->ahead_ms < -REPORTED_MS)
+        text_add_field(text, " clock_behind_ms=", (uint64_t)-clock->ahead_ms);
+}

@@ -1,0 +1,473 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Rule 14: keys expire by elapsed time, whatever the servers' clocks do.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include <torc/service.h>
+
+#include "engine/node/internal.h"
+#include "engine/replication/vnode_internal.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+#include "tests/harness/tale.h"
+#include "tests/harness/upgrade.h"
+
+#define MS      TALE_MS
+#define DAY_MS  INT64_C(86400000)
+#define HOUR_NS INT64_C(3600000000000)
+#define NODES   3u
+
+struct scene {
+    struct world *world;
+    struct hand hand;
+    char key[16], other[16]; /* of partition 0 */
+};
+
+static void all_ahead(struct world *world, int64_t ahead_ms)
+{
+    for (unsigned id = 1; id <= NODES; id++)
+        world_day_ahead(world, id, ahead_ms);
+}
+
+static struct scene scene_of(struct world_config config)
+{
+    config.nodes = NODES;
+    config.partitions = 1;
+    config.heartbeat_ns = 10 * MS;
+    config.lease_ns = 100 * MS;
+    struct scene scene = {.world = tale_world(&config)};
+    scene.hand = tale_hand(scene.world, 0, scene.key);
+    hand_key(scene.world, 0, 1, scene.other);
+    world_run(scene.world, 200 * MS);
+    return scene;
+}
+
+static struct scene in_memory(uint64_t seed)
+{
+    return scene_of((struct world_config){.seed = seed});
+}
+
+static struct scene on_disk(uint64_t seed)
+{
+    return scene_of((struct world_config){.seed = seed, .class.durability = RING_DURABILITY_DISK});
+}
+
+static bool is_final(const struct hand_reply *reply)
+{
+    return reply->came &&
+           (reply->status == TORC_STATUS_OK || reply->status == TORC_STATUS_NOT_FOUND ||
+               reply->status == TORC_STATUS_MISMATCH);
+}
+
+/* Repeats a request, as libtorc does, until it has an outcome. */
+static struct hand_reply call(struct scene *scene, uint16_t operation, const char *key)
+{
+    const uint64_t number =
+        WIRE_OP_IS_READ(operation) ? 1000000 + world_now_ns(scene->world) : ++scene->hand.number;
+    for (unsigned i = 0; i < 5000; i++) {
+        const bool has_value = operation == WIRE_OP_PUT || operation == WIRE_OP_CAS;
+        hand_send(&scene->hand, 0, 0, operation, number, key, has_value ? "1" : NULL, 0);
+        const struct hand_reply reply = hand_wait(&scene->hand, number, 50 * MS);
+        if (is_final(&reply))
+            return reply;
+        world_run(scene->world, MS);
+    }
+    fail_msg("no outcome");
+    return (struct hand_reply){0};
+}
+
+/* Returns when the put began. */
+static uint64_t put_until(struct scene *scene, const char *key, uint64_t expiry)
+{
+    const uint64_t begun_ns = world_now_ns(scene->world);
+    scene->hand.flags = WIRE_EXPIRES;
+    scene->hand.expiry = expiry;
+    assert_int_equal(call(scene, WIRE_OP_PUT, key).status, TORC_STATUS_OK);
+    scene->hand.flags = 0;
+    return begun_ns;
+}
+
+static uint64_t put_for(struct scene *scene, const char *key, uint64_t ms)
+{
+    return put_until(scene, key, WIRE_EXPIRY_IN | ms) + ms * MS;
+}
+
+static uint64_t expiry_of(struct scene *scene, const char *key)
+{
+    const struct hand_reply reply = call(scene, WIRE_OP_LOOK, key);
+    uint64_t expiry_ms;
+    assert_int_equal(reply.status, TORC_STATUS_OK);
+    memcpy(&expiry_ms, reply.value, sizeof expiry_ms);
+    return expiry_ms;
+}
+
+/* The key is there shortly before that moment, and gone `late_ms` after it. */
+static void ends_at(struct scene *scene, const char *key, uint64_t end_ns, uint64_t late_ms)
+{
+    assert_true(world_now_ns(scene->world) + 5 * MS < end_ns);
+    world_run(scene->world, end_ns - 5 * MS - world_now_ns(scene->world));
+    assert_int_equal(call(scene, WIRE_OP_GET, key).status, TORC_STATUS_OK);
+    world_run(scene->world, (5 + late_ms) * MS);
+    assert_int_equal(call(scene, WIRE_OP_GET, key).status, TORC_STATUS_NOT_FOUND);
+}
+
+/* Both kinds of expiry work for a client whose clock is that far ahead. */
+static void new_expiries_are_right(struct scene *scene, int64_t ahead_ms)
+{
+    ends_at(scene, scene->other, put_for(scene, scene->other, 300), 30);
+    const uint64_t day_ms = world_day_ms(scene->world) + (uint64_t)ahead_ms + 300;
+    const uint64_t begun_ns = put_until(scene, scene->other, day_ms);
+    assert_true(expiry_of(scene, scene->other) == day_ms);
+    ends_at(scene, scene->other, begun_ns + 290 * MS, 70);
+}
+
+static void kill_all(struct scene *scene)
+{
+    for (unsigned id = 1; id <= NODES; id++)
+        world_kill(scene->world, id);
+}
+
+static void start_all(struct scene *scene)
+{
+    for (unsigned id = 1; id <= NODES; id++)
+        world_start(scene->world, id);
+}
+
+/* ---- a minority ---- */
+
+/* Each node in turn: the head, the leader, the tail. Also in a cluster of level 0. */
+static void one_wrong_clock_changes_nothing(void **state)
+{
+    (void)state;
+    for (unsigned turn = 0; turn < 4 * NODES; turn++) {
+        struct scene scene =
+            scene_of((struct world_config){.seed = 1, .older = turn % 4 < 2 ? 0 : ~0u});
+        const uint64_t end_ns = put_for(&scene, scene.key, 2500);
+        const uint64_t expiry_ms = expiry_of(&scene, scene.key);
+        world_day_ahead(scene.world, 1 + turn / 4, turn % 2 == 0 ? DAY_MS : -DAY_MS);
+        world_run(scene.world, 500 * MS);
+        new_expiries_are_right(&scene, 0);
+        world_day_ahead(scene.world, 1 + turn / 4, 0);
+        world_run(scene.world, 500 * MS);
+        assert_true(expiry_of(&scene, scene.key) == expiry_ms);
+        ends_at(&scene, scene.key, end_ns, 30);
+        world_destroy(scene.world);
+    }
+}
+
+/* With a member down, the wrong clock is half of those that the leader hears. */
+static void a_wrong_clock_is_no_majority_while_a_member_is_down(void **state)
+{
+    (void)state;
+    for (int64_t ahead_ms = -DAY_MS; ahead_ms <= DAY_MS; ahead_ms += 2 * DAY_MS) {
+        struct scene scene = in_memory(2);
+        world_kill(scene.world, 3);
+        world_day_ahead(scene.world, 1, ahead_ms);
+        world_run(scene.world, 1000 * MS);
+        new_expiries_are_right(&scene, 0);
+        world_destroy(scene.world);
+    }
+}
+
+static void a_lock_outlives_a_head_whose_clock_is_behind(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(3);
+    world_day_ahead(scene.world, 1, -60000);
+    world_run(scene.world, 500 * MS);
+    const uint64_t end_ns = put_for(&scene, scene.key, 2000);
+    world_kill(scene.world, 1);
+    ends_at(&scene, scene.key, end_ns, 30);
+    world_destroy(scene.world);
+}
+
+/* The clock of elapsed time can be wrong, too. Workers may believe one stride of a jump. */
+static void a_jump_of_one_steady_clock_changes_nothing(void **state)
+{
+    (void)state;
+    static const int64_t jumps_ns[] = {HOUR_NS, -HOUR_NS, 70 * MS}; /* the last deposes no leader */
+    for (unsigned turn = 0; turn < 3 * NODES; turn++) {
+        struct scene scene = in_memory(4);
+        const uint64_t end_ns = put_for(&scene, scene.key, 2000);
+        world_clock(scene.world, 1 + turn / 3, 0, jumps_ns[turn % 3]);
+        world_run(scene.world, 800 * MS);
+        scene.hand = hand_new(scene.world, 1); /* the first session looks idle for an hour */
+        assert_true(hand_open(&scene.hand, 0, 1));
+        new_expiries_are_right(&scene, 0);
+        ends_at(&scene, scene.key, end_ns, 50);
+        world_destroy(scene.world);
+    }
+}
+
+/* The head's time stands while its control does not run, and then catches up. */
+static void a_stalled_control_shortens_no_time_to_live(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(5);
+    world_stall(scene.world, 1, 90 * MS);
+    world_run(scene.world, 85 * MS);
+    ends_at(&scene, scene.key, put_for(&scene, scene.key, 1000), 100);
+    world_destroy(scene.world);
+}
+
+static bool is_control(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to, (void)bytes;
+    return ((const struct wire_packet *)packet)->type == WIRE_CONTROL;
+}
+
+/* Cut off from the leader, a head whose clock is slow cannot know that it is. */
+static void a_node_without_a_leader_allows_for_drift(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 3; seed++) { /* so that another node leads afterwards */
+        struct scene scene = in_memory(seed);
+        world_lose_if(scene.world, is_control, NULL);
+        world_clock(scene.world, 1, -500, 0);
+        world_clock(scene.world, 2, 500, 0);
+        world_clock(scene.world, 3, 500, 0);
+        world_run(scene.world, 20000 * MS);
+        const uint64_t end_ns = put_for(&scene, scene.key, 2000);
+        world_lose_if(scene.world, NULL, NULL);
+        ends_at(&scene, scene.key, end_ns, 100);
+        world_destroy(scene.world);
+    }
+}
+
+/* ---- all clocks ---- */
+
+static void no_key_ends_early_when_all_clocks_are_set(void **state)
+{
+    (void)state;
+    for (int64_t ahead_ms = -DAY_MS; ahead_ms <= DAY_MS; ahead_ms += 2 * DAY_MS) {
+        struct scene scene = in_memory(7);
+        const uint64_t end_ns = put_for(&scene, scene.key, 4000);
+        const uint64_t expiry_ms = expiry_of(&scene, scene.key);
+        all_ahead(scene.world, ahead_ms);
+        world_run(scene.world, 400 * MS);
+        const uint64_t moved_ms = expiry_ms + (uint64_t)ahead_ms;
+        assert_in_range(expiry_of(&scene, scene.key), moved_ms - 5, moved_ms + 5);
+        new_expiries_are_right(&scene, ahead_ms);
+        all_ahead(scene.world, 0);
+        world_run(scene.world, 400 * MS);
+        new_expiries_are_right(&scene, 0);
+        ends_at(&scene, scene.key, end_ns, 30);
+        world_destroy(scene.world);
+    }
+}
+
+/* The offset is not committed yet when the leader fails. */
+static void a_new_leader_goes_on_from_the_members_time(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(8);
+    const uint64_t end_ns = put_for(&scene, scene.key, 2000);
+    all_ahead(scene.world, DAY_MS);
+    world_kill(scene.world, world_leader(scene.world));
+    ends_at(&scene, scene.key, end_ns, 30);
+    world_destroy(scene.world);
+}
+
+/* Every replica is replaced, so the time base must travel in snapshots. */
+static void a_joiner_converts_times_as_its_source_does(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(9);
+    all_ahead(scene.world, DAY_MS);
+    world_run(scene.world, 400 * MS);
+    (void)put_for(&scene, scene.key, 100000);
+    const uint64_t expiry_ms = expiry_of(&scene, scene.key);
+    for (unsigned id = 1; id <= NODES; id++) {
+        world_kill(scene.world, id);
+        world_start(scene.world, id);
+        durable_whole(scene.world);
+        assert_true(expiry_of(&scene, scene.key) == expiry_ms);
+    }
+    world_destroy(scene.world);
+}
+
+/* The cluster state has the new offset, and the entry that brings it to the vnode is held up. */
+static void an_absolute_expiry_waits_for_the_offset(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(10);
+    struct tale_loss loss = {.type = WIRE_FRAME_FORWARD, .count = UINT32_MAX};
+    const struct vnode_set *set = &world_node(scene.world, 1)->worker[0]->vnodes;
+    world_lose_if(scene.world, tale_lose, &loss);
+    all_ahead(scene.world, DAY_MS);
+    world_run(scene.world, 400 * MS);
+    assert_true(vnode_clock_is_needed(set, vnode_find(set, 0, 0)));
+    scene.hand.flags = WIRE_EXPIRES;
+    scene.hand.expiry = world_day_ms(scene.world) + DAY_MS + 300;
+    assert_int_equal(
+        hand_do(&scene.hand, 0, WIRE_OP_PUT, scene.key, "v", 0).status, TORC_STATUS_BUSY);
+    world_destroy(scene.world);
+}
+
+/* ---- all nodes restart ---- */
+
+static void time_passes_while_all_nodes_are_down(void **state)
+{
+    (void)state;
+    struct scene scene = on_disk(11);
+    all_ahead(scene.world, DAY_MS);
+    world_run(scene.world, 400 * MS);
+    const uint64_t end_ns = put_for(&scene, scene.key, 5000);
+    kill_all(&scene);
+    world_day_ahead(scene.world, 2, 9 * DAY_MS);
+    world_run(scene.world, 2000 * MS);
+    start_all(&scene);
+    ends_at(&scene, scene.key, end_ns - 10 * MS, 50);
+    world_destroy(scene.world);
+}
+
+/* The first answer after the restart is right already, be it of a read or of a write. */
+static void a_key_that_ended_in_an_outage_is_never_seen(void **state)
+{
+    (void)state;
+    static const uint16_t operations[] = {WIRE_OP_GET, WIRE_OP_DELETE};
+    for (unsigned i = 0; i < 2; i++) {
+        struct scene scene = on_disk(12);
+        (void)put_for(&scene, scene.key, 500);
+        kill_all(&scene);
+        world_run(scene.world, 2000 * MS);
+        world_day_ahead(scene.world, 1, DAY_MS); /* so the leader waits for the third clock */
+        world_start(scene.world, 1);
+        world_start(scene.world, 2);
+        assert_int_equal(call(&scene, operations[i], scene.key).status, TORC_STATUS_NOT_FOUND);
+        world_destroy(scene.world);
+    }
+}
+
+/* Nobody can know how long the outage was, so it counts as 0. */
+static void clocks_that_were_ahead_are_corrected_in_an_outage(void **state)
+{
+    (void)state;
+    struct scene scene = on_disk(13);
+    kill_all(&scene);
+    all_ahead(scene.world, DAY_MS);
+    start_all(&scene);
+    (void)put_for(&scene, scene.key, 4000);
+    kill_all(&scene);
+    all_ahead(scene.world, 0);
+    start_all(&scene);
+    durable_whole(scene.world);
+    const uint64_t resumed_ns = world_now_ns(scene.world);
+    new_expiries_are_right(&scene, 0);
+    durable_down_and_up(scene.world, NODES);
+    new_expiries_are_right(&scene, 0);
+    ends_at(&scene, scene.key, resumed_ns + 3700 * MS, 600);
+    world_destroy(scene.world);
+}
+
+/* At level 0 the cluster time follows the clocks, and leaves logs ahead when they are set back. */
+static void an_upgrade_repairs_a_log_that_is_ahead(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.seed = 14, .older = ~0u});
+    all_ahead(scene.world, DAY_MS);
+    world_run(scene.world, 400 * MS);
+    (void)put_for(&scene, scene.key, 100000);
+    all_ahead(scene.world, 0);
+    upgrade_nodes(scene.world);
+    assert_int_equal(upgrade_finish(scene.world), TORC_STATUS_OK);
+    new_expiries_are_right(&scene, 0);
+    assert_in_range(expiry_of(&scene, scene.key) - world_day_ms(scene.world), 90000, 100000);
+    world_destroy(scene.world);
+}
+
+/* ---- the bound ---- */
+
+static struct hand_reply read_at_tail(struct scene *scene, const char *key)
+{
+    const uint64_t number = world_now_ns(scene->world);
+    hand_send(&scene->hand, 0, 0, WIRE_OP_GET, number, key, NULL, 0);
+    return hand_wait(&scene->hand, number, 50 * MS);
+}
+
+static void a_key_is_not_shown_while_its_end_cannot_be_committed(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(15);
+    struct tale_loss loss = {.type = WIRE_FRAME_FORWARD, .count = UINT32_MAX};
+    (void)put_for(&scene, scene.key, 200);
+    (void)put_for(&scene, scene.other, 100000);
+    world_lose_if(scene.world, tale_lose, &loss);
+    world_run(scene.world, 320 * MS);
+    assert_int_equal(read_at_tail(&scene, scene.key).status, TORC_STATUS_BUSY);
+    assert_int_equal(read_at_tail(&scene, scene.other).status, TORC_STATUS_OK);
+    world_lose_if(scene.world, NULL, NULL);
+    assert_int_equal(call(&scene, WIRE_OP_GET, scene.key).status, TORC_STATUS_NOT_FOUND);
+    world_destroy(scene.world);
+}
+
+/* ---- services ---- */
+
+static uint64_t stamped_ms;
+
+static uint16_t stamp_accepts(uint16_t operation, uint64_t argument)
+{
+    (void)operation, (void)argument;
+    return TORC_STATUS_OK;
+}
+
+static uint16_t stamp_write(const struct torc_command *command, struct torc_record *record)
+{
+    stamped_ms = command->time_ms;
+    record->exists = true;
+    return TORC_STATUS_OK;
+}
+
+static void a_service_sees_the_time_of_day_and_it_never_goes_back(void **state)
+{
+    (void)state;
+    static const struct torc_service_type stamp = {.version = TORC_SERVICE_VERSION,
+        .name = "stamp",
+        .accepts = stamp_accepts,
+        .write = stamp_write};
+    struct scene scene = scene_of((struct world_config){.seed = 16, .service = &stamp});
+    all_ahead(scene.world, 2000);
+    world_run(scene.world, 400 * MS);
+    (void)call(&scene, WIRE_OP_PUT, scene.key);
+    const uint64_t ahead_ms = stamped_ms;
+    assert_in_range(ahead_ms - world_day_ms(scene.world), 1990, 2010);
+    all_ahead(scene.world, 0);
+    world_run(scene.world, 400 * MS);
+    (void)call(&scene, WIRE_OP_PUT, scene.key);
+    assert_in_range(stamped_ms, ahead_ms, ahead_ms + 400);
+    world_run(scene.world, 3000 * MS);
+    (void)call(&scene, WIRE_OP_PUT, scene.key);
+    assert_in_range(stamped_ms + 10 - world_day_ms(scene.world), 0, 20);
+    world_destroy(scene.world);
+}
+
+TEST_GROUP(clocks)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_wrong_clock_changes_nothing),
+        cmocka_unit_test(a_wrong_clock_is_no_majority_while_a_member_is_down),
+        cmocka_unit_test(a_lock_outlives_a_head_whose_clock_is_behind),
+        cmocka_unit_test(a_jump_of_one_steady_clock_changes_nothing),
+        cmocka_unit_test(a_stalled_control_shortens_no_time_to_live),
+        cmocka_unit_test(a_node_without_a_leader_allows_for_drift),
+        cmocka_unit_test(no_key_ends_early_when_all_clocks_are_set),
+        cmocka_unit_test(a_new_leader_goes_on_from_the_members_time),
+        cmocka_unit_test(a_joiner_converts_times_as_its_source_does),
+        cmocka_unit_test(an_absolute_expiry_waits_for_the_offset),
+        cmocka_unit_test(time_passes_while_all_nodes_are_down),
+        cmocka_unit_test(a_key_that_ended_in_an_outage_is_never_seen),
+        cmocka_unit_test(clocks_that_were_ahead_are_corrected_in_an_outage),
+        cmocka_unit_test(an_upgrade_repairs_a_log_that_is_ahead),
+        cmocka_unit_test(a_key_is_not_shown_while_its_end_cannot_be_committed),
+        cmocka_unit_test(a_service_sees_the_time_of_day_and_it_never_goes_back),
+    };
+    return GROUP_RUN(tests);
+}

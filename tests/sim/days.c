@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tests/sim/days.h"
+
+#include <stdlib.h>
+
+#include "engine/control/internal.h"
+#include "engine/node/internal.h"
+
+#define MS_NS     UINT64_C(1000000)
+#define DAY_MS    86400000u
+#define WRONG_MS  2000u          /* a wrong clock is at least so far off */
+#define SPREAD_MS 10             /* right clocks are at most so far off */
+#define NEAR_MS   (WRONG_MS / 2) /* a time of day that is this near to a clock comes from it */
+#define TOLD_NS   (1000 * MS_NS) /* until all nodes have another time */
+
+static int64_t common_ms(const struct days *days)
+{
+    return days->common_ms[days->commons - 1];
+}
+
+static void set_clocks(struct days *days)
+{
+    for (unsigned id = 1; id <= days->plan->world.nodes; id++) {
+        const int64_t own_ms =
+            (int64_t)((days->plan->seed + UINT64_C(7) * id) % (2 * SPREAD_MS + 1)) - SPREAD_MS;
+        world_day_ahead(
+            days->world, id, common_ms(days) + (id == days->wrong ? days->wrong_ms : own_ms));
+    }
+}
+
+static int64_t draw_error_ms(struct days *days)
+{
+    const uint32_t most_ms = prng_below(&days->prng, 2) == 0 ? DAY_MS : 5 * WRONG_MS;
+    const int64_t error_ms = WRONG_MS + prng_below(&days->prng, most_ms);
+    return prng_below(&days->prng, 2) == 0 ? error_ms : -error_ms;
+}
+
+/* The wrong clock is the leader's as often as any other. Another node gets it only after a time
+ * without one, or the leader could count both in one round. */
+static void draw_wrong(struct days *days)
+{
+    const unsigned leader = world_leader(days->world), nodes = days->plan->world.nodes;
+    const unsigned any = 1 + prng_below(&days->prng, nodes);
+    if (days->wrong != 0 && prng_below(&days->prng, 2) == 0)
+        days->wrong_ms = 0;
+    else
+        days->wrong_ms = draw_error_ms(days);
+    if (days->wrong == 0 && nodes >= 3)
+        days->wrong = leader != 0 && prng_below(&days->prng, 2) == 0 ? leader : any;
+}
+
+void days_begin(struct days *days, struct world *world, const struct plan *plan)
+{
+    *days = (struct days){.world = world, .plan = plan, .prng = {plan->seed ^ 0xda45ull}};
+    const bool are_set = plan->ends != 0 && prng_below(&days->prng, 4) != 0;
+    const uint64_t heartbeat_ns = plan->world.heartbeat_ns != 0 ? plan->world.heartbeat_ns : MS_NS;
+    days->every_ns = (50 + prng_below(&days->prng, 500)) * heartbeat_ns;
+    days->next_ns = are_set ? world_now_ns(world) + days->every_ns : UINT64_MAX;
+    days->common_ms[days->commons++] = are_set && plan->seed % 2 == 0 ? draw_error_ms(days) : 0;
+    if (prng_below(&days->prng, 2) == 0)
+        draw_wrong(days);
+    set_clocks(days);
+}
+
+static void turn(struct days *days)
+{
+    days->next_ns = world_now_ns(days->world) + 1 + prng_next(&days->prng) % (2 * days->every_ns);
+    if (prng_below(&days->prng, 3) == 0 && days->commons < DAYS_KEPT - 1) {
+        days->common_ms[days->commons++] =
+            prng_below(&days->prng, 3) == 0 ? 0 : draw_error_ms(days);
+        days->had_day = false;
+    } else {
+        draw_wrong(days);
+    }
+    set_clocks(days);
+}
+
+void days_heal(struct days *days)
+{
+    days->next_ns = UINT64_MAX;
+    days->wrong = 0;
+    days->had_day &= common_ms(days) == 0;
+    days->common_ms[days->commons++] = 0;
+    set_clocks(days);
+}
+
+/* ---- the leader's time ---- */
+
+static void note_blind(struct days *days, uint64_t from_ns)
+{
+    const bool goes_on = days->blinds != 0 && from_ns <= days->blind[days->blinds - 1].to_ns;
+    if (!goes_on && days->blinds < DAYS_KEPT)
+        days->blind[days->blinds++].from_ns = from_ns;
+    days->blind[days->blinds - 1].to_ns = world_now_ns(days->world) + TOLD_NS;
+}
+
+bool days_were_blind(const struct days *days, uint64_t from_ns, uint64_t to_ns)
+{
+    for (unsigned i = 0; i < days->blinds; i++)
+        if (from_ns <= days->blind[i].to_ns && to_ns >= days->blind[i].from_ns)
+            return true;
+    return false;
+}
+
+/* True if the node with the wrong clock is no minority of the members that have ever run. */
+static bool wrong_is_no_minority(const struct days *days, const struct state *state)
+{
+    unsigned members = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        members += state->member[i].id != 0 && state->member[i].incarnation != 0;
+    return days->wrong != 0 && members < 3;
+}
+
+/* A leader that no sure member has confirmed goes by clocks that may have been set meanwhile. */
+static bool could_not_know(const struct days *days, const struct membership *m)
+{
+    const uint64_t jumped_ns = world_clock_jumped_ns(days->world);
+    if (m->clocks.source == CLOCK_FROM_SURE)
+        return false;
+    return !days->had_day || (jumped_ns != 0 && jumped_ns + TOLD_NS >= days->seen_ns) ||
+           wrong_is_no_minority(days, &m->state) ||
+           (days->wrong != 0 && m->clocks.source == CLOCK_FROM_FEW);
+}
+
+static bool was_common(const struct days *days, int64_t ahead_ms)
+{
+    for (unsigned i = 0; i < days->commons; i++)
+        if (llabs(ahead_ms - days->common_ms[i]) < NEAR_MS)
+            return true;
+    return false;
+}
+
+void days_follow(struct days *days, unsigned id)
+{
+    const uint64_t now_ns = world_now_ns(days->world);
+    const struct membership *m = world_node(days->world, id)->control->membership;
+    if (now_ns >= days->next_ns)
+        turn(days);
+    if (!clock_vote_is_settled(m))
+        return;
+    const int64_t ahead_ms = (int64_t)(m->clocks.own.likely_ns / MS_NS) + m->state.day_offset_ms -
+                             (int64_t)world_day_ms(days->world);
+    const bool is_new = m->clocks.settled_ns == membership_now(m);
+    if (m->state.level < LEVEL_TIME_OFFSET || (is_new && could_not_know(days, m)))
+        note_blind(days, days->seen_ns);
+    if (m->state.day_offset_ms != days->offset_ms && !is_new && !was_common(days, ahead_ms) &&
+        !wrong_is_no_minority(days, &m->state) && !days_were_blind(days, now_ns, now_ns) &&
+        days->broken[0] == 0)
+        snprintf(days->broken, sizeof days->broken,
+            "the cluster's time of day is %lld ms ahead, which no majority of clocks ever was",
+            (long long)ahead_ms);
+    days->offset_ms = m->state.day_offset_ms;
+    days->had_day = llabs(ahead_ms - common_ms(days)) < NEAR_MS;
+    days->seen_ns = now_ns;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The nodes' times of day, and what becomes of the cluster time under them (rule 14). One node at a
+ * time may have a wrong clock, and now and then all clocks are set together.
+ */
+#ifndef TESTS_SIM_DAYS_H
+#define TESTS_SIM_DAYS_H
+
+#include "engine/base/prng.h"
+#include "tests/sim/plan.h"
+
+#define DAYS_KEPT 64u
+
+struct days {
+    struct world *world;
+    const struct plan *plan;
+    struct prng prng;
+    uint64_t every_ns, next_ns; /* between two events, and the next one */
+    unsigned wrong;             /* the node whose clock differs from the others; 0: none */
+    int64_t wrong_ms;
+    int64_t common_ms[DAYS_KEPT]; /* how far the other clocks were ahead, the present value last */
+    unsigned commons;
+
+    /* as the last settled leader had it */
+    uint64_t seen_ns;
+    int64_t offset_ms;
+    bool had_day; /* its time of day was that of the majority */
+
+    /* Periods in which the cluster time cannot be right; the last one grows when all are used. */
+    struct {
+        uint64_t from_ns, to_ns;
+    } blind[DAYS_KEPT];
+    unsigned blinds;
+    char broken[200];
+};
+
+void days_begin(struct days *days, struct world *world, const struct plan *plan);
+/* Call after each step of a node's control. It sets the clocks, and watches the leader's time. */
+void days_follow(struct days *days, unsigned id);
+/* Corrects all clocks for good. */
+void days_heal(struct days *days);
+/* True if no node could know how much time passed between these two moments. */
+bool days_were_blind(const struct days *days, uint64_t from_ns, uint64_t to_ns);
+
+#endif

@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tests/sim/expiry.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define MS_NS         UINT64_C(1000000)
+#define RESOLUTION_NS (2 * MS_NS) /* times are whole ms */
+#define DAY_NS        (70 * MS_NS) /* the offset follows by steps of 50 ms, and right clocks differ */
+#define DRIFT         1000u        /* two clocks differ by one part in so many */
+
+struct key_check {
+    const struct days *days;
+    const struct history_op *op; /* [count] of one key, by their start */
+    size_t count;
+    char *why;
+    size_t bytes;
+};
+
+static bool is_done(const struct history_op *op)
+{
+    return op->outcome == TORC_DONE && op->status == TORC_STATUS_OK;
+}
+
+static bool is_unknown(const struct history_op *op)
+{
+    return op->outcome != TORC_DONE && op->outcome != TORC_REFUSED;
+}
+
+static bool writes_value(const struct history_op *op)
+{
+    return op->kind == HISTORY_PUT || op->kind == HISTORY_CAS;
+}
+
+/* ---- never early ---- */
+
+static bool saw_no_key(const struct history_op *op)
+{
+    if (is_unknown(op))
+        return false;
+    if (op->kind == HISTORY_CAS)
+        return is_done(op) ? op->expected == 0
+                           : op->status == TORC_STATUS_MISMATCH && op->version == 0;
+    return op->status == TORC_STATUS_NOT_FOUND;
+}
+
+/* From when on a put's key may be gone. */
+static uint64_t earliest_end_ns(const struct key_check *check, const struct history_op *put)
+{
+    const struct plan *plan = check->days->plan;
+    const uint64_t life_ns = put->ends_ms * MS_NS;
+    uint64_t slack_ns = RESOLUTION_NS + life_ns / DRIFT + (put->ends_by_day ? DAY_NS : 0);
+    if (plan->clock_every_ns != 0) /* until control notices a jump, workers believe a part of it */
+        slack_ns +=
+            2 * (plan->world.heartbeat_ns != 0 ? plan->world.heartbeat_ns : MS_NS) + 20 * MS_NS;
+    return put->start_ns + (life_ns > slack_ns ? life_ns - slack_ns : 0);
+}
+
+/* True if the call may have removed the key by `by_ns`, after it had that version. */
+static bool may_remove(
+    const struct key_check *check, const struct history_op *op, uint64_t version, uint64_t by_ns)
+{
+    const bool may_follow = is_unknown(op) || (is_done(op) && op->version >= version);
+    if (op->kind == HISTORY_DELETE)
+        return may_follow;
+    return op->ends && may_follow &&
+           (earliest_end_ns(check, op) <= by_ns ||
+               days_were_blind(check->days, op->start_ns, by_ns));
+}
+
+static bool check_absence(const struct key_check *check, const struct history_op *seen)
+{
+    const struct history_op *last = NULL; /* the newest write that was answered before */
+    size_t begun = 0;
+    for (; begun < check->count && check->op[begun].start_ns <= seen->end_ns; begun++) {
+        const struct history_op *op = &check->op[begun];
+        if (writes_value(op) && is_done(op) && op->end_ns < seen->start_ns &&
+            (last == NULL || op->version > last->version))
+            last = op;
+    }
+    for (size_t i = begun; last != NULL && i-- > 0;)
+        if (may_remove(check, &check->op[i], last->version, seen->end_ns))
+            return true;
+    if (last == NULL || !last->ends) /* the checker of linearizability judges the latter */
+        return true;
+    snprintf(check->why, check->bytes, "key %u, put at %llu us for %u ms, was gone after %llu us",
+        last->key, (unsigned long long)last->start_ns / 1000, last->ends_ms,
+        (unsigned long long)(seen->end_ns - last->start_ns) / 1000);
+    return false;
+}
+
+/* ---- never late ---- */
+
+/* True if the call found the key as the put had written it. */
+static bool saw_put(const struct history_op *op, const struct history_op *put)
+{
+    if (is_unknown(op))
+        return false;
+    if (op->kind == HISTORY_GET)
+        return is_done(op) && op->value == put->value;
+    const uint64_t version = op->status == TORC_STATUS_MISMATCH ? op->version
+                             : is_done(op)                      ? op->expected
+                                                                : 0;
+    return is_done(put) && version == put->version;
+}
+
+static bool check_end(const struct key_check *check, const struct history_op *put)
+{
+    /* A put without an answer has taken effect once somebody has seen it. */
+    uint64_t written_ns = is_done(put) ? put->end_ns : HISTORY_NEVER;
+    const uint64_t life_ns = put->ends_ms * MS_NS;
+    for (const struct history_op *op = put + 1; op < check->op + check->count; op++) {
+        if (!saw_put(op, put))
+            continue;
+        written_ns = op->end_ns < written_ns ? op->end_ns : written_ns;
+        if (op->start_ns <= written_ns + life_ns + life_ns / DRIFT + EXPIRY_LATE_NS ||
+            days_were_blind(check->days, put->start_ns, op->start_ns))
+            continue;
+        snprintf(check->why, check->bytes,
+            "key %u, put at %llu us for %u ms, was still there after %llu us", put->key,
+            (unsigned long long)put->start_ns / 1000, put->ends_ms,
+            (unsigned long long)(op->start_ns - written_ns) / 1000);
+        return false;
+    }
+    return true;
+}
+
+static int by_key_and_start(const void *one, const void *other)
+{
+    const struct history_op *a = one, *b = other;
+    if (a->key != b->key)
+        return a->key < b->key ? -1 : 1;
+    if (a->start_ns != b->start_ns)
+        return a->start_ns < b->start_ns ? -1 : 1;
+    return (int)b->ends - (int)a->ends;
+}
+
+bool expiry_check(const struct history *lives, const struct days *days, char *why, size_t bytes)
+{
+    if (days->plan->ends == 0 || lives->count == 0)
+        return true;
+    struct history_op *op = malloc(lives->count * sizeof *op);
+    memcpy(op, lives->op, lives->count * sizeof *op);
+    qsort(op, lives->count, sizeof *op, by_key_and_start);
+    bool holds = true;
+    for (size_t first = 0, end = 0; holds && first < lives->count; first = end) {
+        while (end < lives->count && op[end].key == op[first].key)
+            end++;
+        const struct key_check check = {days, &op[first], end - first, why, bytes};
+        for (size_t i = first; holds && i < end; i++)
+            holds = (!saw_no_key(&op[i]) || check_absence(&check, &op[i])) &&
+                    (!op[i].ends || check_end(&check, &op[i]));
+    }
+    free(op);
+    return holds;
+}
