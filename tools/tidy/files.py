@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Which files clang-tidy has to look at: for tools/lint.
 
-usage: tidy_files.py ROOT COMPILE_COMMANDS RECORD --changed|--all
-       tidy_files.py ROOT COMPILE_COMMANDS RECORD --record BEGUN FILE...
+usage: files.py ROOT COMPILE_COMMANDS RECORD --changed|--all
+       files.py ROOT COMPILE_COMMANDS RECORD --record BEGUN FILE...
 
-RECORD holds a hash of each file content that clang-tidy found clean, one a line. Without --record, prints the
+RECORD holds a hash of .clang-tidy and of each file content that was found clean, one a line. Without --record, prints the
 sources whose content is not among them, and for each such header one source that includes it (--changed), or every
 source (--all). With --record, adds the given sources and the headers that they include, but for what was written
 after the file BEGUN, and forgets contents that no file has any more.
@@ -24,6 +24,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]', re.M)
 class Tree:
     def __init__(self, root: Path, commands: Path) -> None:
         self.root = root
+        self.checks = (root / ".clang-tidy").read_bytes()
         units = json.loads(commands.read_text(encoding="utf-8"))
         names = {(Path(unit["directory"]) / unit["file"]).resolve() for unit in units}
         self.sources = sorted(name.relative_to(root).as_posix() for name in names
@@ -33,7 +34,7 @@ class Tree:
 
     @functools.lru_cache(maxsize=None)
     def content(self, name: str) -> str:
-        return hashlib.sha256((self.root / name).read_bytes()).hexdigest()[:16]
+        return hashlib.sha256(self.checks + (self.root / name).read_bytes()).hexdigest()[:16]
 
     @functools.lru_cache(maxsize=None)
     def included(self, name: str) -> frozenset[str]:
