@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/wire/control.h"
+#include "engine/wire/level.h"
 #include "tests/sim/asked.h"
 #include "tests/sim/run.h"
 
@@ -338,6 +339,12 @@ static void echo_send_present(
         echo_break(echo, heard, "a PRESENT that asks, to one who is no member");
 }
 
+static bool refuses_level(const struct wire_view *view)
+{
+    return view->header.type == WIRE_REFUSE &&
+           ((const struct wire_refuse *)view->frames)->version_min == LEVEL_REFUSED_VERSION;
+}
+
 static void echo_send(struct echo *echo, const struct world_heard *heard)
 {
     const struct wire_packet *header = heard->packet;
@@ -353,6 +360,8 @@ static void echo_send(struct echo *echo, const struct world_heard *heard)
         echo_send_replies(echo, heard, &view);
     else if (header->type == WIRE_PRESENT)
         echo_send_present(echo, heard, (const struct wire_present *)view.frames);
+    else if (refuses_level(&view)) /* instead of the PRESENT that would answer */
+        echo_answer(echo, heard, WIRE_PRESENT, header->number);
     else if (header->type != WIRE_CONTROL)
         echo_answer(echo, heard, header->type, header->number);
     else if (echo_member(echo, heard->other, &end) == 0)
