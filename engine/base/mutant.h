@@ -179,6 +179,8 @@
     X(late_ack_frees_credit, "a peer that works off its queue gets the whole credit on top")       \
     X(late_ack_frees_nothing, "a link whose probes were lost idles until its next timeout")        \
     X(repeated_ack_finds_loss, "packets that a peer withholds are sent again without a pause")     \
+    X(dropped_joiner_fetches, "a joiner that was dropped, and keeps its data, goes on fetching")   \
+    X(datagram_on_dead_link, "frames that no link repeats are sent to peers that are gone")        \
     X(writes_sent_on_twice, "a head that has stopped serving answers its open writes again")       \
     X(withheld_in_silence, "a worker that withholds a packet sends no acknowledgement")            \
     X(whole_credit_after_timeout, "each timeout sends a whole credit of packets again")            \
@@ -307,6 +309,7 @@
     X(quota_flutters, "the quota follows each small change")                                       \
     /* members come and go: clients */                                                             \
     X(unknown_is_logged, "a head logs operations that its service does not know")                  \
+    X(refusals_hide_timeouts, "a client whose calls are refused never searches the path's MTU")    \
     X(ring_pause_kept, "a new ring is fetched late since fetches before the last were in vain")    \
     X(ring_older_taken, "a client takes a ring older than the one it has")                         \
     X(moved_renumbered, "a write in flight gets another number when its head changes")             \

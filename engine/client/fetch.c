@@ -229,6 +229,11 @@ static void reported_by(struct client_core *core, uint16_t member)
     core->ring_reporter = core->ring->member[member].address;
     if (!fetch->active || !fetch->first || core->now_ns < core->ring_reported_ns)
         return;
+    /* While calls are refused, the fetch begins again before it times out. So the longest pause
+     * counts as a timeout, or a path that drops long packets would never be noticed. */
+    if (fetch->tries != 0 && core->ring_reporters > REPORTED_DOUBLINGS &&
+        !MUTANT(refusals_hide_timeouts))
+        core->ring_unanswered++;
     ask_reporter(core, fetch); /* the node that was asked may be gone */
     restart(core, fetch);
 }

@@ -3,6 +3,9 @@
  * A chain changed twice within a millisecond, as when a member stops. The client fetched the first
  * ring at once and the second 10 ms later: the pause after fetches that had brought nothing stayed
  * in force after one that brought a ring.
+ *
+ * A path began to drop long packets while calls were refused for an old ring. Each refusal began
+ * the fetch again, so it never timed out, and the client never tried shorter packets.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -51,9 +54,34 @@ static void a_second_change_is_fetched_as_soon_as_the_first(void **state)
     fake_result_free(&result);
 }
 
+static bool is_too_long(struct fake *fake, struct fake_packet *packet)
+{
+    (void)fake;
+    return packet->bytes + WIRE_IP_UDP_BYTES > 1400;
+}
+
+static void refused_calls_do_not_hide_a_smaller_mtu(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_new();
+    struct fake_result result;
+    fake->config.ring_poll_ns = 20 * MS; /* every timeout is longer than the longest pause */
+    fake_start(fake);
+    assert_int_equal(
+        fake_submit(fake, WIRE_OP_PUT, fake_key(fake, 0, 0), "v", 1, 0, 1000 * MS, &result), 0);
+    fake_settle(fake);
+    fake->harm = is_too_long;
+    next_ring(fake);
+    assert_true(refused_until(fake, 2, 150 * MS) < 100 * MS);
+    fake_free(fake);
+    fake_result_free(&result);
+}
+
 TEST_GROUP(ring_fetched_late)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_second_change_is_fetched_as_soon_as_the_first)};
+        cmocka_unit_test(a_second_change_is_fetched_as_soon_as_the_first),
+        cmocka_unit_test(refused_calls_do_not_hide_a_smaller_mtu),
+    };
     return GROUP_RUN(tests);
 }
