@@ -74,6 +74,8 @@ foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach
 test('sim-unequal', torc_sim, args: ['--unequal', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
+test('sim-trains', torc_sim, args: ['--trains', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'], suite: 'sim',
+  timeout: 300)
 test('sim-golden', python, args: [sim_replay, 'golden', torc_sim], suite: 'sim', timeout: 60)
 test('sim-refuse', python, args: [sim_replay, 'refuse', torc_sim], suite: 'sim')
 test('sim-seeds', python, args: [sim_replay, 'seeds', torc_sim, meson.current_source_dir() / 'bugs'],

@@ -83,7 +83,7 @@ static void link_forget(struct worker *worker, uint32_t number)
     const size_t peer = adopt_peer(worker, link->member, link->peer_worker);
     struct vnode_datagram datagram;
     chain_end_packet(chains, &chains->link[number]);
-    if (link->ack_since_ns != 0 && !link->dead && !MUTANT(link_forgotten_unanswered) &&
+    if (link->ack_since_ns != 0 && !MUTANT(link_forgotten_unanswered) &&
         vnode_datagram_open(&worker->vnodes, number, &datagram))
         vnode_datagram_send(&worker->vnodes, &datagram);
     worker->number_by_peer[peer] = link->next_number; /* never used twice (rule 3) */

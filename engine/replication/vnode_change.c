@@ -184,6 +184,8 @@ void vnode_stay_outside(struct vnode_set *set, uint32_t vnode)
         return;
     vnode_send_on(set, vnode);
     vnode_give_up(set, vnode);
+    if (!MUTANT(dropped_joiner_fetches))
+        vnode_join_end(set, vnode); /* nobody would answer, and other joiners need its fetch */
     chain->refuses |= CHAIN_REFUSES_OUTSIDE;
 }
 

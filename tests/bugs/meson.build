@@ -19,6 +19,7 @@ bugs_groups = [
   'damaged_snapshot_not_missed',
   'disk_thread_takes_signals',
   'drain_behind_lost_member',
+  'dropped_joiner_fetches',
   'empty_voter_forgotten',
   'epoch_for_each_frame',
   'failing_join_stops_its_source',

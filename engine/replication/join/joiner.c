@@ -120,8 +120,11 @@ void vnode_join_begin(struct vnode_set *set, uint32_t vnode)
 
 void vnode_join_end(struct vnode_set *set, uint32_t vnode)
 {
+    struct vnode *state = &set->vnode[vnode];
     fetch_end(set, vnode);
     join_unlist(set, vnode);
+    if (state->join != VNODE_JOIN_NONE && state->join != VNODE_JOIN_ASK)
+        state->join = VNODE_JOIN_CLEAR; /* an incomplete state is of no use without its fetch */
 }
 
 /* The joiner has everything up to the agreed number: from now on it acknowledges. */

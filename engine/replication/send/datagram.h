@@ -16,10 +16,11 @@ struct vnode_datagram {
     struct link *link;
 };
 
-/* Begins an empty packet to the link's peer. False, counted: there is no send buffer. */
+/* Begins an empty packet to the link's peer. False: the link is dead, or there is no send buffer,
+ * which is counted. */
 bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram);
 
-/* Begins a packet with one frame of the vnode, and returns it. NULL: no link, or no buffer. */
+/* Begins a packet with one frame of the vnode, and returns it. NULL: no peer, or no buffer. */
 void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
     enum wire_frame_type type, uint32_t bytes, struct vnode_datagram *datagram);
 
