@@ -39,7 +39,7 @@ def read_backup(data: bytes) -> tuple[dict[tuple[str, str], list[Any]], set[int]
             if start == 0:
                 at += (8 if key_bytes & EXPIRES else 0) + key_bytes % EXPIRES
                 item = keys[names[bucket], body[at - key_bytes % EXPIRES:at].decode()] = [version, ""]
-            item[1] += body[at:at + part].decode()
+            item[1] += body[at:at + part].decode("latin-1")
             at += part
     return keys, kinds
 

@@ -172,13 +172,23 @@ static void take_probe(void *context, const struct torc_scanned *scanned)
         *(uint8_t *)context = BACKUP_UNCONFIRMED;
 }
 
+/* False if the ring says that the partition has no replica, in the client's bucket. */
+static bool has_replica(const struct torc_client *client, uint32_t partition)
+{
+    const struct ring *ring = client_ring_table(client);
+    const struct ring_bucket *bucket =
+        ring_bucket_find(ring->bucket, ring->buckets, client->bucket);
+    return bucket != NULL && ring->chain_length[ring->class[bucket->class].first + partition] != 0;
+}
+
 bool backup_replicas(struct backup_group *group)
 {
     struct backup_writer *writer = group->writer;
     const struct backup_summary *file = &writer->summary;
-    /* Ask all partitions at once, so that those without a replica cost one timeout together. */
+    /* Ask all partitions at once, so that those whose replicas are silent cost one timeout
+     * together. */
     for (uint32_t p = 0; p < group->partitions; p++)
-        if (group->reason[p] == BACKUP_UNREACHABLE)
+        if (group->reason[p] == BACKUP_UNREACHABLE && has_replica(group->client, p))
             (void)scan(group, p * TORC_SCAN_PARTITION, take_probe, &group->reason[p]);
     settle(group);
     struct piece *piece = malloc(sizeof *piece);

@@ -131,10 +131,11 @@ static int write_file(struct backup_writer *writer, const char *path)
     }
     if (!backup_finish(writer))
         return CLI_NO;
+    const bool is_file = writer->path != NULL;
     if (writer->diverted)
         cli_say(cli, "%s stays as it is, since an incomplete backup replaces no file", path);
-    return print_report(cli, &(struct report){.to = writer->path != NULL ? stdout : stderr,
-                                 .path = writer->diverted ? writer->path : path,
+    return print_report(cli, &(struct report){.to = is_file ? stdout : stderr,
+                                 .path = is_file && writer->diverted ? writer->path : path,
                                  .what = "written",
                                  .bytes = writer->bytes,
                                  .summary = &writer->summary});
