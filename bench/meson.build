@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # Benchmarks, in C but for the wrapper around Google Benchmark. Suite bench runs each for a moment,
-# to see that it works; the figures come from running it by hand (docs/PERFORMANCE.md).
+# to see that it works; the figures come from running it by hand (docs/reference/performance.md).
 bench_memory = files('memory.c')
 
 # Sanitizers' times say nothing, and their two compilers seldom link together.
@@ -78,7 +78,7 @@ if get_option('dpdk')
   endforeach
 
   # The guard of the hot path: counts, which are alike everywhere with this compiler and these flags.
-  # docs/PERFORMANCE.md has the counts that these are a tenth above.
+  # docs/reference/performance.md has the counts that these are a tenth above.
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
     instructions = find_program('instructions')
     foreach guard : [['1', '4290', '60'], ['8', '3650', '30']]

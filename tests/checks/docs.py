@@ -7,7 +7,7 @@ file and planted bug in the table of rules (docs/CONCEPTS.md) exists. Every "rul
 sources is in that table. Every function in a table of docs/ARCHITECTURE.md is in a source file that
 its row links. The C code in docs/CLIENT.md is in an example, which a test compiles and runs. Every
 message that docs/OPERATIONS.md explains is in the sources. README.md has no figure that
-docs/PERFORMANCE.md lacks.
+docs/reference/performance.md lacks.
 
 usage: docs.py ROOT | docs.py --self-test
 """
@@ -24,7 +24,7 @@ SOURCES = ("include", "engine", "drivers", "tests")
 
 
 def pages(root: pathlib.Path) -> list[pathlib.Path]:
-    return [*sorted(root.glob("*.md")), *sorted((root / "docs").glob("*.md")),
+    return [*sorted(root.glob("*.md")), *sorted((root / "docs").rglob("*.md")),
             *sorted((root / "tests").glob("*/README.md"))]
 
 
@@ -113,11 +113,11 @@ def broken_commands(root: pathlib.Path) -> Iterator[str]:
 
 
 def broken_figures(root: pathlib.Path) -> Iterator[str]:
-    known = set(re.findall(r"[\d.,]+", (root / "docs/PERFORMANCE.md").read_text()))
+    known = set(re.findall(r"[\d.,]+", (root / "docs/reference/performance.md").read_text()))
     table = (root / "README.md").read_text().partition("## Figures\n")[2].partition("\n## ")[0]
     for cell in re.findall(r"(?<=\| )[\d.,]{3,}(?= \|)", table):
         if re.search(r"[.,]", cell) and cell not in known:
-            yield f"README.md: docs/PERFORMANCE.md does not have the figure {cell}"
+            yield f"README.md: docs/reference/performance.md does not have the figure {cell}"
 
 
 def complain(root: pathlib.Path) -> list[str]:
@@ -138,7 +138,7 @@ def self_test() -> int:
         for name, text in {
             "README.md": "[a](docs/CONCEPTS.md#words) [b](gone.md) [c](docs/CONCEPTS.md#gone)\n"
                          "```\n[not a link](nowhere.md)\n```\n## Figures\n| 1,286 | 2.97 |\n",
-            "docs/PERFORMANCE.md": "| 1,286 |\n",
+            "docs/reference/performance.md": "| 1,286 |\n",
             "docs/CONCEPTS.md": "# Words\n| [1. One](#words) | `engine/a.c`, `engine/b.c` "
                                 "| `known`, `unknown` |\n",
             "engine/base/mutant.h": 'X(known, "")\n',

@@ -296,7 +296,7 @@ static void a_long_life_leaves_nothing_behind(void **state)
     fixture_kv_free(&store);
 }
 
-/* 100 million of them fit 15 GB (docs/PERFORMANCE.md, "Targets"). */
+/* 100 million of them fit 15 GB. */
 static void a_small_key_takes_at_most_150_bytes(void **state)
 {
     (void)state;
