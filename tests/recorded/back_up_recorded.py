@@ -23,7 +23,7 @@ INCOMPLETE = 5
 
 
 def read_backup(data: bytes) -> tuple[dict[tuple[str, str], list[Any]], set[int]]:
-    """Returns [version, value] by (bucket, key), and the kinds of all blocks."""
+    """Returns [version, value, expiry or None] by (bucket, key), and the kinds of all blocks."""
     names, keys, kinds = {}, {}, set()
     item: list[Any] = []
     while data:
@@ -37,8 +37,9 @@ def read_backup(data: bytes) -> tuple[dict[tuple[str, str], list[Any]], set[int]
             version, _, start, key_bytes, part, bucket = struct.unpack_from("<QIIHHH", body, at)
             at += 24
             if start == 0:
-                at += (8 if key_bytes & EXPIRES else 0) + key_bytes % EXPIRES
-                item = keys[names[bucket], body[at - key_bytes % EXPIRES:at].decode()] = [version, ""]
+                expiry = struct.unpack_from("<Q", body, at)[0] if key_bytes & EXPIRES else None
+                at += (8 if expiry else 0) + key_bytes % EXPIRES
+                item = keys[names[bucket], body[at - key_bytes % EXPIRES:at].decode()] = [version, "", expiry]
             item[1] += body[at:at + part].decode("latin-1")
             at += part
     return keys, kinds
@@ -64,9 +65,14 @@ def back_up(torc: str, directories: list[Path]) -> tuple[dict[tuple[str, str], l
 def check(keys: dict[tuple[str, str], list[Any]], said: dict[str, Any]) -> None:
     for key, right in said["keys"].items():
         found = keys.get(("default", key))
-        assert any(is_right(found, each) for each in right or [None]), (key, found, right)
+        assert any(is_right(found and found[:2], each) for each in right or [None]), (key, found, right)
+    expiries = said.get("expiries", {})
     for bucket, values in said.get("buckets", {}).items():
-        assert {key: item[1] for (name, key), item in keys.items() if name == bucket} == values, bucket
+        saved = {key: item[1] for (name, key), item in keys.items() if name == bucket and key not in expiries}
+        assert saved == values, bucket
+    for key, expiry in expiries.items():
+        found = keys.get(("tagged", key))
+        assert (found and found[2]) == expiry, (key, found, expiry)
 
 
 def back_up_recording(torc: str, recording: Path) -> None:
