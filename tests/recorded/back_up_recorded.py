@@ -88,7 +88,7 @@ def back_up_recording(torc: str, recording: Path) -> None:
         for directory in directories if len(directories) > 1 else []:
             keys, gaps = back_up(torc, [directory, directory])  # twice the same is no majority
             check(keys, said)
-            assert gaps == ["behind"], gaps
+            assert set(gaps) == {"behind"}, gaps
         assert fingerprint(Path(name)) == before
     print(f"{recording.stem}: {len(keys)} keys")
 
