@@ -302,8 +302,10 @@ static void submitted_change_ended(
 int client_change_submit(struct torc_client *client, const struct wire_admin *question,
     uint64_t timeout_ns, torc_changed_callback callback, void *context)
 {
-    const int status = client_core_admin(
-        client->core, question, client_deadline(timeout_ns), submitted_change_ended, client);
+    int status = client_ready(client);
+    if (status == 0)
+        status = client_core_admin(
+            client->core, question, client_deadline(timeout_ns), submitted_change_ended, client);
     if (status != 0)
         return status;
     client->changed = callback;

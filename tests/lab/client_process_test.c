@@ -221,6 +221,20 @@ static bool only_closes(struct torc_client *client)
     return callbacks == 0;
 }
 
+static void note_change(void *context, const struct torc_changed *result)
+{
+    *(bool *)context = result->status == TORC_STATUS_OK;
+}
+
+static bool begins_with_a_change(struct torc_client *client)
+{
+    const struct torc_bucket_info wanted = {.name = "of-child"};
+    bool is_done = false;
+    return torc_client_bucket_submit(
+               client, TORC_BUCKET_CREATE, &wanted, 0, LONG_NS, note_change, &is_done) == 0 &&
+           torc_client_poll(client, LONG_NS) == 1 && is_done;
+}
+
 static bool keeps_a_file_with_the_sockets_number(struct torc_client *client)
 {
     const int number = client->descriptor;
@@ -237,6 +251,7 @@ static void children_are_new_clients_and_leave_the_parent_alone(void **state)
     in_child(client, adds_as_a_new_client);
     in_child(client, has_a_child_that_adds_too);
     in_child(client, only_closes);
+    in_child(client, begins_with_a_change);
     in_child(client, keeps_a_file_with_the_sockets_number);
     while (torc_client_pending(client) > 0)
         torc_client_poll(client, LONG_NS);
