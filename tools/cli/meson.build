@@ -2,7 +2,7 @@
 #
 # The command line.
 # Options, and what load and bench share.
-cli_parts = static_library('torc_cli', files('common.c', 'describe.c', 'help.c', 'options.c',
+cli_parts = static_library('torc_cli', files('common.c', '../common/describe.c', '../common/help.c', 'options.c',
   'terminal.c', 'values.c', '../load/plot.c', '../load/report.c', '../load/run.c', '../load/search.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson)
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
