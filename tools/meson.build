@@ -5,7 +5,7 @@ subdir('common')
 subdir('daemon/http')
 torcd = executable('torcd', files('daemon/main.c', 'common/notify.c'),
   c_args: '-D_GNU_SOURCE',
-  link_args: engine_lto_args, dependencies: [host_dep, http_dep, processor_dep], install: true,
+  link_args: engine_lto_args, dependencies: [host_dep, http_dep, options_dep, processor_dep], install: true,
   install_dir: get_option('sbindir'))
 # The load generator, without I/O. Tests of simulated clusters use it, too.
 load_generator_dep = declare_dependency(dependencies: cc.find_library('m'), link_with: static_library('load_generator',
@@ -20,7 +20,7 @@ torc = executable('torc', torc_main, files('cli/bench_socket.c'), c_args: torc_a
 if lua.found()
   subdir('redis')
   torc_redis = executable('torc-redis', files('redis/main.c', 'common/notify.c', 'redis/settings.c'), c_args: torc_args,
-    dependencies: [redis_server_dep, libtorc_dep, host_config_dep, processor_dep], install: true,
+    dependencies: [redis_server_dep, libtorc_dep, options_dep, processor_dep], install: true,
     install_dir: get_option('sbindir'))
 endif
 if meson.can_run_host_binaries()

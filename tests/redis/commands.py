@@ -13,7 +13,7 @@ from pathlib import Path
 def main() -> None:
     program, page = sys.argv[1:]
     said = subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
-    has = set(said.split("Commands:")[1].upper().split())
+    has = set(said.split("Commands:")[1].split("\n\n")[0].upper().split())
     table = Path(page).read_text(encoding="utf-8").split("## Commands")[1].split("\n\n")[1]
     named = re.findall(r"`([A-Z]+)`", table)
     wrong = has.symmetric_difference(named) | {name for name in named if named.count(name) > 1}

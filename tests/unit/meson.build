@@ -95,6 +95,8 @@ foreach script : ['client_cli', 'torc_check', 'torc_log']
   test('unit-' + script.replace('_', '-'), python, args: [files('tools' / script + '.py'), torc.full_path()], depends: torc,
     suite: 'unit')
 endforeach
+test('unit-command-lines', python, args: [files('tools/command_lines.py'), torc, torcd, get_variable('torc_redis', [])],
+  suite: 'unit', timeout: 120)
 qemu = find_program('qemu-x86_64', required: false)
 # A sanitizer's memory is more than the emulator gives.
 if qemu.found() and processor_needs.contains('avx2') and get_option('b_sanitize') == 'none'

@@ -3,9 +3,8 @@
  * The command line: its verbs, and what they share.
  *
  *   main.c       finds the verb          cmd_*.c       one file for each family of verbs
- *   options.c    parses its arguments    ring_view.c   a ring, from a cluster or computed
- *   values.c     shared options          help.c        --help, from the verbs' tables
- *   common.c     clients, errors, JSON   describe.c    the same tables as JSON
+ *   options.c    checks its arguments    ring_view.c   a ring, from a cluster or computed
+ *   values.c     shared options          common.c      clients, errors, JSON
  */
 #ifndef CLI_CLI_H
 #define CLI_CLI_H
@@ -18,6 +17,7 @@
 #include <torc/client.h>
 
 #include "engine/ring/ring.h"
+#include "tools/common/options.h"
 
 enum cli_exit {
     CLI_DONE = 0,
@@ -91,16 +91,6 @@ struct cli {
     const char **literal; /* the first argument behind "--", or one past the last */
 };
 
-/* An option. A table of options ends with a row of zeros. */
-struct cli_row {
-    const char *name;
-    const char *value; /* what it is called in --help; NULL: none follows */
-    const char *what;
-    unsigned bit; /* enum cli_option: the verbs that take it; 0 in a verb's own table */
-    /* Stores the value. Returns what is wrong with it, or NULL. */
-    const char *(*take)(struct cli *cli, const char *value);
-};
-
 /* Defines the `take` of an option that is one assignment, which may name `cli` and `value`. */
 #define CLI_TAKE(name, assignment)                                                                 \
     static const char *name(struct cli *cli, const char *value)                                    \
@@ -130,40 +120,6 @@ struct cli_row {
         return fault;                                                                              \
     }
 
-/* A word of --help and what it means. Lists end with a row of zeros. */
-struct cli_item {
-    const char *name, *text;
-};
-#define CLI_ITEMS(...)                                                                             \
-    (const struct cli_item[])                                                                      \
-    {                                                                                              \
-        __VA_ARGS__,                                                                               \
-        {                                                                                          \
-            0                                                                                      \
-        }                                                                                          \
-    }
-
-/*
- * A verb. Its help, its section of the manual and its completion are made from this table. Texts
- * are paragraphs with an empty line between two, and are wrapped when they are printed.
- */
-struct cli_verb {
-    const char *name;
-    const char *usage;               /* behind "torc NAME ": a line for each form */
-    const char *what;                /* one line, for the list of verbs */
-    const char *more;                /* NULL: `what` says it all */
-    const struct cli_item *words;    /* what its first argument may be; NULL: anything */
-    const struct cli_item *exits;    /* its exit statuses; NULL: those of all verbs */
-    const struct cli_item *fields;   /* of the object that --json prints */
-    const struct cli_item *examples; /* the command without "torc ", and what it does */
-    const char *also;                /* NULL, or words that people type for it: "set store" */
-    unsigned options;                /* enum cli_option */
-    const struct cli_row *own;       /* options that no other verb has; NULL: none */
-    int arguments_min, arguments_max;
-    int (*run)(struct cli *cli);
-    int variant; /* tells apart the verbs that share one `run` */
-};
-
 extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[],
     cli_verbs_stats[], cli_verbs_load[], cli_verbs_check[], cli_verbs_member[], cli_verbs_log[],
     cli_verbs_snapshot[], cli_verbs_compare[], cli_verbs_bench[], cli_verbs_call[],
@@ -172,17 +128,16 @@ extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[
 
 /* ---- options.c ---- */
 
-/* Returns option number `index` of a verb, its own options first; NULL after the last. */
-const struct cli_row *cli_option_at(const struct cli_verb *verb, size_t index);
+extern const struct cli_program cli_torc;
+
+/* Exit statuses: the default; of verbs that read keys; of verbs that never exit with 3. */
+extern const struct cli_item cli_exits[], cli_exits_read[], cli_exits_show[];
 
 /* Parses arguments into *cli, and runs the verb or prints its help. Returns the exit status. */
 int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **values);
 
 /* Returns how many of the values are leading options and their values. */
 int cli_options_before(int count, char **values);
-
-/* For an option of redis-cli, such as -p: what torc has instead, after "; ". Otherwise "". */
-const char *cli_instead_of(const char *option);
 
 /* ---- values.c ---- */
 
@@ -202,19 +157,6 @@ const char *cli_take_expiry(const char *text, uint64_t *out);     /* "10s", "2h"
 
 /* Parses how long a key lives. False if the text is no time, or more than 1000 years. */
 bool cli_lifetime_us(const char *text, uint64_t *us);
-
-/* ---- help.c ---- */
-
-/* Exit statuses: the default; of verbs that read keys; of verbs that never exit with 3. */
-extern const struct cli_item cli_exits[], cli_exits_read[], cli_exits_show[];
-
-void cli_help(const struct cli_verb *verb);
-void cli_print_items(FILE *to, const struct cli_item *item);
-
-/* ---- describe.c ---- */
-
-/* Prints the help of all verbs as one JSON object. */
-void cli_describe(const struct cli_verb *const *families, size_t count);
 
 /* ---- common.c ---- */
 

@@ -50,8 +50,9 @@ static const struct cli_verb *find(const char *name, const char *before)
         meant = nearest.word;
     char shown[256];
     name = printable_line(name, shown, sizeof shown);
-    if (*cli_instead_of(before) != 0) /* then `name` is its value, and may be a password */
-        fprintf(stderr, "torc: unknown option %s%s\n", before, cli_instead_of(before));
+    if (*cli_instead_of(&cli_torc, before) !=
+        0) /* then `name` is its value, and may be a password */
+        fprintf(stderr, "torc: unknown option %s%s\n", before, cli_instead_of(&cli_torc, before));
     else if (meant != NULL)
         fprintf(stderr, "torc: unknown verb %s; did you mean torc %s?\n", name, meant);
     else
@@ -118,12 +119,17 @@ static int help(const char *name)
     if (name == NULL) {
         usage(stdout);
     } else if (strcmp(name, "--json") == 0) {
-        cli_describe(families, CLI_COUNT(families));
+        json_t *verbs = json_array();
+        for (unsigned i = 0; i < CLI_COUNT(families); i++)
+            for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++)
+                json_array_append_new(verbs, cli_describe(&cli_torc, verb));
+        cli_print_json(
+            json_pack("{so so}", "verbs", verbs, "exits", cli_describe_items(cli_exits)));
     } else {
         const struct cli_verb *verb = find(name, "");
         if (verb == NULL)
             return CLI_USAGE;
-        cli_help(verb);
+        cli_help(&cli_torc, verb);
     }
     return CLI_DONE;
 }

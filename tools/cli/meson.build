@@ -2,11 +2,11 @@
 #
 # The command line.
 # Options, and what load and bench share.
-cli_parts = static_library('torc_cli', files('common.c', '../common/describe.c', '../common/help.c', 'options.c',
+cli_parts = static_library('torc_cli', files('common.c', 'options.c',
   'terminal.c', 'values.c', '../load/plot.c', '../load/report.c', '../load/run.c', '../load/search.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson)
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
-  dependencies: [libtorc_dep, host_config_dep, jansson, load_generator_dep])
+  dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
 # All but main and the ports of bench: torc has sockets, build/bench/torc-dpdk has DPDK, too.
 torc_verbs = static_library('torc_verbs',
   files('backup_cluster.c', 'backup_directories.c', 'backup_read.c', 'backup_replicas.c', 'backup_summary.c',

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The arguments of a verb: one loop over them.
+ * Takes and checks the options and arguments of a verb, and runs it.
  */
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,79 +12,62 @@
 #include "drivers/config/nearest.h"
 #include "tools/cli/cli.h"
 
-/* ---- which option ---- */
+const struct cli_item cli_exits[] = {
+    {"0", "done"},
+    {"1", "not found, refused, or failed; the message says why"},
+    {"2", "the command line is wrong"},
+    {"3", "no answer in time: a write or change may or may not have taken effect"},
+    {"4", "the cluster cannot be reached"},
+    {0},
+};
 
-const struct cli_row *cli_option_at(const struct cli_verb *verb, size_t index)
-{
-    for (const struct cli_row *row = verb->own; row != NULL && row->name != NULL; row++)
-        if (index-- == 0)
-            return row;
-    for (const struct cli_row *row = cli_rows; row->name != NULL; row++)
-        if ((row->bit & verb->options) != 0 && index-- == 0)
-            return row;
-    return NULL;
-}
+const struct cli_item cli_exits_read[] = {
+    {"0", "done"},
+    {"1", "not found, or refused"},
+    {"2", "the command line is wrong"},
+    {"3", "a node was asked, but no answer came in time; nothing was changed, so try again"},
+    {"4", "the cluster, or the node that has the key, cannot be reached"},
+    {0},
+};
 
-/* Returns the verb's option that `text` names, as "--name" or "--name=value". NULL: none. */
-static const struct cli_row *find(const struct cli_verb *verb, const char *text)
-{
-    const char *name = strcmp(text, "-h") == 0 ? "--help" : text;
-    const size_t length = strcspn(name, "=");
-    const struct cli_row *row;
-    for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
-        if (strlen(row->name) == length && strncmp(row->name, name, length) == 0)
-            break;
-    return row;
-}
+const struct cli_item cli_exits_show[] = {
+    {"0", "done"},
+    {"1", "not found, refused, or incomplete"},
+    {"2", "the command line is wrong"},
+    {"4", "the cluster cannot be reached"},
+    {0},
+};
 
-/* "-" and "-5" are values. */
-static bool is_option(const char *text)
-{
-    return text[0] == '-' && text[1] != 0 && (text[1] < '0' || text[1] > '9');
-}
+static const struct cli_item of_redis_cli[] = {{"-h", "; for a host, use --seed HOST"},
+    {"-p", "; for a port, use --seed HOST:PORT"}, {"-n", "; for a database, use --bucket NAME"},
+    {"-a", "; for a password, name an account's file in TORC_KEYS (torc help account)"}, {0}};
+
+const struct cli_program cli_torc = {
+    .name = "torc", .shared = cli_rows, .instead = of_redis_cli, .exits = cli_exits};
 
 int cli_options_before(int count, char **values)
 {
     const struct cli_verb any = {.options = ~0u};
-    int at = 0;
-    while (at < count && is_option(values[at])) {
-        const struct cli_row *row = find(&any, values[at]);
-        at += row != NULL && row->value != NULL && strchr(values[at], '=') == NULL ? 2 : 1;
-    }
-    return at < count ? at : count;
+    struct cli_parser parser = {
+        .program = &cli_torc, .verb = &any, .next = values, .end = values + count};
+    for (enum cli_token token; (token = cli_next(&parser)) != CLI_TOKEN_END;)
+        if (token == CLI_TOKEN_ARGUMENT)
+            return (int)(parser.next - 1 - values);
+    return count;
 }
 
 /* ---- what is wrong ---- */
 
-const char *cli_instead_of(const char *option)
+static int unknown_option(const struct cli *cli, const struct cli_parser *parser)
 {
-    static const struct cli_item instead[] = {{"-h", "; for a host, use --seed HOST"},
-        {"-p", "; for a port, use --seed HOST:PORT"}, {"-n", "; for a database, use --bucket NAME"},
-        {"-a", "; for a password, name an account's file in TORC_KEYS (torc help account)"}};
-    for (size_t i = 0; i < CLI_COUNT(instead); i++)
-        if (strcmp(option, instead[i].name) == 0)
-            return instead[i].text;
-    return "";
-}
-
-static int unknown_option(
-    const struct cli *cli, const struct cli_verb *verb, const char *text, size_t length)
-{
-    char typed[32];
-    struct nearest nearest = {.typed = typed};
-    snprintf(typed, sizeof typed, "%.*s", (int)length, text);
-    if (text[1] != '-')
-        return CLI_FAIL(cli, CLI_USAGE,
-            "unknown option %s; if this is a value, put -- before it: torc %s ... -- %s%s", text,
-            verb->name, text, cli_instead_of(text));
-    const struct cli_row *row;
-    for (size_t i = 0; (row = cli_option_at(verb, i)) != NULL; i++)
-        nearest_try(&nearest, row->name);
-    if (nearest.word != NULL)
-        cli_say(cli, "unknown option %s; did you mean %s?", typed, nearest.word);
+    const char *word = parser->value, *meant = cli_meant(parser);
+    if (word[1] != '-')
+        cli_say(cli, "unknown option %s; if this is a value, put -- before it: torc %s ... -- %s%s",
+            word, cli->verb, word, cli_instead_of(&cli_torc, word));
+    else if (meant != NULL)
+        cli_say(cli, "unknown option %s; did you mean %s?", parser->name, meant);
     else
-        cli_say(
-            cli, "unknown option %.*s; torc %s --help lists them", (int)length, text, verb->name);
+        cli_say(cli, "unknown option %s; torc %s --help lists them", parser->name, cli->verb);
     return CLI_USAGE;
 }
 
@@ -129,25 +111,17 @@ static int check_arguments(const struct cli *cli, const struct cli_verb *verb)
 
 /* ---- the loop ---- */
 
-/* One option at values[*at], which moves past its value. */
-static int take_option(
-    struct cli *cli, const struct cli_verb *verb, int count, char **values, int *at)
+static int take_option(struct cli *cli, const struct cli_parser *parser, enum cli_token token)
 {
-    const char *text = values[*at];
-    const size_t length = strcspn(text, "=");
-    const struct cli_row *option = find(verb, text);
-    if (option == NULL)
-        return unknown_option(cli, verb, text, length);
-    const char *value = text[length] == '=' ? text + length + 1 : NULL;
-    if (option->value != NULL && value == NULL && *at + 1 < count)
-        value = values[++*at];
-    if ((option->value != NULL) != (value != NULL))
-        return CLI_FAIL(cli, CLI_USAGE, "%s %s", option->name,
-            option->value != NULL ? "needs a value" : "takes no value");
-    const char *why = option->take(cli, value);
+    if (token == CLI_TOKEN_UNKNOWN)
+        return unknown_option(cli, parser);
+    if (token != CLI_TOKEN_OPTION)
+        return CLI_FAIL(cli, CLI_USAGE, "%s %s", parser->row->name,
+            token == CLI_TOKEN_LACKS_VALUE ? "needs a value" : "takes no value");
+    const char *why = parser->row->take(cli, parser->value);
     if (why == NULL)
         return CLI_DONE;
-    return CLI_FAIL(cli, CLI_USAGE, "%s %s: %s", option->name, value, why);
+    return CLI_FAIL(cli, CLI_USAGE, "%s %s: %s", parser->row->name, parser->value, why);
 }
 
 static void defaults(struct cli *cli)
@@ -172,19 +146,18 @@ static void defaults(struct cli *cli)
 /* 0, or CLI_USAGE after one line on stderr. */
 static int parse(struct cli *cli, const struct cli_verb *verb, int count, char **values)
 {
-    int literal = INT_MAX; /* the first argument behind "--" */
-    for (int i = 0; i < count; i++) {
-        if (literal == INT_MAX && strcmp(values[i], "--") == 0) {
-            literal = cli->arguments;
-        } else if (literal != INT_MAX || !is_option(values[i])) {
-            cli->argument[cli->arguments++] = values[i];
-        } else {
-            const int status = take_option(cli, verb, count, values, &i);
-            if (status != CLI_DONE)
-                return status;
-        }
+    struct cli_parser parser = {
+        .program = &cli_torc, .verb = verb, .next = values, .end = values + count};
+    enum cli_token token;
+    while ((token = cli_next(&parser)) != CLI_TOKEN_END && token != CLI_TOKEN_DASHES) {
+        if (token == CLI_TOKEN_ARGUMENT)
+            cli->argument[cli->arguments++] = parser.value;
+        else if (take_option(cli, &parser, token) != CLI_DONE)
+            return CLI_USAGE;
     }
-    cli->literal = cli->argument + (literal < cli->arguments ? literal : cli->arguments);
+    cli->literal = cli->argument + cli->arguments;
+    while (parser.next < parser.end)
+        cli->argument[cli->arguments++] = *parser.next++;
     return check_arguments(cli, verb);
 }
 
@@ -202,7 +175,7 @@ int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **valu
         cli->seed = seeds;
     }
     if (status == CLI_DONE && cli->help)
-        cli_help(verb);
+        cli_help(&cli_torc, verb);
     else if (status == CLI_DONE)
         status = verb->run(cli);
     if (cli->json)

@@ -3,7 +3,6 @@
  * torcd: one node as a process in the foreground. All it does is read its command line and wait
  * for a signal; the node is the library of include/torc/node.h.
  */
-#include <getopt.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -18,15 +17,14 @@
 #include <torc/node.h>
 #include <torc/version.h>
 
-#include "drivers/config/nearest.h"
 #include "drivers/config/printable.h"
 #include "drivers/host/host.h"
+#include "tools/common/daemon.h"
 #include "tools/common/notify.h"
 #include "tools/daemon/http/http.h"
 
 #define HTTP_PORT        7400u /* where the configuration names none */
 #define DRAIN_MS         5000u
-#define EXIT_USAGE       2
 #define SECOND_SIGNAL_MS 100
 #define COMPLAIN_MS      1000
 #define LOOK_NS          500000000u /* between two looks at the running node */
@@ -39,104 +37,72 @@ struct arguments {
     const char *const *eal; /* NULL-terminated, or NULL */
 };
 
-static void print_help(FILE *out)
-{
-    char drivers[128];
-    torc_node_drivers(drivers, sizeof drivers);
-    fprintf(out,
-        "usage: torcd [FILE] [--check] [-- EAL ARGUMENTS]\n"
-        "       torcd --config FILE [--check] [-- EAL ARGUMENTS]\n"
-        "\n"
-        "Runs one node of a torc cluster in the foreground and logs to standard error. SIGTERM\n"
-        "or SIGINT hands its partitions to the other nodes, finishes writes in progress and ends\n"
-        "the process with status 0; a second signal ends it at once. SIGHUP is ignored.\n"
-        "\n"
-        "All settings, such as port and memory, are in FILE, which is YAML. The torc.yaml of the\n"
-        "documentation explains each. Redis clients connect to torc-redis, not to torcd.\n"
-        "\n"
-        "  -c, --config FILE   the configuration (" HOST_CONFIG_DEFAULT ")\n"
-        "      --check         only check the configuration; status 0 if it is valid\n"
-        "  -h, --help          show this text\n"
-        "  -V, --version       show the version\n"
-        "\n"
-        "Drivers of this build: %s (net.driver).\n"
-        "Arguments after -- go to DPDK (its EAL options); none is needed.\n",
-        drivers);
-}
+static const struct cli_program program = {
+    .name = "torcd", .spelling = CLI_SPELL_GETOPT, DAEMON_PROGRAM};
 
-static int usage(const char *what, const char *which)
-{
-    fprintf(stderr, "torcd: %s%s; torcd --help lists the options\n", what, which);
-    return EXIT_USAGE;
-}
+enum { ROW_CONFIG, ROW_CHECK };
 
-static const struct option known[] = {
-    {"config", required_argument, NULL, 'c'},
-    {"check", no_argument, NULL, 'k'},
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},
-    {NULL, 0, NULL, 0},
-};
+static const struct cli_row rows[] = {
+    [ROW_CONFIG] = {"--config", "FILE", "the configuration (" HOST_CONFIG_DEFAULT ")", 0, NULL},
+    [ROW_CHECK] = {"--check", NULL, "only check the configuration; status 0 if it is valid", 0,
+        NULL},
+    {0}};
 
-/* What getopt did not understand, as it was written. */
-static int bad_option(int kind, char **argv)
-{
-    const char letter[3] = {'-', (char)optopt, 0};
-    const char *written = argv[optind - 1];
-    const bool is_long = written[0] == '-' && written[1] == '-';
-    if (kind == ':')
-        return usage("a value is missing after ", is_long ? written : letter);
-    struct nearest nearest = {.typed = is_long ? written + 2 : ""};
-    for (const struct option *i = known; i->name != NULL; i++)
-        nearest_try(&nearest, i->name);
-    if (nearest.word == NULL)
-        return usage("unknown option ", is_long || optopt == 0 ? written : letter);
-    fprintf(stderr, "torcd: unknown option %s; did you mean --%s?\n", written, nearest.word);
-    return EXIT_USAGE;
-}
+static char notes[256]; /* name the drivers of this build */
 
-/* The options and the name of the file, of arguments without what follows "--". As parse. */
-static int parse_own(int argc, char **argv, struct arguments *arguments)
-{
-    int option = 0;
-    while ((option = getopt_long(argc, argv, ":c:hV", known, NULL)) != -1) {
-        switch (option) {
-        case 'c':
-            arguments->config = optarg;
-            break;
-        case 'k':
-            arguments->check = true;
-            break;
-        case 'h':
-            print_help(stdout);
-            return EXIT_SUCCESS;
-        case 'V':
-            puts("torcd " TORC_VERSION);
-            return EXIT_SUCCESS;
-        default:
-            return bad_option(option, argv);
-        }
-    }
-    if (optind < argc && arguments->config == NULL)
-        arguments->config = argv[optind++];
-    return optind < argc ? usage("unexpected argument ", argv[optind]) : -1;
-}
+static const struct cli_verb verb = {
+    .usage = "[FILE] [--check] [-- EAL ARGUMENTS]\n--config FILE [--check] [-- EAL ARGUMENTS]",
+    .what = "runs a node of a torc cluster",
+    .more = "torcd runs in the foreground and logs to standard error. SIGTERM or SIGINT hands its "
+            "partitions to the other nodes, finishes writes in progress and ends the process with "
+            "status 0; a second signal ends it at once. SIGHUP is ignored.\n\n"
+            "All settings, such as port and memory, are in FILE, which is YAML. The torc.yaml of "
+            "the documentation explains each. Redis clients connect to torc-redis, not to torcd.",
+    .notes = notes,
+    .options = ~0u,
+    .own = rows};
 
-/* -1: run; else the process ends with it. */
+/* Returns DAEMON_RUN, or the exit status. */
 static int parse(int argc, char **argv, struct arguments *arguments)
 {
-    int own = 1;
-    while (own < argc && strcmp(argv[own], "--") != 0)
-        own++;
-    if (own + 1 < argc)
-        arguments->eal = (const char *const *)&argv[own + 1];
-    const int result = parse_own(own, argv, arguments);
-    if (result >= 0 || arguments->config != NULL)
-        return result;
+    struct cli_parser parser = {
+        .program = &program, .verb = &verb, .next = argv + 1, .end = argv + 1};
+    const char *first = NULL, *second = NULL; /* arguments */
+    char drivers[128];
+    int status;
+    torc_node_drivers(drivers, sizeof drivers);
+    snprintf(notes, sizeof notes,
+        "Drivers of this build: %s (net.driver).\n"
+        "Arguments after -- go to DPDK (its EAL options); none is needed.",
+        drivers);
+    while (parser.end < argv + argc && strcmp(*parser.end, "--") != 0)
+        parser.end++;
+    if (parser.end < argv + argc - 1)
+        arguments->eal = (const char *const *)parser.end + 1;
+    while (daemon_next(&parser, &status)) {
+        if (parser.row == &rows[ROW_CHECK])
+            arguments->check = true;
+        else if (parser.row == &rows[ROW_CONFIG])
+            arguments->config = parser.value;
+        else if (first == NULL)
+            first = parser.value;
+        else if (second == NULL)
+            second = parser.value;
+    }
+    if (status != DAEMON_RUN)
+        return status;
+    const char *extra = arguments->config != NULL ? first : second;
+    if (extra != NULL)
+        return daemon_usage(&program, "unexpected argument ", extra);
+    if (arguments->config == NULL)
+        arguments->config = first;
+    if (arguments->config != NULL)
+        return DAEMON_RUN;
     arguments->config = HOST_CONFIG_DEFAULT;
     if (access(arguments->config, F_OK) == 0)
-        return -1;
-    return usage("there is no " HOST_CONFIG_DEFAULT "; name the configuration: torcd FILE", "");
+        return DAEMON_RUN;
+    return daemon_usage(
+        &program, "there is no " HOST_CONFIG_DEFAULT "; name the configuration: torcd FILE", "");
 }
 
 /* Prints an error. Drops it after a second if standard error is blocked. */
@@ -324,7 +290,7 @@ int main(int argc, char **argv)
     struct torc_node *node = NULL;
     char error[TORC_NODE_ERROR_BYTES];
     int result = parse(argc, argv, &arguments);
-    if (result >= 0)
+    if (result != DAEMON_RUN)
         return result;
     struct torc_node_options options = {
         .config_path = arguments.config, .eal_arguments = arguments.eal};

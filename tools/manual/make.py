@@ -10,7 +10,7 @@ import sys
 
 from completion import bash, fish, zsh
 from page import daemon_page, torc_page
-from program import Item, read_help, read_verbs
+from program import Item, read_daemon, read_verbs
 from settings import settings_page
 
 CONFIG = Item("/etc/torc/torc.yaml", "the configuration: see torc.yaml(5)")
@@ -19,17 +19,16 @@ REDIS_CONFIG = Item("/etc/torc/redis.yaml", "the options without --, one on a li
 
 def main() -> None:
     folder, settings, torc_path, torcd_path, *redis_path = sys.argv[1:]
-    torc, torcd = read_verbs(torc_path), read_help(torcd_path)
-    redis = [read_help(path) for path in redis_path]
+    torc, torcd = read_verbs(torc_path), read_daemon(torcd_path)
+    redis = [read_daemon(path) for path in redis_path]
     files = {
         "torc.1": torc_page(torc),
-        "torcd.8": daemon_page(torcd, "runs a node of a torc cluster", CONFIG, "\\fBtorc.yaml\\fR(5), \\fBtorc\\fR(1)"),
+        "torcd.8": daemon_page(torcd, CONFIG, "\\fBtorc.yaml\\fR(5), \\fBtorc\\fR(1)"),
         "torc.yaml.5": settings_page(pathlib.Path(settings).read_text("utf-8"), torc.version),
         "_torc": zsh(torc, [torcd, *redis]),
         **{f"{program.name}.bash": bash(program) for program in (torc, torcd, *redis)},
         **{f"{program.name}.fish": fish(program) for program in (torc, torcd, *redis)},
-        **{"torc-redis.8": daemon_page(program, "lets Redis clients use a torc cluster", REDIS_CONFIG,
-                                       "\\fBtorcd\\fR(8), \\fBtorc\\fR(1)") for program in redis},
+        **{"torc-redis.8": daemon_page(program, REDIS_CONFIG, "\\fBtorcd\\fR(8), \\fBtorc\\fR(1)") for program in redis},
     }
     for name, text in files.items():
         pathlib.Path(folder, name).write_text(text, "utf-8")

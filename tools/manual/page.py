@@ -93,12 +93,15 @@ def torc_page(program: Program) -> str:
     return "\n".join(lines) + "\n"
 
 
-def daemon_page(program: Program, what: str, file: Item, others: str) -> str:
+def daemon_page(program: Program, file: Item, others: str) -> str:
     """Of torcd or torc-redis."""
-    lines = head(program.name, 8, program.version, what)
+    lines = head(program.name, 8, program.version, program.what)
     lines += synopsis(program.name, program.usage) + [".SH DESCRIPTION"] + text(program.about)[1:] + [".SH OPTIONS"]
     for option in program.options:
         lines += option_term(option)
-    lines += text(program.after) + [".SH FILES"] + term(file.name, file.text)
+    lines += text(program.after) + [".SH EXIT STATUS"]
+    for status in program.exits:
+        lines += term(status.name, status.text)
+    lines += [".SH FILES"] + term(file.name, file.text)
     lines += [".SH SEE ALSO", others]
     return "\n".join(lines) + "\n"

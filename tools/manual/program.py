@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What a program says of itself: `torc help --json`, or the --help of torcd and torc-redis."""
+"""What a program says of itself: `torc help --json`, or `--help --json` of torcd and torc-redis."""
 import json
 import re
 import subprocess
 from dataclasses import dataclass, field
-
-# "  -c, --config FILE   text"
-OPTION = re.compile(r"  (?:(?P<letter>-\w), |    )?(?P<name>--[a-z-]+)(?: (?P<value>\S+))?(?:  +(?P<text>.*))?$")
+from typing import Any
 
 
 @dataclass(frozen=True)
@@ -64,6 +62,7 @@ class Program:
     after: list[str] = field(default_factory=list)  # paragraphs behind the options
     verbs: list[Verb] = field(default_factory=list)
     exits: list[Item] = field(default_factory=list)
+    what: str = ""
 
 
 def run(path: str, *arguments: str) -> str:
@@ -74,40 +73,24 @@ def items(rows: list[dict[str, str]]) -> list[Item]:
     return [Item(row["name"], row["text"]) for row in rows]
 
 
+def options(rows: list[dict[str, Any]]) -> list[Option]:
+    return [Option(row["name"], row["value"], row["text"], row.get("letter")) for row in rows]
+
+
 def read_verbs(path: str) -> Program:
     """Of torc."""
     told = json.loads(run(path, "help", "--json"))
     verbs = [
         Verb(row["name"], row["usage"].split("\n"), row["what"], (row["more"] or "").split("\n\n"), items(row["words"]),
-             [Option(option["name"], option["value"], option["text"]) for option in row["options"]],
-             items(row["exits"]), items(row["fields"]), items(row["examples"]))
+             options(row["options"]), items(row["exits"]), items(row["fields"]), items(row["examples"]))
         for row in told["verbs"]
     ]
     return Program("torc", run(path, "--version").split()[1], ["[OPTIONS] VERB [ARGUMENTS] [OPTIONS]"], [],
                    verbs=verbs, exits=items(told["exits"]))
 
 
-def paragraphs(lines: list[str]) -> list[str]:
-    text = "\n".join(line.strip() for line in lines).strip()
-    return [" ".join(part.split("\n")) for part in re.split(r"\n\n+", text) if part]
-
-
-def read_help(path: str) -> Program:
-    """Of a program without verbs."""
+def read_daemon(path: str) -> Program:
     name, version = run(path, "--version").split()
-    lines = run(path, "--help").rstrip("\n").split("\n")
-    first = next(i for i, line in enumerate(lines) if OPTION.fullmatch(line))
-    last = max(i for i, line in enumerate(lines) if OPTION.fullmatch(line))
-    while last + 1 < len(lines) and lines[last + 1].startswith(" " * 10):
-        last += 1  # the text of an option goes on
-    options: list[Option] = []
-    for line in lines[first:last + 1]:
-        found = OPTION.fullmatch(line)
-        if found:
-            options.append(Option(found["name"], found["value"], found["text"] or "", found["letter"]))
-        else:
-            before = options.pop()
-            options.append(Option(before.name, before.value, f"{before.text} {line.strip()}".strip(), before.letter))
-    forms = lines[:lines.index("")]
-    usage = [form.removeprefix("usage:").strip().removeprefix(name).strip() for form in forms]
-    return Program(name, version, usage, paragraphs(lines[len(forms):first]), options, paragraphs(lines[last + 1:]))
+    told = json.loads(run(path, "--help", "--json"))
+    return Program(name, version, told["usage"].split("\n"), told["more"].split("\n"), options(told["options"]),
+                   told["notes"].split("\n"), exits=items(told["exits"]), what=told["what"])

@@ -7,23 +7,21 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <torc/version.h>
-
 #include "drivers/config/config.h"
 #include "drivers/config/config_seeds.h"
 #include "drivers/config/config_syntax.h"
 #include "drivers/config/config_value.h"
 #include "drivers/config/nearest.h"
+#include "drivers/config/printable.h"
+#include "tools/common/daemon.h"
 #include "tools/redis/command.h"
 #include "tools/redis/door.h"
 
-#define EXIT_USAGE     2
 #define FILE_BYTES_MAX 65536u
-#define OPTIONS_MAX    64
 
 struct setting {
     struct config_field field;
-    const char *value; /* what --help calls it */
+    const char *value; /* what --help calls it; NULL: it is no option */
     const char *help;
 };
 
@@ -80,72 +78,6 @@ static const struct setting settings_table[] = {
         "that clients give with AUTH; only in the file"},
 };
 #define SETTINGS (sizeof settings_table / sizeof *settings_table)
-
-/* ---- help ---- */
-
-/* Prints words behind a column, in lines of 96 characters. */
-static void print_column(FILE *out, const char *text)
-{
-    const int column = 32, width = 64;
-    while ((int)strlen(text) > width) {
-        int bytes = width;
-        while (text[bytes] != ' ')
-            bytes--;
-        fprintf(out, "%.*s\n%*s", bytes, text, column, "");
-        text += bytes + 1;
-    }
-    fprintf(out, "%s\n", text);
-}
-
-static void print_commands(FILE *out)
-{
-    int column = 0;
-    for (const struct command_kind *kind = command_kinds; kind->name != NULL; kind++) {
-        const int bytes = (int)strlen(kind->name) + 1;
-        if (column + bytes > 94)
-            column = 0;
-        column += fprintf(out, "%s%s", column == 0 ? "\n  " : " ", kind->name);
-    }
-    fputs("\n", out);
-}
-
-static void print_help(FILE *out)
-{
-    fputs("usage: torc-redis [--seed ADDRESS[:PORT],...] [OPTIONS]\n"
-          "\n"
-          "Lets programs that know Redis use a torc cluster. Runs in the foreground. SIGTERM or\n"
-          "SIGINT ends it once the commands under way are answered. Defaults are in parentheses.\n"
-          "\n",
-        out);
-    for (unsigned i = 0; i < SETTINGS; i++) {
-        const struct setting *setting = &settings_table[i];
-        char name[64], text[512];
-        snprintf(name, sizeof name, "--%s %s", setting->field.key,
-            setting->value != NULL ? setting->value : "");
-        for (char *at = strchr(name, '_'); at != NULL; at = strchr(at, '_'))
-            *at = '-';
-        snprintf(text, sizeof text, "%s%s%s%s", setting->help,
-            *setting->field.fallback != 0 ? " (" : "", setting->field.fallback,
-            *setting->field.fallback != 0 ? ")" : "");
-        if (setting->value != NULL) {
-            fprintf(out, "  %-29s ", name);
-            print_column(out, text);
-        }
-    }
-    fputs(
-        "  -c, --config FILE             these settings, and `password`, as \"key: value\"\n"
-        "                                (" REDIS_CONFIG_DEFAULT ", if it exists)\n"
-        "      --check                   only check the settings; status 0 if they are valid\n"
-        "  -h, --help                    show this text\n"
-        "  -V, --version                 show the version\n"
-        "\n"
-        "There are no lists, hashes, sets, streams or Pub/Sub: subscribe is known only because a\n"
-        "client library sends it when it connects.\n"
-        "\n"
-        "Commands:",
-        out);
-    print_commands(out);
-}
 
 /* ---- the file ---- */
 
@@ -220,99 +152,93 @@ static bool read_file(const char *path, struct redis_settings *settings)
 
 /* ---- the command line ---- */
 
-struct option {
-    const struct config_field *field;
-    const char *text;
-};
+#define PASSWORD_ADVICE "; write \"password: ...\" in the file that --config names"
 
-struct line {
-    int count;
-    struct option option[OPTIONS_MAX];
-};
+static const struct cli_item of_redis_server[] = {{"--bind", "; did you mean --listen?"},
+    {"--password", PASSWORD_ADVICE}, {"--requirepass", PASSWORD_ADVICE}, {0}};
 
-static int usage(const char *what, const char *which)
+static const struct cli_program program = {
+    .name = "torc-redis", .spelling = CLI_SPELL_ALIKE, .instead = of_redis_server, DAEMON_PROGRAM};
+
+/* A setting has the same index in settings_table and in `rows`. The last, the password, has no row.
+ */
+enum { ROW_CONFIG = SETTINGS - 1, ROW_CHECK, ROWS };
+
+static struct cli_row rows[ROWS + 1] = {
+    [ROW_CONFIG] = {"--config", "FILE",
+        "these settings, and `password`, as \"key: value\" (" REDIS_CONFIG_DEFAULT
+        ", if it exists)",
+        0, NULL},
+    [ROW_CHECK] = {
+        "--check", NULL, "only check the settings; status 0 if they are valid", 0, NULL}};
+
+static char notes[4096] =
+    "There are no lists, hashes, sets, streams or Pub/Sub: subscribe is known only because a "
+    "client library sends it when it connects.\n\nCommands:";
+
+static const struct cli_verb verb = {.usage = "[--seed ADDRESS[:PORT],...] [OPTIONS]",
+    .what = "lets Redis clients use a torc cluster",
+    .more = "torc-redis runs in the foreground. SIGTERM or SIGINT ends it once the commands under "
+            "way are "
+            "answered.",
+    .notes = notes,
+    .options = ~0u,
+    .own = rows};
+
+/* Completes `rows` from the settings, and `notes` from the commands. */
+static void complete_verb(void)
 {
-    fprintf(stderr, "torc-redis: %s%s; torc-redis --help lists the options\n", what, which);
-    return EXIT_USAGE;
+    static char names[ROW_CONFIG][32], texts[ROW_CONFIG][512];
+    for (unsigned i = 0; i < ROW_CONFIG; i++) {
+        const struct setting *setting = &settings_table[i];
+        snprintf(names[i], sizeof names[i], "--%s", setting->field.key);
+        for (char *at = strchr(names[i], '_'); at != NULL; at = strchr(at, '_'))
+            *at = '-';
+        snprintf(texts[i], sizeof texts[i], "%s (%s)", setting->help, setting->field.fallback);
+        rows[i] = (struct cli_row){.name = names[i],
+            .value = setting->value,
+            .what = *setting->field.fallback != 0 ? texts[i] : setting->help};
+    }
+    for (const struct command_kind *kind = command_kinds; kind->name != NULL; kind++)
+        snprintf(notes + strlen(notes), sizeof notes - strlen(notes), " %s", kind->name);
 }
 
-/* An option that has a value, such as --port 6379. As redis_settings_read. */
-static int take_option(
-    const char *name, const char *text, struct line *line, struct redis_settings *settings)
+/* Applies the options that are settings. The command line has been parsed before without error. */
+static int set_from_options(struct cli_parser parser, struct redis_settings *settings)
 {
-    struct nearest nearest = {.typed = name};
-    if (text == NULL)
-        return usage("a value is missing after --", name);
-    if (strcmp(name, "config") == 0) {
-        settings->config = text;
-        return -1;
-    }
-    for (unsigned i = 0; i < SETTINGS; i++) {
-        if (settings_table[i].value == NULL)
+    char expected[256], why[ENDPOINT_ERROR_BYTES], shown[256];
+    while (cli_next(&parser) == CLI_TOKEN_OPTION) {
+        if (parser.row >= &rows[ROW_CONFIG])
             continue;
-        nearest_try(&nearest, settings_table[i].field.key);
-        if (!words_alike(settings_table[i].field.key, name))
+        const struct config_field *field = &settings_table[parser.row - rows].field;
+        if (config_value_set(field, parser.value, settings, why))
             continue;
-        if (line->count == OPTIONS_MAX)
-            return usage("too many options", "");
-        line->option[line->count++] = (struct option){&settings_table[i].field, text};
-        return -1;
+        config_value_expected(field, expected, sizeof expected);
+        fprintf(stderr, "torc-redis: %s %s: expected %s\n", parser.row->name,
+            printable_line(parser.value, shown, sizeof shown), expected);
+        return DAEMON_USAGE;
     }
-    if (words_alike(name, "requirepass") || words_alike(name, "password")) {
-        fprintf(stderr,
-            "torc-redis: unknown option --%s; write \"password: ...\" in the file that --config "
-            "names\n",
-            name);
-        return EXIT_USAGE;
-    }
-    if (words_alike(name, "bind"))
-        nearest.word = "listen";
-    if (nearest.word == NULL)
-        return usage("unknown option --", name);
-    fprintf(stderr, "torc-redis: unknown option --%s; did you mean --%s?\n", name, nearest.word);
-    return EXIT_USAGE;
-}
-
-static int read_line(int argc, char **argv, struct line *line, struct redis_settings *settings)
-{
-    int result = -1;
-    for (int i = 1; i < argc && result < 0; i++) {
-        char name[64];
-        const char *word = argv[i], *value = strchr(word, '=');
-        if (strcmp(word, "-h") == 0 || strcmp(word, "--help") == 0) {
-            print_help(stdout);
-            return EXIT_SUCCESS;
-        }
-        if (strcmp(word, "-V") == 0 || strcmp(word, "--version") == 0) {
-            puts("torc-redis " TORC_VERSION);
-            return EXIT_SUCCESS;
-        }
-        if (strcmp(word, "--check") == 0) {
-            settings->is_check = 1;
-            continue;
-        }
-        if (strcmp(word, "-c") == 0)
-            word = "--config";
-        if (strncmp(word, "--", 2) != 0)
-            return usage("unexpected argument ", word);
-        snprintf(name, sizeof name, "%.*s", (int)strcspn(word + 2, "="), word + 2);
-        result = take_option(name,
-            value != NULL  ? value + 1
-            : i + 1 < argc ? argv[++i]
-                           : NULL,
-            line, settings);
-    }
-    return result;
+    return DAEMON_RUN;
 }
 
 int redis_settings_read(int argc, char **argv, struct redis_settings *settings)
 {
-    struct line line = {0};
-    char expected[256], why[ENDPOINT_ERROR_BYTES];
+    const struct cli_parser line = {
+        .program = &program, .verb = &verb, .next = argv + 1, .end = argv + argc};
+    char why[ENDPOINT_ERROR_BYTES];
+    int status;
     *settings = (struct redis_settings){0};
-    const int result = read_line(argc, argv, &line, settings);
-    if (result >= 0)
-        return result;
+    complete_verb();
+    for (struct cli_parser parser = line; daemon_next(&parser, &status);) {
+        if (parser.row == NULL)
+            return daemon_usage(&program, "unexpected argument ", parser.value);
+        if (parser.row == &rows[ROW_CONFIG])
+            settings->config = parser.value;
+        if (parser.row == &rows[ROW_CHECK])
+            settings->is_check = 1;
+    }
+    if (status != DAEMON_RUN)
+        return status;
     for (unsigned i = 0; i < SETTINGS; i++)
         if (*settings_table[i].field.fallback != 0)
             (void)config_value_set(
@@ -321,16 +247,8 @@ int redis_settings_read(int argc, char **argv, struct redis_settings *settings)
         settings->config = REDIS_CONFIG_DEFAULT;
     if (settings->config != NULL && !read_file(settings->config, settings))
         return EXIT_FAILURE;
-    for (int i = 0; i < line.count; i++) {
-        const struct option *option = &line.option[i];
-        if (config_value_set(option->field, option->text, settings, why))
-            continue;
-        config_value_expected(option->field, expected, sizeof expected);
-        fprintf(stderr, "torc-redis: --%s %s: expected %s\n", option->field->key, option->text,
-            expected);
-        return EXIT_USAGE;
-    }
-    if (settings->seed[0] == 0)
+    status = set_from_options(line, settings);
+    if (status == DAEMON_RUN && settings->seed[0] == 0)
         host_config_seeds(HOST_CONFIG_DEFAULT, settings->seed);
-    return -1;
+    return status;
 }
