@@ -33,6 +33,7 @@ cluster:                      # the same on all nodes, with members in the same 
   lease: 400ms                # default, or 10ms with idle: poll; a member that is silent for this long is replaced
   voter_away: 1m              # default; a voter that is down for this long is replaced by another member
   data_away: 3s               # default; a member that data does not reach, or whose disk hangs, for this long is isolated
+  form: auto                  # default; never: nodes with an empty data_dir form no new cluster; set it once the cluster exists
   form_wait: 5s               # default; how long a new cluster waits for all its members
   compare_every: 1h           # default; the replicas of each partition are compared this often; 0s: only by torc compare
   members:                    # a node that is added later may list only itself and some of the others

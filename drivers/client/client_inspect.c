@@ -330,7 +330,8 @@ int torc_client_change(struct torc_client *client, const struct torc_change *cha
         .port = change->address.port,
         .capacity = change->capacity,
         .workers = change->workers,
-        .rack = change->rack};
+        .rack = change->rack,
+        .flags = (change->flags & TORC_CHANGE_FORCE) != 0 ? WIRE_ADMIN_FORCE : 0};
     if (change->name != NULL)
         memcpy(question.name, change->name, strlen(change->name));
     return client_change_ask(client, &question, timeout_ns, result);

@@ -25,6 +25,7 @@ static const struct config_choice losses[] = {
     {"wait", RING_ON_LOSS_WAIT}, {"empty", RING_ON_LOSS_EMPTY}, {NULL, 0}};
 static const struct config_choice idles[] = {
     {"adaptive", HOST_IDLE_ADAPTIVE}, {"poll", HOST_IDLE_POLL}, {NULL, 0}};
+static const struct config_choice forms[] = {{"auto", 0}, {"never", 1}, {NULL, 0}};
 static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
 
 /* In host_config, or in config_member, where a value goes. */
@@ -66,6 +67,7 @@ static const struct config_field cluster_fields[] = {
     {"lease", AT(cluster.lease_ns), CONFIG_DURATION, 4 * MSEC, 60 * SEC, NULL, ""},
     {"voter_away", AT(cluster.voter_away_ns), CONFIG_DURATION, MSEC, DAY, NULL, "1m"},
     {"data_away", AT(cluster.data_away_ns), CONFIG_DURATION, 100 * MSEC, DAY, NULL, "3s"},
+    {"form", AT(cluster.never_forms), CONFIG_CHOICE, 0, 0, forms, "auto"},
     {"form_wait", AT(cluster.form_wait_ns), CONFIG_DURATION, MSEC, DAY, NULL, "5s"},
     {"compare_every", AT(cluster.compare_ns), CONFIG_DURATION, 0, 365 * DAY, NULL, "1h"},
     {0},

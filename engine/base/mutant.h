@@ -102,6 +102,7 @@
     X(raft_heard_now, "who answered long ago lives now, if its packet comes now")                  \
     X(raft_leads_at_once, "a leader acts before it committed in its term")                         \
     X(raft_rivals_wait, "candidates that split the votes each wait for a whole timeout")           \
+    X(raft_generations_mix, "a member takes Raft messages of another generation")                  \
     X(raft_winner_unawaited, "who has just voted for one encourages another")
 
 /* Those that the simulator does not reach: the tests that tests/mutants_of_tests.txt names must see
@@ -252,6 +253,13 @@
     X(slow_disk_never_needed, "a member stays isolated though writes are refused without it")      \
     X(second_copy_waits, "a member waits for its chains although only one other has their data")   \
     X(place_taken, "who takes a member's place is not looked at")                                  \
+    X(generation_zero, "every new cluster has generation 0")                                       \
+    X(generation_alone, "a first voter begins a generation although another cannot")               \
+    X(generation_unchecked, "a node of another generation is taken in")                            \
+    X(older_history_taken, "a node of an older release is taken in with unknown state")            \
+    X(unknown_disks_mix, "without generations, nodes mix that know nothing of each other")         \
+    X(foreign_dismisses, "a node of another history is told that it is no member")                 \
+    X(forms_although_never, "empty voters form a cluster in spite of form: never")                 \
     X(removed_asks_as_member, "who was removed tells others the epoch that it knew")               \
     X(last_drained_first, "who was drained first is not safe to stop once another is drained")     \
     X(removal_goes_on, "who is added again while it is removed is removed all the same")           \
@@ -441,6 +449,11 @@
         "a client waits for three long timeouts before it fetches the ring")                       \
     X(plan_counts_stopping, "a commit counts on a member that is stopping")                        \
     X(turn_leaves_one_copy, "a chain of two is reordered by way of a single copy")                 \
+    X(drain_to_one_taken, "a drain to one copy is accepted while a member is down")                \
+    X(plan_to_one_taken, "a plan with one copy is committed while a member is down")               \
+    X(drain_goes_on_to_one, "a drain goes on to one copy after a member went down")                \
+    X(force_outlasts_drain, "a forced drain also forces the member's next one")                    \
+    X(full_stays_full, "a partition counts as full after keys were deleted")                       \
     X(ring_asked_of_the_restarted,                                                                 \
         "a client keeps asking a node that has restarted for the rest of a ring")                  \
     X(search_stays_with_the_dead,                                                                  \

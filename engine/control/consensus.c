@@ -82,6 +82,7 @@ void consensus_begin(struct membership *m, bool initial)
                 id == own_id(m) ? m->consensus.id : state_raft_id(peer_find(m, id)->disk);
         }
         config.initial_count = m->peers.voters;
+        config.generation = history_begin(m);
     }
     if (!create(m, &config))
         return;

@@ -43,6 +43,7 @@ struct consensus {
     uint32_t id;        /* this node's id in Raft */
     uint32_t hint;      /* member id of the last peer whose PRESENT said that it leads */
     uint64_t wake_ns;
+    uint64_t leaderless_ns; /* since when no leader is known; 0: one is */
     uint64_t persisted;     /* newest token that was reported to Raft as durable */
     uint64_t persist_asked; /* token of the newest write */
     uint64_t persist_ns; /* since when the oldest write that is not durable waits; 0: none does */

@@ -141,8 +141,10 @@ struct control {
     char renewal[24]; /* text: the number of the last request for snapshots */
     struct torc_net_stats net;
     enum torc_link_state link;
-    uint64_t store_refused;    /* writes refused as FULL so far, */
-    uint64_t store_refused_ns; /* and when the last of them was seen */
+    uint64_t store_refused;                     /* writes refused as FULL so far, */
+    uint64_t store_refused_ns;                  /* and when the last of them was seen */
+    struct usage_totals totals, cluster_totals; /* this node's, and as leader the sum of all, */
+    uint64_t totals_ns;                         /* until this time */
     struct control_disk disk;
     struct control_protect protect;
     struct account_refusals refusals;

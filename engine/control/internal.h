@@ -116,8 +116,8 @@ struct ring *build_ring(struct membership *m, void *memory);
 void diagnosis_update(struct membership *m);
 /* State of this node's log disks: the worst of them. */
 enum disk_health diagnosis_disk(const struct membership *m);
-/* Why its key or release keeps a running member out: "unsigned", "other_key", "older_release", or
- * NULL. Of several members with wrong key files, only the last sender is known. */
+/* Why a running member is kept out, as `excluded` in the status names it, or NULL.
+ * Of several members with wrong key files, only the last sender is known. */
 const char *diagnosis_exclusion(struct membership *m, uint32_t id);
 
 #endif

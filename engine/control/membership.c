@@ -13,7 +13,7 @@
 #define DEFAULT_JOINS        64u
 #define DEFAULT_JOINS_MEMBER 16u
 
-#define STATUS_COMMON_BYTES (8192u + DIGESTS_STATUS_BYTES)
+#define STATUS_COMMON_BYTES (12288u + DIGESTS_STATUS_BYTES)
 #define STATUS_MEMBER_BYTES 400u
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
@@ -74,6 +74,7 @@ static void take(struct membership *m, struct arena *arena)
     m->peers.capacity = (uint16_t)(members + spec->members);
     m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, members);
     m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, members);
+    m->leader.forced = ARENA_ARRAY(arena, bool, members);
     m->leader.leaving = ARENA_ARRAY(arena, uint64_t, members);
     m->peers.list = ARENA_ARRAY(arena, struct peer, m->peers.capacity);
     m->peers.found = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
@@ -150,6 +151,7 @@ uint64_t membership_step(struct membership *m)
     }
     if (m->consensus.phase == PHASE_RUNNING) {
         consensus_poll(m);
+        history_refuse_all(m);
         wake_ns = earlier(wake_ns, heartbeat_step(m));
         if (m->leader.leading)
             wake_ns = earlier(wake_ns, leader_step(m));

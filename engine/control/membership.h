@@ -6,6 +6,7 @@
  *
  * peers.h      presence.c        which nodes run, and how a cluster begins
  *              packets.c         packets between members
+ *              history.c         nodes with the state of another cluster of the same name
  *              address_change.c  members that restart at another address
  *              non_members.c     nodes that are no members, or not any more
  * consensus.h  consensus.c       drives Raft, and applies commands
@@ -18,6 +19,7 @@
  *              leader_chains.c   steps of chains
  *              resume_chains.c   chains that continue from what disks kept
  *              survivors.c       checks that a chain keeps a member that runs
+ *              copies.c          drains that would leave one copy
  *              leave.c           members that leave their chains before they stop
  *              voters.c          Raft's own configuration
  *              buckets.c         buckets that were removed
@@ -92,6 +94,7 @@ struct membership_config {
                                  its chains back has to be up for so long before it gets them */
     uint16_t joins;           /* 0: 64; joiners in the cluster at a time */
     uint16_t joins_member;    /* 0: 16; at one member */
+    bool never_forms;         /* without state, this node waits for a leader */
     uint16_t levels_behind;   /* for tests: the node acts as a release without so many levels */
     struct membership_store *store;
 };

@@ -462,6 +462,20 @@ static void count_evicted(struct worker *worker, uint32_t vnode, uint64_t evicte
     COUNT_ADD(worker->side->evicted[chain->class], evicted - last->evicted);
 }
 
+/* Notes how much memory the vnode had left when it refused a write. Call before `place` is updated.
+ */
+static void report_refusal(struct worker *worker, uint32_t vnode, const struct torc_usage *usage)
+{
+    struct vnode *state = &worker->vnodes.vnode[vnode];
+    struct shared_report *report = &worker->report[vnode];
+    const uint64_t free_bytes = usage->quota > usage->bytes ? usage->quota - usage->bytes : 0;
+    if (TORC_LIKELY(!state->refused_full && report->place == state->place))
+        return;
+    __atomic_store_n(
+        &report->refused_free, state->refused_full ? 1 + free_bytes : 0, __ATOMIC_RELAXED);
+    state->refused_full = false;
+}
+
 static void adopt_report(void *context, uint32_t vnode)
 {
     struct worker *worker = context;
@@ -486,6 +500,7 @@ static void adopt_report(void *context, uint32_t vnode)
     const struct torc_usage usage =
         is_present ? vnode_usage(&worker->vnodes, vnode) : (struct torc_usage){0};
     count_evicted(worker, vnode, usage.evicted);
+    report_refusal(worker, vnode, &usage);
     bool news = now.caught_up != report->caught_up || now.gave_up != report->gave_up ||
                 now.cleared != report->cleared || now.differs != report->differs ||
                 now.chain_epoch != report->chain_epoch;

@@ -32,7 +32,8 @@ static struct raft_config completed(const struct raft_config *given)
 
 static bool initial_sound(const struct raft_config *config)
 {
-    if (config->initial_count > RAFT_VOTERS_MAX)
+    if (config->initial_count > RAFT_VOTERS_MAX ||
+        config->generation > raft_generation_of(RAFT_TERM_MAX))
         return false;
     for (uint32_t i = 0; i < config->initial_count; i++) {
         if (config->initial[i] == 0)
@@ -192,6 +193,8 @@ int raft_step(struct raft *r, const struct raft_event *event, struct raft_update
     if (r->role == RAFT_SILENT)
         return -TORC_ESTOPPED;
     const int error = dispatch(r, event);
+    TORC_ASSERT(term == 0 || raft_generation_of(r->term) == raft_generation_of(term) ||
+                MUTANT(raft_generations_mix));
     if (r->role != RAFT_SILENT) {
         follow_up(r);
         hand_out(r, update);
@@ -206,7 +209,7 @@ int raft_step(struct raft *r, const struct raft_event *event, struct raft_update
 static void bootstrap(struct raft *r)
 {
     uint32_t last = 0;
-    raft_set_state(r, 1, 0);
+    raft_set_state(r, (uint64_t)r->config.generation << 32 | 1, 0);
     for (uint32_t i = 0; i < r->config.initial_count; i++) {
         uint32_t next = 0;
         for (uint32_t j = 0; j < r->config.initial_count; j++) {
@@ -215,7 +218,7 @@ static void bootstrap(struct raft *r)
                 next = id;
         }
         const struct raft_change change = {.member = next, .after = RAFT_VOTER};
-        const struct raft_entry entry = {.term = 1,
+        const struct raft_entry entry = {.term = r->term,
             .kind = RAFT_CHANGE,
             .data = (const uint8_t *)&change,
             .bytes = sizeof change};

@@ -59,7 +59,18 @@ struct raft_config {
      * member that lost what it had stored must not be given them again: it may have voted. */
     uint32_t initial[RAFT_VOTERS_MAX];
     uint32_t initial_count;
+    uint32_t generation; /* of that new group, the same for each voter; below 2^31 */
 };
+
+/*
+ * The upper half of a term is its generation. Elections raise only the lower half, so a group keeps
+ * the generation that it began with. Terms of two generations are never compared: a member that has
+ * a term drops the messages of other generations.
+ */
+static inline uint32_t raft_generation_of(uint64_t term)
+{
+    return (uint32_t)(term >> 32);
+}
 
 /* raft_config_check returns 0, or -TORC_ECONFIG for a config that raft_create would assert on.
  * raft_create returns an empty raft, or NULL if the arena only counts. It copies the config. */
@@ -240,6 +251,7 @@ enum raft_member_role raft_member_role(const struct raft *raft, uint32_t id);
     X(appends_refused, "appends refused, for a gap or a conflict")                                 \
     X(truncated, "entries that a leader replaced")                                                 \
     X(drop_stale, "messages of an older term, or that came late")                                  \
+    X(drop_generation, "messages of another generation")                                           \
     X(drop_unexpected, "messages that this member cannot mean now")                                \
     X(drop_conflict, "appends that contradict what is committed")                                  \
     X(drop_bad_change, "appended changes that do not fit the configuration")                       \

@@ -16,8 +16,21 @@ static void answer_stale(struct raft *r, const struct raft_message *message)
         answer->append_result = (struct raft_append_result){.refused = true};
 }
 
+/* True for a message of another group. Term 0 is that of a member without state, which may become a
+ * member of any. */
+static bool is_foreign(const struct raft *r, const struct raft_message *message)
+{
+    return r->term != 0 && message->term != 0 &&
+           raft_generation_of(message->term) != raft_generation_of(r->term) &&
+           !MUTANT(raft_generations_mix);
+}
+
 void raft_recv(struct raft *r, const struct raft_message *message)
 {
+    if (is_foreign(r, message)) {
+        r->counters.drop_generation++;
+        return;
+    }
     /* A request may come from a member of a newer configuration. An answer may not. */
     const bool is_answer = message->type == RAFT_VOTE_RESULT ||
                            message->type == RAFT_APPEND_RESULT ||

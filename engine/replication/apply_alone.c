@@ -36,8 +36,10 @@ __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const str
 {
     struct vnode_caller caller = vnode_caller_of_entry(entry);
     caller.session = *session;
-    if (answer->status == TORC_STATUS_FULL)
+    if (answer->status == TORC_STATUS_FULL) {
         COUNT(set->counters->refused_full);
+        set->vnode[chain->vnode].refused_full = true;
+    }
     vnode_reply_answer(set, chain->epoch, &caller, answer);
 }
 

@@ -54,6 +54,7 @@ struct vnode {
     bool empty;             /* nothing was ever applied or restored since it was cleared */
     bool durable;           /* its class has durability disk */
     bool differs;           /* its state differs from that of the other replicas: digest.c */
+    bool refused_full;      /* as tail, it answered FULL since its last report */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
     uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
     uint64_t read_asked;    /* number of the newest read index request */

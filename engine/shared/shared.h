@@ -65,6 +65,8 @@ struct shared_report {
     uint64_t last, committed, applied; /* refreshed now and then; for people */
     uint64_t keys, bytes, quota;       /* likewise: struct torc_usage */
     uint64_t evicted;                  /* likewise */
+    uint64_t
+        refused_free; /* as tail: 1 + its free bytes when it last answered FULL; 0: it did not */
 } __attribute__((aligned(64)));
 #define SHARED_NO_PLACE UINT64_MAX
 

@@ -18,8 +18,11 @@ enum wire_present_flag {
      * address, */
     WIRE_PRESENT_OTHER_NAME = 8,
     WIRE_PRESENT_OTHER_ADDRESS = 16,
-    WIRE_PRESENT_SMALL_MTU = 32,  /* or as the MTU of its port is too small */
-    WIRE_PRESENT_FAILED = 64,     /* the sender's disk failed: it takes part in nothing */
+    WIRE_PRESENT_SMALL_MTU = 32,   /* or as the MTU of its port is too small */
+    WIRE_PRESENT_FAILED = 64,      /* the sender's disk failed: it takes part in nothing */
+    WIRE_PRESENT_GENERATION = 256, /* the sender fills in `generation` and the next flag */
+    WIRE_PRESENT_UNKNOWN_DISK =
+        512,                      /* in an answer: the sender's state lacks the requester's disk */
     WIRE_PRESENT_ALWAYS = 0x8c80, /* four bits that release 0.1 requires of its peers */
 };
 #define WIRE_SERVICES 14u
@@ -49,7 +52,11 @@ struct WIRE_PACKED wire_present {
     /* The services that the sender has beside the key-value store: XXH3 of the name in the lower 48
      * bits, the service's revision in the upper 16; 0 behind the last. */
     uint64_t service[14];
-    uint64_t reserved_too[2];
+    uint32_t generation; /* of the sender's Raft term, with WIRE_PRESENT_STATE */
+    uint32_t reserved_too;
+    /* Keys in the lower 48 bits, full partitions in the upper 16: of the partitions whose tail is
+     * on the sender; from a leader, of all. */
+    uint64_t totals;
 };
 static_assert(sizeof(struct wire_present) == 264, "present");
 static_assert(sizeof(((struct wire_present *)0)->service) == WIRE_SERVICES * sizeof(uint64_t),
@@ -187,6 +194,9 @@ enum wire_verb {
     WIRE_VERB_ACCOUNT = 16, /* `first`: enum wire_account_verb; a struct account follows */
     WIRE_VERB_UPGRADE = 17, /* raises the level to the highest that all members support */
 };
+enum wire_admin_flag {
+    WIRE_ADMIN_FORCE = 1, /* REMOVE, DRAIN, PLAN_COMMIT: even if one copy is left */
+};
 enum wire_account_verb { WIRE_ACCOUNT_ADD = 1, WIRE_ACCOUNT_RENEW = 2, WIRE_ACCOUNT_REMOVE = 3 };
 #define WIRE_ACCOUNT_BYTES 320u /* of a struct account (engine/seal/account.h) */
 enum wire_bucket_verb {
@@ -234,7 +244,7 @@ struct WIRE_PACKED wire_admin {
     uint16_t port;
     uint16_t workers;
     uint16_t rack;
-    uint16_t reserved;
+    uint16_t flags; /* enum wire_admin_flag; unknown ones are ignored */
     char name[32];
     uint64_t epoch;     /* of the ring that the operator looked at */
     uint8_t bucket[64]; /* with WIRE_VERB_BUCKET: its struct ring_bucket; TRANSFER_LIMITS; else 0 */

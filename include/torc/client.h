@@ -535,6 +535,13 @@ enum torc_verb {
     TORC_UPGRADE_FINISH = 17,
 };
 
+enum torc_change_flag {
+    /* While a member is down, TORC_MEMBER_REMOVE, TORC_MEMBER_DRAIN and TORC_PLAN_COMMIT are
+     * refused with MISMATCH if they would leave partitions with one copy. This flag accepts that.
+     */
+    TORC_CHANGE_FORCE = 1,
+};
+
 struct torc_change {
     enum torc_verb verb;
     uint32_t node;
@@ -544,7 +551,8 @@ struct torc_change {
     uint16_t workers, rack;
     uint32_t capacity;    /* replicas that the member can hold; 0: as configured */
     const char *name;     /* shorter than TORC_MEMBER_NAME_BYTES; NULL: the member's last name */
-    uint64_t reserved[4]; /* 0 */
+    uint64_t flags;       /* enum torc_change_flag, or 0 */
+    uint64_t reserved[3]; /* 0 */
 };
 
 #define TORC_LOST_MAX 16u

@@ -18,6 +18,7 @@ static struct control_config sim_config(
         .data_away_ns = SIM_AWAY,
         .restart_wait_ns = sim->restart_wait_ns != 0 ? sim->restart_wait_ns : 1,
         .form_wait_ns = 500 * MS,
+        .never_forms = sim->never_forms,
         .slots = node->blocks != 0 ? SIM_PARTS + 1 : 0,
         .kv_blocks = node->blocks,
         .levels_behind = node->older ? LEVEL_MAX : 0,
@@ -306,22 +307,27 @@ static void sim_work(struct sim *sim, struct sim_node *node)
         fake_silence(sim, node);
 }
 
-const struct state *sim_newest(const struct sim *sim)
+static const struct state *newest_of(const struct sim *sim, uint8_t history)
 {
     static const struct state none;
     const struct state *newest = &none;
     for (uint32_t i = 0; i < sim->nodes; i++) {
         const struct sim_node *node = &sim->node[i];
-        if (node->control != NULL && node->control->membership->state.epoch > newest->epoch)
+        if (node->control != NULL && node->history == history &&
+            node->control->membership->state.epoch > newest->epoch)
             newest = &node->control->membership->state;
     }
     return newest;
 }
 
+const struct state *sim_newest(const struct sim *sim)
+{
+    return newest_of(sim, 0);
+}
+
 /* Whoever could answer a read of a chain is in it still, or gave it up. */
 static void check_leases(const struct sim *sim)
 {
-    const struct state *newest = sim_newest(sim);
     for (uint32_t i = 0; i < sim->nodes; i++) {
         const struct sim_node *node = &sim->node[i];
         struct shared_lease lease;
@@ -329,6 +335,7 @@ static void check_leases(const struct sim *sim)
             !shared_lease_read(&node->shared.lease, &lease) ||
             lease.until_ns <= sim_clock(sim, node) || node->adopted->epoch < lease.epoch)
             continue;
+        const struct state *newest = newest_of(sim, node->history);
         uint16_t slot = state_slot(newest, node->id);
         for (uint32_t p = 0; p < SIM_PARTS; p++) {
             if (ring_position_of(node->adopted, p, node->id) < 0)
@@ -358,7 +365,7 @@ void check_alike(const struct sim *sim)
         for (uint32_t j = 0; j < i; j++) {
             const struct membership *one = live_of(&sim->node[i]);
             const struct membership *two = live_of(&sim->node[j]);
-            if (one == NULL || two == NULL)
+            if (one == NULL || two == NULL || sim->node[i].history != sim->node[j].history)
                 continue;
             assert_false(
                 one->consensus.phase == PHASE_FAILED || two->consensus.phase == PHASE_FAILED);

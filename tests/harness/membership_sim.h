@@ -39,6 +39,7 @@ struct sim_node {
     uint64_t incarnation;
     uint64_t lease_ns; /* as configured, with ten heartbeats; 0: the default */
     bool older;        /* it supports only level 0 */
+    uint8_t history;   /* nodes of different histories are checked apart */
     uint32_t blocks;   /* memory for keys and values; 0: it does not say */
     struct disk disk;
     struct ring_fixture ring;
@@ -76,6 +77,7 @@ struct sim {
     uint8_t min_members;
     uint64_t restart_wait_ns; /* 0: whoever restarts gets its chains at once */
     bool memory_only;
+    bool never_forms;
     uint32_t filled; /* blocks that each vnode holds */
     uint32_t moved;  /* by so much all addresses are others than at first */
     bool cut[SIM_NODES][SIM_NODES];
@@ -110,7 +112,7 @@ void sim_put(
 
 /* ---- what must hold ---- */
 
-/* The newest state that anybody applied. */
+/* The newest state that any node of history 0 applied. */
 const struct state *sim_newest(const struct sim *sim);
 
 /* What a node's control knows; NULL: it is down. */

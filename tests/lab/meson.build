@@ -35,6 +35,7 @@ lab_tests = {
   'lab-compare': files('lab_compare'),
   'lab-keys': files('lab_keys'),
   'lab-full': files('lab_full'),
+  'lab-histories': files('lab_histories'),
   'lab-http': files('../http/lab_http'),
   'client-cli': files('client_cli'),
   'client-scan': files('client_scan'),

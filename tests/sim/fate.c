@@ -26,6 +26,9 @@ struct fate {
     uint16_t *alone;            /* [places] slot of a chain's only full member, before it */
     uint64_t applied;           /* index */
     uint64_t changed_ns;        /* when a command last changed the ring */
+    /* By id: the incarnation that was told to stop, or has asked to leave a chain as it differs. */
+    uint64_t goes[WORLD_NODES_MAX + 1];
+    bool is_memory_short; /* so chains may give up replicas for each other */
     struct fate_loss *loss;
     unsigned losses, capacity;
     void (*watch)(void *, const void *, size_t);
@@ -47,6 +50,7 @@ struct fate *fate_create(struct world *world, const struct world_config *config,
     struct arena arena;
     fate->world = world;
     fate->trace = trace;
+    fate->is_memory_short = config->memory != 0;
     arena_init(&arena, NULL, 0);
     take(fate, &arena, config);
     size_t bytes = (arena.used + 63) & ~(size_t)63;
@@ -123,6 +127,33 @@ static void look_at_lost(
         fate_partition(fate, place, name), last->id);
 }
 
+static bool is_any_absent(const struct state *state)
+{
+    for (uint16_t i = 0; i < state->slots; i++)
+        if ((state->member[i].flags & STATE_LEAVING) == 0 &&
+            (state->member[i].state == STATE_DOWN || state_is_isolated(&state->member[i])))
+            return true;
+    return false;
+}
+
+/* A member has just been told to give the chain up. */
+static void look_at_leaver(struct fate *fate, uint32_t place)
+{
+    const struct state *state = &fate->state;
+    const struct state_member *leaver =
+        &state->member[state_replicas(state, place)[state->chain[place].leaver - 1].member];
+    char name[STORY_NAME_BYTES];
+    if (state_full_up(state, place) > 2 || state_class_of(state, place)->replicas < 2 ||
+        fate->goes[leaver->id] == leaver->incarnation)
+        return;
+    if ((leaver->flags & STATE_DRAINING) != 0 && is_any_absent(state))
+        broken(fate, "partition %s: the drain of member %u leaves one copy (rule 16)",
+            fate_partition(fate, place, name), leaver->id);
+    if (state_is_usable(leaver) && !fate->is_memory_short)
+        broken(fate, "partition %s: member %u leaves one copy, only for balance (rule 16)",
+            fate_partition(fate, place, name), leaver->id);
+}
+
 static void look(struct fate *fate, uint8_t command, const struct state_member *members)
 {
     const struct state *state = &fate->state;
@@ -133,6 +164,8 @@ static void look(struct fate *fate, uint8_t command, const struct state_member *
             look_at_lost(fate, p, alone != STATE_NO_SLOT ? &members[alone] : NULL, command);
         if (before->begun != 0 && now->begun != before->begun)
             began_anew(fate, p);
+        if (before->leaver == 0 && now->leaver != 0)
+            look_at_leaver(fate, p);
     }
 }
 
@@ -178,10 +211,21 @@ void fate_watch(struct fate *fate, void (*watch)(void *, const void *, size_t), 
     fate->watch_context = context;
 }
 
+static bool wants_to_go(const struct shared *shared)
+{
+    for (uint32_t w = 0; w < shared->workers; w++)
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
+            if (shared->worker[w].report[i].differs != 0)
+                return true;
+    return shared->stopping != 0;
+}
+
 void fate_follow(struct fate *fate, unsigned id)
 {
     const struct node *node = world_node(fate->world, id);
     const struct membership *live = node->control->membership;
+    if (wants_to_go(node->control->shared))
+        fate->goes[id] = world_incarnation(fate->world, id);
     if (live->consensus.raft == NULL || live->consensus.phase == PHASE_FAILED ||
         live->consensus.applied <= fate->applied)
         return;

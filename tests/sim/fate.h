@@ -7,6 +7,9 @@
  *   A chain may begin anew, empty, only if its last full member has restarted without its memory;
  *   or, for a bucket of on_loss: empty, if all of them are down; or by the operator's word.
  *
+ *   While a member is down or isolated, no drained member begins to leave a chain that only one
+ *   other serves. No member does so for the order of heads, either. (The operator forces nothing.)
+ *
  * A chain that begins anew begins another life. What clients wrote in one must not be seen in the
  * next.
  */

@@ -26,4 +26,10 @@ json_t *change_json(
 int change_exit(
     const struct cli *cli, int code, const struct torc_changed *result, const char *why);
 
+/* The flags of a change that the command line asks for. */
+static inline uint64_t change_flags(const struct cli *cli)
+{
+    return cli->force ? TORC_CHANGE_FORCE : 0;
+}
+
 #endif

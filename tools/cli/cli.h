@@ -52,6 +52,7 @@ enum cli_option {
     CLI_CHECK = 1 << 14,
     CLI_BUCKET = 1 << 15,
     CLI_OFF = 1 << 16,
+    CLI_FORCE = 1 << 24,
     CLI_CLUSTER = CLI_JSON | CLI_SEED | CLI_TIMEOUT,
 };
 
@@ -75,7 +76,7 @@ struct cli {
     struct torc_addr address;         /* of a member to add; port 0: none was given */
     const char *name;                 /* NULL: none */
     uint64_t workers, rack, capacity; /* 0: not given */
-    bool off, accept_loss, watch;
+    bool off, force, accept_loss, watch;
     bool frozen, overwrite;
     uint64_t node;  /* 0: all */
     uint64_t nodes; /* 0: ask a cluster */

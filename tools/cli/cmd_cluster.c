@@ -100,8 +100,9 @@ static int conclude(const struct cli *cli, const struct torc_change *what, const
 static int run_commit(const struct cli *cli)
 {
     const char *text = cli->arguments == 2 ? cli->argument[1] : "";
-    const struct torc_change what = {
-        .verb = TORC_PLAN_COMMIT, .first = (uint32_t)strtoul(text, NULL, 16)};
+    const struct torc_change what = {.verb = TORC_PLAN_COMMIT,
+        .first = (uint32_t)strtoul(text, NULL, 16),
+        .flags = change_flags(cli)};
     if (strlen(text) != 8 || strspn(text, "0123456789abcdefABCDEF") != 8 || what.first == 0)
         return CLI_FAIL(cli, CLI_USAGE,
             "commit: expected the number of a plan, such as 1a2b3c4d: torc cluster plan shows the "
@@ -122,6 +123,8 @@ static int run_cluster(struct cli *cli)
     uint32_t node[2] = {0};
     if (strcmp(word, "commit") == 0 && cli->arguments <= 2)
         return run_commit(cli);
+    if (cli->force)
+        return CLI_FAIL(cli, CLI_USAGE, "--force is only for commit: leave it out");
     if (strcmp(word, "plan") == 0 && cli->arguments == 1)
         return run_plan(cli);
     if (strcmp(word, "clear") == 0 && cli->arguments == 1)
@@ -144,7 +147,7 @@ static int run_cluster(struct cli *cli)
 const struct cli_verb cli_verbs_cluster[] = {
     {.name = "cluster",
         .usage = "join N --address ADDRESS[:PORT]\nleave N\nremove N\nreplace N M --address "
-                 "ADDRESS[:PORT]\nplan\ncommit NUMBER\nclear",
+                 "ADDRESS[:PORT]\nplan\ncommit NUMBER [--force]\nclear",
         .what = "add and remove several nodes in one planned step",
         .more = "First stage the changes: they are only queued, as after MULTI in Redis. Then look "
                 "at the "
@@ -163,10 +166,12 @@ const struct cli_verb cli_verbs_cluster[] = {
             {"plan", "shows which replicas are copied, how much data that is, how long it takes, "
                      "and what each node holds before and after"},
             {"commit", "carries out the plan with that number. If the plan has changed meanwhile, "
-                       "nothing is done, and the new plan is shown"},
+                       "nothing is done, and the new plan is shown. While a member is down, a plan "
+                       "that leaves one copy needs --force"},
             {"clear", "drops what is staged; nodes that were to join are no longer members"}),
         .fields = CLI_ITEMS({"plan", "plan: its number, for commit"},
             {"fault", "plan: why it cannot be committed; null: it can"},
+            {"plan.may_force", "plan: present and true if --force overrules the fault"},
             {"staged", "plan: node, name, what (add, return, drain, remove), up"},
             {"nodes", "plan: node, before, after, heads_before, heads_after (replicas and heads), "
                       "in_bytes, out_bytes, ms"},
@@ -182,7 +187,7 @@ const struct cli_verb cli_verbs_cluster[] = {
             {"cluster plan", "shows the plan and its number"},
             {"cluster commit 1a2b3c4d", "carries it out"}),
         .also = "plan stage commit leave replace",
-        .options = CLI_CLUSTER | CLI_MEMBER,
+        .options = CLI_CLUSTER | CLI_MEMBER | CLI_FORCE,
         .arguments_min = 1,
         .arguments_max = 3,
         .run = run_cluster},

@@ -122,6 +122,7 @@ struct drain {
     struct torc_change what;
     struct torc_changed result;
     bool safe;            /* to stop: the leader said so */
+    bool is_held;         /* it waits, so as not to leave one copy */
     long long left;       /* replicas; -1: not known */
     long long copies, of; /* of each partition that the others can hold, and that are wanted */
     char why[STATUS_TEXT_BYTES];     /* why it is not safe, and what to do */
@@ -163,6 +164,10 @@ static void say_why(struct drain *drain, const struct status *status, const json
         snprintf(drain->why, sizeof drain->why,
             "it holds no data, but too few could vote without it: start the voters that are down "
             "(torc status shows them)");
+    else if (json_is_true(json_object_get(member, "copy_needed")))
+        snprintf(rest, rest_bytes,
+            "and keeps them, since a member is down or isolated and one copy would be left: bring "
+            "it back, add a node, or repeat this with --force");
     else if (strcmp(status_text(member, "state"), "down") == 0)
         snprintf(rest, rest_bytes, "of which no other node has a copy, and it is down: start it");
     else if (json_object_get(status->json, "cluster.transfers") != NULL)
@@ -191,6 +196,7 @@ static void look_at_drained(struct drain *drain, const struct status *status)
         drain->of = status_number(status->json, "cluster.replicas");
         drain->copies = members_up(status);
         drain->safe = json_is_true(json_object_get(member, "safe_to_stop"));
+        drain->is_held = json_is_true(json_object_get(member, "copy_needed"));
         drain->left = status_number(member, "replicas") + status_number(member, "joining");
         say_why(drain, status, member);
         warn_of_copies(status, drain->what.node, drain->warning);
@@ -245,7 +251,8 @@ static void print_drained(const struct drain *drain)
 
 static int member_drain(const struct cli *cli, uint32_t node)
 {
-    struct drain drain = {.what = {.verb = TORC_MEMBER_DRAIN, .node = node}, .left = -1};
+    struct drain drain = {
+        .what = {.verb = TORC_MEMBER_DRAIN, .node = node, .flags = change_flags(cli)}, .left = -1};
     int exit = CLI_DONE;
     struct torc_client *client = change_connect(cli, &exit);
     if (client == NULL)
@@ -264,7 +271,7 @@ static int member_drain(const struct cli *cli, uint32_t node)
         cli_say(cli, "node %u is not safe to stop: %s", node, drain.why);
     else if (!cli->json)
         print_drained(&drain);
-    if (!drain.safe && drain.left >= 0 && drain.copies < drain.of && !cli->json)
+    if (!drain.safe && drain.left >= 0 && drain.copies < drain.of && !drain.is_held && !cli->json)
         cli_say(cli,
             "the drain goes on, and partitions will have only %lld of %lld replicas; to end it: "
             "torc member drain %u --off",
@@ -292,6 +299,8 @@ static int run_member(struct cli *cli)
     uint32_t node = 0;
     if (*verb != 'd' && cli->off)
         return CLI_FAIL(cli, CLI_USAGE, "--off is only for drain: leave it out");
+    if (cli->force && (*verb == 'a' || *verb == 'l' || cli->off))
+        return CLI_FAIL(cli, CLI_USAGE, "--force is only for drain and remove: leave it out");
     if (*verb != 'a' && option_of_add(cli) != NULL)
         return CLI_FAIL(cli, CLI_USAGE, "%s is only for add: leave it out", option_of_add(cli));
     if (strcmp(verb, "list") == 0 && cli->arguments == 1)
@@ -305,7 +314,8 @@ static int run_member(struct cli *cli)
         return member_drain(cli, node);
     struct torc_change what = {.verb = *verb == 'd' ? TORC_MEMBER_DRAIN : TORC_MEMBER_REMOVE,
         .node = node,
-        .off = cli->off};
+        .off = cli->off,
+        .flags = change_flags(cli)};
     if (*verb == 'a' && cli->address.port == 0)
         return CLI_FAIL(cli, CLI_USAGE,
             "add %u: the address is missing: --address ADDRESS[:PORT] says where the node will "
@@ -363,11 +373,15 @@ static int run_partition(struct cli *cli)
 
 const struct cli_verb cli_verbs_member[] = {
     {.name = "member",
-        .usage = "list\nadd N --address ADDRESS[:PORT]\nremove N\ndrain N [--off]",
+        .usage =
+            "list\nadd N --address ADDRESS[:PORT]\nremove N [--force]\ndrain N [--off] [--force]",
         .what = "list, add, drain and remove members of the cluster",
         .more =
             "A member is a node that belongs to the cluster; N is the number in its configuration "
-            "(node: N). Each command can be repeated safely: it continues what is not finished.",
+            "(node: N). Each command can be repeated safely: it continues what is not finished.\n\n"
+            "While a member is down or isolated, drain and remove are refused if they would leave "
+            "partitions with one copy, and those that are under way wait. --force overrules that "
+            "for all drains and removals that are under way, until the leader changes.",
         .words = CLI_ITEMS({"list", "shows the members, as torc status does"},
             {"add",
                 "makes node N a member, so that its torcd can join, or cancels its removal; --name "
@@ -382,7 +396,7 @@ const struct cli_verb cli_verbs_member[] = {
         .examples = CLI_ITEMS({"member add 4 --address 10.0.0.4", "then start torcd there"},
             {"member drain 2 --timeout 5m", "before maintenance; afterwards with --off"}),
         .also = "members node nodes peers join",
-        .options = CLI_CLUSTER | CLI_MEMBER | CLI_OFF,
+        .options = CLI_CLUSTER | CLI_MEMBER | CLI_OFF | CLI_FORCE,
         .arguments_min = 1,
         .arguments_max = 2,
         .run = run_member},

@@ -70,6 +70,14 @@ static bool refuses_writes(const json_t *status)
     return false;
 }
 
+/* Nodes of release 0.1 count no full partitions, but name their fullest. */
+static long long full_partitions(const json_t *status)
+{
+    const json_t *store = json_object_get(status, "store");
+    const long long full = status_number(store, "full_partitions");
+    return full > 0 ? full : status_number(store, "fullest_percent") >= 100;
+}
+
 /* Prints the line for monitoring systems, and returns its exit status. */
 static enum health check(const struct status *status)
 {
@@ -79,11 +87,13 @@ static enum health check(const struct status *status)
     const long long partitions = status_number(json, "cluster.partitions");
     const long long few = status_number(json, "chains.short");
     const long long waiting = status_number(json, "chains.waiting");
+    const long long full = full_partitions(json);
+    const bool is_split = status_number(json, "cluster.foreign_nodes") > 0;
     char text[STATUS_TEXT_BYTES] = "";
     enum health health = HEALTHY;
-    if (few > 0 || up < all || status_unrepaired(json) > 0)
+    if (few > 0 || up < all || status_unrepaired(json) > 0 || is_split)
         health = DEGRADED;
-    if (!status->leads || waiting > 0 || refuses_writes(json))
+    if (!status->leads || waiting > 0 || refuses_writes(json) || full > 0)
         health = NOT_SERVING;
     if (!status->leads)
         status_no_leader(status, text);
@@ -94,8 +104,15 @@ static enum health check(const struct status *status)
             up, all, partitions, few, waiting,
             refuses_writes(json) ? "; some refuse writes: fewer replicas than min_members" : "",
             status_unrepaired(json) > 0 ? "; replicas differ: see torc status" : "");
-    printf("%s: %s | members=%lld;;;0;%lld short=%lld;;;0;%lld waiting=%lld;;;0;%lld\n",
-        words[health], text, up, all, few, partitions, waiting, partitions);
+    printf("%s: %s", words[health], text);
+    if (full > 0)
+        printf("; %lld full, so writes are refused: raise memory.kv, add a node, or delete keys",
+            full);
+    if (is_split && status->leads)
+        fputs("; " STATUS_TWO_HISTORIES, stdout);
+    printf(
+        " | members=%lld;;;0;%lld short=%lld;;;0;%lld waiting=%lld;;;0;%lld full=%lld;;;0;%lld\n",
+        up, all, few, partitions, waiting, partitions, full, partitions);
     return health;
 }
 
@@ -129,6 +146,8 @@ static int run_check(const struct cli *cli)
     const char *cause = client == NULL ? cli_connect_error() : NULL;
     if (client != NULL) {
         struct status status = status_ask(client, cli->timeout_ns);
+        if (status.leads)
+            status_ask_stores(&status, client, cli->timeout_ns);
         const bool known = status_check(cli, &status, &exit);
         const enum health health = known ? check(&status) : NOT_SERVING;
         status_free(&status);
@@ -170,7 +189,8 @@ const struct cli_verb cli_verbs_status[] = {
             "--check prints one line for monitoring systems, in the format of Nagios plugins. It "
             "exits with 0 if all members are up and all partitions have all "
             "replicas; 1 if something is missing or replicas differ, but everything is served; "
-            "2 if there is no leader, no answer, or a partition that refuses reads or writes.",
+            "2 if there is no leader, no answer, or a partition that refuses reads or writes, also "
+            "because it is full.",
         .exits =
             CLI_ITEMS({"0", "a leader answered"}, {"1", "members answer, but there is no leader"},
                 {"2", "the command line is wrong"}, {"4", "the cluster cannot be reached"}),
@@ -187,7 +207,9 @@ const struct cli_verb cli_verbs_status[] = {
                 "(the disk is slow, but the member cannot be isolated), clock_ahead_ms or "
                 "clock_behind_ms (how far its clock is from the others', if more than 100), "
                 "lacks_service (of some bucket, so that it gets no partitions of that bucket), "
-                "excluded (why it is down although it runs: unsigned, other_key or older_release)"},
+                "excluded (why it is down although it runs: unsigned, other_key, older_release, "
+                "other_address or other_history), copy_needed (its drain waits, so as not to leave "
+                "one copy)"},
             {"chains",
                 "partitions that lack a replica or are changing: partition, has, of, why, member"},
             {"chains.unlisted", "how many such partitions the list leaves out"},
@@ -199,8 +221,10 @@ const struct cli_verb cli_verbs_status[] = {
                             "each, such as \"1:a:500,2:b:499\")"},
             {"store", "memory for keys and values, of the cluster (each partition counts once) and "
                       "of each member (all its replicas): keys, bytes, quota, fullest_percent, "
-                      "fullest_partition, refused (writes refused as FULL); complete: true if all "
+                      "fullest_partition, full_partitions, refused (writes refused as FULL); "
+                      "complete: true if all "
                       "members answered; null: unknown"},
+            {"buckets", "the first 16: bucket, name, class, partitions, replicas"},
             {"silent", "nodes that do not answer; only if there is no leader"}),
         .examples = CLI_ITEMS({"status --seed 10.0.0.1,10.0.0.2", "asks one of the two nodes"},
             {"status --check --timeout 2", "the line for a monitoring system"}),

@@ -160,7 +160,8 @@ static void print_transfers(const json_t *plan)
 void plan_print(const json_t *plan)
 {
     print_staged(plan);
-    if (!plan_is_sound(plan)) {
+    const bool may_force = json_is_true(json_object_get(plan, "plan.may_force"));
+    if (!plan_is_sound(plan) && !may_force) {
         printf("there is no plan to commit: %s\n", status_text(plan, "fault"));
         return;
     }
@@ -170,7 +171,9 @@ void plan_print(const json_t *plan)
         printf("\n%lld partitions will have fewer replicas than they should, since too few nodes "
                "are left: let more nodes join\n",
             status_number(plan, "plan.short"));
-    printf("\nnothing has changed yet; to carry out this plan:  torc cluster commit %s\n"
+    if (may_force)
+        printf("\nwarning: %s\n", status_text(plan, "fault"));
+    printf("\nnothing has changed yet; to carry out this plan:  torc cluster commit %s%s\n"
            "to drop the staged changes:  torc cluster clear\n",
-        status_text(plan, "plan"));
+        status_text(plan, "plan"), may_force ? " --force" : "");
 }

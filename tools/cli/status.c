@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/base/format.h"
 #include "tools/common/status_json.h"
+
+#define TRIED_NAMED 8u /* addresses that a message lists */
 
 long long status_number(const json_t *json, const char *name)
 {
@@ -119,7 +122,7 @@ static uint64_t patience(uint64_t timeout_ns, uint64_t until_ns, uint32_t left)
 
 struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
 {
-    struct status status = {.silent = json_array(), .forgot = json_array()};
+    struct status status = {.silent = json_array(), .forgot = json_array(), .tried = json_array()};
     const uint64_t until_ns = cli_now_ns() + timeout_ns;
     struct torc_ring_info ring = {0};
     struct torc_member_info member;
@@ -128,6 +131,9 @@ struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
         const uint32_t left = ring.members > i ? ring.members - i : 1;
         if (member.id == 0 || member.id == status.leader)
             continue;
+        json_array_append_new(status.tried,
+            json_sprintf("%u.%u.%u.%u:%u", member.address.ip >> 24, member.address.ip >> 16 & 255,
+                member.address.ip >> 8 & 255, member.address.ip & 255, member.address.port));
         ask_one(&status, client, member.id, patience(timeout_ns, until_ns, left));
         const uint32_t leader = (uint32_t)status_number(status.json, "cluster.leader");
         if (status.leads || leader == 0 || leader == status.leader ||
@@ -158,7 +164,8 @@ static void copy_field(json_t *to, const char *name, json_t *from, const char *k
 static json_t *store_json(json_t *node, const char *prefix)
 {
     static const char *const sums[] = {"keys", "bytes", "quota"};
-    static const char *const others[] = {"fullest_percent", "fullest_partition", "refused"};
+    static const char *const others[] = {
+        "fullest_percent", "fullest_partition", "full_partitions", "refused"};
     char key[64];
     json_t *store = json_object();
     for (size_t i = 0; i < CLI_COUNT(sums); i++) {
@@ -174,7 +181,7 @@ static json_t *store_json(json_t *node, const char *prefix)
 
 static void add_store(json_t *sum, json_t *store)
 {
-    static const char *const added[] = {"keys", "bytes", "quota", "refused"};
+    static const char *const added[] = {"keys", "bytes", "quota", "full_partitions", "refused"};
     for (size_t i = 0; i < CLI_COUNT(added); i++)
         json_object_set_new(sum, added[i],
             json_integer(status_number(sum, added[i]) + status_number(store, added[i])));
@@ -223,15 +230,24 @@ void status_free(struct status *status)
     json_decref(status->json);
     json_decref(status->silent);
     json_decref(status->forgot);
+    json_decref(status->tried);
     *status = (struct status){0};
 }
 
 bool status_check(const struct cli *cli, const struct status *status, int *exit)
 {
-    if (status->json == NULL) {
-        cli_say(cli, "none of the %zu members that were asked answered: start them",
-            json_array_size(status->silent));
-        *exit = CLI_UNREACHABLE;
-    }
-    return status->json != NULL;
+    char tried[STATUS_TEXT_BYTES];
+    struct text text;
+    if (status->json != NULL)
+        return true;
+    text_init(&text, tried, sizeof tried);
+    for (size_t i = 0; i < json_array_size(status->tried) && i <= TRIED_NAMED; i++)
+        text_format(&text, "%s%s", i > 0 ? ", " : "",
+            i < TRIED_NAMED ? json_string_value(json_array_get(status->tried, i)) : "...");
+    cli_say(cli,
+        "none of the %zu members that were asked answered, at %s: start them. If they run, these "
+        "addresses must be reachable from here: a forwarded port is not enough",
+        json_array_size(status->silent), tried);
+    *exit = CLI_UNREACHABLE;
+    return false;
 }

@@ -18,6 +18,7 @@ struct status {
     json_t *json;    /* as torc status --json prints it; NULL: no node answered */
     bool leads;      /* it is the leader's own */
     json_t *silent;  /* ids of nodes that were asked and did not answer */
+    json_t *tried;   /* addresses of the members that were asked, as text */
     json_t *forgot;  /* ids of nodes that answered, and know no members */
     uint32_t leader; /* the last node that was asked because another named it as leader; 0: none */
 };
@@ -30,9 +31,9 @@ json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t pati
 
 /*
  * Asks each member that answers how full its store is, for so long at most, and adds `store` to it
- * and to the status: keys, bytes, quota, fullest_percent, fullest_partition, and refused, writes
- * refused as FULL. Those of the status count each partition once, and `complete` there says whether
- * all members answered. null: nothing is known.
+ * and to the status: keys, bytes, quota, fullest_percent, fullest_partition, full_partitions, and
+ * refused, writes refused as FULL. Those of the status count each partition once, and `complete`
+ * there says whether all members answered. null: nothing is known.
  */
 void status_ask_stores(
     const struct status *status, struct torc_client *client, uint64_t timeout_ns);
@@ -90,6 +91,13 @@ const char *status_time(long long ms, char text[32]);
 const char *status_partition(const json_t *row, char text[48]);
 /* Returns the text of the item `name` in a list that ends with zeros, or else `name`. */
 const char *status_explain(const struct cli_item *item, const char *name);
+
+/* What nodes with the data of another cluster of the same name mean, and what to do. */
+#define STATUS_TWO_HISTORIES                                                                       \
+    "some nodes have the data of another cluster of this name, and are kept apart. One of the "    \
+    "two "                                                                                         \
+    "was formed from empty data_dirs: is a volume not mounted? See \"Two histories\" in "          \
+    "OPERATIONS.md"
 
 /* Writes why there is no leader, and what to do, as one line without a newline. */
 #define STATUS_TEXT_BYTES 512u

@@ -85,7 +85,9 @@ void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES])
     const size_t needed = voters / 2 + 1, away = json_array_size(silent);
     const size_t votes = voters - json_array_size(forgot);
     text[0] = 0;
-    if (voters == 0) {
+    if (status_number(status->json, "cluster.foreign_nodes") > 0) {
+        add(&line, "no leader is known: " STATUS_TWO_HISTORIES);
+    } else if (voters == 0) {
         add_unformed(&line, status);
     } else {
         add(&line, "no leader is known: ");
@@ -157,6 +159,10 @@ static void print_clock(const json_t *member)
 /* Why a member is down although it runs. */
 static const struct cli_item exclusions[] = {
     {"unsigned", "it runs, but does not sign its packets: copy the key file to it"},
+    {"other_address",
+        "it runs at another address: put that into cluster.members of every node, or "
+        "restart them if it is a host name; with an empty data_dir, remove and add it"},
+    {"other_history", "it runs, but has the data of another cluster of this name"},
     {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
     {"older_release", "it runs, but its release does not support the cluster's level: upgrade it"},
     {0},
@@ -185,6 +191,11 @@ static void print_member(const struct status *status, const json_t *member)
         printf("%6s  data packets do not pass between it and node %s: check firewall, MTU and "
                "cabling\n",
             "", status_text(member, "unheard_by"));
+    if (json_is_true(json_object_get(member, "copy_needed")))
+        printf(
+            "%6s  its drain waits, since a member is down or isolated and one copy would be left: "
+            "bring that member back, add a node, or torc member drain %lld --force\n",
+            "", status_number(member, "node"));
     print_health(member);
     print_clock(member);
     if (json_object_get(member, "lacks_service") != NULL)
@@ -270,7 +281,11 @@ static void print_chain(const json_t *status, const json_t *chain, long long las
         printf("partitions %lld to %lld", first, last);
     if (status_number(chain, "class") != 0)
         printf(" of class %lld", status_number(chain, "class"));
-    printf(": %lld of %lld replicas: ", status_number(chain, "has"), status_number(chain, "of"));
+    if (strcmp(why, "waits_for_member") == 0 || strcmp(why, "waits_for_log") == 0)
+        printf(": 0 of %lld replicas serve: ", status_number(chain, "of"));
+    else
+        printf(
+            ": %lld of %lld replicas: ", status_number(chain, "has"), status_number(chain, "of"));
     if (excluded != 0)
         printf("no other node is up and has capacity: see above why node %lld is down", excluded);
     else
@@ -375,6 +390,23 @@ static void print_stores(const json_t *status)
     }
 }
 
+/* What the first line does not show, and nobody should overlook. */
+static void print_warnings(const struct status *status)
+{
+    const json_t *json = status->json;
+    const long long full = status_number(json_object_get(json, "store"), "full_partitions");
+    const char *protect = status_text(json, "cluster.protect");
+    if (status->leads && status_number(json, "cluster.foreign_nodes") > 0)
+        puts("warning: " STATUS_TWO_HISTORIES);
+    if (full > 0)
+        printf("warning: %lld partition%s full, and writes are refused: raise memory.kv, add a "
+               "node, or delete keys\n",
+            full, full == 1 ? " is" : "s are");
+    if (strcmp(protect, "none") == 0 || strcmp(protect, "offer") == 0)
+        puts("warning: unsigned packets are accepted, so whoever reaches the nodes can read and "
+             "change all data: torc help key");
+}
+
 void status_print(const struct status *status)
 {
     const json_t *json = status->json;
@@ -405,10 +437,12 @@ void status_print(const struct status *status)
         printf("%lld partitions of %lld replicas: ", status_number(json, "cluster.partitions"),
             status_number(json, "cluster.replicas"));
     printf("%lld fully replicated, %lld short of replicas, %lld unavailable; %lld replicas "
-           "joining, %lld leaving\n\n",
+           "joining, %lld leaving\n",
         status_number(json, "chains.full"), status_number(json, "chains.short"),
         status_number(json, "chains.waiting"), status_number(json, "chains.joining"),
         status_number(json, "chains.leaving"));
+    print_warnings(status);
+    putchar('\n');
     status_print_members(status);
     print_stores(json);
     status_print_comparisons(json);

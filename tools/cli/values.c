@@ -122,6 +122,7 @@ CLI_TAKE(take_clean, cli->clean = true)
 CLI_TAKE(take_raw, cli->raw = true)
 CLI_TAKE(take_check, cli->check = true)
 CLI_TAKE(take_off, cli->off = true)
+CLI_TAKE(take_force, cli->force = true)
 CLI_TAKE(take_accept_loss, cli->accept_loss = true)
 CLI_TAKE(take_watch, cli->watch = true)
 
@@ -279,6 +280,8 @@ const struct cli_row cli_rows[] = {
     {"--node", "N", "only this node (all nodes)", CLI_NODE, take_node},
     {"--off", NULL, "drain: end the drain, so that the node receives replicas again", CLI_OFF,
         take_off},
+    {"--force", NULL, "drain, remove, commit: go on although a member is down and one copy is left",
+        CLI_FORCE, take_force},
     {"--accept-loss", NULL, "confirm that you give up the data that no running node has", CLI_RESET,
         take_accept_loss},
     {"--config", "FILE", "the node's configuration (" HOST_CONFIG_DEFAULT ")", CLI_CONFIG,

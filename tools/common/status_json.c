@@ -64,6 +64,14 @@ static void take_chains(json_t *status, const char *number, char *fields)
     json_decref(one);
 }
 
+static void take_bucket(json_t *status, const char *number, char *fields)
+{
+    json_t *one = json_object();
+    json_object_set_new(one, "bucket", status_json_value(number));
+    status_json_fields(one, fields);
+    json_array_append_new(json_object_get(status, "buckets"), one);
+}
+
 static void take_difference(json_t *status, const char *number, char *fields)
 {
     json_t *one = json_object();
@@ -91,6 +99,7 @@ json_t *status_json(char *text)
     json_object_set_new(status, "members", json_array());
     json_object_set_new(status, "chains", json_array());
     json_object_set_new(status, "differences", json_array());
+    json_object_set_new(status, "buckets", json_array());
     for (char *line = strtok_r(text, "\n", &next); line != NULL;
          line = strtok_r(NULL, "\n", &next)) {
         char *value = strchr(line, ' ');
@@ -101,6 +110,8 @@ json_t *status_json(char *text)
             take_member(status, line + 7, value);
         else if (strncmp(line, "chain.", 6) == 0)
             take_chains(status, line + 6, value);
+        else if (strncmp(line, "bucket.", 7) == 0)
+            take_bucket(status, line + 7, value);
         else if (strncmp(line, "differs.", 8) == 0)
             take_difference(status, line + 8, value);
         else

@@ -266,14 +266,36 @@ static bool add_answered(
     return true;
 }
 
+static bool empties(const struct wire_admin *admin)
+{
+    return admin->verb == WIRE_VERB_REMOVE || (admin->verb == WIRE_VERB_DRAIN && admin->first != 0);
+}
+
+/* True if the request was refused, since it would leave one copy while a member is absent. */
+static bool leaves_one_copy(
+    struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
+{
+    const uint16_t slot = state_slot(&m->state, admin->id);
+    if (!empties(admin) || to->forces || slot == STATE_NO_SLOT || MUTANT(drain_to_one_taken))
+        return false;
+    const struct state_member *absent = copies_endangered(m, slot);
+    if (absent == NULL)
+        return false;
+    char words[WIRE_ANSWER_TEXT];
+    text_print(words, sizeof words,
+        "member %u (%s) is down or isolated, so partitions would be left with one copy; nothing "
+        "was changed: bring it back, add a node, or repeat this with --force",
+        absent->id, absent->name);
+    operator_answer(m, to, TORC_STATUS_MISMATCH, words);
+    return true;
+}
+
 /* True if the request was refused, since it empties a member whose data the others cannot hold. */
 static bool has_nowhere_to_go(
     struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
 {
     const uint16_t slot = state_slot(&m->state, admin->id);
-    const bool empties =
-        admin->verb == WIRE_VERB_REMOVE || (admin->verb == WIRE_VERB_DRAIN && admin->first != 0);
-    if (!empties || slot == STATE_NO_SLOT || m->state.member[slot].flags != 0 ||
+    if (!empties(admin) || slot == STATE_NO_SLOT || m->state.member[slot].flags != 0 ||
         state_replicas_of(&m->state, slot) == 0 || capacity_suffices_without(m, slot))
         return false;
     operator_answer(m, to, TORC_STATUS_FULL,
@@ -327,7 +349,7 @@ static void lead_admin(
         name_as_before(m, &named);
     if (adds && !is_return(m, admin) && add_answered(m, from, admin))
         return;
-    if (has_nowhere_to_go(m, from, admin))
+    if (has_nowhere_to_go(m, from, admin) || leaves_one_copy(m, from, admin))
         return;
     if (admin->verb == WIRE_VERB_BUCKET && bucket_request_answered(m, from, &named))
         return;
@@ -356,7 +378,7 @@ static void commit_plan(struct membership *m, const struct operator_request *fro
     struct operator_request *request = request_keep(m, from);
     if (request == NULL)
         return;
-    const enum staged_answer answer = staged_commit(m, number);
+    const enum staged_answer answer = staged_commit(m, number, from->forces);
     if (answer == STAGED_PROPOSED)
         return;
     request->request = 0;
@@ -382,7 +404,9 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         .from = from,
         .number = view->header.number,
         .worker = view->header.sender_worker,
-        .account = view->header.sender};
+        .account = view->header.sender,
+        .forces = (admin->flags & WIRE_ADMIN_FORCE) != 0 &&
+                  (empties(admin) || admin->verb == WIRE_VERB_PLAN_COMMIT)};
     m->counters.admin_received++;
     if (admin->request == 0)
         return;
@@ -411,6 +435,7 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
 
 void operator_applied(struct membership *m, uint64_t index)
 {
+    bool forced = false;
     for (unsigned i = 0; i < OPERATOR_REQUESTS_MAX; i++) {
         struct operator_request *request = &m->request[i];
         if (request->request == 0 || request->index != index)
@@ -425,6 +450,8 @@ void operator_applied(struct membership *m, uint64_t index)
             text_print(answer.text, sizeof answer.text,
                 "its removal is cancelled: it stays a member after all");
         answer_send(m, request, &answer);
+        forced |= request->forces && answer.status == TORC_STATUS_OK;
         request->request = 0;
     }
+    copies_applied(m, forced);
 }

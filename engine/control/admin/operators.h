@@ -20,6 +20,7 @@ struct operator_request {
     uint16_t worker;
     uint32_t account; /* of the operator; 0: none */
     bool stays;       /* it ends the removal of a member that is added again */
+    bool forces;      /* it has WIRE_ADMIN_FORCE, and a verb for which that counts */
 };
 #define OPERATOR_REQUESTS_MAX 8u
 
@@ -51,6 +52,7 @@ struct staged_plan {
     struct plan_usable usable;   /* likewise */
     uint32_t number;             /* of this plan; 0: there is none */
     const char *fault;           /* what stands against a commit, for the operator; NULL: nothing */
+    bool may_force;              /* an operator can overrule it */
     uint32_t fault_id;           /* the member that it is about; 0: none */
     uint64_t asked_ns;           /* since when members are asked what they hold; 0: they are not */
     struct info_text info;
@@ -97,7 +99,7 @@ enum staged_answer {
     STAGED_FAULT,     /* m->staged.fault */
 };
 /* Proposes to commit the plan with that number, if it is still the current one. */
-enum staged_answer staged_commit(struct membership *m, uint32_t number);
+enum staged_answer staged_commit(struct membership *m, uint32_t number, bool forces);
 /* True if some change is staged. */
 bool staged_any(const struct state *state);
 

@@ -76,9 +76,11 @@ static uint32_t usable_after(const struct membership *m)
 
 static void look_for_faults(struct membership *m, bool known)
 {
+    const struct state_member *absent = copies_endangered(m, STATE_NO_SLOT);
     struct staged_plan *plan = &m->staged;
     plan->fault = NULL;
     plan->fault_id = 0;
+    plan->may_force = false;
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (member_fails(m, i))
             return;
@@ -94,6 +96,10 @@ static void look_for_faults(struct membership *m, bool known)
         (void)refuse(plan, 0,
             "the nodes that are left would have too little memory.kv for all data: let more nodes "
             "join, or fewer leave, or delete keys");
+    else if (absent != NULL && !MUTANT(plan_to_one_taken))
+        plan->may_force = refuse(plan, absent->id,
+            " is down or isolated, so partitions would be left with one copy: bring it back, let "
+            "a node join, or commit with --force");
 }
 
 /* ---- the plan ---- */
@@ -146,14 +152,14 @@ static bool target_is_complete(const struct membership *m)
     return true;
 }
 
-enum staged_answer staged_commit(struct membership *m, uint32_t number)
+enum staged_answer staged_commit(struct membership *m, uint32_t number, bool forces)
 {
     if (number != 0 && number == m->state.committed && !staged_any(&m->state))
         return STAGED_COMMITTED;
     if (m->consensus.inflight != 0)
         return STAGED_LATER;
     staged_update(m);
-    if (m->staged.fault != NULL)
+    if (m->staged.fault != NULL && !(forces && m->staged.may_force))
         return STAGED_FAULT;
     if (number != m->staged.number && !MUTANT(plan_committed_unseen))
         return STAGED_OTHER;

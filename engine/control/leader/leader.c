@@ -31,6 +31,7 @@ void leader_begin(struct membership *m)
     m->capacity.lacks_ns = m->capacity.asked_ns = m->capacity.news = 0;
     m->leader.handed_ns = 0;
     memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_max);
+    memset(m->leader.forced, 0, sizeof *m->leader.forced * m->config.members_max);
     clock_vote_begin(m);
     isolated_begin(m);
     digests_begin(m);
@@ -179,6 +180,7 @@ static bool propose_up(struct membership *m, uint16_t slot, const struct peer *p
         .incarnation = peer->incarnation,
         .disk = peer->disk};
     TORC_ASSERT(peer->level >= m->state.level); /* U7 */
+    TORC_ASSERT(!history_is_foreign(m, peer));
     lease_book_block(&m->leader.leases, slot);
     return consensus_propose(m, &up);
 }

@@ -53,6 +53,7 @@ struct leader {
     struct survivors_check survivors[DEPARTURES];
     uint64_t parting_ns;    /* since when a voter is to go; 0: none is */
     uint64_t *leaving;      /* by slot: the incarnation that is about to stop; 0: none */
+    bool *forced;           /* by slot: an operator lets its drain go on to one copy */
     uint64_t leave_changes; /* state.changes for which their steps were made */
     struct chain_fact fact[CHAIN_FACTS_MAX];
     uint32_t facts;
@@ -137,6 +138,21 @@ uint8_t recovered_worker(
 void recovered_steps(struct steps *steps);
 /* The next chain from *partition on that this node recovered. False: there are no more. */
 bool recovered_next(const struct membership *m, uint32_t *partition, struct wire_fact *fact);
+
+/* ---- copies.c ---- */
+
+/*
+ * The member that is absent, if a change would leave partitions with one copy meanwhile; else NULL.
+ * The change drains the member in `slot`. With STATE_NO_SLOT, it commits what is staged.
+ */
+const struct state_member *copies_endangered(const struct membership *m, uint16_t slot);
+/* The fewest full members that the plan may leave in a chain of that class now. */
+uint8_t copies_minimum(const struct membership *m, const struct ring_class *class);
+/* True if the drain of this member cannot end because of that. */
+bool copies_hold(const struct membership *m, uint16_t slot);
+/* Call after each command. `forced`: by an operator, who accepts one copy for all present drains.
+ */
+void copies_applied(struct membership *m, bool forced);
 
 /* ---- survivors.c ---- */
 

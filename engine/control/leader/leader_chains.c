@@ -339,7 +339,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
         .joins_member =
             set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
         .reorders = 1,
-        .min_members = (uint8_t)(keeps ? class->replicas : class->min_members)};
+        .min_members = keeps ? class->replicas : copies_minimum(m, class)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MAX - steps->count, &progress);
     for (uint32_t i = 0; i < count; i++)

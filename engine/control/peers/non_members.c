@@ -12,13 +12,12 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/control/internal.h"
-
-#define NON_MEMBER_NS 10000000000u /* how long a silent non-member is still reported */
 
 static bool heard_lately(const struct membership *m, uint64_t heard_ns)
 {
-    return membership_now(m) - heard_ns < NON_MEMBER_NS;
+    return membership_now(m) - heard_ns < REFUSED_SHOWN_NS;
 }
 
 /* The node's entry, or else the one that has been silent longest. NULL: all were heard lately. */
@@ -106,11 +105,16 @@ void non_member_receive(struct membership *m, const struct wire_view *view, stru
     m->counters.drop_stranger++;
     if (view->header.sender == 0 || view->header.sender == own_id(m))
         return;
+    const struct peer_history history = history_of(present, view->header.sender);
+    const bool is_foreign =
+        (present->flags & WIRE_PRESENT_STATE) != 0 && history_differs(m, &history);
     enum peer_fault fault = PEER_FINE;
     if (present->cluster != m->control->cluster)
         fault = PEER_OTHER_CLUSTER;
     else if (present->config_hash != m->control->config.config_hash)
         fault = PEER_OTHER_CONFIG;
+    else if (is_foreign && !MUTANT(foreign_dismisses))
+        fault = PEER_OTHER_HISTORY;
     else if (knows)
         fault = PEER_NO_MEMBER;
     else

@@ -8,6 +8,7 @@
 #define PEERS_PEERS_H
 
 #include "engine/cluster/state.h"
+#include "engine/control/report/usage.h"
 #include "engine/raft/raft.h"
 #include "engine/wire/control.h"
 #include "engine/wire/wire.h"
@@ -24,6 +25,7 @@ enum peer_fault {
     PEER_NO_MEMBER, /* by this node's cluster state */
     PEER_OTHER_VERSION,
     PEER_OLDER_RELEASE,     /* it does not support the cluster's level */
+    PEER_OTHER_HISTORY,     /* its state is that of another cluster with the same name */
     PEER_ISOLATED,          /* packets of data do not reach the member */
     PEER_NO_DISK,           /* the member reports that it has failed */
     PEER_SLOW_DISK,         /* the member is isolated for its disk */
@@ -36,6 +38,8 @@ enum peer_fault {
 /* Counters of refused messages: X(enum peer_fault, name, description in `torc stats`). */
 #define PEER_REFUSALS(X)                                                                           \
     X(PEER_OTHER_CLUSTER, other_cluster, "messages refused: from nodes of another cluster")        \
+    X(PEER_OTHER_HISTORY, other_history,                                                           \
+        "messages refused: from nodes of another cluster with the same name")                      \
     X(PEER_OTHER_CONFIG, other_config,                                                             \
         "messages refused: from nodes with another cluster configuration")                         \
     X(PEER_OTHER_NAME, other_name,                                                                 \
@@ -66,6 +70,14 @@ struct peer_kept {
     uint8_t heartbeats;   /* since the member adopted the ring of that epoch */
 };
 
+/* What a PRESENT says of the history that its sender's state belongs to (history.c). */
+struct peer_history {
+    bool is_given;   /* the sender's release fills in the other fields */
+    bool leads;      /* the sender is the leader */
+    bool lacks_disk; /* its state lacks this node's disk */
+    uint32_t generation;
+};
+
 struct peer {
     uint32_t id;     /* 0: the entry is free */
     uint8_t fault;   /* enum peer_fault */
@@ -79,10 +91,13 @@ struct peer {
     uint64_t ask_at_ns;     /* when the next request is due */
     uint64_t heard_ns;      /* the last packet of its incarnation */
     uint64_t epoch;         /* of the ring that it has adopted, by its heartbeats */
+    uint64_t foreign_ns;    /* when it was last found to have another history; 0: it has none */
     struct peer_kept kept;
     /* From its last answer. */
     uint64_t incarnation; /* 0: none is proven yet */
     uint64_t disk;
+    struct peer_history history;
+    struct usage_totals totals;
     uint16_t workers;
     uint16_t lease; /* ms: the longest that it accepts */
     uint16_t level; /* the highest that it supports */
@@ -110,7 +125,9 @@ struct non_member {
     uint64_t heard_ns;
     char name[COMMAND_NAME]; /* "" if it uses another protocol version */
 };
-#define NON_MEMBERS_MAX 16u
+#define NON_MEMBERS_MAX  16u
+#define REFUSED_SHOWN_NS 10000000000u /* how long a refused node that is silent is still reported  \
+                                       */
 
 /* A member's refusal of this node. */
 struct refusal {
@@ -172,6 +189,30 @@ void presence_refused(struct membership *m, const struct wire_view *view, struct
 uint64_t presence_step(struct membership *m);
 /* Begins Raft if this node may: it is a configured voter, and knows enough of the others. */
 void cluster_form(struct membership *m);
+
+/* ---- history.c ---- */
+
+/* The generation of the cluster that the first voters are about to form. All must be proven. */
+uint32_t history_begin(struct membership *m);
+/* The generation of this node's state; 0 if it has none. */
+uint32_t history_generation(const struct membership *m);
+/* Fills in this node's history. `answered`: the request that is answered, or NULL. */
+void history_tell(
+    const struct membership *m, const struct wire_present *answered, struct wire_present *present);
+/* What a PRESENT from the node with that id says. */
+struct peer_history history_of(const struct wire_present *present, uint32_t sender);
+/* True if a node with state and this node both name their generations, and these differ. */
+bool history_differs(const struct membership *m, const struct peer_history *history);
+/* True if the state of a proven peer belongs to another history than this node's. */
+bool history_is_foreign(const struct membership *m, const struct peer *peer);
+/* If so, the peer is no longer proven, and true is returned. */
+bool history_refuse(struct membership *m, struct peer *peer);
+/* Does that for all peers. Call when this node may have got state, or become leader. */
+void history_refuse_all(struct membership *m);
+/* True if the peer was refused for its history lately, and has not been proven since. */
+bool history_was_refused(const struct membership *m, const struct peer *peer);
+/* The number of nodes, members or not, that were refused for their history lately. */
+uint32_t history_count_refused(const struct membership *m);
 
 /* ---- packets.c ---- */
 

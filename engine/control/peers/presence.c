@@ -136,8 +136,9 @@ static uint64_t epoch_known(const struct membership *m)
     return m->outside.removed_epoch == 0 || MUTANT(removed_asks_as_member) ? m->state.epoch : 0;
 }
 
-static bool present_send(
-    struct membership *m, const struct peer *peer, struct torc_addr to, bool asks, uint64_t echo)
+/* `answered`: the request that this answers, or NULL. */
+static bool present_send(struct membership *m, const struct peer *peer, struct torc_addr to,
+    bool asks, const struct wire_present *answered)
 {
     const struct control *control = m->control;
     const struct member_memory memory =
@@ -146,7 +147,7 @@ static bool present_send(
         .config_hash = control->config.config_hash,
         .disk = m->config.disk,
         .nonce = asks ? nonce_of(m, peer) : 0,
-        .echo = echo,
+        .echo = answered != NULL ? answered->nonce : 0,
         .epoch = peer->fault == PEER_NO_MEMBER ? peer->epoch : epoch_known(m),
         .leader = consensus_leader_id(m),
         .lease = lease_length_own_ms(m),
@@ -158,11 +159,13 @@ static bool present_send(
         .slots = memory.slots,
         .kv_blocks = memory.kv_blocks,
         .kv_fullest = memory.kv_fullest,
-        .kv_used = memory.kv_used};
+        .kv_used = memory.kv_used,
+        .totals = usage_totals_told(m)};
     present.flags =
         (uint16_t)(WIRE_PRESENT_ALWAYS | (m->consensus.has_state ? WIRE_PRESENT_STATE : 0) |
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
                    (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
+    history_tell(m, answered, &present);
     for (uint32_t i = 0; i < WIRE_SERVICES; i++)
         present.service[i] = control->config.service[i].mark;
     memcpy(present.name, control->member[control->self].name, sizeof present.name);
@@ -196,7 +199,7 @@ void presence_refuse(struct membership *m, const struct wire_view *view, struct 
     if (why == PEER_OLDER_RELEASE)
         refuse_older(m, present->nonce, from);
     else
-        (void)present_send(m, &non_member, from, false, present->nonce);
+        (void)present_send(m, &non_member, from, false, present);
 }
 
 /* Peers take turns. If all asked all, a large cluster that restarts would be flooded. */
@@ -234,8 +237,8 @@ static uint64_t interval_to(const struct membership *m, const struct peer *peer)
 static void ask(struct membership *m, struct peer *peer)
 {
     if (peer->incarnation == 0 && !address_equals(peer->address, peer->other))
-        (void)present_send(m, peer, peer->other, true, 0);
-    if (present_send(m, peer, peer->address, true, 0) && peer->nonce_ns == 0)
+        (void)present_send(m, peer, peer->other, true, NULL);
+    if (present_send(m, peer, peer->address, true, NULL) && peer->nonce_ns == 0)
         peer->nonce_ns = membership_now(m);
 }
 
@@ -325,6 +328,8 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->is_suspect = false;
     peer->incarnation = view->header.sender_incarnation;
     peer->disk = present->disk;
+    peer->history = history_of(present, peer->id);
+    peer->totals = usage_totals_read(present->totals);
     peer->workers = present->workers;
     peer->lease = present->lease;
     peer->level = present->level;
@@ -346,17 +351,21 @@ static void present_fine(
     const struct wire_present *present = (const struct wire_present *)view->frames;
     bool same = peer->incarnation == view->header.sender_incarnation;
     bool answer = answers(m, peer, present);
-    if ((present->flags & WIRE_PRESENT_NO_MEMBER) != 0 && (answer || MUTANT(dismissed_unasked)))
-        removal_learn(m, present->epoch);
     if (answer)
         prove(m, peer, view);
     else if (!same && m->consensus.raft == NULL)
         peer->incarnation = 0; /* before a cluster begins, a later process needs a new proof */
+    if (answer && history_refuse(m, peer)) {
+        presence_refuse(m, view, from, PEER_OTHER_HISTORY, 0);
+        return;
+    }
+    if ((present->flags & WIRE_PRESENT_NO_MEMBER) != 0 && (answer || MUTANT(dismissed_unasked)))
+        removal_learn(m, present->epoch);
     if ((present->flags & WIRE_PRESENT_ASKS) != 0) {
-        if (present->epoch > m->outside.removed_epoch)
+        if (present->epoch > m->outside.removed_epoch && !history_was_refused(m, peer))
             m->outside.removed_epoch = 0; /* only members are asked: this node was added again */
         bool unknown = peer->incarnation != view->header.sender_incarnation;
-        (void)present_send(m, peer, from, unknown, present->nonce);
+        (void)present_send(m, peer, from, unknown, present);
         if (unknown && peer->nonce_ns == 0)
             peer->nonce_ns = membership_now(m);
     }
@@ -455,7 +464,7 @@ void cluster_form(struct membership *m)
     }
     for (uint16_t i = 0; i < m->peers.count; i++)
         known |= m->peers.list[i].incarnation != 0 && m->peers.list[i].state;
-    if (!voter || known)
+    if (!voter || known || (m->config.never_forms && !MUTANT(forms_although_never)))
         consensus_begin(m, false); /* a leader will add this node */
     else if (all)
         consensus_begin(m, true);

@@ -13,6 +13,10 @@ static const char *fault_text(enum peer_fault fault)
     switch (fault) {
     case PEER_OTHER_CLUSTER:
         return " belongs to another cluster: compare cluster.name in its configuration";
+    case PEER_OTHER_HISTORY:
+        return " has the data of another cluster of this name, so the two are kept apart. One was "
+               "formed from empty data_dirs: is a volume not mounted? See \"Two histories\" in "
+               "OPERATIONS.md";
     case PEER_OTHER_CONFIG:
         return " has another cluster configuration: the cluster section must be the same on every "
                "node, and its service must have the same revision";
@@ -20,8 +24,9 @@ static const char *fault_text(enum peer_fault fault)
         return " runs under another name than the cluster knows: compare cluster.members of its "
                "configuration with torc member list";
     case PEER_OTHER_ADDRESS:
-        return " sends from another address than the cluster knows: write the new address into "
-               "cluster.members of every node, or remove the member and add it again";
+        return " sends from another address than the cluster knows: put that address into "
+               "cluster.members of every node, or restart them if it is a host name; with an empty "
+               "data_dir, remove and add it";
     case PEER_SMALL_MTU:
         return " has a network interface with an MTU below 1500: raise the MTU";
     case PEER_NO_MEMBER:
@@ -135,37 +140,57 @@ static bool is_silent(const struct membership *m, const struct peer *peer)
            membership_now(m) - peer->nonce_ns > SILENT_NS;
 }
 
-/* Adds "; no answer from member 1 (n1), member 2 (n2)", if there is one. */
-static void add_silent(const struct membership *m, struct text *text)
+/* True if the peer runs without the state that this node has. */
+static bool is_empty(const struct membership *m, const struct peer *peer)
 {
-    unsigned silent = 0;
+    return m->consensus.has_state && peer->incarnation != 0 && !peer->state && !is_silent(m, peer);
+}
+
+/* Adds `words` and "1 (n1), member 2 (n2)", if the test holds for any peer. */
+static void add_peers(const struct membership *m, struct text *text, const char *words,
+    bool (*holds)(const struct membership *m, const struct peer *peer))
+{
+    unsigned count = 0;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        if (!is_silent(m, peer) || silent++ >= SILENT_NAMED)
+        if (!holds(m, peer) || count++ >= SILENT_NAMED)
             continue;
-        add_node(
-            text, silent == 1 ? "; no answer from member " : ", member ", peer->id, peer->name);
+        add_node(text, count == 1 ? words : ", member ", peer->id, peer->name);
     }
-    if (silent > SILENT_NAMED)
-        text_format(text, " and %u more", silent - SILENT_NAMED);
+    if (count > SILENT_NAMED)
+        text_format(text, " and %u more", count - SILENT_NAMED);
+}
+
+static const char *leaderless_text(const struct membership *m)
+{
+    if (m->consensus.raft == NULL)
+        return "waiting for the first voters (the first nodes in cluster.members): start them";
+    if (m->consensus.has_state)
+        return "no leader is known: more than half of the voters must be up and reach each other";
+    if (m->config.never_forms)
+        return "no leader is known, and this node has no state: with cluster.form: never it forms "
+               "no cluster; is its data_dir mounted?";
+    return "no leader is known, and this node has no state: it waits until a leader takes it in";
 }
 
 /* Reports that no leader is known, and returns true if it did. Before the first ring that is no
- * fault, unless a node is silent or Raft has not begun. */
+ * fault, unless it lasts, a node is silent, or Raft has not begun. */
 static bool report_leaderless(struct membership *m)
 {
     char buffer[HEALTH_FACT_BYTES];
     struct text text;
-    if (m->consensus.raft != NULL && (m->leader.leading || consensus_leader(m) != NULL))
-        return false;
+    const bool is_led = m->leader.leading || consensus_leader(m) != NULL;
+    note_since(m, &m->consensus.leaderless_ns, !is_led);
+    if (is_led || (m->consensus.raft == NULL && refusal_current(m) != NULL))
+        return false; /* the refusal is the reason */
+    const bool lasts = membership_now(m) - m->consensus.leaderless_ns > SILENT_NS;
     text_init(&text, buffer, sizeof buffer);
-    text_add(&text,
-        m->consensus.raft == NULL
-            ? "waiting for the first voters (the first nodes in cluster.members): start them"
-            : "no leader is known: more than half of the voters must be up and reach each other");
+    text_add(&text, leaderless_text(m));
     const size_t bytes = text.bytes;
-    add_silent(m, &text);
-    if (m->consensus.raft != NULL && !m->state.claimed && text.bytes == bytes)
+    add_peers(m, &text, "; no answer from member ", is_silent);
+    if (lasts)
+        add_peers(m, &text, "; no Raft log, and so no vote, on member ", is_empty);
+    if (m->consensus.raft != NULL && !m->state.claimed && text.bytes == bytes && !lasts)
         return false;
     health_report(&m->control->facts, buffer, 0);
     return true;
@@ -205,10 +230,12 @@ static bool report_peers(struct membership *m, enum peer_fault said)
     bool any = false;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        if (peer->id == 0 || peer->fault == PEER_FINE || peer->fault == said)
+        const enum peer_fault fault =
+            history_was_refused(m, peer) ? PEER_OTHER_HISTORY : (enum peer_fault)peer->fault;
+        if (peer->id == 0 || fault == PEER_FINE || fault == said)
             continue;
         any = true;
-        report_member(m, peer->id, peer->name, (enum peer_fault)peer->fault);
+        report_member(m, peer->id, peer->name, fault);
     }
     return any;
 }
@@ -228,16 +255,16 @@ static bool dropped_was_unsigned(const struct membership *m)
     return (uint16_t)m->control->protect.refused == SEAL_REFUSED_UNSIGNED;
 }
 
-/* A peer that was proven once keeps its entry, so its older successor counts as a non-member. */
-static bool is_older(const struct membership *m, const struct peer *peer)
+/* A peer that was proven once keeps its entry, so a successor that is refused counts as a
+ * non-member. */
+static bool is_refused_for(const struct membership *m, const struct peer *peer, enum peer_fault why)
 {
     for (uint32_t i = 0; i < NON_MEMBERS_MAX; i++) {
         const struct non_member *other = &m->outside.non_member[i];
-        if (other->id == peer->id && other->fault == PEER_OLDER_RELEASE &&
-            non_member_is_present(m, other))
+        if (other->id == peer->id && other->fault == why && non_member_is_present(m, other))
             return true;
     }
-    return peer->fault == PEER_OLDER_RELEASE;
+    return peer->fault == why;
 }
 
 const char *diagnosis_exclusion(struct membership *m, uint32_t id)
@@ -245,9 +272,13 @@ const char *diagnosis_exclusion(struct membership *m, uint32_t id)
     const struct peer *peer = peer_find(m, id);
     if (peer == NULL)
         return NULL;
+    if (history_was_refused(m, peer))
+        return "other_history";
+    if (is_refused_for(m, peer, PEER_OTHER_ADDRESS))
+        return "other_address";
     if (is_dropped(m, peer))
         return dropped_was_unsigned(m) ? "unsigned" : "other_key";
-    return is_older(m, peer) ? "older_release" : NULL;
+    return is_refused_for(m, peer, PEER_OLDER_RELEASE) ? "older_release" : NULL;
 }
 
 static void report_unsigned(struct membership *m)

@@ -148,6 +148,8 @@ void staged_write(struct membership *m)
             text_format(&text, "plan.fault node %u%s\n", m->staged.fault_id, m->staged.fault);
         else if (m->staged.fault != NULL)
             text_format(&text, "plan.fault %s\n", m->staged.fault);
+        if (m->staged.may_force)
+            text_add(&text, "plan.may_force yes\n");
         write_stages(m, &text);
         if (m->staged.number != 0) {
             look_at_shares(m, share);

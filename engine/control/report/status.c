@@ -89,6 +89,8 @@ static void status_member(
     const char *lacked = m->leader.leading ? services_lacked(m, slot) : NULL;
     if (lacked != NULL)
         text_format(text, " lacks_service=%s", lacked);
+    if (m->leader.leading && copies_hold(m, slot))
+        text_add(text, " copy_needed=yes");
     if (m->leader.leading && (member->flags & STATE_DRAINING) != 0 &&
         member->stage != COMMAND_STAGE_ADD && holding.replicas + holding.joining == 0)
         text_add(text, voters_suffice_without(m, slot) ? " safe_to_stop=yes" : " vote_needed=yes");
@@ -282,6 +284,8 @@ static void status_memory(struct membership *m, struct text *text)
 
 /* ---- all ---- */
 
+#define STATUS_BUCKETS 16u /* lines about buckets */
+
 static void status_counters(const struct membership *m, struct text *text)
 {
 #define COUNTER_LINE(name) text_add_line(text, "live." #name " ", m->counters.name)
@@ -309,6 +313,27 @@ static void status_counters(const struct membership *m, struct text *text)
 #undef COUNTER_LINE
 }
 
+/* What the cluster holds, and how it is protected. */
+static void status_contents(struct membership *m, struct text *text)
+{
+    const struct usage_totals totals = usage_totals_of_cluster(m);
+    const struct control_protect *protect = &m->control->protect;
+    uint32_t buckets = 0;
+    text_format(text, "cluster.protect %s\n", protect->is_present ? protect->mode : "none");
+    if (consensus_leader_id(m) != 0)
+        text_add_line(text, "cluster.keys ", totals.keys);
+    text_add_line(text, "cluster.full_partitions ", totals.full);
+    for (uint16_t i = 0; i < m->state.buckets; i++) {
+        const struct ring_bucket *bucket = &m->state.bucket[i];
+        const struct ring_class *class = state_class(&m->state, bucket->class);
+        if (bucket->state != RING_BUCKET_SERVES || buckets++ >= STATUS_BUCKETS)
+            continue;
+        text_format(text, "bucket.%u name=%s class=%u partitions=%u replicas=%u\n", bucket->id,
+            bucket->name, bucket->class, class->partitions, class->replicas);
+    }
+    text_add_line(text, "cluster.buckets ", buckets);
+}
+
 static void status_lines(struct membership *m, struct text *text)
 {
     const struct state *state = &m->state;
@@ -320,8 +345,10 @@ static void status_lines(struct membership *m, struct text *text)
         return;
     }
     text_add_line(text, "cluster.leader ", consensus_leader_id(m));
-    text_add_line(
-        text, "cluster.term ", m->consensus.raft != NULL ? raft_term(m->consensus.raft) : 0);
+    text_add_line(text, "cluster.term ",
+        m->consensus.raft != NULL ? (uint32_t)raft_term(m->consensus.raft) : 0);
+    text_add_line(text, "cluster.generation ", history_generation(m));
+    text_add_line(text, "cluster.foreign_nodes ", history_count_refused(m));
     text_add_line(text, "cluster.epoch ", state->epoch);
     text_add_line(text, "cluster.partitions ", state->shape.partitions);
     text_add_line(text, "cluster.replicas ", state->shape.replicas);
@@ -342,6 +369,7 @@ static void status_lines(struct membership *m, struct text *text)
         text_add_line(text, "plan.leaves ", m->plan.progress.leaves);
         text_add_line(text, "plan.rotations ", m->plan.progress.rotations);
     }
+    status_contents(m, text);
     control_store_write(m->control, text);
     status_counters(m, text);
     if (!state->formed || m->consensus.raft == NULL)

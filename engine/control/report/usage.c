@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/control/report/usage.h"
 
-#include "engine/base/format.h"
-#include "engine/control/control.h"
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
 
 /* So long after the last refusal the store counts as full. */
 #define REFUSED_LATELY_NS 60000000000u
+#define TOTALS_KEY_BITS   48u
 
 static uint64_t refused(const struct shared *shared)
 {
@@ -27,12 +28,95 @@ static bool is_head(const struct control *control, uint64_t partition)
            ring->member[ring_chain(ring, (uint32_t)partition)[0].member].id == control->config.self;
 }
 
+static bool is_tail(const struct control *control, uint64_t partition)
+{
+    const struct ring *ring = control->current;
+    if (ring == NULL || partition >= ring->partitions || ring->chain_length[partition] == 0)
+        return false;
+    const struct ring_replica *chain = ring_chain(ring, (uint32_t)partition);
+    return ring->member[chain[ring->chain_length[partition] - 1].member].id == control->config.self;
+}
+
 /* Such a partition is always full. */
 static bool evicts(const struct control *control, uint64_t partition)
 {
     const struct ring *ring = control->current;
     return ring != NULL && partition < ring->partitions &&
            ring_class_of(ring, (uint32_t)partition)->evicts;
+}
+
+static bool refused_lately(const struct control *control)
+{
+    return control->store_refused != 0 &&
+           control->now_ns - control->store_refused_ns < REFUSED_LATELY_NS;
+}
+
+/*
+ * True if no key fits into the partition any more; or if it refused a write lately, and has not
+ * freed a hundredth of its quota since. If half of it is free, that value was too large instead.
+ */
+static bool is_full(const struct control *control, const struct shared_report *report)
+{
+    const uint64_t bytes = read_number(&report->bytes), quota = read_number(&report->quota);
+    const uint64_t free_bytes = quota > bytes ? quota - bytes : 0;
+    const uint64_t refused_free = read_number(&report->refused_free);
+    if (quota == 0 || evicts(control, read_number(&report->place)))
+        return false;
+    return free_bytes < QUOTA_BLOCK_BYTES ||
+           (refused_free != 0 && refused_lately(control) &&
+               ((free_bytes < bytes && free_bytes < refused_free + quota / 100) ||
+                   MUTANT(full_stays_full)));
+}
+
+static struct usage_totals totals_of_node(const struct control *control)
+{
+    struct usage_totals totals = {0};
+    for (uint32_t w = 0; w < control->shared->workers; w++) {
+        const struct shared_worker *worker = &control->shared->worker[w];
+        for (uint32_t i = 0; i < worker->report_count; i++) {
+            if (!is_tail(control, read_number(&worker->report[i].place)))
+                continue;
+            totals.keys += read_number(&worker->report[i].keys);
+            totals.full += is_full(control, &worker->report[i]);
+        }
+    }
+    return totals;
+}
+
+/* This reads all reports and peers, so it is not done in every step. */
+static void totals_update(struct control *control)
+{
+    struct membership *m = control->membership;
+    control->totals_ns = control->now_ns + CONTROL_STATS_FRESH_NS;
+    control->cluster_totals = control->totals = totals_of_node(control);
+    for (uint16_t i = 0; m->leader.leading && i < m->state.slots; i++) {
+        const struct peer *peer = peer_of(m, &m->state.member[i]);
+        /* What a former leader said last is the sum of all. */
+        if (m->state.member[i].state != STATE_UP || peer == NULL || peer->history.leads)
+            continue;
+        control->cluster_totals.keys += peer->totals.keys;
+        control->cluster_totals.full += peer->totals.full;
+    }
+}
+
+struct usage_totals usage_totals_of_cluster(struct membership *m)
+{
+    const struct peer *leader = consensus_leader(m);
+    return leader != NULL && leader->history.leads ? leader->totals : m->control->cluster_totals;
+}
+
+uint64_t usage_totals_told(struct membership *m)
+{
+    const struct usage_totals *totals =
+        m->leader.leading ? &m->control->cluster_totals : &m->control->totals;
+    const uint64_t full = totals->full < UINT16_MAX ? totals->full : UINT16_MAX;
+    return full << TOTALS_KEY_BITS | (totals->keys & ((UINT64_C(1) << TOTALS_KEY_BITS) - 1));
+}
+
+struct usage_totals usage_totals_read(uint64_t totals)
+{
+    return (struct usage_totals){.keys = totals & ((UINT64_C(1) << TOTALS_KEY_BITS) - 1),
+        .full = (uint32_t)(totals >> TOTALS_KEY_BITS)};
 }
 
 static void add(
@@ -95,7 +179,8 @@ static void write_classes(const struct control *control, struct text *text)
 void control_store_write(const struct control *control, struct text *text)
 {
     const struct shared *shared = control->shared;
-    struct control_store store = {.refused = refused(shared)};
+    struct control_store store = {
+        .refused = refused(shared), .full_partitions = totals_of_node(control).full};
     for (uint32_t w = 0; w < shared->workers; w++)
         for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
             add(control, &store, &shared->worker[w].report[i]);
@@ -108,13 +193,21 @@ void control_store_write(const struct control *control, struct text *text)
 void control_store_judge(struct control *control)
 {
     const uint64_t now = refused(control->shared);
+    const bool is_first = now != control->store_refused && !refused_lately(control);
     if (now != control->store_refused)
         control->store_refused_ns = control->now_ns;
     control->store_refused = now;
-    if (now != 0 && control->now_ns - control->store_refused_ns < REFUSED_LATELY_NS)
+    if (is_first || control->now_ns >= control->totals_ns)
+        totals_update(control);
+    if (control->totals.full > 0)
         health_report(&control->facts,
             "writes are refused as FULL: a partition has used up its share of memory.kv (torc "
             "status shows which): add a node, restart nodes with more memory.kv, or delete "
             "keys",
+            HEALTH_QUIET_NS);
+    else if (refused_lately(control))
+        health_report(&control->facts,
+            "writes were refused as FULL in the last minute, but no partition of this node is full "
+            "now: if it goes on, values are too large for a partition's share of memory.kv",
             HEALTH_QUIET_NS);
 }

@@ -10,6 +10,7 @@
 #include "engine/base/text.h"
 
 struct control;
+struct membership;
 
 /* X(name, what a person reads). In `torc stats` and `torc status`, as store.NAME. */
 #define CONTROL_STORE(X)                                                                           \
@@ -22,6 +23,7 @@ struct control;
     X(head_quota, "memory that those keys may use, in one replica")                                \
     X(fullest_percent, "how much of its share of memory.kv the fullest partition uses")            \
     X(fullest_partition, "number of the fullest partition")                                        \
+    X(full_partitions, "partitions whose tail is on the node, and that refuse writes as FULL")     \
     X(refused, "writes refused as FULL")
 
 /*
@@ -46,11 +48,24 @@ struct control_store {
 #undef CONTROL_STORE_FIELD
 };
 
+/* Of partitions. Each counts at its tail, so the sum over all nodes is the cluster's. */
+struct usage_totals {
+    uint64_t keys;
+    uint32_t full; /* partitions that refuse writes for lack of memory */
+};
+
+/* The cluster's totals. The leader adds up what members said in PRESENT, and tells them the sum. So
+ * they may be two seconds old. */
+struct usage_totals usage_totals_of_cluster(struct membership *m);
+/* The field `totals` of a PRESENT that this node sends, and what such a field says. */
+uint64_t usage_totals_told(struct membership *m);
+struct usage_totals usage_totals_read(uint64_t totals);
+
 /* All of it as lines of "store.NAME value", and "class.NUMBER.NAME value". */
 void control_store_write(const struct control *control, struct text *text);
 
-/* Reports a fault if writes were refused as FULL lately. Call between health_begin and
- * health_news. */
+/* Updates this node's totals, and reports a fault if writes are refused as FULL. Call between
+ * health_begin and health_news. */
 void control_store_judge(struct control *control);
 
 #endif

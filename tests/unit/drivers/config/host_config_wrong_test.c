@@ -25,7 +25,7 @@
     "the keys name, partitions, replicas, service, hash, claim, window, sessions, "                \
     "session_window, "                                                                             \
     "session_idle, durability, membership, voters, on_loss, min_members, heartbeat, lease, "       \
-    "voter_away, data_away, form_wait, compare_every, members"
+    "voter_away, data_away, form, form_wait, compare_every, members"
 #define SMALLEST                                                                                   \
     "{node: 1, cluster: {name: demo, partitions: 64, replicas: 1, members: [{id: 1, name: a, "     \
     "address: 127.0.0.1}]}}"

@@ -136,7 +136,8 @@ static void a_full_store_is_told_once(void **state)
     (void)fixture_step(fixture);
     const char *news = control_news(fixture->control);
     assert_non_null(news);
-    assert_non_null(strstr(news, "writes are refused as FULL"));
+    assert_non_null(strstr(news, "refused as FULL"));
+    assert_null(strstr(news, "delete keys")); /* there are none */
     assert_int_equal(control_state(fixture->control), TORC_NODE_SERVING);
     for (unsigned i = 0; i < 100; i++) { /* more of the same for ten minutes */
         fixture->side[1].counters.refused_full++;

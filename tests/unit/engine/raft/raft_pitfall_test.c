@@ -397,9 +397,29 @@ static void a_failed_sync_silences_for_good(void **state)
     raft_sim_free(sim);
 }
 
+static void terms_of_another_generation_are_not_compared(void **unused)
+{
+    (void)unused;
+    const uint64_t foreign = UINT64_C(7) << 32 | 3;
+    const struct raft_entry entry = command(4, foreign);
+    const struct raft_message vote = {.peer = 2,
+        .type = RAFT_VOTE,
+        .term = foreign,
+        .vote = {.last_index = 9, .last_term = foreign, .transfer = true}};
+    struct raft_sim *sim = with_an_entry();
+    const struct raft *raft = sim->nodes[1].raft;
+    append(sim, 1, foreign, 3, 1, 3, &entry);
+    raft_sim_inject(sim, 1, &vote);
+    assert_int_equal(raft_term(raft), 2);
+    assert_int_equal(raft_entry(raft, 4).term, 2);
+    assert_int_equal(raft_counters(raft)->drop_generation, 2);
+    raft_sim_free(sim);
+}
+
 TEST_GROUP(raft_pitfall)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(terms_of_another_generation_are_not_compared),
         cmocka_unit_test(a_vote_is_spoken_of_once_it_is_on_disk),
         cmocka_unit_test(a_member_has_one_vote_a_term),
         cmocka_unit_test(nobody_votes_for_one_whose_log_lacks_something),

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * While a member is absent, no drain takes the second last copy of a partition (rule 16). The
+ * operator may not know of that member, or it may have failed after the drain began. A new drain is
+ * refused; one that is under way waits until another member can take the copy.
+ *
+ * An operator can force drains. Only the leader remembers that, so after a change of leader they
+ * wait again. That errs on the side of more copies, and needs nothing in the cluster state.
+ */
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+#define COPIES_MIN 2u
+
+/* The first member that is down, isolated or stopping, and is not being removed; NULL: none. */
+static const struct state_member *first_absent(const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if ((member->flags & STATE_LEAVING) == 0 &&
+            (member->state == STATE_DOWN || state_is_isolated(member) || leave_is_noted(m, i)))
+            return member;
+    }
+    return NULL;
+}
+
+static bool is_drained(const struct state_member *member)
+{
+    return (member->flags & STATE_DRAINING) != 0;
+}
+
+/* The member in slot `i` after a change, which `slot` names as in copies_endangered. */
+static struct state_member member_after(const struct state *state, uint16_t i, uint16_t slot)
+{
+    struct state_member member = state->member[i];
+    if (slot == STATE_NO_SLOT)
+        return state_member_committed(&member);
+    if (i == slot)
+        member.flags |= STATE_DRAINING;
+    return member;
+}
+
+/* True if the member serves a partition that has two copies or more, and is meant to. */
+static bool has_shared_copy(const struct state *state, uint16_t slot)
+{
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state_class_of(state, p)->replicas >= COPIES_MIN &&
+            state_position(state, p, slot) >= 0 && state_full_up(state, p) >= COPIES_MIN)
+            return true;
+    return false;
+}
+
+/* True if fewer than two members may hold replicas after the change. */
+static bool too_few_after(const struct membership *m, uint16_t slot)
+{
+    unsigned usable = 0;
+    for (uint16_t i = 0; i < m->state.slots && usable < COPIES_MIN; i++) {
+        const struct state_member after = member_after(&m->state, i, slot);
+        usable += state_is_usable(&after) && !leave_is_noted(m, i);
+    }
+    return usable < COPIES_MIN;
+}
+
+const struct state_member *copies_endangered(const struct membership *m, uint16_t slot)
+{
+    const struct state_member *absent = too_few_after(m, slot) ? first_absent(m) : NULL;
+    for (uint16_t i = 0; absent != NULL && i < m->state.slots; i++) {
+        const struct state_member after = member_after(&m->state, i, slot);
+        if (is_drained(&after) && !is_drained(&m->state.member[i]) && has_shared_copy(&m->state, i))
+            return absent;
+    }
+    return NULL;
+}
+
+/* True if a member is absent while a drain that nobody forced has copies left to give up. */
+static bool drains_wait(const struct membership *m)
+{
+    if (first_absent(m) == NULL || MUTANT(drain_goes_on_to_one))
+        return false;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (is_drained(&m->state.member[i]) && !m->leader.forced[i] &&
+            has_shared_copy(&m->state, i))
+            return true;
+    return false;
+}
+
+uint8_t copies_minimum(const struct membership *m, const struct ring_class *class)
+{
+    return (uint8_t)(class->min_members < COPIES_MIN && drains_wait(m) ? COPIES_MIN
+                                                                       : class->min_members);
+}
+
+bool copies_hold(const struct membership *m, uint16_t slot)
+{
+    return is_drained(&m->state.member[slot]) && too_few_after(m, slot) &&
+           has_shared_copy(&m->state, slot) && drains_wait(m);
+}
+
+void copies_applied(struct membership *m, bool forced)
+{
+    for (uint16_t i = 0; i < m->config.members_max; i++)
+        m->leader.forced[i] = (m->leader.forced[i] || forced) &&
+                              (is_drained(&m->state.member[i]) || MUTANT(force_outlasts_drain));
+    if (forced)
+        m->plan.planned_changes = 0; /* the command may have changed nothing in the state */
+}

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Keeps two histories of one cluster apart (rule 15). First voters whose disks are empty form a new
+ * cluster with the same name and configuration, while other nodes may still have the old one's
+ * state. Neither may overwrite the other, whichever has the higher term or epoch.
+ *
+ * A history is named by its generation: a hash of the first voters' disks, which is the upper half
+ * of each of its Raft terms (raft.h). So whatever has a term has it, on disk and in packets.
+ * Release 0.1 stores and repeats such terms, but forms clusters of generation 0, and does not name
+ * its generation in PRESENT. Two nodes with state have different histories if
+ *
+ *   both name a generation, not both 0   the generations differ
+ *   both name generation 0               one of them leads, and neither knows the other's disk
+ *   the peer names none                  this node leads a generation, and does not know its disk
+ *
+ * The last two also refuse a removed node that is added again with an old data_dir. The cluster
+ * needs nothing from a disk that it does not know.
+ *
+ * Such a peer is not proven (presence.c). So it is not taken up, and gets no entries and no lease.
+ * It still gets answers, from which it draws the same conclusion.
+ */
+#include <xxhash.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+/* Generations of new clusters are 1 to this. Higher bits are reserved for forced elections. */
+#define GENERATION_HASH_MAX ((1u << 21) - 1)
+
+uint32_t history_begin(struct membership *m)
+{
+    const struct ring_spec *spec = &m->control->config.spec;
+    uint64_t sum = 0; /* the same in any order */
+    for (uint16_t i = 0; i < m->peers.voters; i++) {
+        const struct peer *peer = peer_find(m, spec->member[i].id);
+        if (peer != NULL && !peer->history.is_given && !MUTANT(generation_alone))
+            return 0; /* as that voter does */
+        const uint64_t disk = peer != NULL ? peer->disk : m->config.disk;
+        sum += XXH3_64bits(&disk, sizeof disk);
+    }
+    return MUTANT(generation_zero) ? 0 : 1 + (uint32_t)(sum % GENERATION_HASH_MAX);
+}
+
+static bool has_history(const struct membership *m)
+{
+    return m->consensus.raft != NULL && raft_term(m->consensus.raft) != 0;
+}
+
+uint32_t history_generation(const struct membership *m)
+{
+    return has_history(m) ? raft_generation_of(raft_term(m->consensus.raft)) : 0;
+}
+
+/* A node that has restarted applies its log only once it has a leader, but knows Raft's members. */
+static bool knows_disk(const struct membership *m, uint64_t disk)
+{
+    if (raft_member_role(m->consensus.raft, state_raft_id(disk)) != RAFT_NO_MEMBER)
+        return true;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->state.member[i].disk == disk)
+            return true;
+    return false;
+}
+
+void history_tell(
+    const struct membership *m, const struct wire_present *answered, struct wire_present *present)
+{
+    /* A new node is unknown, too, but no longer by the time that it has state. */
+    const bool has_state = answered != NULL && (answered->flags & WIRE_PRESENT_STATE) != 0;
+    present->flags |= WIRE_PRESENT_GENERATION;
+    present->generation = history_generation(m);
+    if (has_state && has_history(m) && present->generation == 0 && !knows_disk(m, answered->disk))
+        present->flags |= WIRE_PRESENT_UNKNOWN_DISK;
+}
+
+struct peer_history history_of(const struct wire_present *present, uint32_t sender)
+{
+    return (struct peer_history){.is_given = (present->flags & WIRE_PRESENT_GENERATION) != 0,
+        .leads = present->leader == sender,
+        .lacks_disk = (present->flags & WIRE_PRESENT_UNKNOWN_DISK) != 0,
+        .generation = present->generation};
+}
+
+bool history_differs(const struct membership *m, const struct peer_history *history)
+{
+    return has_history(m) && history->is_given && history->generation != history_generation(m) &&
+           !MUTANT(generation_unchecked);
+}
+
+bool history_is_foreign(const struct membership *m, const struct peer *peer)
+{
+    const struct peer_history *history = &peer->history;
+    if (!peer->state || !has_history(m))
+        return false;
+    if (!history->is_given)
+        return m->leader.leading && history_generation(m) != 0 && !knows_disk(m, peer->disk) &&
+               !MUTANT(older_history_taken);
+    if (history->generation != 0 || history_generation(m) != 0)
+        return history_differs(m, history);
+    return history->lacks_disk && (m->leader.leading || history->leads) &&
+           !knows_disk(m, peer->disk) && !MUTANT(unknown_disks_mix);
+}
+
+bool history_refuse(struct membership *m, struct peer *peer)
+{
+    if (peer->incarnation == 0 || !history_is_foreign(m, peer))
+        return false;
+    peer->incarnation = 0;
+    peer->foreign_ns = membership_now(m);
+    if (m->consensus.hint == peer->id)
+        m->consensus.hint = 0;
+    m->counters.present_refused++;
+    m->control->counters.refused[PEER_OTHER_HISTORY]++;
+    return true;
+}
+
+void history_refuse_all(struct membership *m)
+{
+    for (uint16_t i = 0; i < m->peers.count; i++)
+        (void)history_refuse(m, &m->peers.list[i]);
+}
+
+bool history_was_refused(const struct membership *m, const struct peer *peer)
+{
+    return peer->incarnation == 0 && peer->foreign_ns != 0 &&
+           membership_now(m) - peer->foreign_ns < REFUSED_SHOWN_NS;
+}
+
+uint32_t history_count_refused(const struct membership *m)
+{
+    uint32_t count = 0;
+    for (uint16_t i = 0; i < m->peers.count; i++)
+        count += history_was_refused(m, &m->peers.list[i]);
+    for (uint32_t i = 0; i < NON_MEMBERS_MAX; i++)
+        count += m->outside.non_member[i].fault == PEER_OTHER_HISTORY &&
+                 non_member_is_present(m, &m->outside.non_member[i]);
+    return count;
+}
