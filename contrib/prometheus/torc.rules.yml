@@ -25,6 +25,19 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no replica that serves them"
           description: "torc status names the members that hold them: start these."
+      - alert: TorcPartitionsFull
+        expr: max(torc_partitions_full{job="torc"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions are full, and refuse writes"
+          description: "torc status names the fullest. Raise memory.kv node by node, add nodes, or delete keys."
+      - alert: TorcTwoHistories
+        expr: max(torc_foreign_nodes{job="torc"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Nodes have the data of two different clusters with the same name"
+          description: "One was formed from empty data directories. Check that all volumes are mounted."
       - alert: TorcReplicasMissing
         expr: max(torc_partitions_short{job="torc"}) > 0
         for: 10m

@@ -189,6 +189,7 @@ static struct http_options http_options(struct torc_node *node)
     return (struct http_options){.node = node,
         .address = {at.ip, at.port != 0 ? at.port : HTTP_PORT},
         .version = TORC_VERSION,
+        .cluster = config->cluster.name,
         .certificate = has_tls ? config->tls.certificate : NULL,
         .key = has_tls ? config->tls.key : NULL,
         .needs_login = config->http_login != 0,

@@ -29,6 +29,7 @@ struct http_options {
     struct torc_node *node; /* that runs */
     struct torc_addr address;
     const char *version; /* torc's */
+    const char *cluster; /* its name; may be NULL */
     /* Files; both NULL: no TLS. Only one server of a process may use TLS. */
     const char *certificate, *key;
     bool needs_login;

@@ -120,6 +120,8 @@ static struct answer answer_status(const struct http *http)
     json_t *status = status_json(text);
     free(text);
     torc_node_trouble(node, health, sizeof health);
+    if (http->options.cluster != NULL)
+        json_object_set_new(status, "cluster.name", json_string(http->options.cluster));
     json_object_set_new(status, "node.id", json_integer(torc_node_id(node)));
     json_object_set_new(status, "node.name", json_string(torc_node_name(node)));
     json_object_set_new(
@@ -253,6 +255,8 @@ static enum MHD_Result request(void *context, struct MHD_Connection *connection,
     MHD_add_response_header(response, "Content-Security-Policy",
         "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src "
         "'self'; frame-ancestors 'none'");
+    if (answer.status == MHD_HTTP_METHOD_NOT_ALLOWED)
+        MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     if (answer.status == MHD_HTTP_UNAUTHORIZED)
         MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Basic realm=\"torc\"");
     const enum MHD_Result queued = MHD_queue_response(connection, answer.status, response);
