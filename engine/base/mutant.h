@@ -139,6 +139,12 @@
     X(expiry_before_clock, "a write gets an expiry before the vnode has the offset")               \
     X(overdue_is_read, "a key is shown for as long as no entry ends it")                           \
     X(write_without_time, "a write sees expired keys while the time is not known")                 \
+    X(wait_begins_again, "each pause of the leader restarts its wait for clocks")                  \
+    X(any_put_is_blind, "a service's first operation counts as a put")                             \
+    X(time_fills_grant, "the cluster time may begin at the limit of a GRANT")                      \
+    X(future_grant_taken, "a GRANT that was sent after a step began counts")                       \
+    X(cleared_keeps_time, "a cleared vnode keeps the time of its last entry")                      \
+    X(pause_loses_delay, "each pause of the leader loses the network's delay")                     \
     X(time_not_given, "a snapshot does not say how late it is")                                    \
     X(time_never_added, "where nobody writes, no time passes")                                     \
     X(due_forgotten, "a member that gets a snapshot does not know when keys end")                  \

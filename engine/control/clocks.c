@@ -11,6 +11,9 @@
 #define STRIDE_SLACK_NS 20000000u
 /* The time in a GRANT of level 0 is in whole ms, and leaders of that level do not keep it exact. */
 #define FORMER_SLACK_NS 50000000u
+/* The leader dates a heartbeat by the start of its step, so it can seem to hold it a little longer.
+ */
+#define HELD_SLACK_NS   500000u
 
 void clocks_create(struct membership *m, struct arena *arena)
 {
@@ -35,7 +38,7 @@ void clocks_publish(struct membership *m)
 void clocks_advance(struct membership *m, uint64_t host_ns)
 {
     if (!cluster_clock_advance(&m->clocks.own, host_ns))
-        clock_vote_begin(m);
+        clock_vote_repeat(m);
     else if (clock_vote_is_settled(m))
         cluster_clock_set(&m->clocks.own, m->clocks.own.likely_ns);
     clocks_publish(m);
@@ -56,7 +59,7 @@ static void take_former_time(struct membership *m, const struct wire_grant *gran
 {
     struct cluster_clock *own = &m->clocks.own;
     uint64_t age_ns;
-    if (grant->clock == 0 || grant->clock > CLOCK_MS_MAX ||
+    if (grant->clock == 0 || grant->clock > WIRE_CLOCK_NS_MAX / 1000000 ||
         !lease_keep_age(&m->heartbeat.lease, grant->serial, &age_ns))
         return;
     const uint64_t time_ns = grant->clock * 1000000;
@@ -64,11 +67,16 @@ static void take_former_time(struct membership *m, const struct wire_grant *gran
     cluster_clock_set(own, own->time.earliest_ns);
 }
 
-/* The leader sent the GRANT before now, and received the heartbeat after it was sent. */
+/* The leader received the heartbeat after it was sent. It usually sent the GRANT before now. But
+ * "now" is the start of this step, and the thread may have paused since then: a GRANT that the
+ * leader held for longer than the heartbeat's age would put this node ahead. */
 static void take_time(struct membership *m, const struct wire_grant_time *time)
 {
     uint64_t age_ns;
     if (!lease_keep_age(&m->heartbeat.lease, time->serial, &age_ns))
+        return;
+    const uint64_t drift_ns = age_ns / 1000 * m->clocks.own.drift_ppm / 1000;
+    if (time->held_ns > age_ns + drift_ns + HELD_SLACK_NS && !MUTANT(future_grant_taken))
         return;
     const uint64_t round_trip_ns = age_ns > time->held_ns ? age_ns - time->held_ns : 0;
     cluster_clock_sample(&m->clocks.own, time->time_ns, time->time_ns + round_trip_ns);

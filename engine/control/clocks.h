@@ -13,9 +13,7 @@
 
 struct membership;
 
-/* A later time of day counts as this one, in the year 2109, so that sums of ns fit 63 bits. */
-#define CLOCK_MS_MAX (WIRE_CLOCK_NS_MAX / 1000000)
-#define CLOCK_NONE   INT64_MIN
+#define CLOCK_NONE INT64_MIN
 
 /* What the leader has heard of a member's clocks. */
 struct member_clock {
@@ -45,6 +43,7 @@ struct clocks {
     struct member_clock *member; /* [members_max] by slot */
     int64_t *vote;               /* [members_max] scratch */
     uint64_t round, round_ns;    /* its number, and when it began */
+    uint64_t wait_ns;            /* since when it waits for clocks that agree */
     uint64_t look_ns;            /* when to look whether it is over */
     int64_t wanted_offset_ms;
     uint64_t settled_ns;
@@ -70,6 +69,8 @@ void clocks_granted(struct membership *m, const struct wire_grant *grant);
 
 /* Gives out no time until the members have voted on it. */
 void clock_vote_begin(struct membership *m);
+/* The same after a long step of this node's clock. A wait for clocks that agree goes on. */
+void clock_vote_repeat(struct membership *m);
 bool clock_vote_is_settled(const struct membership *m);
 void clock_vote_note(
     struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_heartbeat *beat);

@@ -71,6 +71,9 @@ uint16_t service_accepts(
 /* Are its records kept by a key-value store, so that any client may restore one? */
 bool service_has_records(const struct torc_service *service);
 
+/* Does the key-value store serve the vnode? Other services give operations their own meaning. */
+bool service_is_store(const struct torc_service *service, uint32_t vnode);
+
 /* Does every service of the instance accept the operation with argument 0? */
 bool service_accepts_everywhere(const struct torc_service *service, uint16_t operation);
 

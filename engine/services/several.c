@@ -79,6 +79,11 @@ bool service_has_records(const struct torc_service *service)
     return service->ops == &kv_ops || several_of(service) != NULL || records_are_of(service->ops);
 }
 
+bool service_is_store(const struct torc_service *service, uint32_t vnode)
+{
+    return several_of(service) != NULL ? user_of(service, vnode) == NULL : service->ops == &kv_ops;
+}
+
 bool service_accepts_everywhere(const struct torc_service *service, uint16_t operation)
 {
     const struct several *several = several_of(service);

@@ -272,7 +272,7 @@ struct WIRE_PACKED wire_entry {
     uint64_t epoch;    /* chain epoch it was created in */
     uint64_t sequence; /* with the epoch it names one entry for ever; below 2^48 */
     uint64_t hash;     /* XXH3 of the key, seeded with its bucket; 0 without a key */
-    uint8_t time[6];   /* ms since 1970, never lower than in the entry before; 0: not known */
+    uint8_t time[6];   /* cluster time in ms; it goes back only in a CLOCK. 0: not known */
     uint16_t position; /* of the key's hash in the ring within its partition, in 1/65,536 */
     struct wire_request request;
 };

@@ -12,6 +12,7 @@
 
 #include <torc/service.h>
 
+#include "engine/control/internal.h"
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
 #include "tests/harness/durable.h"
@@ -217,6 +218,24 @@ static void a_stalled_control_shortens_no_time_to_live(void **state)
     world_destroy(scene.world);
 }
 
+static void pauses_of_the_leader_lose_no_time(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.seed = 21, .delay_ns = MS});
+    const uint64_t end_ns = put_for(&scene, scene.key, 7000);
+    world_faults(scene.world, 0, 0, 0, 3 * MS);
+    for (unsigned i = 0; i < 50; i++) {
+        world_stall(scene.world, world_leader(scene.world), 45 * MS);
+        world_run(scene.world, 130 * MS);
+    }
+    world_faults(scene.world, 0, 0, 0, 0);
+    const struct node *leader = world_node(scene.world, world_leader(scene.world));
+    const uint64_t time_ms = leader->control->membership->clocks.own.likely_ns / MS;
+    assert_in_range(time_ms, world_day_ms(scene.world) - 10, world_day_ms(scene.world));
+    ends_at(&scene, scene.key, end_ns, 30);
+    world_destroy(scene.world);
+}
+
 static bool is_control(
     void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
 {
@@ -240,6 +259,25 @@ static void a_node_without_a_leader_allows_for_drift(void **state)
         ends_at(&scene, scene.key, end_ns, 100);
         world_destroy(scene.world);
     }
+}
+
+/* Control has read its clock, pauses, and then finds a GRANT that was sent meanwhile. */
+static void a_grant_from_after_the_start_of_a_step_is_ignored(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(6);
+    const unsigned id = 1 + world_leader(scene.world) % NODES;
+    struct membership *m = world_node(scene.world, id)->control->membership;
+    const uint64_t serial = lease_keep_request(&m->heartbeat.lease);
+    const uint64_t before_ns = m->clocks.own.time.earliest_ns;
+    const struct WIRE_PACKED {
+        struct wire_grant grant;
+        struct wire_grant_time time;
+    } late = {.grant = {.frame.length = sizeof late, .serial = serial},
+        .time = {.time_ns = before_ns + 8 * MS, .serial = serial, .held_ns = 8 * MS}};
+    clocks_granted(m, &late.grant);
+    assert_true(m->clocks.own.time.earliest_ns == before_ns);
+    world_destroy(scene.world);
 }
 
 /* ---- all clocks ---- */
@@ -312,6 +350,24 @@ static void an_absolute_expiry_waits_for_the_offset(void **state)
     world_destroy(scene.world);
 }
 
+/* A joiner that begins again may get the log from its first entry on, like a new vnode. */
+static void a_cleared_vnode_has_no_time_left(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(17);
+    struct vnode_set *set = &world_node(scene.world, 1)->worker[0]->vnodes;
+    const uint32_t vnode = vnode_find(set, 0, 0);
+    all_ahead(scene.world, -DAY_MS);
+    world_run(scene.world, 400 * MS);
+    assert_false(wire_time_base_is_zero(&set->time_base[vnode]));
+    while (!vnode_clear(set, vnode))
+        ;
+    const struct wire_entry first = {.time = {1}};
+    vnode_clock_apply(set, vnode, &first, set->chains.chain[vnode].time_ms);
+    assert_true(wire_time_base_is_zero(&set->time_base[vnode]));
+    world_destroy(scene.world);
+}
+
 /* ---- all nodes restart ---- */
 
 static void time_passes_while_all_nodes_are_down(void **state)
@@ -345,6 +401,45 @@ static void a_key_that_ended_in_an_outage_is_never_seen(void **state)
         assert_int_equal(call(&scene, operations[i], scene.key).status, TORC_STATUS_NOT_FOUND);
         world_destroy(scene.world);
     }
+}
+
+/* The two clocks disagree, so the leader waits for the third, which does not come. */
+static void a_leader_that_pauses_often_still_settles_the_time(void **state)
+{
+    (void)state;
+    struct scene scene = on_disk(18);
+    kill_all(&scene);
+    world_day_ahead(scene.world, 1, DAY_MS);
+    world_start(scene.world, 1);
+    world_start(scene.world, 2);
+    bool settled = false;
+    for (unsigned i = 0; i < 12 && !settled; i++) {
+        world_run(scene.world, 500 * MS);
+        const unsigned leader = world_leader(scene.world);
+        if (leader == 0)
+            continue;
+        settled = clock_vote_is_settled(world_node(scene.world, leader)->control->membership);
+        world_stall(scene.world, leader, 45 * MS);
+    }
+    assert_true(settled);
+    world_destroy(scene.world);
+}
+
+static void a_cluster_survives_a_start_in_the_far_future(void **state)
+{
+    (void)state;
+    struct scene scene = on_disk(19);
+    for (unsigned turn = 0; turn < 2; turn++) { /* the second adds to the offset of the first */
+        kill_all(&scene);
+        all_ahead(scene.world, DAY_MS * 365 * 150);
+        start_all(&scene);
+        world_run(scene.world, 1000 * MS);
+        all_ahead(scene.world, 0);
+        world_run(scene.world, 1000 * MS);
+        assert_true(world_whole(scene.world));
+        new_expiries_are_right(&scene, 0);
+    }
+    world_destroy(scene.world);
 }
 
 /* Nobody can know how long the outage was, so it counts as 0. */
@@ -412,6 +507,7 @@ static void a_key_is_not_shown_while_its_end_cannot_be_committed(void **state)
 /* ---- services ---- */
 
 static uint64_t stamped_ms;
+static bool saw_record;
 
 static uint16_t stamp_accepts(uint16_t operation, uint64_t argument)
 {
@@ -422,17 +518,36 @@ static uint16_t stamp_accepts(uint16_t operation, uint64_t argument)
 static uint16_t stamp_write(const struct torc_command *command, struct torc_record *record)
 {
     stamped_ms = command->time_ms;
+    saw_record = record->exists;
     record->exists = true;
     return TORC_STATUS_OK;
+}
+
+static const struct torc_service_type stamp = {.version = TORC_SERVICE_VERSION,
+    .name = "stamp",
+    .accepts = stamp_accepts,
+    .write = stamp_write};
+
+/* Its first operation has the number of PUT, but may read the record. */
+static void a_service_sees_no_record_that_ended_in_an_outage(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){
+        .seed = 20, .service = &stamp, .class.durability = RING_DURABILITY_DISK});
+    (void)put_for(&scene, scene.key, 500);
+    kill_all(&scene);
+    world_run(scene.world, 2000 * MS);
+    world_day_ahead(scene.world, 1, DAY_MS); /* so the leader waits for the third clock */
+    world_start(scene.world, 1);
+    world_start(scene.world, 2);
+    (void)call(&scene, WIRE_OP_PUT, scene.key);
+    assert_false(saw_record);
+    world_destroy(scene.world);
 }
 
 static void a_service_sees_the_time_of_day_and_it_never_goes_back(void **state)
 {
     (void)state;
-    static const struct torc_service_type stamp = {.version = TORC_SERVICE_VERSION,
-        .name = "stamp",
-        .accepts = stamp_accepts,
-        .write = stamp_write};
     struct scene scene = scene_of((struct world_config){.seed = 16, .service = &stamp});
     all_ahead(scene.world, 2000);
     world_run(scene.world, 400 * MS);
@@ -457,6 +572,7 @@ TEST_GROUP(clocks)
         cmocka_unit_test(a_lock_outlives_a_head_whose_clock_is_behind),
         cmocka_unit_test(a_jump_of_one_steady_clock_changes_nothing),
         cmocka_unit_test(a_stalled_control_shortens_no_time_to_live),
+        cmocka_unit_test(pauses_of_the_leader_lose_no_time),
         cmocka_unit_test(a_node_without_a_leader_allows_for_drift),
         cmocka_unit_test(no_key_ends_early_when_all_clocks_are_set),
         cmocka_unit_test(a_new_leader_goes_on_from_the_members_time),
@@ -466,6 +582,11 @@ TEST_GROUP(clocks)
         cmocka_unit_test(a_key_that_ended_in_an_outage_is_never_seen),
         cmocka_unit_test(clocks_that_were_ahead_are_corrected_in_an_outage),
         cmocka_unit_test(an_upgrade_repairs_a_log_that_is_ahead),
+        cmocka_unit_test(a_leader_that_pauses_often_still_settles_the_time),
+        cmocka_unit_test(a_service_sees_no_record_that_ended_in_an_outage),
+        cmocka_unit_test(a_cluster_survives_a_start_in_the_far_future),
+        cmocka_unit_test(a_grant_from_after_the_start_of_a_step_is_ignored),
+        cmocka_unit_test(a_cleared_vnode_has_no_time_left),
         cmocka_unit_test(a_key_is_not_shown_while_its_end_cannot_be_committed),
         cmocka_unit_test(a_service_sees_the_time_of_day_and_it_never_goes_back),
     };

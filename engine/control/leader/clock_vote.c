@@ -20,8 +20,15 @@
 #define ROUND_SETTLED_NS (100 * MS_NS)  /* at least; a round is long with many members */
 #define RESUME_WAIT_NS   (3000 * MS_NS) /* for a majority of clocks that agree */
 #define AGREE_NS         ((int64_t)CLUSTER_TIME_SURE_NS) /* clocks this close to each other agree */
-#define OFFSET_STEP_MS   50  /* the offset follows no smaller difference */
-#define REPORTED_MS      100 /* a time of day that is further from the median is named */
+#define DELAY_NS         (20 * MS_NS) /* a vote that is less behind the leader confirms it */
+#define OFFSET_STEP_MS   50           /* the offset follows no smaller difference */
+#define REPORTED_MS      100          /* a time of day that is further from the median is named */
+
+/* Later times count as these, so that sums of ns fit 63 bits, and the cluster time can run for
+ * years before it reaches the limit of a GRANT. */
+#define WIRE_MS_MAX (WIRE_CLOCK_NS_MAX / MS_NS)
+#define DAY_MS_MAX  (MUTANT(time_fills_grant) ? WIRE_MS_MAX : UINT64_C(4102444800000)) /* 2100 */
+#define TIME_MS_MAX (MUTANT(time_fills_grant) ? WIRE_MS_MAX : UINT64_C(4260211200000)) /* 2105 */
 
 static uint64_t host_ns(const struct membership *m)
 {
@@ -31,7 +38,7 @@ static uint64_t host_ns(const struct membership *m)
 static void round_begin(struct membership *m)
 {
     m->clocks.round++;
-    m->clocks.round_ns = membership_now(m);
+    m->clocks.round_ns = m->clocks.wait_ns = membership_now(m);
 }
 
 void clock_vote_begin(struct membership *m)
@@ -39,6 +46,15 @@ void clock_vote_begin(struct membership *m)
     m->clocks.settled = false;
     m->clocks.offset_is_wanted = false;
     round_begin(m);
+}
+
+void clock_vote_repeat(struct membership *m)
+{
+    const bool waits = !m->clocks.settled && !MUTANT(wait_begins_again);
+    const uint64_t wait_ns = m->clocks.wait_ns;
+    clock_vote_begin(m);
+    if (waits)
+        m->clocks.wait_ns = wait_ns;
 }
 
 bool clock_vote_is_settled(const struct membership *m)
@@ -68,14 +84,14 @@ void clock_vote_note(
     }
     clock->serial = beat->serial;
     clock->heard_ns = host_ns(m);
-    const int64_t day_ns = (int64_t)earlier(beat->clock, CLOCK_MS_MAX) * MS_NS;
+    const int64_t day_ns = (int64_t)earlier(beat->clock, DAY_MS_MAX) * MS_NS;
     clock->day_ns = higher(clock->day_ns, day_ns - (int64_t)host_ns(m));
 
     /* A node's own two clocks are read at one moment, so their difference includes no delay. */
     int64_t time_ns = (int64_t)own_ns;
     clock->sure = (beat->frame.flags & WIRE_HEARTBEAT_SURE) != 0;
     if ((beat->frame.flags & WIRE_HEARTBEAT_TIME) != 0) {
-        const int64_t its_ns = (int64_t)earlier(wire_heartbeat_time(beat), CLOCK_MS_MAX * MS_NS);
+        const int64_t its_ns = (int64_t)earlier(wire_heartbeat_time(beat), WIRE_CLOCK_NS_MAX);
         clock->time_ns = higher(clock->time_ns, its_ns - (int64_t)host_ns(m));
         if (clock->sure && its_ns <= time_ns)
             time_ns = its_ns;
@@ -192,7 +208,7 @@ static bool majority_agrees(const struct membership *m, uint32_t count, int64_t 
 static void set_time(struct membership *m, int64_t time_ns)
 {
     const uint64_t positive_ns = (uint64_t)higher(time_ns, MS_NS);
-    cluster_clock_set(&m->clocks.own, earlier(positive_ns, CLOCK_MS_MAX * MS_NS));
+    cluster_clock_set(&m->clocks.own, earlier(positive_ns, TIME_MS_MAX * MS_NS));
     clocks_publish(m);
 }
 
@@ -207,14 +223,15 @@ static void settle(struct membership *m)
     const enum clock_source source = sure != 0                            ? CLOCK_FROM_SURE
                                      : majority_agrees(m, count, time_ns) ? CLOCK_FROM_MAJORITY
                                                                           : CLOCK_FROM_FEW;
-    if (source == CLOCK_FROM_FEW && membership_now(m) - m->clocks.round_ns < RESUME_WAIT_NS)
+    if (source == CLOCK_FROM_FEW && membership_now(m) - m->clocks.wait_ns < RESUME_WAIT_NS)
         return;
-    /* Votes are late by the network's delay. So the own interval counts where they agree with it.
-     */
+    /* Votes are late by the network's delay, which would add up over many pauses. So the own time
+     * counts where they agree with it. */
     const int64_t earliest_ns = (int64_t)own->time.earliest_ns, likely_ns = (int64_t)own->likely_ns;
+    const int64_t delay_ns = MUTANT(pause_loses_delay) ? 0 : DELAY_NS;
     if (cluster_clock_is_known(own) && time_ns > earliest_ns - AGREE_NS &&
         time_ns < likely_ns + AGREE_NS)
-        time_ns = time_ns > likely_ns ? likely_ns : higher(time_ns, earliest_ns);
+        time_ns = time_ns > likely_ns - delay_ns ? likely_ns : higher(time_ns, earliest_ns);
     if (MUTANT(leader_clock_believed) && cluster_clock_is_known(own))
         time_ns = likely_ns;
     set_time(m, time_ns);

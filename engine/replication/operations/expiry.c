@@ -110,7 +110,8 @@ uint16_t vnode_time_refusal(
                                                                                  : TORC_STATUS_OK;
     }
     /* The entry would get too low a time, and its answer would show a key that has expired. */
-    const bool is_blind = request->operation == WIRE_OP_PUT && request->flags == 0;
+    const bool is_blind = request->operation == WIRE_OP_PUT && request->flags == 0 &&
+                          (service_is_store(set->service, vnode) || MUTANT(any_put_is_blind));
     if (set->checks_time && !is_blind && due_with_log(set, vnode) <= set->clock.overdue_ms &&
         !MUTANT(write_without_time))
         return TORC_STATUS_NOT_READY;
