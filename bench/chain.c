@@ -48,6 +48,7 @@ static bool chain_prepare(struct chain_bench *bench)
         .window = options->window,
         .batch = options->batch,
         .protect = (enum seal_mode)options->protect,
+        .service = options->service,
         .step_ns = options->loops != 0 ? 1000 : 0};
     bench->floor = floor_create(&floor, &why);
     if (bench->floor == NULL) {

@@ -132,12 +132,36 @@ static bool cluster_node(struct cluster *cluster, uint32_t number, struct node_c
     return true;
 }
 
+static uint16_t idle_write(const struct torc_command *command, struct torc_record *record)
+{
+    (void)command;
+    (void)record;
+    return TORC_STATUS_NO_SERVICE;
+}
+
+static uint16_t idle_accepts(uint16_t operation, uint64_t argument)
+{
+    (void)operation;
+    (void)argument;
+    return TORC_STATUS_NO_SERVICE;
+}
+
+/* It refuses puts, so that heads must tell it from the store. */
+static const struct torc_service_type idle_service = {.version = TORC_SERVICE_VERSION,
+    .size = sizeof idle_service,
+    .name = "idle",
+    .write = idle_write,
+    .accepts = idle_accepts};
+
 static bool cluster_nodes(struct cluster *cluster)
 {
     const char *why = "";
     struct ring_member member[CLUSTER_NODES_MAX];
     const struct ring_spec spec = cluster_spec(&cluster->config, member);
+    static const struct torc_service_type *const services[] = {&idle_service};
     struct node_config config = {.ring = spec,
+        .services = services,
+        .service_count = cluster->config.service,
         .config_hash = 1,
         .receive_packets = CLUSTER_DESCRIPTORS,
         .members_max = spec.members,

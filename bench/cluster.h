@@ -52,6 +52,7 @@ struct cluster_config {
     uint64_t step_ns;                /* of the clock; 0: real time */
     bool spread_reads;               /* over all members of a chain; else its tail answers them */
     bool threads;                    /* more than one thread will use it */
+    bool service;                    /* nodes also load a service of records */
     enum seal_mode protect;          /* of all packets */
     const struct cluster_host *host; /* NULL: packets are all they have */
 };

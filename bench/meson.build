@@ -87,6 +87,9 @@ if get_option('dpdk')
                guard[2]],
         suite: ['bench', 'guard'], timeout: 120)
     endforeach
+    test('bench-instructions-service', instructions,
+      args: ['--same-with', '--service', bench_chain, '--keys', '4000', '--loops', '20'],
+      suite: ['bench', 'guard'], timeout: 120)
     test('bench-instructions-unloaded', instructions,
       args: ['--max', '17400', bench_chain, '--window', '1', '--partitions', '1', '--keys', '4000',
              '--loops', '1000'],

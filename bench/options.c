@@ -29,6 +29,7 @@ static const char options_help[] =
     "  --verify N          number of keys that are written and read back at the end (10000)\n"
     "  --floor-log MIB     size of a replica's log in the floor (256)\n"
     "  --protect HOW       sign or encrypt all packets (none)\n"
+    "  --service           nodes also load a service, which no bucket uses\n"
     "  --hugepages         let DPDK use hugepages, which must be free\n"
     "  --json              print one JSON object\n";
 
@@ -44,6 +45,7 @@ enum options_name {
     OPTION_VERIFY,
     OPTION_FLOOR_LOG,
     OPTION_PROTECT,
+    OPTION_SERVICE,
     OPTION_HUGEPAGES,
     OPTION_JSON,
     OPTION_HELP,
@@ -61,6 +63,7 @@ static const struct option options_known[] = {
     {"verify", required_argument, NULL, OPTION_VERIFY},
     {"floor-log", required_argument, NULL, OPTION_FLOOR_LOG},
     {"protect", required_argument, NULL, OPTION_PROTECT},
+    {"service", no_argument, NULL, OPTION_SERVICE},
     {"hugepages", no_argument, NULL, OPTION_HUGEPAGES},
     {"json", no_argument, NULL, OPTION_JSON},
     {"help", no_argument, NULL, OPTION_HELP},
@@ -134,6 +137,8 @@ static bool options_set(struct options *options, int option, const char *text)
         return true;
     case OPTION_PROTECT:
         return options_protect(text, &options->protect);
+    case OPTION_SERVICE:
+        return options->service = true;
     case OPTION_HUGEPAGES:
         return options->hugepages = true;
     default:

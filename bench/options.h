@@ -21,6 +21,7 @@ struct options {
     uint64_t loops; /* 0: by time */
     double seconds;
     bool json;
+    bool service;
     bool hugepages;
 };
 

@@ -165,6 +165,15 @@
     X(shrinks_without_evicting, "a vnode that is to evict no more keeps what its quota lacks")     \
     X(evicted_is_clean, "a key is read at once that an entry under way may evict")                 \
     X(eviction_mixed, "a bucket that evicts shares partitions with one that does not")             \
+    X(evicts_expiring_first, "a vnode that is to evict by age takes keys with an expiry first")    \
+    X(eviction_order_not_given, "a snapshot does not say that the vnode evicts by age")            \
+    X(eviction_order_at_once, "a member evicts by age as soon as its ring says so")                \
+    X(eviction_order_below_level, "a bucket evicts by age in a cluster of level 0")                \
+    X(eviction_order_mixed, "buckets that share memory get different orders of eviction")          \
+    X(record_put_in_place, "the store overwrites a record without asking its service")             \
+    X(frozen_put_in_place, "a put overwrites a value that a snapshot needs")                       \
+    X(expiring_put_in_place, "a put in a burst frees no expired keys, but one alone does")         \
+    X(moved_put_in_place, "a put overwrites an item that an earlier entry of its burst has freed") \
     X(service_mistaken, "the key-value store executes the writes of a bucket with a service")      \
     X(service_not_asked, "a bucket is made although a member lacks its service")                   \
     X(class_begins_beyond_memory,                                                                  \

@@ -367,36 +367,6 @@ static uint64_t kv_due(struct torc_service *service, uint32_t vnode)
     return kv->expiring[vnode] == 0 ? 0 : kv_due_next(kv, vnode, NULL).expiry;
 }
 
-static __attribute__((noinline)) void kv_prefetch_special(const struct kv_store *kv,
-    const struct torc_ahead *ahead, const struct kv_bucket **home, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        home[i] = kv_home(kv, ahead[i].vnode, ahead[i].hash);
-        __builtin_prefetch(home[i], 1);
-    }
-    kv_frozen_prefetch(kv, ahead, count);
-}
-
-static void kv_prefetch(
-    struct torc_service *service, const struct torc_ahead *ahead, uint32_t count)
-{
-    const struct kv_store *kv = kv_of(service);
-    const struct kv_bucket *home[TORC_AHEAD_MOST];
-    for (uint32_t i = 0; i < count; i++) {
-        home[i] = kv_home_plain(kv, ahead[i].vnode, ahead[i].hash);
-        __builtin_prefetch(home[i], 1);
-    }
-    if (TORC_UNLIKELY(kv->special != 0))
-        kv_prefetch_special(kv, ahead, home, count);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct kv_item *item = kv_bucket_guess(kv, home[i], ahead[i].hash);
-        if (item == NULL)
-            continue;
-        __builtin_prefetch(item, 1);
-        __builtin_prefetch((const uint8_t *)item + 64, 1);
-    }
-}
-
 const struct torc_service_ops kv_ops = {
     .name = "kv",
     .prefetch = kv_prefetch,

@@ -34,7 +34,11 @@
 #ifndef KV_KV_H
 #define KV_KV_H
 
-#include "engine/services/service.h"
+#include <assert.h>
+
+#include <torc/service.h>
+
+#include "engine/base/arena.h"
 
 #define KV_BLOCK_BYTES 128u
 
@@ -53,7 +57,7 @@ struct kv_store;
 struct kv_store *kv_create(
     struct arena *arena, uint32_t vnodes, uint32_t blocks, uint32_t frozen_blocks);
 
-/* The same as a type of service, with which nodes create it. */
+/* The same as a type of service. */
 extern const struct torc_service_type kv_type;
 
 struct torc_service *kv_service(struct kv_store *kv);
@@ -66,6 +70,21 @@ uint64_t kv_keys(const struct kv_store *kv, uint32_t vnode);
 uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode);
 /* Blocks that frozen snapshots keep, of all vnodes. */
 uint64_t kv_blocks_kept(const struct kv_store *kv);
+
+struct kv_item;
+
+/*
+ * Starts loading up to TORC_AHEAD_MOST keys, and writes the likely item of each to `item`; NULL
+ * where there is none, or a put must take the long way. An item is valid until its vnode gets
+ * another call than kv_put_at.
+ */
+void kv_keys_ahead(
+    const struct kv_store *kv, const struct torc_ahead *key, size_t count, struct kv_item **item);
+
+/* Executes a committed command as `apply` would, if it only writes a value into that item. False:
+ * nothing happened; call `apply`. */
+bool kv_put_at(
+    struct kv_item *item, const struct torc_command *command, struct torc_answer *answer);
 
 /* The operations, by the numbers they have on the wire. */
 enum kv_operation {

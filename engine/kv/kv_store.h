@@ -456,6 +456,9 @@ uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk);
 /* Starts loading the items of a home bucket. Does nothing behind the last one. */
 void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home);
 
+/* kv_burst.c: the call of include/torc/service.h. */
+void kv_prefetch(struct torc_service *service, const struct torc_ahead *ahead, uint32_t count);
+
 /* ---- expiry: kv_due.c ---- */
 
 /* Call the first when an item with an expiry has entered this home bucket, the second when one has

@@ -11,7 +11,7 @@
 #include "engine/node/worker.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/send/datagram.h"
-#include "engine/services/service.h"
+#include "engine/services/table.h"
 
 #define ADOPT_CREDIT_MIN 4u  /* packets */
 #define ADOPT_GLANCE     64u /* chains that are compared at once: most rings change few */

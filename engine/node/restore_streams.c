@@ -17,7 +17,7 @@
 #include "engine/base/mutant.h"
 #include "engine/node/internal.h"
 #include "engine/node/restore_streams.h"
-#include "engine/services/service.h"
+#include "engine/services/table.h"
 
 _Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WIRE_KEPT_DAMAGED,
     "what the disk says of a log is told as it is");
@@ -55,8 +55,8 @@ static uint8_t served_by(struct restore *restore, const struct journal_begin *be
 {
     const struct journal_begin_served *served = (const struct journal_begin_served *)begin;
     if (bytes < sizeof *served || memchr(served->service, 0, sizeof served->service) == NULL)
-        return service_number(restore->service, "");
-    const uint8_t number = service_number(restore->service, served->service);
+        return services_number(restore->services, "");
+    const uint8_t number = services_number(restore->services, served->service);
     if (number == SERVICE_NONE)
         memcpy(restore->report.service, served->service, sizeof served->service);
     return number;
@@ -425,7 +425,7 @@ int node_restore(struct node *node, const struct recovery_stream *stream)
     struct restore *restore = node->restore;
     if (restore == NULL)
         return 0;
-    restore->service = node->worker[0]->vnodes.service;
+    restore->services = &node->worker[0]->vnodes.services;
     int error = read_streams(node, stream, RESTORE_LOOK);
     if (error == 0)
         error = assign_all(node);

@@ -42,7 +42,7 @@ struct restore_stream {
 struct restore {
     struct node_restore_report report;
     struct restore_stream stream[TORC_DISK_STREAMS_MAX];
-    const struct torc_service *service; /* of any worker, since all have the same services */
+    const struct services *services; /* of any worker, since all have the same services */
     /* [places] Class 0 by partition, then other classes in the order in which they were found.
      * Their numbers of partitions are not known before there is a ring. */
     struct restore_vnode *vnode;

@@ -10,7 +10,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
 #include "engine/replication/journal/vnode_journal.h"
-#include "engine/services/service.h"
+#include "engine/services/table.h"
 #include "engine/wire/operations.h"
 
 #define WORKER_WAITS      256u /* reads that may wait for a read index */
@@ -74,10 +74,10 @@ static uint64_t worker_blocks(const struct node_config *config, uint32_t vnodes)
     return (uint64_t)quotas * config->plan->class[0].kv_blocks;
 }
 
-/* Creates the service, with its memory in equal shares. If the quota has grown, or slots are kept
- * for other classes, the vnodes in use borrow the unused shares. */
-static struct torc_service *worker_service(
-    struct arena *arena, const struct node_config *config, uint32_t vnodes)
+/* Creates the services, with their memory in equal shares. If the quota has grown, or slots are
+ * kept for other classes, the vnodes in use borrow the unused shares. */
+static void worker_services(struct services *services, struct arena *arena,
+    const struct node_config *config, uint32_t vnodes)
 {
     const uint32_t quotas = worker_quotas(config, vnodes);
     const uint32_t quota = (uint32_t)(worker_blocks(config, vnodes) / quotas);
@@ -91,11 +91,8 @@ static struct torc_service *worker_service(
     const struct torc_service_config service_config = {.vnodes = quotas,
         .blocks = quota,
         .frozen_blocks = eighth < quota ? (uint32_t)eighth : quota};
-    const struct torc_service_type *first = node_service(config);
-    if (config->service_count > 0 && (first == &kv_type || service_shares(first)))
-        return service_create_several(
-            arena, config->services, config->service_count, &service_config);
-    return service_create(arena, first, &service_config);
+    services_create(services, arena, node_service(config), config->services, config->service_count,
+        &service_config);
 }
 
 /* Takes all of a worker's memory from the arena, and adds the bytes of each kind to *size. */
@@ -133,7 +130,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     size->log += worker_cut(arena, &mark);
     w->vnodes.sessions = session_create(arena, vnodes, class->sessions, class->session_window);
     size->sessions += worker_cut(arena, &mark);
-    struct torc_service *service = worker_service(arena, config, vnodes);
+    worker_services(&w->vnodes.services, arena, config, vnodes);
     size->service += worker_cut(arena, &mark);
     assembly_pool_init(&w->vnodes.chains.fragments, arena, WORKER_ASSEMBLIES);
     assembly_pool_init(&w->vnodes.requests, arena, WORKER_ASSEMBLIES);
@@ -157,12 +154,15 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->vnodes.first_blocks[0] = class->kv_blocks;
     w->vnodes.service_blocks = worker_blocks(config, vnodes) / quotas * quotas;
     if (worker != NULL) {
-        worker->vnodes.service = service;
+        const struct services *services = &worker->vnodes.services;
+        const uint8_t first = services_number(services, node_service(config)->name);
+        struct torc_service *service = worker->vnodes.service = services->numbered[0];
         memset(worker->vnodes.served_by, SERVICE_NONE, sizeof worker->vnodes.served_by);
-        worker->vnodes.served_by[0] = service_number(service, node_service(config)->name);
+        worker->vnodes.served_by[0] = first;
         for (uint16_t i = WIRE_OP_PUT; !WIRE_OP_IS_READ(i); i++)
             worker->vnodes.accepted[i] =
-                wire_operations[i].level == 0 && service_accepts_everywhere(service, i);
+                wire_operations[i].level == 0 &&
+                service_accepts(services->numbered[first], i, 0) == TORC_STATUS_OK;
         for (uint32_t i = vnodes; i < quotas && service->ops->limit != NULL; i++)
             (void)service->ops->limit(service, i, 0);
     }
@@ -342,7 +342,7 @@ static void worker_read_ring(struct worker *worker)
     for (uint16_t i = 0; i < worker->ring->classes; i++) {
         vnode_limits_first(&worker->vnodes, i, worker->ring->class[i].kv_first);
         worker->vnodes.served_by[i] =
-            service_number(worker->vnodes.service, worker->ring->class[i].service);
+            services_number(&worker->vnodes.services, worker->ring->class[i].service);
     }
     worker_read_bandwidth(worker);
     worker_adopt(worker, worker->ring);

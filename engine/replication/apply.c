@@ -14,12 +14,11 @@
 /* ---- entries that were collected ---- */
 
 /*
- * Applies the common case: the next request of its session, which the service can write to `place`.
- * False: nothing happened.
+ * Applies the common case: the next request of its session, whose value the store can write into
+ * `item`. False: nothing happened.
  */
 static inline __attribute__((always_inline)) bool apply_in_place(struct vnode_set *set,
-    struct chain *chain, const struct wire_entry *entry, struct session *home,
-    struct service_place *place)
+    struct chain *chain, const struct wire_entry *entry, struct session *home, struct kv_item *item)
 {
     const struct wire_request *request = &entry->request;
     struct session_table *sessions = set->sessions;
@@ -29,7 +28,7 @@ static inline __attribute__((always_inline)) bool apply_in_place(struct vnode_se
     const struct torc_command command =
         vnode_command(request, entry->hash, entry->sequence + chain->ahead, wire_entry_time(entry));
     struct torc_answer answer;
-    if (TORC_UNLIKELY(!service_put_at(place, &command, &answer)))
+    if (TORC_UNLIKELY(!kv_put_at(item, &command, &answer)))
         return false;
     chain->time_ms = wire_entry_time(entry);
     session_applied_next(sessions, chain->vnode, session, request, &answer);
@@ -43,9 +42,26 @@ static __attribute__((noinline)) size_t apply_all_in_place(struct vnode_set *set
     const struct vnode_burst *burst = &set->burst;
     size_t i = 0;
     while (i < count &&
-           apply_in_place(set, burst->of[i], burst->entry[i], burst->home[i], burst->place[i]))
+           apply_in_place(set, burst->of[i], burst->entry[i], burst->home[i], burst->item[i]))
         i++;
     return i;
+}
+
+/* Applies the entries from `first` on. An entry that is not applied in place may move the items of
+ * its vnode, so those that were found ahead are void for that vnode, but not for others. */
+static __attribute__((noinline)) void apply_mixed(struct vnode_set *set, size_t first, size_t count)
+{
+    const struct vnode_burst *burst = &set->burst;
+    uint64_t moved = 0; /* bit (vnode % 64) */
+    for (size_t i = first; i < count; i++) {
+        struct chain *chain = burst->of[i];
+        const uint64_t bit = UINT64_C(1) << chain->vnode % 64;
+        if (burst->item[i] != NULL && ((moved & bit) == 0 || MUTANT(moved_put_in_place)) &&
+            apply_in_place(set, chain, burst->entry[i], burst->home[i], burst->item[i]))
+            continue;
+        moved |= bit;
+        vnode_apply_alone(set, chain, burst->entry[i]);
+    }
 }
 
 __attribute__((noinline)) void vnode_apply_burst(struct vnode_set *set)
@@ -58,12 +74,10 @@ __attribute__((noinline)) void vnode_apply_burst(struct vnode_set *set)
             session_at_home(places, burst->of[i]->vnode, &burst->entry[i]->request.session);
         __builtin_prefetch(burst->home[i], 1);
     }
-    size_t done = 0;
-    if (service_keys_ahead(set->service, burst->key, (uint32_t)count, burst->place))
-        done = apply_all_in_place(set, count);
-    /* Any other entry may move items and sessions, so what was found ahead is void. */
-    for (; done < count; done++)
-        vnode_apply_alone(set, burst->of[done], burst->entry[done]);
+    services_keys_ahead(&set->services, burst->key, count, burst->item);
+    const size_t done = apply_all_in_place(set, count);
+    if (done < count)
+        apply_mixed(set, done, count);
     COUNT_ADD(set->counters->entries_applied, count);
     burst->entries = 0;
 }

@@ -68,7 +68,8 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
     if (MUTANT(deletes_at_tail_only) && !chain_is_tail(chain) &&
         command.operation == WIRE_OP_DELETE)
         command.operation = WIRE_OP_NOOP;
-    set->service->ops->apply(set->service, vnode, &command, answer);
+    struct torc_service *service = vnode_service(set, vnode);
+    service->ops->apply(service, vnode, &command, answer);
     session_applied(set->sessions, vnode, session, request, answer);
 }
 

@@ -7,7 +7,7 @@
 
 #include "engine/replication/chain.h"
 #include "engine/replication/session/session.h"
-#include "engine/services/service.h"
+#include "engine/services/table.h"
 
 #define VNODE_BURST_CHAINS  64u
 #define VNODE_BURST_ENTRIES TORC_AHEAD_MOST
@@ -22,7 +22,7 @@ struct vnode_burst {
     struct chain *of[VNODE_BURST_ENTRIES];
     struct torc_ahead key[VNODE_BURST_ENTRIES];
     struct session *home[VNODE_BURST_ENTRIES]; /* where its session should be */
-    struct service_place *place[VNODE_BURST_ENTRIES];
+    struct kv_item *item[VNODE_BURST_ENTRIES]; /* where its value should be; NULL: not known */
 };
 
 #endif

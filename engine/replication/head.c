@@ -7,7 +7,8 @@
  */
 #include "engine/replication/head.h"
 
-/* True if the service accepts the write. It is not asked about what it always accepts. */
+/* True if the service of class 0 accepts the write. It is not asked about what it always accepts.
+ */
 static inline bool head_service_accepts(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
@@ -24,15 +25,18 @@ static inline bool head_write(
     const uint64_t hash = ring_hash_quick(wire_usual_key(request), request->key_bytes);
 
     /* Is this the head of the key's chain, in the client's epoch (rules 1 and 3)? */
-    const uint32_t vnode = vnode_of_frame(set, frame);
+    const uint32_t partition = vnode_frame_word(frame);
+    if (TORC_UNLIKELY(partition >= set->partitions)) /* bucket 0 is in class 0 */
+        return false;
+    const uint32_t vnode = set->by_place[partition];
     if (TORC_UNLIKELY(vnode == VNODE_NONE))
         return false;
     struct chain *chain = &set->chains.chain[vnode];
     uint16_t position;
     if (TORC_UNLIKELY(
             !chain_is_head(chain) || frame->epoch != chain->epoch || chain->refuses != 0) ||
-        !vnode_places_key(set->ring, &set->ring->class[frame->class], request, hash,
-            frame -> partition, &position))
+        !vnode_places_usual_key(
+            set->ring, &set->ring->class[0], request, hash, (uint16_t)partition, &position))
         return false;
 
     /* Can it be executed and stored, and is it new (rule 11)? */

@@ -103,7 +103,7 @@ __attribute__((noinline)) uint16_t head_accepts(
         return TORC_STATUS_UPGRADE;
     return MUTANT(unknown_is_logged)
                ? TORC_STATUS_OK
-               : service_accepts(set->service, vnode, request->operation, request->argument);
+               : service_accepts(vnode_service(set, vnode), request->operation, request->argument);
 }
 
 bool head_has_room(struct vnode_set *set, uint32_t vnode)

@@ -76,8 +76,8 @@ static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder
     struct wire_reply *reply =
         vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, value_max);
     struct torc_answer answer = {0};
-    set->service->ops->read(
-        set->service, vnode, command, (uint8_t *)(reply + 1), value_max, &answer);
+    struct torc_service *service = vnode_service(set, vnode);
+    service->ops->read(service, vnode, command, (uint8_t *)(reply + 1), value_max, &answer);
     uint32_t offset = (uint32_t)command->argument;
     if (left < max && answer.total > offset && answer.bytes < answer.total - offset) {
         outbox_take_back(builder, &reply->frame);

@@ -199,14 +199,15 @@ struct vnode_set {
     uint32_t partitions; /* of class 0 */
     uint8_t hash;        /* enum torc_hash, of class 0 */
     struct session_table *sessions;
-    struct torc_service *service;
+    struct torc_service *service; /* holds the state of all vnodes; commands go to vnode_service */
+    struct services services;
     struct vnode_burst burst;
-    bool accepted[UINT8_MAX + 1]; /* by operation: the service accepts it with argument 0 */
+    bool accepted[UINT8_MAX + 1]; /* by operation: class 0 accepts it with argument 0 */
     uint64_t *limits; /* [vnodes] argument of the last LIMITS entry applied; 0: none yet */
     uint64_t *raised; /* [vnodes] number of the entry that raised chain.ahead; 0: none did */
     struct wire_time_base *time_base;        /* [vnodes] */
     uint64_t first_blocks[RING_CLASSES_MAX]; /* quota of a vnode of each class until then */
-    uint8_t served_by[RING_CLASSES_MAX];     /* by class: service_number */
+    uint8_t served_by[RING_CLASSES_MAX];     /* by class: services_number */
     uint64_t former_blocks;        /* quota of class 0 for logs of disk format 1; 0: not known */
     uint64_t service_blocks;       /* memory for all vnodes together */
     uint64_t replay_free_blocks;   /* free blocks during recovery, as last counted */
@@ -251,15 +252,21 @@ static inline uint32_t vnode_find(const struct vnode_set *set, uint16_t class, u
     return partition >= set->partitions ? VNODE_NONE : set->by_place[partition];
 }
 
-/* The same for a frame. Class and partition are read as one word, and rotated so that one
- * comparison recognizes a partition of class 0. */
-static inline uint32_t vnode_of_frame(const struct vnode_set *set, const struct wire_frame *frame)
+/* Returns a frame's class and partition as one word, rotated so that one comparison recognizes a
+ * partition of class 0. */
+static inline uint32_t vnode_frame_word(const struct wire_frame *frame)
 {
     uint32_t word;
     static_assert(offsetof(struct wire_frame, partition) == offsetof(struct wire_frame, class) + 2,
         "one word");
     memcpy(&word, &frame->class, sizeof word);
-    word = word >> 16 | word << 16;
+    return word >> 16 | word << 16;
+}
+
+/* vnode_find for a frame. */
+static inline uint32_t vnode_of_frame(const struct vnode_set *set, const struct wire_frame *frame)
+{
+    const uint32_t word = vnode_frame_word(frame);
     if (TORC_LIKELY(word < set->partitions))
         return set->by_place[word];
     return vnode_find(set, frame->class, frame->partition);
@@ -269,6 +276,12 @@ static inline uint32_t vnode_of_frame(const struct vnode_set *set, const struct 
 static inline const struct ring_class *vnode_class(const struct vnode_set *set, uint32_t vnode)
 {
     return &set->ring->class[set->chains.chain[vnode].class];
+}
+
+/* Returns the service that executes the vnode's writes and reads. */
+static inline struct torc_service *vnode_service(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->services.of_vnode[vnode];
 }
 
 /* Returns what the service reports of the vnode; all 0 if it reports nothing. */

@@ -7,7 +7,6 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
-#include "engine/services/service.h"
 
 #define VNODE_CLEAR_BUDGET 256u /* steps of a clear or a thaw in one loop */
 
@@ -50,7 +49,7 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
     chain->class = class; /* which decides its quota */
-    service_serve(set->service, vnode, set->served_by[class]);
+    services_assign(&set->services, vnode, set->served_by[class]);
     if (!vnode_limits_set(set, vnode, 0))
         return VNODE_NONE;
     /* Before there is a ring, vnodes come only from the journal. */

@@ -314,18 +314,26 @@ static inline bool vnode_has_bucket(
 bool vnode_places_key_any(const struct ring *ring, const struct ring_class *class,
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position);
 
+/* vnode_places_key for a request of bucket 0. */
+static inline bool vnode_places_usual_key(const struct ring *ring, const struct ring_class *class,
+    const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position)
+{
+    uint32_t near;
+    if (TORC_LIKELY(class->hash == TORC_HASH_XXH3 && ring_partition_near(class, hash, &near))) {
+        *position = ring_position(class->partitions, hash, near);
+        return near == partition;
+    }
+    return vnode_places_key_any(ring, class, request, hash, partition, position);
+}
+
 /* True if the request's key belongs to that partition of the class. Then sets *position, for the
  * entry. `hash` is vnode_hash of the request, and vnode_has_bucket was true. */
 static inline bool vnode_places_key(const struct ring *ring, const struct ring_class *class,
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position)
 {
-    uint32_t near;
-    if (TORC_LIKELY(class->hash == TORC_HASH_XXH3 && request->bucket == 0 &&
-                    ring_partition_near(class, hash, &near))) {
-        *position = ring_position(class->partitions, hash, near);
-        return near == partition;
-    }
-    return vnode_places_key_any(ring, class, request, hash, partition, position);
+    return TORC_LIKELY(request->bucket == 0)
+               ? vnode_places_usual_key(ring, class, request, hash, partition, position)
+               : vnode_places_key_any(ring, class, request, hash, partition, position);
 }
 
 /* Returns the wire_stamp of a new entry. Time goes back in a log only at a CLOCK entry. */

@@ -2,8 +2,7 @@
  *
  * Services of records: a user's functions on top of a key-value store. A write reads the value of
  * its key, lets the user's function change the copy, and puts it back. So each command changes one
- * key, and the store's versions, quotas and snapshots stay true. The store is called by kv_ops,
- * since several services may stand before it.
+ * key, and the store's versions, quotas and snapshots stay true.
  */
 #include <string.h>
 
@@ -11,6 +10,11 @@
 #include "engine/kv/kv_store.h"
 #include "engine/services/user.h"
 #include "engine/wire/wire.h"
+
+static const struct record_service *records_of(const struct torc_service *service)
+{
+    return (const struct record_service *)service;
+}
 
 /* True if a user's function may return this status. Others would make the client ask again. */
 static bool is_final(uint16_t status)
@@ -64,7 +68,7 @@ static struct torc_record fetch(struct torc_service *service, uint32_t vnode,
 {
     const struct torc_command get = store_command(command, KV_GET);
     struct torc_answer found = {0};
-    struct torc_service *store = user_service_of(service)->inner;
+    struct torc_service *store = records_of(service)->store;
     kv_ops.read(store, vnode, &get, value, TORC_VALUE_BYTES_MAX, &found);
     return (struct torc_record){.value = value,
         .bytes = found.bytes,
@@ -73,10 +77,11 @@ static struct torc_record fetch(struct torc_service *service, uint32_t vnode,
 }
 
 /* Puts back what the user's function left, whatever it made of the pointer to the value. */
-static void store(struct torc_service *service, uint32_t vnode, const struct torc_command *command,
-    const struct torc_record *record, struct torc_answer *answer)
+static void put_back(struct torc_service *service, uint32_t vnode,
+    const struct torc_command *command, const struct torc_record *record,
+    struct torc_answer *answer)
 {
-    const struct user_service *user = user_service_of(service);
+    const struct record_service *user = records_of(service);
     struct torc_command put = store_command(command, record->exists ? KV_PUT : KV_DELETE);
     if ((command->flags & TORC_COMMAND_EXPIRES) == 0)
         put.flags = TORC_COMMAND_KEEPS_EXPIRY;
@@ -84,34 +89,30 @@ static void store(struct torc_service *service, uint32_t vnode, const struct tor
         put.value = user->value;
         put.value_bytes = record->bytes;
     }
-    kv_ops.apply(user->inner, vnode, &put, answer);
+    kv_ops.apply(user->store, vnode, &put, answer);
 }
 
 static void records_apply(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
-    const struct user_service *user = user_service_of(service);
-    if (command->operation == TORC_OPERATION_TIME) {
-        kv_ops.apply(user->inner, vnode, command, answer);
-        return;
-    }
+    const struct record_service *user = records_of(service);
     if ((command->flags & TORC_COMMAND_RESTORES) != 0) { /* as a write left it */
         struct torc_command plain = *command;
         plain.flags &= (uint8_t)~TORC_COMMAND_RESTORES;
-        kv_ops.apply(user->inner, vnode, &plain, answer);
+        kv_ops.apply(user->store, vnode, &plain, answer);
         return;
     }
     struct torc_record record = fetch(service, vnode, command, user->value);
     const bool existed = record.exists;
     const uint64_t version = record.version;
     const struct torc_command asked = user_command(command);
-    user_enter(user->type, "write", command->operation);
+    user_enter(user->type->name, "write", command->operation);
     const uint16_t returned = user->type->write(&asked, &record);
     user_leave();
     const uint16_t status = checked(returned, &record);
     *answer = (struct torc_answer){.status = status, .version = version};
     if ((status == TORC_STATUS_OK || MUTANT(refused_is_stored)) && (existed || record.exists))
-        store(service, vnode, command, &record, answer);
+        put_back(service, vnode, command, &record, answer);
     if (answer->status == TORC_STATUS_OK && record.has_result) {
         answer->bytes = sizeof answer->result;
         answer->result = (uint64_t)record.result;
@@ -122,9 +123,9 @@ static void records_read(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
     struct torc_answer *answer)
 {
-    const struct user_service *user = user_service_of(service);
+    const struct record_service *user = records_of(service);
     if (command->operation == KV_GET || command->operation == TORC_OPERATION_SCAN) {
-        kv_ops.read(user->inner, vnode, command, out, out_bytes, answer);
+        kv_ops.read(user->store, vnode, command, out, out_bytes, answer);
         return;
     }
     *answer = (struct torc_answer){.status = TORC_STATUS_NO_SERVICE};
@@ -134,7 +135,7 @@ static void records_read(struct torc_service *service, uint32_t vnode,
     struct torc_record reply = {.value = user->answer};
     struct torc_command asked = user_command(command);
     asked.argument >>= 32;
-    user_enter(user->type, "read", command->operation);
+    user_enter(user->type->name, "read", command->operation);
     const uint16_t status = user->type->read(&asked, &record, &reply);
     user_leave();
     answer->status = checked(status, &reply);
@@ -148,16 +149,17 @@ static void records_read(struct torc_service *service, uint32_t vnode,
     memcpy(out, user->answer + from, answer->bytes);
 }
 
-bool records_are_of(const struct torc_service_ops *ops)
+struct torc_service *records_init(struct record_service *records,
+    const struct torc_service_type *type, struct torc_service *store, uint8_t *buffers)
 {
-    return ops->apply == records_apply;
-}
-
-void records_init(struct user_service *user, uint8_t *memory)
-{
-    user->value = memory;
-    user->answer = memory + TORC_VALUE_BYTES_MAX;
-    user->ops.apply = records_apply;
-    user->ops.read = records_read;
-    user->ops.accepts = user->type->accepts;
+    *records = (struct record_service){.service = {.ops = &records->ops, .hash = store->hash},
+        .ops = {.name = type->name,
+            .apply = records_apply,
+            .accepts = type->accepts,
+            .read = records_read},
+        .type = type,
+        .store = store};
+    records->value = buffers;
+    records->answer = buffers + TORC_VALUE_BYTES_MAX;
+    return &records->service;
 }

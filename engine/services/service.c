@@ -3,17 +3,13 @@
 
 #include <string.h>
 
-#include "engine/base/assert.h"
 #include "engine/kv/kv.h"
 #include "engine/ring/naming.h"
 #include "engine/ring/ring.h"
-#include "engine/services/user.h"
 
 static_assert(TORC_SERVICE_NAME_BYTES == RING_NAME_BYTES, "one rule for names");
 
 _Thread_local struct service_call service_under_way;
-
-/* ---- what is wrong ---- */
 
 /* A joiner needs all of these calls. */
 static bool has_snapshots(const struct torc_service_ops *ops)
@@ -58,36 +54,4 @@ uint64_t service_mark(const struct torc_service_type *type)
 {
     const uint64_t name = ring_hash_quick(type->name, strlen(type->name));
     return (name & ((UINT64_C(1) << 48) - 1)) | (uint64_t)type->revision << 48;
-}
-
-/* ---- an instance ---- */
-
-static struct torc_service *create(struct arena *arena, const struct torc_service_type *type,
-    const struct torc_service_config *config)
-{
-    uint8_t *memory = ARENA_ARRAY(arena, uint8_t, type->bytes(config));
-    if (memory == NULL)
-        return NULL;
-    struct torc_service *service = type->create(memory, config);
-    TORC_ASSERT(service != NULL);
-    service->ops = type->ops;
-    service->hash = ring_hash_in;
-    return service;
-}
-
-struct torc_service *service_create(struct arena *arena, const struct torc_service_type *type,
-    const struct torc_service_config *config)
-{
-    if (type == &kv_type)
-        return create(arena, type, config);
-    const bool has_records = type->write != NULL;
-    struct torc_service *inner = create(arena, has_records ? &kv_type : type, config);
-    struct user_service *user = ARENA_ARRAY(arena, struct user_service, 1);
-    uint8_t *records = has_records ? ARENA_ARRAY(arena, uint8_t, RECORDS_BYTES) : NULL;
-    if (inner == NULL)
-        return NULL;
-    user_init(user, type, inner);
-    if (has_records)
-        records_init(user, records);
-    return &user->service;
 }

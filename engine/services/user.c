@@ -1,26 +1,26 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The operations of a user's service as the engine calls them. Each notes its name for the crash
- * handler, and calls the same operation of the inner service.
+ * The operations of a service with memory of its own, as the engine calls them. Each notes its name
+ * for the crash handler, and calls the same operation of the inner service.
  */
 #include "engine/services/user.h"
 
-/* Returns the inner service. Notes the call, unless it goes to a store of records: that is our
- * code. */
-static struct torc_service *enter(struct torc_service *service, const char *function)
+#include "engine/base/assert.h"
+#include "engine/ring/ring.h"
+
+/* Notes the call, and returns the inner service. */
+static struct torc_service *enter(
+    struct torc_service *service, const char *function, uint16_t operation)
 {
-    const struct user_service *user = user_service_of(service);
-    if (user->type->write == NULL)
-        user_enter(user->type, function, 0);
-    return user->inner;
+    user_enter(service->ops->name, function, operation);
+    return user_service_of(service)->inner;
 }
 
 static void user_apply(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
-    const struct user_service *user = user_service_of(service);
-    user_enter(user->type, "apply", command->operation);
-    user->inner->ops->apply(user->inner, vnode, command, answer);
+    struct torc_service *inner = enter(service, "apply", command->operation);
+    inner->ops->apply(inner, vnode, command, answer);
     user_leave();
 }
 
@@ -28,9 +28,8 @@ static void user_read(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
     struct torc_answer *answer)
 {
-    const struct user_service *user = user_service_of(service);
-    user_enter(user->type, "read", command->operation);
-    user->inner->ops->read(user->inner, vnode, command, out, out_bytes, answer);
+    struct torc_service *inner = enter(service, "read", command->operation);
+    inner->ops->read(inner, vnode, command, out, out_bytes, answer);
     user_leave();
 }
 
@@ -39,7 +38,7 @@ static void user_read(struct torc_service *service, uint32_t vnode,
 #define FORWARD(type, operation, arguments, ...)                                                   \
     static type user_##operation(struct torc_service *service, __VA_ARGS__)                        \
     {                                                                                              \
-        struct torc_service *inner = enter(service, #operation);                                   \
+        struct torc_service *inner = enter(service, #operation, 0);                                \
         const type result = inner->ops->operation(inner, ARGUMENTS arguments);                     \
         user_leave();                                                                              \
         return result;                                                                             \
@@ -47,7 +46,7 @@ static void user_read(struct torc_service *service, uint32_t vnode,
 #define FORWARD_VOID(operation, arguments, ...)                                                    \
     static void user_##operation(struct torc_service *service, __VA_ARGS__)                        \
     {                                                                                              \
-        struct torc_service *inner = enter(service, #operation);                                   \
+        struct torc_service *inner = enter(service, #operation, 0);                                \
         inner->ops->operation(inner, ARGUMENTS arguments);                                         \
         user_leave();                                                                              \
     }
@@ -79,12 +78,18 @@ FORWARD(uint64_t, due, (vnode), uint32_t vnode)
 /* An operation that the inner service lacks must be NULL here, too. */
 #define PASS(operation) .operation = inner->ops->operation != NULL ? user_##operation : NULL
 
-void user_init(
-    struct user_service *user, const struct torc_service_type *type, struct torc_service *inner)
+struct torc_service *user_create(struct arena *arena, const struct torc_service_type *type,
+    const struct torc_service_config *config)
 {
-    *user = (struct user_service){.type = type,
-        .inner = inner,
-        .service.hash = inner->hash,
+    uint8_t *memory = ARENA_ARRAY(arena, uint8_t, type->bytes(config));
+    struct user_service *user = ARENA_ARRAY(arena, struct user_service, 1);
+    if (user == NULL)
+        return NULL;
+    struct torc_service *inner = type->create(memory, config);
+    TORC_ASSERT(inner != NULL);
+    *inner = (struct torc_service){.ops = type->ops, .hash = ring_hash_in};
+    *user = (struct user_service){.inner = inner,
+        .service = {.ops = &user->ops, .hash = ring_hash_in},
         .ops = {
             .name = type->name,
             .accepts = inner->ops->accepts,
@@ -110,5 +115,5 @@ void user_init(
             PASS(frozen_yields),
             PASS(frozen_digest),
         }};
-    user->service.ops = &user->ops;
+    return &user->service;
 }

@@ -30,18 +30,6 @@ static inline uint32_t check_entry_crc(const struct wire_entry *entry)
         WIRE_CRC_START, (const uint8_t *)entry + WIRE_ENTRY_CRC_START, WIRE_ENTRY_CRC_BYTES);
 }
 
-/* Checks an operation of the engine, each of which has one shape. Reserved operations have no key
- * either, and a vnode refuses them. */
-static inline bool check_engine_operation(const struct wire_request *request)
-{
-    if (request->length != sizeof *request || request->key_bytes != 0)
-        return false;
-    if (wire_operation_is_reserved(request->operation))
-        return request->operation != 0;
-    return (request->number | request->awaited_behind) == 0 &&
-           wire_operations[request->operation].is_sound(request);
-}
-
 /* Checks key, value and session of a service's operation. If the key is longer than the request,
  * value_bytes has wrapped around, and is too large. */
 static inline bool check_service_operation(const struct wire_request *request, uint32_t value_bytes)
@@ -58,7 +46,7 @@ static inline bool check_service_operation(const struct wire_request *request, u
 static inline bool check_unusual(const struct wire_request *request)
 {
     return request->operation < WIRE_OP_PUT
-               ? check_engine_operation(request)
+               ? wire_engine_request_is_sound(request)
                : check_service_operation(request, wire_request_value_bytes(request));
 }
 

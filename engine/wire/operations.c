@@ -83,3 +83,13 @@ const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
     [WIRE_OP_EXPIRE] = {.name = "expire"},
     [WIRE_OP_SCAN] = {.name = "scan", .sender = WIRE_SENDER_CLIENT},
 };
+
+bool wire_engine_request_is_sound(const struct wire_request *request)
+{
+    if (request->length != sizeof *request || request->key_bytes != 0)
+        return false;
+    if (wire_operation_is_reserved(request->operation))
+        return request->operation != 0;
+    return (request->number | request->awaited_behind) == 0 &&
+           wire_operations[request->operation].is_sound(request);
+}

@@ -54,6 +54,11 @@ static inline bool wire_level_allows_all_calls(uint16_t level)
     return true;
 }
 
+/* True if a write of the engine has the one shape of its operation. Reserved operations have no key
+ * either, and a vnode refuses them. Cold, so that the decoder saves no registers for this call. */
+__attribute__((cold, noinline)) bool wire_engine_request_is_sound(
+    const struct wire_request *request);
+
 static inline bool wire_request_holds_reads(const struct wire_request *request)
 {
     const struct wire_operation_rule *rule = &wire_operations[request->operation];

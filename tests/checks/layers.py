@@ -25,9 +25,7 @@ CONTROL = {"raft", "cluster", "control"}
 HOSTS = ("drivers/host/", "drivers/client/", "drivers/config/", "drivers/keys/")  # they drive the engine
 
 # (folder, file it may include): why. Keep it short; each line is a debt.
-EXCEPTIONS = {
-    ("kv", "engine/services/service.h"): "the store implements the put in place",
-}
+EXCEPTIONS = {}
 
 FREESTANDING = {"assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h",
                 "stddef.h", "stdint.h", "stdatomic.h", "stdnoreturn.h"}

@@ -190,6 +190,23 @@ static void what_each_operation_answers(void **state)
     world_destroy(world);
 }
 
+/* Members apply both in one burst, for which they have looked up the key before. */
+static void a_put_behind_a_delete_makes_the_key_again(void **unused)
+{
+    (void)unused;
+    struct world *world = tale_chain(3);
+    char key[16];
+    struct hand hand = tale_hand(world, 0, key);
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, "old", 0).status, TORC_STATUS_OK);
+    hand.awaited = hand.number + 1;
+    hand_send(&hand, 0, 0, WIRE_OP_DELETE, ++hand.number, key, NULL, 0);
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, "new", 0).status, TORC_STATUS_OK);
+    const struct hand_reply reply = hand_do(&hand, 0, WIRE_OP_GET, key, NULL, 0);
+    assert_int_equal(reply.status, TORC_STATUS_OK);
+    assert_memory_equal(reply.value, "new", 3);
+    world_destroy(world);
+}
+
 TEST_GROUP(chain)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +216,7 @@ TEST_GROUP(chain)
         cmocka_unit_test(a_chain_of_five_with_its_acknowledgements),
         cmocka_unit_test(puts_that_come_together_travel_together),
         cmocka_unit_test(what_each_operation_answers),
+        cmocka_unit_test(a_put_behind_a_delete_makes_the_key_again),
     };
     return GROUP_RUN(tests);
 }

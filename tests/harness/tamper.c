@@ -34,9 +34,10 @@ static uint8_t *bucket_byte(
 
 uint8_t *tamper_byte(struct replica replica, uint64_t *version)
 {
-    struct torc_service *service = replica.set->service;
-    const struct kv_store *kv =
-        kv_of(service->ops->freeze == kv_freeze ? service : user_service_of(service)->inner);
+    const struct vnode_set *set = replica.set;
+    const struct kv_store *kv = set->services.store != NULL
+                                    ? set->services.store
+                                    : kv_of(user_service_of(set->service)->inner);
     uint8_t *byte = NULL;
     for (uint32_t home = 0; home < kv->homes && byte == NULL; home++)
         for (uint32_t i = 0; i < kv_home_parts(kv, replica.vnode, home) && byte == NULL; i++)

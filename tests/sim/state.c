@@ -30,8 +30,8 @@ static struct copy copy_of(const struct node *node, unsigned worker, uint32_t pl
     struct copy copy = {0};
     if (vnode == VNODE_NONE)
         return copy;
-    set->service->ops->read(
-        set->service, vnode, command, buffer, TORC_VALUE_BYTES_MAX, &copy.answer);
+    struct torc_service *service = vnode_service(set, vnode);
+    service->ops->read(service, vnode, command, buffer, TORC_VALUE_BYTES_MAX, &copy.answer);
     copy.digest = digest_of(buffer, copy.answer.bytes);
     return copy;
 }

@@ -35,7 +35,7 @@ unit_folders = {
   'engine/ring': ['ring_bucket', 'ring_chains', 'ring_claim', 'ring_hash', 'ring_image', 'ring_partition',
     'ring_reference', 'ring_table'],
   'engine/seal': ['seal', 'seal_accounts', 'seal_senders', 'seal_vectors'],
-  'engine/services': ['service_type'],
+  'engine/services': ['service_table', 'service_type'],
   'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_scan', 'disk_segment', 'disk_writer'],
   'engine/wire': ['wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames', 'wire_golden',
     'wire_operations', 'wire_request'],

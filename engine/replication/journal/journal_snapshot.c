@@ -14,7 +14,6 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
-#include "engine/services/service.h"
 
 #define SAVE_PIECE_BYTES 16384u
 #define SAVE_STEP_BYTES  65536u /* in one loop */
@@ -91,7 +90,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
         TORC_ASSERT(is_added);
     }
     journal_snapshot_begins(disk->journal, vnode);
-    const char *service = set->chains.chain[vnode].class != 0 ? service_name(set->service, vnode)
+    const char *service = set->chains.chain[vnode].class != 0 ? services_name(&set->services, vnode)
                                                               : ""; /* the configuration has it */
     struct journal_begin_served *served = (struct journal_begin_served *)vnode_disk_add(set, vnode,
         JOURNAL_BEGIN, (uint32_t)(service[0] != 0 ? sizeof *served : sizeof served->begin));

@@ -101,7 +101,7 @@ struct vnode_base {
     uint32_t place;  /* of its BEGIN among the vnode's records, */
     uint32_t places; /* and how many there are up to its WHOLE */
     uint16_t class;
-    uint8_t served_by; /* service_number */
+    uint8_t served_by; /* services_number */
     bool former;       /* its pieces are laid out as in disk format 1 */
 };
 

@@ -31,7 +31,7 @@ uint16_t vnode_restores_refusal(const struct vnode_set *set, const struct wire_r
 {
     if (!wire_restores_soundly(request))
         return TORC_STATUS_INVALID;
-    return service_has_records(set->service) ? TORC_STATUS_OK : TORC_STATUS_NO_SERVICE;
+    return set->services.store != NULL ? TORC_STATUS_OK : TORC_STATUS_NO_SERVICE;
 }
 
 bool vnode_raise_taken(

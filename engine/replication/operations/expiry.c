@@ -111,7 +111,7 @@ uint16_t vnode_time_refusal(
     }
     /* The entry would get too low a time, and its answer would show a key that has expired. */
     const bool is_blind = request->operation == WIRE_OP_PUT && request->flags == 0 &&
-                          (service_is_store(set->service, vnode) || MUTANT(any_put_is_blind));
+                          (services_is_store(&set->services, vnode) || MUTANT(any_put_is_blind));
     if (set->checks_time && !is_blind && due_with_log(set, vnode) <= set->clock.overdue_ms &&
         !MUTANT(write_without_time))
         return TORC_STATUS_NOT_READY;
@@ -125,13 +125,14 @@ static bool changes_by(const struct vnode_set *set, uint32_t vnode,
     const struct wire_request *request, uint64_t then_ms)
 {
     const uint64_t times_ms[2] = {set->chains.chain[vnode].time_ms, then_ms};
+    struct torc_service *service = vnode_service(set, vnode);
     struct torc_answer answer[2] = {{0}, {0}};
     for (unsigned i = 0; i < 2; i++) {
         struct torc_command command =
             vnode_command(request, vnode_usual_hash(request), 0, times_ms[i]);
         uint8_t none[1];
         vnode_command_time(set, vnode, &command);
-        set->service->ops->read(set->service, vnode, &command, none, 0, &answer[i]);
+        service->ops->read(service, vnode, &command, none, 0, &answer[i]);
     }
     return answer[0].status != answer[1].status || answer[0].version != answer[1].version;
 }

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/kv/kv.h"
-#include "engine/services/service.h"
+#include "engine/services/user.h"
 #include "tests/harness/group.h"
 #include "tests/harness/memory_fixture.h"
 
@@ -114,9 +114,9 @@ static void a_call_of_a_users_code_has_a_name(void **state)
     const struct torc_service_config config = {.vnodes = 3, .blocks = 10};
     assert_null(service_wrong(&type));
     struct arena counting = memory_counting();
-    assert_null(service_create(&counting, &type, &config));
+    assert_null(user_create(&counting, &type, &config));
     struct arena arena = memory_counted(counting);
-    struct torc_service *service = service_create(&arena, &type, &config);
+    struct torc_service *service = user_create(&arena, &type, &config);
     const struct torc_command command = {.operation = 17, .argument = 5, .sequence = 9};
     struct torc_answer answer;
     service->ops->apply(service, 2, &command, &answer);
