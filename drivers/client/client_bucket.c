@@ -2,6 +2,7 @@
  *
  * Buckets, as clients know them and ask for them.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "drivers/client/client_host.h"
@@ -15,7 +16,7 @@ static_assert((int)TORC_PART_ALL == RING_PART_ALL && (int)TORC_PART_TAG == RING_
                   (int)TORC_PART_DELIMITER == RING_PART_DELIMITER,
     "parts are those of the ring");
 static_assert((int)TORC_EVICTION_NONE == RING_EVICTION_NONE &&
-                  (int)TORC_EVICTION_OLDEST == RING_EVICTION_OLDEST &&
+                  (int)TORC_EVICTION_EXPIRING_FIRST == RING_EVICTION_ON &&
                   (int)TORC_BUCKET_EVICTION == WIRE_BUCKET_EVICTION,
     "and so is eviction");
 static_assert(TORC_BUCKET_NAME_BYTES == sizeof(((struct ring_bucket *)0)->name), "name");
@@ -23,6 +24,12 @@ static_assert((int)TORC_BUCKET_CREATE == WIRE_BUCKET_CREATE &&
                   (int)TORC_BUCKET_CHANGE == WIRE_BUCKET_CHANGE &&
                   (int)TORC_BUCKET_REMOVE == WIRE_BUCKET_REMOVE,
     "verbs are those on the wire");
+
+static enum torc_eviction eviction_of(const struct ring_bucket *bucket)
+{
+    return bucket->order != RING_ORDER_EXPIRING_FIRST ? TORC_EVICTION_BY_AGE
+                                                      : (enum torc_eviction)bucket->eviction;
+}
 
 static const struct ring_bucket *bucket_named(const struct ring *ring, const char *name)
 {
@@ -94,7 +101,7 @@ void client_bucket_describe(
         .hash = (enum torc_hash) class->hash,
         .durability = class->durability == RING_DURABILITY_DISK ? TORC_DURABILITY_DISK
                                                                 : TORC_DURABILITY_MEMORY,
-        .eviction = (enum torc_eviction)bucket->eviction,
+        .eviction = eviction_of(bucket),
         .group = bucket->class};
     memcpy(info->name, bucket->name, sizeof info->name);
     const char *service = class->service[0] != 0 ? class->service : "kv";
@@ -117,12 +124,12 @@ int torc_client_bucket_info(
 }
 
 /* The class that a new bucket is to lie in; all 0: the first. One that evicts shares it only if the
- * first bucket does, too, and it asks for no memory of its own. */
+ * first bucket has the same policy, and it asks for no memory of its own. */
 static struct ring_image_class class_of(
     const struct torc_bucket_info *wanted, const struct ring *ring)
 {
     const struct ring_class *first = &ring->class[0];
-    const bool may_share = wanted->eviction == (enum torc_eviction)ring->bucket[0].eviction &&
+    const bool may_share = wanted->eviction == eviction_of(&ring->bucket[0]) &&
                            (wanted->eviction == TORC_EVICTION_NONE || wanted->memory == 0);
     const uint32_t partitions = wanted->partitions != 0 ? wanted->partitions : first->partitions;
     const uint64_t block = (uint64_t)QUOTA_BLOCK_BYTES * partitions;
@@ -160,10 +167,12 @@ static struct wire_admin question_of(const struct torc_client *client, enum torc
     struct ring_image_class class = {0};
     if (verb == TORC_BUCKET_CREATE)
         class = class_of(wanted, client_ring_table(client));
+    const bool by_age = wanted->eviction == TORC_EVICTION_BY_AGE;
     struct ring_bucket bucket = {.part = (uint8_t)wanted->part,
         .delimiter = (uint8_t)wanted->delimiter,
         .read = (uint8_t)wanted->read,
-        .eviction = (uint8_t)wanted->eviction,
+        .eviction = by_age ? RING_EVICTION_ON : (uint8_t)wanted->eviction,
+        .order = by_age ? RING_ORDER_BY_AGE : RING_ORDER_EXPIRING_FIRST,
         .ttl_ms = wanted->ttl_ms,
         .memory = class.partitions == 0 ? wanted->memory : 0};
     memcpy(bucket.name, wanted->name, strlen(wanted->name));
@@ -172,6 +181,26 @@ static struct wire_admin question_of(const struct torc_client *client, enum torc
     memcpy(question.bucket, &bucket, sizeof bucket);
     memcpy(question.class, &class, sizeof class);
     return question;
+}
+
+/* True, with the reason in *result, if the cluster's level is too low for the bucket. A leader of
+ * an older release would call the question malformed, perhaps after making partitions for it. */
+static bool is_above_level(struct torc_client *client, const struct wire_admin *question,
+    uint64_t timeout_ns, struct torc_changed *result)
+{
+    struct ring_bucket bucket;
+    memcpy(&bucket, question->bucket, sizeof bucket);
+    const uint64_t until =
+        client_deadline(timeout_ns < BUCKET_LOOK_NS ? timeout_ns : BUCKET_LOOK_NS);
+    const char *fault;
+    do /* the level may have risen since the client fetched its ring */
+        fault = ring_bucket_level_fault(&bucket, client_ring_table(client)->level);
+    while (fault != NULL && client_ring_look(client, until));
+    if (fault == NULL)
+        return false;
+    *result = (struct torc_changed){.status = TORC_STATUS_UPGRADE};
+    (void)snprintf(result->text, sizeof result->text, "%s", fault);
+    return true;
 }
 
 int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb verb,
@@ -185,6 +214,8 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
     if (status != 0)
         return status;
     const struct wire_admin question = question_of(client, verb, wanted, fields);
+    if (is_above_level(client, &question, timeout_ns, result))
+        return -TORC_EREFUSED;
     return client_change_ask(client, &question, timeout_ns, result);
 }
 

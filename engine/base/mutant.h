@@ -167,8 +167,7 @@
     X(eviction_mixed, "a bucket that evicts shares partitions with one that does not")             \
     X(evicts_expiring_first, "a vnode that is to evict by age takes keys with an expiry first")    \
     X(eviction_order_not_given, "a snapshot does not say that the vnode evicts by age")            \
-    X(eviction_order_at_once, "a member evicts by age as soon as its ring says so")                \
-    X(eviction_order_below_level, "a bucket evicts by age in a cluster of level 0")                \
+    X(eviction_order_below_level, "a cluster of level 0 makes a class for a refused bucket")       \
     X(eviction_order_mixed, "buckets that share memory get different orders of eviction")          \
     X(record_put_in_place, "the store overwrites a record without asking its service")             \
     X(frozen_put_in_place, "a put overwrites a value that a snapshot needs")                       \

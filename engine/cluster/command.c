@@ -79,6 +79,7 @@ static bool bucket_sound(const struct command_bucket *command)
     return command->what >= WIRE_BUCKET_CREATE && command->what <= WIRE_BUCKET_REMOVE &&
            command->fields < 2 * WIRE_BUCKET_EVICTION && command->bucket.id == 0 &&
            command->bucket.state == RING_BUCKET_SERVES && command->bucket.needs == 0 &&
+           ring_bucket_order_is_sound(&command->bucket) &&
            is_zero(command->reserved, sizeof command->reserved) &&
            is_zero(command->bucket.reserved, sizeof command->bucket.reserved);
 }
@@ -147,6 +148,8 @@ uint16_t command_level(const void *command)
     switch (head->type) {
     case COMMAND_CLAIM:
         return head->count > COMMAND_CLAIM_SPREADS ? head->count - COMMAND_CLAIM_SPREADS : 0;
+    case COMMAND_BUCKET:
+        return ring_bucket_level(&((const struct command_bucket *)command)->bucket);
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
     case COMMAND_CLOCK:

@@ -315,5 +315,5 @@ bool state_sound(const struct state *state)
     for (uint32_t p = 0; p < state->places; p++)
         if (!chain_sound(state, p))
             return false;
-    return members_sound(state);
+    return members_sound(state) && state_buckets_sound(state);
 }

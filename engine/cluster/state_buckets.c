@@ -45,6 +45,54 @@ static bool is_mixed(const struct state *state, uint16_t class, const struct rin
     return true;
 }
 
+/* True, and the command is refused, if a new bucket would evict in another order than its class. */
+static bool is_out_of_order(
+    const struct state *state, const struct ring_bucket *asked, struct state_result *result)
+{
+    const struct ring_bucket *other = state_bucket_in(state, asked->class, NULL);
+    if (other == NULL || other->order == asked->order)
+        return false;
+    state_refuse(result, TORC_STATUS_INVALID,
+        "this bucket shares its memory with the bucket named %s, which has another policy of "
+        "eviction: give both the same --evict, or add --memory",
+        other->name);
+    return true;
+}
+
+/* Buckets that share memory could never change their order one by one, so all change at once. */
+static void change_order(
+    struct state *state, struct ring_bucket *bucket, uint8_t order, struct state_result *result)
+{
+    const struct ring_bucket *other = state_bucket_in(state, bucket->class, bucket);
+    if (other != NULL && other->order != order)
+        state_refuse(result, TORC_STATUS_OK,
+            "the policy has changed for all buckets that share this memory, such as %s",
+            other->name);
+    bucket->order = order;
+    for (uint16_t i = 0; i < state->buckets && !MUTANT(eviction_order_mixed); i++)
+        if (state->bucket[i].class == bucket->class && ring_bucket_evicts(&state->bucket[i]))
+            state->bucket[i].order = order;
+}
+
+bool state_buckets_sound(const struct state *state)
+{
+    const struct ring_bucket *first[RING_CLASSES_MAX] = {0};
+    for (uint16_t i = 0; i < state->buckets; i++) {
+        const struct ring_bucket *bucket = &state->bucket[i];
+        if (!ring_bucket_order_is_sound(bucket) || ring_bucket_level(bucket) > state->level ||
+            bucket->class >= RING_CLASSES_MAX)
+            return false;
+        if (bucket->state != RING_BUCKET_SERVES)
+            continue;
+        if (first[bucket->class] == NULL)
+            first[bucket->class] = bucket;
+        if (first[bucket->class]->eviction != bucket->eviction ||
+            first[bucket->class]->order != bucket->order)
+            return false;
+    }
+    return true;
+}
+
 static void create(
     struct state *state, const struct ring_bucket *asked, struct state_result *result)
 {
@@ -57,7 +105,8 @@ static void create(
         state_refuse(result, TORC_STATUS_MISMATCH,
             "bucket %s exists already with other settings: torc bucket show lists them",
             asked->name);
-    else if (is_mixed(state, asked->class, NULL, asked->eviction, result))
+    else if (is_mixed(state, asked->class, NULL, asked->eviction, result) ||
+             is_out_of_order(state, asked, result))
         return;
     else if (state->buckets == RING_BUCKETS_MAX || state->bucket_next == UINT16_MAX)
         state_refuse(result, TORC_STATUS_FULL,
@@ -69,7 +118,7 @@ static void create(
     }
 }
 
-static void change(const struct state *state, const struct command_bucket *command,
+static void change(struct state *state, const struct command_bucket *command,
     struct ring_bucket *bucket, struct state_result *result)
 {
     const struct ring_bucket before = *bucket;
@@ -82,8 +131,10 @@ static void change(const struct state *state, const struct command_bucket *comma
         bucket->ttl_ms = command->bucket.ttl_ms;
     if ((command->fields & WIRE_BUCKET_MEMORY) != 0)
         bucket->memory = command->bucket.memory;
-    if ((command->fields & WIRE_BUCKET_EVICTION) != 0)
+    if ((command->fields & WIRE_BUCKET_EVICTION) != 0) {
         bucket->eviction = command->bucket.eviction;
+        change_order(state, bucket, command->bucket.order, result);
+    }
     result->ring = memcmp(&before, bucket, sizeof before) != 0;
 }
 

@@ -467,7 +467,8 @@ static bool buckets_sound(const struct image *image)
         struct ring_bucket bucket;
         memcpy(&bucket, image->buckets + i * sizeof bucket, sizeof bucket);
         if (bucket.id <= last || (i == 0 && bucket.id != 0) ||
-            bucket.id >= image->first.bucket_next || ring_bucket_fault(&bucket) != NULL)
+            bucket.id >= image->first.bucket_next || ring_bucket_fault(&bucket) != NULL ||
+            !ring_bucket_order_is_sound(&bucket))
             return false;
         last = bucket.id;
     }

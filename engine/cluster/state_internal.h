@@ -84,4 +84,7 @@ size_t state_accounts_open(const uint8_t *image, size_t bytes);
 uint64_t state_accounts_digest_of(const uint8_t *part, size_t bytes, uint64_t digest);
 void state_accounts_read(struct state *state, const uint8_t *part, size_t bytes);
 
+/* True if the buckets of each class evict alike, and the level allows their settings. */
+bool state_buckets_sound(const struct state *state);
+
 #endif

@@ -71,6 +71,10 @@ uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode);
 /* Blocks that frozen snapshots keep, of all vnodes. */
 uint64_t kv_blocks_kept(const struct kv_store *kv);
 
+/* Says whether a vnode that evicts takes its oldest keys, or first those with an expiry, as it does
+ * at the start. All members must call this at the same entry. */
+void kv_evict_by_age(struct kv_store *kv, uint32_t vnode, bool by_age);
+
 struct kv_item;
 
 /*

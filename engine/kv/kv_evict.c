@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Eviction: a vnode that evicts removes other keys where a write would be refused as FULL. First go
- * keys with an expiry, the next to end first. If there are none, it takes a sample of the keys, and
- * the one that was written longest ago goes.
+ * Eviction: a vnode that evicts removes other keys where a write would be refused as FULL. It takes
+ * a sample of the keys, and the one that was written longest ago goes. Unless the vnode evicts by
+ * age alone, keys with an expiry go before all others, the next to end first.
  *
  * All members must remove the same keys, although their indexes differ. So the sample is a set of
  * hashes, drawn by the number of the entry and the number of keys: those with
@@ -159,7 +159,8 @@ bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64
     if (MUTANT(evicts_the_written))
         except = 0;
     const struct kv_due due = kv_due_next(kv, vnode, &home);
-    if (due.expiry != 0 && due.version != except)
+    const bool by_age = kv->evictions[vnode].by_age && !MUTANT(evicts_expiring_first);
+    if (!by_age && due.expiry != 0 && due.version != except)
         kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), sequence);
     else if (kv_search_old(&search, vnode, sequence, except))
         kv_take_out(kv, vnode, search.oldest.home, search.oldest.slot, sequence);
@@ -177,4 +178,9 @@ void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_
     while (evicts && sequence != 0 && owner->blocks_used > owner->quota)
         if (!kv_evict_one(kv, vnode, sequence, 0))
             return;
+}
+
+void kv_evict_by_age(struct kv_store *kv, uint32_t vnode, bool by_age)
+{
+    kv->evictions[vnode].by_age = by_age;
 }

@@ -108,6 +108,7 @@ struct kv_segments {
 struct kv_evictions {
     uint64_t keys; /* evicted in total */
     bool on;
+    bool by_age; /* else keys with an expiry go first */
 };
 
 /* Progress of a vnode that is being restored or cleared. */

@@ -23,8 +23,9 @@ int vnode_piece_read(
         result = session_frozen_read(set->sessions, frozen->vnode, &piece->cursor, piece->out,
             piece->capacity, &piece->read);
     } else if (piece->part == WIRE_SNAPSHOT_VNODE) {
-        const uint64_t limits =
-            MUTANT(limit_of_later) ? set->limits[frozen->vnode] : frozen->limits;
+        uint64_t limits = MUTANT(limit_of_later) ? set->limits[frozen->vnode] : frozen->limits;
+        if (MUTANT(eviction_order_not_given))
+            limits &= ~WIRE_LIMITS_BY_AGE;
         const struct wire_vnode_record record = {
             .time = MUTANT(time_not_given) ? 0 : frozen->time_ms,
             .limits = MUTANT(limit_not_given) ? 0 : limits,

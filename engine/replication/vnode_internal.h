@@ -232,8 +232,11 @@ void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire
 static inline uint64_t vnode_limits_wanted(
     const struct vnode_set *set, const struct ring_class *class)
 {
-    const bool evicts = class->evicts && set->service->ops->evict != NULL;
-    return class->kv_blocks | (evicts ? WIRE_LIMITS_EVICTS : 0);
+    if (!class->evicts || set->service->ops->evict == NULL)
+        return class->kv_blocks;
+    /* A service with memory of its own has its own order. */
+    const bool by_age = class->order == RING_ORDER_BY_AGE && set->services.store != NULL;
+    return class->kv_blocks | WIRE_LIMITS_EVICTS | (by_age ? WIRE_LIMITS_BY_AGE : 0);
 }
 /* Sets the quota for a log of disk format 1: see vnode_limits_formed. */
 void vnode_limits_former(struct vnode_set *set, uint32_t vnode);

@@ -20,9 +20,17 @@ const char *ring_bucket_fault(const struct ring_bucket *bucket)
         return "read must be linearizable, tail or local";
     if (bucket->ttl_ms > RING_TTL_MAX_MS)
         return "a bucket's ttl must be at most 1000 years, or never";
-    if (bucket->eviction > RING_EVICTION_OLDEST)
-        return "evict must be oldest or none";
+    if (bucket->eviction > RING_EVICTION_ON)
+        return "evict must be oldest, expiring-first or none";
     return NULL;
+}
+
+const char *ring_bucket_level_fault(const struct ring_bucket *bucket, uint16_t level)
+{
+    if (ring_bucket_level(bucket) <= level)
+        return NULL;
+    return "--evict oldest needs a cluster that is upgraded: torc upgrade shows what is missing. "
+           "Until then, use --evict expiring-first";
 }
 
 const struct ring_bucket *ring_bucket_find(

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "engine/wire/level.h"
+
 #define RING_BUCKETS_MAX 1024u /* in a cluster */
 #define RING_TTL_MAX_MS  (1000ull * 365 * 86400 * 1000)
 
@@ -25,8 +27,15 @@ enum ring_part {
 
 /* What happens to a write that exceeds the quota. The same for all buckets of a class. */
 enum ring_eviction {
-    RING_EVICTION_NONE = 0,   /* FULL */
-    RING_EVICTION_OLDEST = 1, /* other keys go: engine/kv/kv_evict.c */
+    RING_EVICTION_NONE = 0, /* FULL */
+    RING_EVICTION_ON = 1,   /* other keys go: engine/kv/kv_evict.c */
+};
+
+/* Which keys go first; the same for all buckets of a class. It is no value of enum ring_eviction,
+ * since a client does not use a bucket with a value that it does not know. */
+enum ring_eviction_order {
+    RING_ORDER_EXPIRING_FIRST = 0, /* and that of a bucket that does not evict */
+    RING_ORDER_BY_AGE = 1,         /* from LEVEL_EVICTION_POLICY on */
 };
 
 enum ring_bucket_state {
@@ -46,7 +55,8 @@ struct BUCKET_PACKED ring_bucket {
     uint8_t eviction;  /* enum ring_eviction */
     uint8_t state;     /* enum ring_bucket_state */
     uint8_t needs;     /* 0; a client that does not know a bit of it cannot use the bucket */
-    uint8_t reserved[6];
+    uint8_t order;     /* enum ring_eviction_order */
+    uint8_t reserved[5];
     uint64_t ttl_ms; /* a key ends so long after it was written; 0: never by itself */
     uint64_t memory; /* bytes that its keys may take in the cluster, replicas not counted; 0: as
                         much as its class has */
@@ -56,8 +66,24 @@ static_assert(sizeof(struct ring_bucket) == 64, "bucket");
 
 static inline bool ring_bucket_evicts(const struct ring_bucket *bucket)
 {
-    return bucket->eviction == RING_EVICTION_OLDEST && bucket->state == RING_BUCKET_SERVES;
+    return bucket->eviction == RING_EVICTION_ON && bucket->state == RING_BUCKET_SERVES;
 }
+
+/* Members ask this; clients can use a bucket with any order. */
+static inline bool ring_bucket_order_is_sound(const struct ring_bucket *bucket)
+{
+    return bucket->order == RING_ORDER_EXPIRING_FIRST ||
+           (bucket->order == RING_ORDER_BY_AGE && bucket->eviction != RING_EVICTION_NONE);
+}
+
+/* Returns the cluster's lowest level that allows the bucket's settings. */
+static inline uint16_t ring_bucket_level(const struct ring_bucket *bucket)
+{
+    return bucket->order != RING_ORDER_EXPIRING_FIRST ? LEVEL_EVICTION_POLICY : 0;
+}
+
+/* What an operator is told if a cluster of that level cannot have the bucket; NULL: it can. */
+const char *ring_bucket_level_fault(const struct ring_bucket *bucket, uint16_t level);
 
 /* What is wrong with a bucket, in a sentence for the operator; NULL: nothing. */
 const char *ring_bucket_fault(const struct ring_bucket *bucket);

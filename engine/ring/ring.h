@@ -89,7 +89,7 @@ struct ring_class {
     uint8_t hash;             /* enum torc_hash */
     uint8_t replicas;         /* N, 1..TORC_REPLICAS_MAX */
     bool evicts;              /* its buckets do; ring_build and ring_build_chains set it */
-    uint8_t unused;           /* so that classes can be compared as bytes */
+    uint8_t order;            /* enum ring_eviction_order, of its buckets; likewise */
     uint32_t partitions;      /* Q, 1..TORC_PARTITIONS_MAX */
     uint32_t first;           /* place of partition 0; ring_build and ring_build_chains set it */
     uint32_t step[6];         /* likewise: floor(2^160 / Q), most significant word first */

@@ -168,7 +168,10 @@ static struct ring *begin(
     ring->accounts.changes = spec->accounts.changes;
     for (uint16_t i = 0; i < ring->buckets; i++) {
         ring->buckets_gone += ring->bucket[i].state == RING_BUCKET_GOES;
-        ring->class[ring->bucket[i].class].evicts |= ring_bucket_evicts(&ring->bucket[i]);
+        if (ring_bucket_evicts(&ring->bucket[i])) {
+            ring->class[ring->bucket[i].class].evicts = true;
+            ring->class[ring->bucket[i].class].order = ring->bucket[i].order;
+        }
     }
     if (ring_index_members(ring))
         return ring;

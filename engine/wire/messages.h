@@ -170,7 +170,7 @@ enum wire_operation {
     WIRE_OP_DIGEST = 5,        /* reserved */
     WIRE_OP_DIVIDE = 6,        /* reserved: the last entry of a vnode that is divided */
     WIRE_OP_LIMITS = 7,        /* written by the head: another quota of the vnode. Argument: blocks,
-                                  not 0, and perhaps WIRE_LIMITS_EVICTS; the other upper bits
+                                  not 0, and perhaps WIRE_LIMITS_POLICY; the other upper bits
                                   are kept for a version of the service */
     WIRE_OP_HOLD = 8,          /* reserved, with 9 to 11: transactions */
     WIRE_OP_COMMIT = 9,
@@ -194,6 +194,8 @@ enum wire_operation {
 };
 #define WIRE_LIMITS_BLOCKS   ((UINT64_C(1) << 48) - 1) /* of the argument of LIMITS */
 #define WIRE_LIMITS_EVICTS   (UINT64_C(1) << 48)       /* keys go instead of FULL being answered */
+#define WIRE_LIMITS_BY_AGE   (UINT64_C(1) << 49)       /* the oldest first, expiry or not */
+#define WIRE_LIMITS_POLICY   (WIRE_LIMITS_EVICTS | WIRE_LIMITS_BY_AGE)
 #define WIRE_OP_IS_READ(op)  ((op) >= 128)
 #define WIRE_OP_ENGINE_READS 240u
 
@@ -443,7 +445,8 @@ static inline uint16_t wire_snapshot_next(uint16_t part)
 static inline bool wire_limits_are_sane(uint64_t limits)
 {
     return (limits & WIRE_LIMITS_BLOCKS) != 0 &&
-           (limits & ~(WIRE_LIMITS_BLOCKS | WIRE_LIMITS_EVICTS)) == 0;
+           (limits & ~(WIRE_LIMITS_BLOCKS | WIRE_LIMITS_POLICY)) == 0 &&
+           (limits & WIRE_LIMITS_POLICY) != WIRE_LIMITS_BY_AGE;
 }
 
 /* Part VNODE: one of these. */

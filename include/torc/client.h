@@ -411,10 +411,19 @@ enum torc_part {
 
 enum torc_durability { TORC_DURABILITY_MEMORY = 1, TORC_DURABILITY_DISK = 2 };
 
-/* What happens to a write for which a bucket's memory is too small. */
+/*
+ * What happens to a write for which a bucket's memory is too small. Buckets that share memory have
+ * the same policy, so a change between the two that evict applies to all of them.
+ */
 enum torc_eviction {
-    TORC_EVICTION_NONE = 0,   /* it ends as TORC_STATUS_FULL */
-    TORC_EVICTION_OLDEST = 1, /* other keys go: those that end next, then those written long ago */
+    TORC_EVICTION_NONE = 0, /* it ends as TORC_STATUS_FULL */
+    /* The name of the next policy in release 0.1. It is not that of `--evict oldest`. */
+    TORC_EVICTION_OLDEST = 1,
+    /* `expiring-first`: other keys go, those that expire next, then those written long ago. */
+    TORC_EVICTION_EXPIRING_FIRST = 1,
+    /* `oldest`: keys that were written long ago go, with or without an expiry. A cluster at level 0
+     * refuses it with TORC_STATUS_UPGRADE. */
+    TORC_EVICTION_BY_AGE = 2,
 };
 
 struct torc_bucket_info {

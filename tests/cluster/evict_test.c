@@ -89,7 +89,7 @@ static void a_bucket_that_evicts_takes_every_write(void **unused)
     for (unsigned i = 0; i < QUOTA; i++)
         assert_int_equal(put(&hand, 0, i), TORC_STATUS_OK);
     assert_int_equal(put(&hand, 0, QUOTA), TORC_STATUS_FULL);
-    change(world, "default", RING_EVICTION_OLDEST);
+    change(world, "default", RING_EVICTION_ON);
     for (unsigned i = QUOTA; i < 4 * QUOTA; i++)
         assert_int_equal(put(&hand, 0, i), TORC_STATUS_OK);
     assert_int_equal(keys_alike(world, 0, &evicted), QUOTA);
@@ -128,7 +128,7 @@ static void an_evicted_key_never_comes_back(void **unused)
     struct hand hand = hand_new(world, 0);
     unsigned gone = 0;
     assert_true(hand_open(&hand, 0, 1));
-    change(world, "default", RING_EVICTION_OLDEST);
+    change(world, "default", RING_EVICTION_ON);
     for (unsigned i = 0; i < QUOTA; i++)
         assert_int_equal(put(&hand, 0, i), TORC_STATUS_OK);
     world_run(world, 50 * MS);
@@ -154,9 +154,9 @@ static void a_bucket_that_evicts_has_memory_of_its_own(void **unused)
     uint64_t evicted;
     const struct wire_admin create = {.first = WIRE_BUCKET_CREATE};
     for (unsigned i = 0; i < 3; i++) /* first for its class, last since the answer was lost */
-        operate(world, create, "cache", RING_EVICTION_OLDEST, &class);
+        operate(world, create, "cache", RING_EVICTION_ON, &class);
     for (unsigned i = 0; i < 3; i++)
-        operate(world, create, "other", RING_EVICTION_OLDEST, &class);
+        operate(world, create, "other", RING_EVICTION_ON, &class);
     const struct ring *ring = world_ring(world);
     assert_int_equal(ring->buckets, 3);
     assert_int_equal(ring->classes, 3);
@@ -192,7 +192,7 @@ static void a_service_that_cannot_evict_is_not_asked_to(void **unused)
     keeper.ops = &ops;
     struct world *world = tale_world(&(struct world_config){
         .seed = 3, .nodes = 3, .partitions = 1, .service = &keeper, .class = {.kv_blocks = QUOTA}});
-    change(world, "default", RING_EVICTION_OLDEST);
+    change(world, "default", RING_EVICTION_ON);
     assert_int_equal(world_ring(world)->bucket[0].eviction, RING_EVICTION_NONE);
     world_destroy(world);
 }
@@ -221,7 +221,7 @@ static void a_bucket_may_get_another_size(void **unused)
     const struct ring_image_class other = {
         .partitions = 1, .replicas = 2, .hash = TORC_HASH_XXH3, .kv_blocks = 50};
     for (unsigned i = 0; i < 3; i++)
-        operate(world, create, "cache", RING_EVICTION_OLDEST, &class);
+        operate(world, create, "cache", RING_EVICTION_ON, &class);
     for (unsigned i = 0; i < 3; i++)
         operate(world, create, "table", RING_EVICTION_NONE, &other);
     resize(world, "table", 30);

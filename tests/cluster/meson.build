@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 
 cluster_groups = [
-  'accounts', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict', 'isolated', 'join',
+  'accounts', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict',
+  'evict_order', 'isolated', 'join',
   'kept', 'large', 'level', 'liar', 'limits', 'live', 'loss', 'member', 'mtu', 'order', 'plan', 'protect', 'questions', 'restored', 'salvage', 'service', 'services',
   'session', 'settle', 'size', 'stop', 'storm', 'time', 'transfers',
 ]

@@ -21,6 +21,7 @@ struct admin {
     void *memory;
     struct prng prng;
     struct prng sizes;      /* of buckets: drawn apart */
+    struct prng orders;     /* likewise: of eviction */
     struct prng levels;     /* likewise: when to finish an upgrade */
     struct wire_admin word; /* the one that is under way, or was last */
     uint64_t next_ns;       /* of the next word */
@@ -166,7 +167,7 @@ static bool word_resize(struct admin *admin, struct wire_admin *word)
         return false;
     struct ring_bucket bucket = {
         .memory = (1 + prng_below(&admin->sizes, max)) * (uint64_t)QUOTA_BLOCK_BYTES * partitions,
-        .eviction = prng_below(&admin->sizes, 3) > 0 ? RING_EVICTION_OLDEST : RING_EVICTION_NONE};
+        .eviction = prng_below(&admin->sizes, 3) > 0 ? RING_EVICTION_ON : RING_EVICTION_NONE};
     memcpy(bucket.name, now->name, sizeof bucket.name);
     *word = (struct wire_admin){.verb = WIRE_VERB_BUCKET,
         .first = WIRE_BUCKET_CHANGE,
@@ -185,6 +186,19 @@ static bool word_upgrade(struct admin *admin, struct wire_admin *word)
         return false;
     *word = (struct wire_admin){.verb = WIRE_VERB_UPGRADE};
     return true;
+}
+
+/* Each time that a bucket is made or told to evict, it may get either order, whatever the level. */
+static void draw_order(struct admin *admin)
+{
+    struct ring_bucket bucket;
+    memcpy(&bucket, admin->word.bucket, sizeof bucket);
+    if (!admin->plan->orders || admin->word.verb != WIRE_VERB_BUCKET ||
+        !ring_bucket_evicts(&bucket))
+        return;
+    bucket.order =
+        prng_below(&admin->orders, 2) == 0 ? RING_ORDER_BY_AGE : RING_ORDER_EXPIRING_FIRST;
+    memcpy(admin->word.bucket, &bucket, sizeof bucket);
 }
 
 /* Who is no member, or drained; false: nobody. */
@@ -283,6 +297,7 @@ static void speak(struct admin *admin, uint64_t now_ns)
     } else {
         if (!due && !word_resize(admin, &admin->word))
             admin->word = word_any(admin);
+        draw_order(admin);
         admin->repeats = !due && prng_below(&admin->prng, 3) == 0;
         admin->granted = false;
     }
@@ -313,6 +328,7 @@ struct admin *admin_create(struct world *world, const struct plan *plan, const s
         .begun_ns = world_now_ns(world),
         .prng = {plan->seed ^ 0x09e7a702ull},
         .sizes = {plan->seed ^ 0x517e5ull},
+        .orders = {plan->seed ^ 0x01de57ull},
         .levels = {plan->seed ^ 0xf1215ull},
         .story = story,
         .context = context};

@@ -24,7 +24,7 @@ struct wire_admin buckets_word(const struct plan *plan, unsigned number)
     struct wire_admin word = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
     struct ring_bucket bucket = {.part = wanted->part,
         .delimiter = wanted->delimiter,
-        .eviction = wanted->evicts != 0 ? RING_EVICTION_OLDEST : RING_EVICTION_NONE};
+        .eviction = wanted->evicts != 0 ? RING_EVICTION_ON : RING_EVICTION_NONE};
     const struct ring_image_class class = {.replicas = wanted->replicas,
         .partitions = wanted->partitions,
         .hash = wanted->hash,

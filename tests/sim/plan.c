@@ -295,7 +295,9 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     draw_hardware(&plan, options);
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
-    upgrades_draw(&plan, options->upgrades, seed >= PLAN_FRESH_SEEDS && !options->uniform);
+    const bool is_fresh = seed >= PLAN_FRESH_SEEDS && !options->uniform;
+    plan.orders = is_fresh;
+    upgrades_draw(&plan, options->upgrades, is_fresh);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;

@@ -33,6 +33,7 @@ struct plan {
     uint64_t calls_per_s;         /* of all clients, of virtual time */
     unsigned reads, deletes, cas; /* of 100; the rest are puts */
     bool resizes;                 /* the operator changes buckets that evict */
+    bool orders;                  /* the operator chooses between both orders of eviction */
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
     bool scans;    /* a client more, which scans all the time */

@@ -10,6 +10,7 @@
 
 #include "drivers/client/client_host.h"
 #include "engine/kv/kv.h"
+#include "engine/services/service.h"
 #include "engine/storage/journal.h"
 #include "tools/cli/backup_source.h"
 #include "tools/cli/stopped_node.h"

@@ -8,8 +8,9 @@
 #include "drivers/config/printable.h"
 #include "tools/cli/stats_view.h"
 
-const char *const bucket_eviction_names[] = {
-    [TORC_EVICTION_NONE] = "none", [TORC_EVICTION_OLDEST] = "oldest"};
+const char *const bucket_eviction_names[] = {[TORC_EVICTION_NONE] = "none",
+    [TORC_EVICTION_EXPIRING_FIRST] = "expiring-first",
+    [TORC_EVICTION_BY_AGE] = "oldest"};
 const char *const bucket_durability_names[] = {
     [TORC_DURABILITY_MEMORY] = "memory", [TORC_DURABILITY_DISK] = "disk"};
 
@@ -45,7 +46,7 @@ json_t *bucket_json(const struct torc_bucket_info *bucket)
 
 void bucket_print_head(void)
 {
-    printf("%-32s %5s  %-12s %-13s %8s  %-5s %-10s %-6s %-9s %s\n", "BUCKET", "ID", "PART", "READ",
+    printf("%-32s %5s  %-12s %-13s %8s  %-5s %-10s %-14s %-9s %s\n", "BUCKET", "ID", "PART", "READ",
         "REPLICAS", "HASH", "DURABILITY", "EVICT", "TTL", "SERVICE");
 }
 
@@ -56,7 +57,7 @@ void bucket_print_row(const struct torc_bucket_info *bucket)
     printable_line(raw, part, sizeof part);
     if (bucket->ttl_ms != 0)
         snprintf(ttl, sizeof ttl, "%.14gs", (double)bucket->ttl_ms / 1e3);
-    printf("%-32s %5u  %-12s %-13s %8u  %-5s %-10s %-6s %-9s %s\n", bucket->name, bucket->id, part,
+    printf("%-32s %5u  %-12s %-13s %8u  %-5s %-10s %-14s %-9s %s\n", bucket->name, bucket->id, part,
         cli_level_names[bucket->read], bucket->replicas, cli_hash_names[bucket->hash],
         bucket_durability_names[bucket->durability], bucket_eviction_names[bucket->eviction], ttl,
         bucket->service);

@@ -8,7 +8,7 @@
 #include "tools/cli/cli.h"
 
 /* Indexed by enum torc_eviction, and by enum torc_durability. */
-extern const char *const bucket_eviction_names[2], *const bucket_durability_names[3];
+extern const char *const bucket_eviction_names[3], *const bucket_durability_names[3];
 
 void bucket_print_head(void);
 void bucket_print_row(const struct torc_bucket_info *bucket);

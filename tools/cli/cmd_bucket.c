@@ -113,10 +113,10 @@ static const struct cli_row rows[] = {
         "keys expire this long after they were written, such as 10m or 30d; 0 or never: they stay "
         "(never)",
         0, take_ttl},
-    {"--evict", "oldest|none",
-        "like maxmemory-policy in Redis: when memory is full, oldest removes the keys that expire "
-        "soonest or were written longest "
-        "ago; none refuses writes (none)",
+    {"--evict", "oldest|expiring-first|none",
+        "like maxmemory-policy in Redis: when memory is full, oldest removes the keys that were "
+        "written longest ago; expiring-first removes keys with a time to live before all others; "
+        "none refuses writes (none)",
         0, take_evict},
     {"--memory", "SIZE",
         "memory limit of a bucket that has partitions of its own (an eighth of the default "
@@ -241,15 +241,16 @@ const struct cli_verb cli_verbs_bucket[] = {
             "get take --bucket NAME. Without it they use the bucket named default, which every "
             "cluster has.\n\nBuckets with the same service, replicas, hash and durability share "
             "partitions and their memory. A bucket with other settings gets partitions of its own, "
-            "and so does a bucket with --evict oldest. Other commands call such a set of "
+            "and so does a bucket that evicts. Other commands call such a set of "
             "partitions a class or group. Nodes must reserve room for them: raise "
             "memory.partitions in the configuration of each node. If the default bucket evicts "
-            "keys itself, other evicting "
-            "buckets share its memory, unless they are created with --memory.",
+            "keys itself, other buckets with the same --evict share its memory, unless they are "
+            "created with --memory.",
         .words = CLI_ITEMS({"list", "shows all buckets"}, {"show", "shows one, and how full it is"},
             {"create", "makes a bucket; the options marked \"create:\" cannot change later"},
             {"change", "changes --read, --ttl, --memory or --evict. Buckets that share memory must "
-                       "all evict keys, or none: so create a cache with --evict from the start"},
+                       "all evict keys, or none: so create a cache with --evict from the start. A "
+                       "change between oldest and expiring-first applies to all of them"},
             {"remove", "removes a bucket with all its keys; its name can be used again"}),
         .fields = CLI_ITEMS({"buckets", "list: one object for each, as show prints it"},
             {"name, id", "the bucket; an id is never used again"},

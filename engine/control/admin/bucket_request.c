@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/control/internal.h"
 #include "engine/ring/image.h"
 
@@ -109,6 +110,31 @@ static bool memory_answered(
     return answer != CLASS_EXISTS;
 }
 
+/* True, and the question is answered, if the cluster's level is too low for the bucket. This comes
+ * before a class is made or resized for it. */
+static bool level_answered(
+    struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
+{
+    struct ring_bucket bucket;
+    memcpy(&bucket, admin->bucket, sizeof bucket);
+    const char *fault = ring_bucket_level_fault(&bucket, m->state.level);
+    if (fault == NULL || MUTANT(eviction_order_below_level))
+        return false;
+    operator_answer(m, to, TORC_STATUS_UPGRADE, fault);
+    return true;
+}
+
+/* A client of release 0.1 knows no orders. If it asks to share the memory of the first bucket, it
+ * wants to evict as that does. */
+static void order_as_first(const struct membership *m, struct wire_admin *admin)
+{
+    struct ring_bucket bucket;
+    memcpy(&bucket, admin->bucket, sizeof bucket);
+    if (ring_bucket_evicts(&bucket) && bucket.order == RING_ORDER_EXPIRING_FIRST)
+        bucket.order = m->state.bucket[0].order;
+    memcpy(admin->bucket, &bucket, sizeof bucket);
+}
+
 /* Refuses settings that this release does not support, instead of ignoring them. */
 bool bucket_request_answered(
     struct membership *m, const struct operator_request *to, struct wire_admin *admin)
@@ -117,8 +143,11 @@ bool bucket_request_answered(
     struct ring_image_class row;
     memcpy(&row, admin->class, sizeof row);
     const char *fault = NULL;
-    if (admin->first == WIRE_BUCKET_CHANGE && memory_answered(m, to, admin))
+    if (level_answered(m, to, admin) ||
+        (admin->first == WIRE_BUCKET_CHANGE && memory_answered(m, to, admin)))
         return true;
+    if (admin->first == WIRE_BUCKET_CREATE && row.partitions == 0)
+        order_as_first(m, admin);
     memcpy(&bucket, admin->bucket, sizeof bucket);
     if ((row.needs | row.cell_bits) != 0 || row.reserved != 0 ||
         memchr(row.service, 0, sizeof row.service) == NULL)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Changes a vnode's quota. The quota decides which writes are refused as FULL, so all members of a
- * chain must change it at the same entry. When the ring has another quota than the vnode, the head
- * appends a LIMITS entry (vnode_limits_scan). Snapshots contain the argument of the last such
- * entry.
+ * Changes a vnode's quota and its policy of eviction. They decide which writes are refused as FULL
+ * and which keys go, so all members of a chain must change them at the same entry. When the ring
+ * has others than the vnode, the head appends a LIMITS entry (vnode_limits_scan). Snapshots contain
+ * the argument of the last such entry.
  *
  * The leader chooses a quota for which each member has memory (cluster/quota.h). A member cannot
  * refuse a committed LIMITS entry, but a head appends none for which its own worker lacks memory.
@@ -39,6 +39,8 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
         return true;
     if (!ops->limit(set->service, vnode, limits_blocks(set, vnode)))
         return false;
+    if (set->services.store != NULL)
+        kv_evict_by_age(set->services.store, vnode, (limits & WIRE_LIMITS_BY_AGE) != 0);
     if (ops->evict != NULL)
         ops->evict(set->service, vnode, (limits & WIRE_LIMITS_EVICTS) != 0, 0);
     return true;
@@ -237,7 +239,8 @@ static uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
         return wanted;
     const uint64_t used = limits_used(set, vnode);
     const uint64_t step = used > LIMITS_STEP ? used - LIMITS_STEP : 0;
-    return (blocks > step ? blocks : step) | WIRE_LIMITS_EVICTS;
+    const uint64_t policy = (wanted & WIRE_LIMITS_EVICTS) != 0 ? wanted : set->limits[vnode];
+    return (blocks > step ? blocks : step) | (policy & WIRE_LIMITS_POLICY);
 }
 
 void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
@@ -248,7 +251,7 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
     const uint64_t blocks = limits & WIRE_LIMITS_BLOCKS;
     const uint64_t has = limits_blocks(set, vnode);
     const bool is_alike =
-        blocks == has && ((limits ^ set->limits[vnode]) & WIRE_LIMITS_EVICTS) == 0;
+        blocks == has && ((limits ^ set->limits[vnode]) & WIRE_LIMITS_POLICY) == 0;
     /* A log on disk is read before there is a ring, so it must contain its quota. */
     const bool is_logged = set->limits[vnode] != 0 || !set->vnode[vnode].durable;
     if (TORC_LIKELY(is_alike && is_logged) || blocks == 0 ||
@@ -259,6 +262,7 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
         vnode_limits_set(set, vnode, limits);
         return;
     }
+    TORC_ASSERT((limits & WIRE_LIMITS_BY_AGE) == 0 || set->ring->level >= LEVEL_EVICTION_POLICY);
     struct wire_request request = {
         .length = sizeof request, .operation = WIRE_OP_LIMITS, .argument = limits};
     vnode_append_own(set, vnode, &request);

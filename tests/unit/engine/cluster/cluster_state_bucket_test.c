@@ -85,7 +85,7 @@ static void a_bucket_that_evicts_shares_with_no_other(void **unused)
 {
     (void)unused;
     struct states states;
-    const struct ring_bucket evicts = {.eviction = RING_EVICTION_OLDEST};
+    const struct ring_bucket evicts = {.eviction = RING_EVICTION_ON};
     formed(&states);
     make(&states, "one");
     assert_int_equal(
@@ -102,6 +102,29 @@ static void a_bucket_that_evicts_shares_with_no_other(void **unused)
         ask(&states, WIRE_BUCKET_CHANGE, "two", (struct ring_bucket){0}, WIRE_BUCKET_EVICTION)
             ->status,
         TORC_STATUS_INVALID);
+    states_end(&states);
+}
+
+static void buckets_that_share_memory_have_one_order(void **unused)
+{
+    (void)unused;
+    struct states states;
+    const struct ring_bucket expiring = {.eviction = RING_EVICTION_ON};
+    const struct ring_bucket by_age = {.eviction = RING_EVICTION_ON, .order = RING_ORDER_BY_AGE};
+    formed(&states);
+    states.state.level = LEVEL_EVICTION_POLICY;
+    assert_true(ask(&states, WIRE_BUCKET_CHANGE, "default", expiring, WIRE_BUCKET_EVICTION)->ring);
+    assert_int_equal(
+        ask(&states, WIRE_BUCKET_CREATE, "one", by_age, 0)->status, TORC_STATUS_INVALID);
+    assert_true(ask(&states, WIRE_BUCKET_CREATE, "one", expiring, 0)->ring);
+    assert_false(ask(&states, WIRE_BUCKET_CHANGE, "one", by_age, WIRE_BUCKET_TTL)->ring);
+    const struct state_result *result =
+        ask(&states, WIRE_BUCKET_CHANGE, "one", by_age, WIRE_BUCKET_EVICTION);
+    assert_true(result->ring && result->status == TORC_STATUS_OK);
+    assert_non_null(strstr(result->text, "such as default"));
+    assert_int_equal(named(&states, "one")->order, RING_ORDER_BY_AGE);
+    assert_int_equal(named(&states, "default")->order, RING_ORDER_BY_AGE);
+    assert_true(state_sound(&states.state));
     states_end(&states);
 }
 
@@ -180,6 +203,7 @@ TEST_GROUP(cluster_state_bucket)
         cmocka_unit_test(a_cluster_begins_with_one_bucket_that_stays),
         cmocka_unit_test(no_id_is_used_again),
         cmocka_unit_test(a_bucket_that_evicts_shares_with_no_other),
+        cmocka_unit_test(buckets_that_share_memory_have_one_order),
         cmocka_unit_test(what_is_asked_twice_is_done_once),
         cmocka_unit_test(a_change_changes_what_it_names),
         cmocka_unit_test(there_are_only_so_many),

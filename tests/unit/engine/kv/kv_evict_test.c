@@ -103,6 +103,7 @@ static void join(struct kv_fixture store[STORES], unsigned from, unsigned to)
     store[to].sequence = sequence;
 }
 
+/* The order changes now and then, for all at the same command. */
 static void all_members_evict_the_same_keys(void **state)
 {
     (void)state;
@@ -111,6 +112,8 @@ static void all_members_evict_the_same_keys(void **state)
     for (unsigned i = 0; i < STORES; i++)
         store[i] = new_store(i);
     for (uint32_t i = 0; i < STEPS; i++) {
+        for (unsigned member = 0; member < STORES; member++)
+            kv_evict_by_age(store[member].kv, 0, i / 3000 % 2 != 0);
         step(store, &prng, 1000000 + i);
         if (i % 4001 == 4000)
             join(store, i % STORES, (i + 1) % STORES);
@@ -142,11 +145,14 @@ static void the_key_written_longest_ago_goes(void **state)
     fixture_kv_free(&store);
 }
 
-static void keys_that_end_go_first(void **state)
+/* Writes keys 0 to 9, gives 8, 7 and 6 an expiry, and writes four more. Returns a bit for each key
+ * that is gone. */
+static unsigned gone_of_mixed_keys(bool by_age)
 {
-    (void)state;
     struct kv_fixture store = fixture_kv(1, 10);
+    unsigned gone = 0;
     evict(&store, 10);
+    kv_evict_by_age(store.kv, 0, by_age);
     for (uint32_t key = 0; key < 10; key++)
         assert_int_equal(put(&store, key, 50).status, TORC_STATUS_OK);
     for (uint32_t key = 8; key >= 6; key--) { /* 6 ends first */
@@ -165,8 +171,21 @@ static void keys_that_end_go_first(void **state)
     for (uint32_t key = 10; key < 14; key++)
         assert_int_equal(put(&store, key, 50).status, TORC_STATUS_OK);
     for (uint32_t key = 0; key < 14; key++)
-        assert_true(has(&store, key) == (key != 0 && (key < 6 || key > 8)));
+        gone |= (unsigned)!has(&store, key) << key;
     fixture_kv_free(&store);
+    return gone;
+}
+
+static void keys_that_end_go_first(void **state)
+{
+    (void)state;
+    assert_int_equal(gone_of_mixed_keys(false), 1 << 6 | 1 << 7 | 1 << 8 | 1 << 0);
+}
+
+static void by_age_an_expiry_makes_no_difference(void **state)
+{
+    (void)state;
+    assert_int_equal(gone_of_mixed_keys(true), 1 << 0 | 1 << 1 | 1 << 2 | 1 << 3);
 }
 
 /* The oldest key grows, and takes the place of younger ones. */
@@ -238,6 +257,7 @@ TEST_GROUP(kv_evict)
         cmocka_unit_test(all_members_evict_the_same_keys),
         cmocka_unit_test(the_key_written_longest_ago_goes),
         cmocka_unit_test(keys_that_end_go_first),
+        cmocka_unit_test(by_age_an_expiry_makes_no_difference),
         cmocka_unit_test(a_key_does_not_go_for_its_own_value),
         cmocka_unit_test(a_value_that_never_fits_evicts_nothing),
         cmocka_unit_test(a_lower_quota_evicts_what_is_too_much),

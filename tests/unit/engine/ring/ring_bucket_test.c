@@ -96,7 +96,7 @@ static void what_makes_no_sense_is_named(void **state)
     assert_non_null(ring_bucket_fault(&bucket));
     bucket = (struct ring_bucket){.name = "a", .read = 3};
     assert_non_null(ring_bucket_fault(&bucket));
-    bucket = (struct ring_bucket){.name = "a", .eviction = RING_EVICTION_OLDEST + 1};
+    bucket = (struct ring_bucket){.name = "a", .eviction = RING_EVICTION_ON + 1};
     assert_non_null(ring_bucket_fault(&bucket));
 }
 
