@@ -21,7 +21,7 @@ static void take_line(json_t *plan, char *name, char *value)
     else if (strcmp(name, "plan.fault") == 0)
         cli_set_text(plan, "fault", value);
     else if (strncmp(name, "plan.", 5) == 0)
-        json_object_set_new(plan, name, status_json_value(value));
+        status_set(plan, name, value);
 }
 
 /* Returns the node's plan. NULL: the node is not the leader, or does not answer. */

@@ -10,56 +10,17 @@
 #include "engine/control/report/usage.h"
 #include "engine/seal/seal.h"
 #include "engine/wire/wire.h"
+#include "tools/common/status_json.h"
 
 #define DURATION "duration."
 #define COUNTS   ".counts"
 
 /* ---- the text ---- */
 
-/* "1023:5 2047:9": five took at most 1023 ns. */
-static json_t *parse_counts(char *text)
-{
-    json_t *counts = json_object();
-    char *next = NULL;
-    for (char *one = strtok_r(text, " ", &next); one != NULL; one = strtok_r(NULL, " ", &next)) {
-        char *count = strchr(one, ':');
-        if (count == NULL)
-            continue;
-        *count++ = 0;
-        json_object_set_new(counts, one, cli_json_u64(strtoull(count, NULL, 10)));
-    }
-    return counts;
-}
-
-static bool ends_in(const char *text, const char *end)
-{
-    const size_t length = strlen(text), ending = strlen(end);
-    return length >= ending && strcmp(text + length - ending, end) == 0;
-}
-
-static json_t *parse_value(const char *name, char *text)
-{
-    char *end = NULL;
-    if (strncmp(name, DURATION, strlen(DURATION)) == 0 && ends_in(name, COUNTS))
-        return parse_counts(text);
-    const unsigned long long number = strtoull(text, &end, 10);
-    return *text >= '0' && *text <= '9' && *end == 0 ? cli_json_u64(number) : json_string(text);
-}
-
 json_t *stats_ask(struct torc_client *client, uint32_t node, uint64_t timeout_ns, int *code)
 {
-    json_t *stats = json_object();
-    char *text = cli_ask(torc_client_stats, client, node, timeout_ns, code), *next = NULL;
-    if (text == NULL)
-        return stats;
-    for (char *line = strtok_r(text, "\n", &next); line != NULL;
-         line = strtok_r(NULL, "\n", &next)) {
-        char *value = line + strcspn(line, " ");
-        if (*value != 0)
-            *value++ = 0;
-        json_object_set_new(stats, line, parse_value(line, value));
-    }
-    return stats;
+    char *text = cli_ask(torc_client_stats, client, node, timeout_ns, code);
+    return text != NULL ? status_stats_json(text) : json_object();
 }
 
 json_t *stats_added(json_t *now, json_t *before)

@@ -7,10 +7,7 @@
 
 #include "tools/cli/cli.h"
 
-/*
- * Asks a node. Returns an object that maps each name to a number, a text or a histogram, which maps
- * an upper bound in ns to a count. The object is empty if *code is an error.
- */
+/* Asks a node. Returns what status_stats_json does, or an empty object if *code is an error. */
 json_t *stats_ask(struct torc_client *client, uint32_t node, uint64_t timeout_ns, int *code);
 
 /* Returns the increase of each number since `before`. Texts are left out. */

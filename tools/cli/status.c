@@ -44,27 +44,6 @@ bool status_lists(const json_t *list, long long node)
     return false;
 }
 
-void status_parse(json_t *json, char *text, void (*take)(json_t *json, char *name, char *value))
-{
-    char *next = NULL;
-    for (char *line = strtok_r(text, "\n", &next); line != NULL;
-         line = strtok_r(NULL, "\n", &next)) {
-        char *value = strchr(line, ' ');
-        if (value == NULL)
-            continue;
-        *value++ = 0;
-        take(json, line, value);
-    }
-}
-
-void status_add_row(json_t *json, const char *list, const char *key, char *number, char *fields)
-{
-    json_t *row = json_object();
-    json_object_set_new(row, key, status_json_value(number));
-    status_json_fields(row, fields);
-    json_array_append_new(json_object_get(json, list), row);
-}
-
 /* ---- asking ---- */
 
 json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code)

@@ -49,11 +49,6 @@ bool status_lists(const json_t *list, long long node);
 long long status_number(const json_t *json, const char *name);
 const char *status_text(const json_t *json, const char *name); /* "-" where there is none */
 
-/* Calls `take` for each line "name value" of a node's answer. Changes the text. */
-void status_parse(json_t *json, char *text, void (*take)(json_t *json, char *name, char *value));
-/* Appends {key: number, fields...} to the array `list` of `json`; `fields` is "a=1 b=2". */
-void status_add_row(json_t *json, const char *list, const char *key, char *number, char *fields);
-
 /* ---- cmd_status.c ---- */
 
 /* Asks, and prints JSON or, for people, what `print` does. Returns the exit status. */

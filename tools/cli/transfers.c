@@ -34,11 +34,11 @@ static void take_line(json_t *report, char *name, char *value)
     else if (strncmp(name, "node.", 5) == 0)
         status_add_row(report, "nodes", "node", name + 5, value);
     else if (strncmp(name, "queue.", 6) == 0)
-        json_object_set_new(json_object_get(report, "queue"), name + 6, status_json_value(value));
+        status_set(json_object_get(report, "queue"), name + 6, value);
     else if (strncmp(name, "limit.", 6) == 0)
-        json_object_set_new(json_object_get(report, "limits"), name + 6, status_json_value(value));
+        status_set(json_object_get(report, "limits"), name + 6, value);
     else
-        json_object_set_new(report, name, status_json_value(value));
+        status_set(report, name, value);
 }
 
 /* Returns the node's report. NULL: *error says why there is none. */

@@ -5,7 +5,7 @@ jansson = dependency('jansson')
 # Command lines.
 options_dep = declare_dependency(dependencies: [jansson, host_config_dep], link_with: static_library('torc_options',
   files('daemon.c', 'describe.c', 'help.c', 'options.c'), include_directories: [include, root], dependencies: jansson))
-# A node's status as JSON, for torcd and torc.
+# The texts of a node as JSON, for torcd and torc.
 status_json = static_library('torc_status_json', files('status_json.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson)
 status_json_dep = declare_dependency(link_with: status_json, dependencies: jansson)

@@ -1,16 +1,39 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/common/status_json.h"
 
-#include <stdbool.h>
+#include <fnmatch.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <torc/types.h>
 
-json_t *status_json_value(const char *text)
+/* ---- lines, fields and values ---- */
+
+/* Splits the text at `between`, and each part at its first `within`. */
+static void split(json_t *json, char *text, const char *between, char within, status_take *take)
 {
+    for (char *name; (name = strtok_r(text, between, &text)) != NULL;) {
+        char *value = strchrnul(name, within);
+        if (*value != 0)
+            *value++ = 0;
+        take(json, name, value);
+    }
+}
+
+void status_parse(json_t *json, char *text, status_take *take)
+{
+    split(json, text, "\n", ' ', take);
+}
+
+static json_t *value_of(const char *name, const char *text)
+{
+    static const char *const strings[] = {
+        "name", "node.name", "lacks_service", "nodes", "unheard_by"};
     char *end = NULL;
+    for (size_t i = 0; i < sizeof strings / sizeof *strings; i++)
+        if (strcmp(name, strings[i]) == 0)
+            return json_string(text);
     const unsigned long long number = strtoull(text, &end, 10);
     if (*text >= '0' && *text <= '9' && *end == 0 && number <= INT64_MAX)
         return json_integer((json_int_t)number);
@@ -19,29 +42,34 @@ json_t *status_json_value(const char *text)
     return strcmp(text, "yes") == 0 ? json_true() : json_string(text);
 }
 
-void status_json_fields(json_t *into, char *fields)
+void status_set(json_t *json, const char *name, const char *value)
 {
-    char *next = NULL;
-    for (char *field = strtok_r(fields, " ", &next); field != NULL;
-         field = strtok_r(NULL, " ", &next)) {
-        char *value = strchr(field, '=');
-        if (value == NULL)
-            continue;
-        *value++ = 0;
-        const bool is_text = strcmp(field, "unheard_by") == 0 ||
-                             strcmp(field, "lacks_service") == 0 || strcmp(field, "name") == 0;
-        json_object_set_new(into, field, is_text ? json_string(value) : status_json_value(value));
-    }
+    json_object_set_new(json, name, value_of(name, value));
 }
+
+static void take_field(json_t *json, char *name, char *value)
+{
+    status_set(json, name, value);
+}
+
+void status_add_row(json_t *json, const char *list, const char *key, char *number, char *fields)
+{
+    json_t *row = json_object();
+    status_set(row, key, number);
+    split(row, fields, " ", '=', take_field);
+    json_array_append_new(json_object_get(json, list), row);
+}
+
+/* ---- the status ---- */
 
 static void take_member(json_t *status, const char *number, char *fields)
 {
     json_t *one = json_object();
-    json_object_set_new(one, "node", status_json_value(number));
+    status_set(one, "node", number);
     json_object_set_new(one, "lease_us", json_null()); /* only the leader knows */
     json_object_set_new(one, "safe_to_stop", json_false());
     json_object_set_new(one, "vote_needed", json_false());
-    status_json_fields(one, fields);
+    split(one, fields, " ", '=', take_field);
     json_array_append_new(json_object_get(status, "members"), one);
 }
 
@@ -49,9 +77,9 @@ static void take_member(json_t *status, const char *number, char *fields)
 static void take_chains(json_t *status, const char *number, char *fields)
 {
     json_t *one = json_object();
-    json_object_set_new(one, "partition", status_json_value(number));
+    status_set(one, "partition", number);
     json_object_set_new(one, "member", json_null());
-    status_json_fields(one, fields);
+    split(one, fields, " ", '=', take_field);
     const json_int_t first = json_integer_value(json_object_get(one, "partition"));
     const json_int_t last = json_integer_value(json_object_get(one, "last"));
     json_object_del(one, "last");
@@ -64,23 +92,20 @@ static void take_chains(json_t *status, const char *number, char *fields)
     json_decref(one);
 }
 
-static void take_bucket(json_t *status, const char *number, char *fields)
+static void take_status(json_t *status, char *name, char *value)
 {
-    json_t *one = json_object();
-    json_object_set_new(one, "bucket", status_json_value(number));
-    status_json_fields(one, fields);
-    json_array_append_new(json_object_get(status, "buckets"), one);
-}
-
-static void take_difference(json_t *status, const char *number, char *fields)
-{
-    json_t *one = json_object();
-    json_object_set_new(one, "partition", status_json_value(number));
-    status_json_fields(one, fields);
-    const json_t *node = json_object_get(one, "nodes");
-    if (json_is_integer(node)) /* a list of one */
-        json_object_set_new(one, "nodes", json_sprintf("%lld", json_integer_value(node)));
-    json_array_append_new(json_object_get(status, "differences"), one);
+    if (*value == 0)
+        return;
+    if (strncmp(name, "member.", 7) == 0)
+        take_member(status, name + 7, value);
+    else if (strncmp(name, "chain.", 6) == 0)
+        take_chains(status, name + 6, value);
+    else if (strncmp(name, "bucket.", 7) == 0)
+        status_add_row(status, "buckets", "bucket", name + 7, value);
+    else if (strncmp(name, "differs.", 8) == 0)
+        status_add_row(status, "differences", "partition", name + 8, value);
+    else
+        status_set(status, name, value);
 }
 
 /* Nodes of torc 0.1.0 and before name the first 24 chains, and do not say how many are left out. */
@@ -94,30 +119,45 @@ static json_t *count_unlisted(const json_t *status)
 
 json_t *status_json(char *text)
 {
-    json_t *status = json_object();
-    char *next = NULL;
-    json_object_set_new(status, "members", json_array());
-    json_object_set_new(status, "chains", json_array());
-    json_object_set_new(status, "differences", json_array());
-    json_object_set_new(status, "buckets", json_array());
-    for (char *line = strtok_r(text, "\n", &next); line != NULL;
-         line = strtok_r(NULL, "\n", &next)) {
-        char *value = strchr(line, ' ');
-        if (value == NULL)
-            continue;
-        *value++ = 0;
-        if (strncmp(line, "member.", 7) == 0)
-            take_member(status, line + 7, value);
-        else if (strncmp(line, "chain.", 6) == 0)
-            take_chains(status, line + 6, value);
-        else if (strncmp(line, "bucket.", 7) == 0)
-            take_bucket(status, line + 7, value);
-        else if (strncmp(line, "differs.", 8) == 0)
-            take_difference(status, line + 8, value);
-        else
-            json_object_set_new(status, line, status_json_value(value));
-    }
+    json_t *status = json_pack("{s[] s[] s[] s[]}", "members", "chains", "differences", "buckets");
+    status_parse(status, text, take_status);
     if (json_object_get(status, "chains.unlisted") == NULL)
         json_object_set_new(status, "chains.unlisted", count_unlisted(status));
     return status;
+}
+
+/* ---- counters and the ring ---- */
+
+static void take_counter(json_t *stats, char *name, char *value)
+{
+    if (fnmatch("duration.*.counts", name, 0) != 0) {
+        status_set(stats, name, value);
+        return;
+    }
+    json_t *counts = json_object(); /* "1023:5 2047:9": five took at most 1023 ns */
+    split(counts, value, " ", ':', take_field);
+    json_object_set_new(stats, name, counts);
+}
+
+json_t *status_stats_json(char *text)
+{
+    json_t *stats = json_object();
+    status_parse(stats, text, take_counter);
+    return stats;
+}
+
+static void take_chain(json_t *ring, char *name, char *value)
+{
+    json_t *members = json_array();
+    (void)name;
+    for (char *id; (id = strtok_r(value, " ", &value)) != NULL;)
+        json_array_append_new(members, value_of("node", id));
+    json_array_append_new(ring, members);
+}
+
+json_t *status_ring_json(char *text)
+{
+    json_t *ring = json_array();
+    status_parse(ring, text, take_chain);
+    return ring;
 }

@@ -11,53 +11,22 @@
 
 #include "engine/base/counters.h"
 #include "engine/base/durations.h"
+#include "tools/common/status_json.h"
 
-/* ---- lines of `name value` ---- */
+/* ---- facts: an object with the text of each line ---- */
 
-struct fact {
-    const char *name, *value;
-};
-
-struct facts {
-    struct fact *fact; /* [count] by name */
-    size_t count;
-};
-
-static int compare(const void *one, const void *other)
+static void take_fact(json_t *facts, char *name, char *value)
 {
-    return strcmp(((const struct fact *)one)->name, ((const struct fact *)other)->name);
-}
-
-/* Takes `text` apart, which the facts then point into. False: not enough memory. */
-static bool facts_read(struct facts *facts, char *text)
-{
-    size_t lines = 1;
-    for (const char *c = text; *c != 0; c++)
-        lines += *c == '\n';
-    *facts = (struct facts){.fact = calloc(lines, sizeof *facts->fact)};
-    if (facts->fact == NULL)
-        return false;
-    char *next = NULL;
-    for (char *line = strtok_r(text, "\n", &next); line != NULL;
-         line = strtok_r(NULL, "\n", &next)) {
-        char *value = line + strcspn(line, " ");
-        if (*value != 0)
-            *value++ = 0;
-        facts->fact[facts->count++] = (struct fact){line, value};
-    }
-    qsort(facts->fact, facts->count, sizeof *facts->fact, compare);
-    return true;
+    json_object_set_new(facts, name, json_string(value));
 }
 
 /* The value of that name, or NULL. */
-static const char *facts_find(const struct facts *facts, const char *name)
+static const char *facts_find(json_t *facts, const char *name)
 {
-    const struct fact wanted = {.name = name};
-    const struct fact *found = bsearch(&wanted, facts->fact, facts->count, sizeof wanted, compare);
-    return found != NULL ? found->value : NULL;
+    return json_string_value(json_object_get(facts, name));
 }
 
-static uint64_t facts_number(const struct facts *facts, const char *name)
+static uint64_t facts_number(json_t *facts, const char *name)
 {
     const char *value = facts_find(facts, name);
     return value != NULL ? strtoull(value, NULL, 10) : 0;
@@ -76,7 +45,7 @@ struct metric {
 };
 
 /* Leaves out the metrics whose fact is missing. */
-static void write_metrics(FILE *out, const struct facts *facts, const struct metric *metric)
+static void write_metrics(FILE *out, json_t *facts, const struct metric *metric)
 {
     for (; metric->fact != NULL; metric++) {
         const char *value = facts_find(facts, metric->fact);
@@ -106,7 +75,7 @@ static const struct family *family_of(const char *counter)
 }
 
 /* What the worker counts under that name; NULL: nothing. */
-static const char *worker_value(const struct facts *facts, uint64_t worker, const char *counter)
+static const char *worker_value(json_t *facts, uint64_t worker, const char *counter)
 {
     char name[96];
     snprintf(name, sizeof name, "worker.%" PRIu64 ".%s", worker, counter);
@@ -124,20 +93,23 @@ static const char *numbered(const char *name, const char *prefix, uint64_t *numb
     return *end == '.' ? end + 1 : NULL;
 }
 
-static void write_family(FILE *out, const struct facts *facts, const struct family *family)
+static void write_family(FILE *out, json_t *facts, const struct family *family)
 {
+    const char *name;
+    json_t *value;
     head(out, family->name, "counter", family->help);
-    for (size_t i = 0; i < facts->count; i++) {
+    json_object_foreach(facts, name, value)
+    {
         uint64_t worker;
-        const char *counter = numbered(facts->fact[i].name, "worker.", &worker);
+        const char *counter = numbered(name, "worker.", &worker);
         if (counter != NULL && family_of(counter) == family)
             fprintf(out, "%s{worker=\"%" PRIu64 "\",reason=\"%s\"} %s\n", family->name, worker,
-                counter + strlen(family->prefix), facts->fact[i].value);
+                counter + strlen(family->prefix), json_string_value(value));
     }
 }
 
 static void write_counter(
-    FILE *out, const struct facts *facts, uint64_t workers, const char *counter, const char *help)
+    FILE *out, json_t *facts, uint64_t workers, const char *counter, const char *help)
 {
     char name[96];
     if (family_of(counter) != NULL || worker_value(facts, 0, counter) == NULL)
@@ -151,7 +123,7 @@ static void write_counter(
     }
 }
 
-static void write_workers(FILE *out, const struct facts *facts)
+static void write_workers(FILE *out, json_t *facts)
 {
     const uint64_t workers = facts_number(facts, "node.workers");
 #define WRITE_COUNTER(name, help) write_counter(out, facts, workers, #name, help);
@@ -171,8 +143,7 @@ static const uint32_t bounds_us[] = {1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2
 #define BOUNDS (sizeof bounds_us / sizeof bounds_us[0])
 
 /* "4351:12 18431:3": 12 took at most 4351 ns. */
-static void write_duration(
-    FILE *out, const struct facts *facts, const char *duration, const char *help)
+static void write_duration(FILE *out, json_t *facts, const char *duration, const char *help)
 {
     char name[64], fact[64];
     uint64_t count[BOUNDS + 1] = {0}, all = 0;
@@ -247,7 +218,7 @@ static const struct metric node_metrics[] = {
     {0},
 };
 
-static void write_state(FILE *out, const struct facts *stats, const char *version)
+static void write_state(FILE *out, json_t *stats, const char *version)
 {
     static const char *const states[] = {"starting", "serving", "degraded", "refused"};
     const char *state = facts_find(stats, "node.state");
@@ -268,20 +239,24 @@ static bool member_is(const char *member, const char *state)
            (found[6 + length] == ' ' || found[6 + length] == 0);
 }
 
-static void write_members(FILE *out, const struct facts *status)
+static void write_members(FILE *out, json_t *status)
 {
     static const char *const states[] = {"up", "down", "draining", "leaving", "severed"};
+    const char *name;
+    json_t *value;
     head(out, "torc_members", "gauge", "Members of the cluster, as this node knows them.");
     for (size_t s = 0; s < sizeof states / sizeof states[0]; s++) {
         unsigned count = 0;
-        for (size_t i = 0; i < status->count; i++)
-            count += strncmp(status->fact[i].name, "member.", 7) == 0 &&
-                     member_is(status->fact[i].value, states[s]);
+        json_object_foreach(status, name, value)
+        {
+            if (strncmp(name, "member.", 7) == 0)
+                count += member_is(json_string_value(value), states[s]);
+        }
         fprintf(out, "torc_members{state=\"%s\"} %u\n", states[s], count);
     }
 }
 
-static void write_cluster(FILE *out, const struct facts *stats, const struct facts *status)
+static void write_cluster(FILE *out, json_t *stats, json_t *status)
 {
     const uint64_t leader = facts_number(status, "cluster.leader");
     head(out, "torc_is_leader", "gauge", "1 if this node leads the cluster's control.");
@@ -297,7 +272,7 @@ static void write_cluster(FILE *out, const struct facts *stats, const struct fac
 
 /* "class.1.keys": of buckets that share partitions. Each becomes a metric with the group's number.
  */
-static void write_groups(FILE *out, const struct facts *stats)
+static void write_groups(FILE *out, json_t *stats)
 {
     static const struct metric metrics[] = {
         {"keys", "torc_group_keys", "gauge",
@@ -307,38 +282,44 @@ static void write_groups(FILE *out, const struct facts *stats)
         {"evicted", "torc_group_evicted_total", "counter",
             "Keys that were removed to make room for others."},
     };
+    const char *name;
+    json_t *value;
     for (size_t m = 0; m < sizeof metrics / sizeof metrics[0]; m++) {
         bool is_first = true;
-        for (size_t i = 0; i < stats->count; i++) {
+        json_object_foreach(stats, name, value)
+        {
             uint64_t group;
-            const char *fact = numbered(stats->fact[i].name, "class.", &group);
+            const char *fact = numbered(name, "class.", &group);
             if (fact == NULL || strcmp(fact, metrics[m].fact) != 0)
                 continue;
             if (is_first)
                 head(out, metrics[m].name, metrics[m].type, metrics[m].help);
             is_first = false;
             fprintf(out, "%s{group=\"%" PRIu64 "\"} %s\n", metrics[m].name, group,
-                stats->fact[i].value);
+                json_string_value(value));
         }
     }
 }
 
 int metrics_write(FILE *out, char *stats, char *status, const char *version)
 {
-    struct facts node, cluster = {0};
-    if (!facts_read(&node, stats) || !facts_read(&cluster, status)) {
-        free(node.fact);
+    json_t *node = json_object(), *cluster = json_object();
+    if (node == NULL || cluster == NULL) {
+        json_decref(node);
+        json_decref(cluster);
         return -TORC_ENOMEM;
     }
-    write_state(out, &node, version);
-    write_cluster(out, &node, &cluster);
-    write_metrics(out, &node, node_metrics);
-    write_groups(out, &node);
-#define WRITE_DURATION(name, help) write_duration(out, &node, #name, help);
+    status_parse(node, stats, take_fact);
+    status_parse(cluster, status, take_fact);
+    write_state(out, node, version);
+    write_cluster(out, node, cluster);
+    write_metrics(out, node, node_metrics);
+    write_groups(out, node);
+#define WRITE_DURATION(name, help) write_duration(out, node, #name, help);
     DURATIONS(WRITE_DURATION)
 #undef WRITE_DURATION
-    write_workers(out, &node);
-    free(node.fact);
-    free(cluster.fact);
+    write_workers(out, node);
+    json_decref(node);
+    json_decref(cluster);
     return 0;
 }

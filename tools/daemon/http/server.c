@@ -133,17 +133,10 @@ static struct answer answer_status(const struct http *http)
 
 static struct answer answer_ring(const struct http *http)
 {
-    char *text = ask(http, torc_node_ring), *next = NULL;
+    char *text = ask(http, torc_node_ring);
     if (text == NULL)
         return no_answer();
-    json_t *ring = json_array();
-    for (char *line = strtok_r(text, "\n", &next); line != NULL;
-         line = strtok_r(NULL, "\n", &next)) {
-        json_t *members = json_array();
-        for (char *at = strchr(line, ' '); at != NULL; at = strchr(at + 1, ' '))
-            json_array_append_new(members, json_integer((json_int_t)strtoull(at, NULL, 10)));
-        json_array_append_new(ring, members);
-    }
+    json_t *ring = status_ring_json(text);
     free(text);
     return json_answer(ring);
 }
