@@ -62,6 +62,21 @@ static void buckets_that_share_memory_are_a_group(void **state)
     free(text);
 }
 
+static void faults_of_the_network_and_of_keys_are_shown(void **state)
+{
+    (void)state;
+    char *text = written("net.link mtu_small\nnet.rx_mailbox_full 1\nnet.tx_dropped 2\n"
+                         "net.tx_unresolved 3\nprotect.drop_other_key 4\n",
+        "");
+    check_has(text, "torc_net_link_state{state=\"up\"} 0\n");
+    check_has(text, "torc_net_link_state{state=\"mtu_small\"} 1\n");
+    check_has(text, "\ntorc_net_mailbox_full_packets_total 1\n");
+    check_has(text, "\ntorc_net_send_dropped_packets_total 2\n");
+    check_has(text, "\ntorc_net_unresolved_packets_total 3\n");
+    check_has(text, "\ntorc_protect_drop_other_key_total 4\n");
+    free(text);
+}
+
 static void a_histogram_is_cumulative(void **state)
 {
     (void)state;
@@ -108,6 +123,7 @@ TEST_GROUP(http_metrics)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(counters_of_all_workers_stand_together),
         cmocka_unit_test(buckets_that_share_memory_are_a_group),
+        cmocka_unit_test(faults_of_the_network_and_of_keys_are_shown),
         cmocka_unit_test(a_histogram_is_cumulative),
         cmocka_unit_test(members_are_counted_by_state),
         cmocka_unit_test(a_damaged_text_ends_all_the_same),

@@ -11,6 +11,7 @@
 
 #include "engine/base/counters.h"
 #include "engine/base/durations.h"
+#include "engine/seal/seal.h"
 #include "tools/common/status_json.h"
 
 /* ---- facts: an object with the text of each line ---- */
@@ -213,21 +214,42 @@ static const struct metric node_metrics[] = {
         "Bytes that the network interface sent."},
     {"net.rx_missed", "torc_net_missed_packets_total", "counter",
         "Packets that were lost because no receive buffer was free."},
+    {"net.rx_mailbox_full", "torc_net_mailbox_full_packets_total", "counter",
+        "Received packets that were lost between two workers."},
+    {"net.tx_dropped", "torc_net_send_dropped_packets_total", "counter",
+        "Packets that the network interface did not accept for sending."},
+    {"net.tx_unresolved", "torc_net_unresolved_packets_total", "counter",
+        "Packets that were not sent because the next hop had not answered ARP."},
     {"disk.damaged_segments", "torc_disk_damaged_segments_total", "counter",
         "Log segments with damage that were found on disk."},
     {0},
 };
 
+#define PROTECT_METRIC(name, help)                                                                 \
+    {"protect." #name, "torc_protect_" #name "_total", "counter", help},
+static const struct metric protect_metrics[] = {SEAL_COUNTERS(PROTECT_METRIC){0}};
+#undef PROTECT_METRIC
+
+/* Writes 1 for `state`, and 0 for the others of `states`, which end with NULL. */
+static void write_states(
+    FILE *out, const char *name, const char *help, const char *state, const char *const *states)
+{
+    head(out, name, "gauge", help);
+    for (; *states != NULL; states++)
+        fprintf(out, "%s{state=\"%s\"} %d\n", name, *states,
+            state != NULL && strcmp(state, *states) == 0);
+}
+
 static void write_state(FILE *out, json_t *stats, const char *version)
 {
-    static const char *const states[] = {"starting", "serving", "degraded", "refused"};
-    const char *state = facts_find(stats, "node.state");
+    static const char *const node[] = {"starting", "serving", "degraded", "refused", NULL};
+    static const char *const link[] = {"up", "down", "mtu_small", NULL};
     head(out, "torc_build_info", "gauge", "Always 1; the label has the release.");
     fprintf(out, "torc_build_info{version=\"%s\"} 1\n", version);
-    head(out, "torc_node_state", "gauge", "1 for the state that the node is in.");
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
-        fprintf(out, "torc_node_state{state=\"%s\"} %d\n", states[i],
-            state != NULL && strcmp(state, states[i]) == 0);
+    write_states(out, "torc_node_state", "1 for the state that the node is in.",
+        facts_find(stats, "node.state"), node);
+    write_states(out, "torc_net_link_state", "1 for the state of the network link.",
+        facts_find(stats, "net.link"), link);
 }
 
 /* "name=n1 state=up ...": the word behind " state=". */
@@ -314,6 +336,7 @@ int metrics_write(FILE *out, char *stats, char *status, const char *version)
     write_state(out, node, version);
     write_cluster(out, node, cluster);
     write_metrics(out, node, node_metrics);
+    write_metrics(out, node, protect_metrics);
     write_groups(out, node);
 #define WRITE_DURATION(name, help) write_duration(out, node, #name, help);
     DURATIONS(WRITE_DURATION)
