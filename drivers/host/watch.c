@@ -7,7 +7,8 @@
 
 #include "drivers/os.h"
 
-#define ADOPT_SLEEP_NS   50000u     /* until control looks again whether workers use a new ring */
+#define ADOPT_SLEEP_NS   50000u /* until control looks again whether workers use a new ring */
+#define SLEW_READING_NS  50000u
 #define CONTROL_SLEEP_NS 10000000u  /* maximum time between two steps */
 #define WATCH_NS         50000000u  /* between two checks of the node's state */
 #define PORT_NS          500000000u /* between two checks of the port */
@@ -81,19 +82,35 @@ static void control_sleep(const struct torc_node *node, uint64_t ns)
         (void)eventfd_read(called.fd, &count);
 }
 
+/* NTP changes the rate of every clock but the raw one. The slew counts from the first reading,
+ * which *first_ns keeps. A reading that was interrupted is left out. */
+static void tell_slew(struct torc_node *node, int64_t *first_ns)
+{
+    const uint64_t raw_ns = os_clock_ns(CLOCK_MONOTONIC_RAW);
+    const int64_t slewed_ns = (int64_t)(os_clock_ns(CLOCK_MONOTONIC) - raw_ns);
+    if (os_clock_ns(CLOCK_MONOTONIC_RAW) - raw_ns >= SLEW_READING_NS)
+        return;
+    if (*first_ns == INT64_MIN)
+        *first_ns = slewed_ns;
+    node_clock_slewed(node->engine, slewed_ns - *first_ns);
+}
+
 void *host_control_main(void *argument)
 {
     struct torc_node *node = argument;
     uint64_t watch_ns = 0;
     uint64_t port_ns = 0;
+    int64_t first_slew_ns = INT64_MIN;
     uint64_t sleep_ns = CONTROL_SLEEP_NS;
     if (node->engine_config.membership.heartbeat_ns / 4 < sleep_ns)
         sleep_ns = node->engine_config.membership.heartbeat_ns / 4;
     while (!__atomic_load_n(&node->stop_control, __ATOMIC_RELAXED)) {
+        tell_slew(node, &first_slew_ns);
+        /* Read first, since a delay must not make the time of day look ahead. */
+        const uint64_t day_ms = os_clock_ns(CLOCK_REALTIME) / 1000000;
         uint64_t now_ns = host_now_ns();
         __atomic_store_n(&node->stepped_ns, now_ns, __ATOMIC_RELAXED);
-        /* The machine's clock may be set back; the engine's time never goes back. */
-        node_time_of_day(node->engine, now_ns, os_clock_ns(CLOCK_REALTIME) / 1000000);
+        node_time_of_day(node->engine, now_ns, day_ms);
         uint64_t next_ns = node_control_step(node->engine, now_ns);
         wake_workers(node);
         if (now_ns >= watch_ns || node_state(node->engine) != node->logged_state) {

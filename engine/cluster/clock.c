@@ -5,6 +5,8 @@
 
 /* Drift alone widens an interval no further, so keys go on expiring while there is no leader. */
 #define DRIFT_WIDTH_MAX_NS (CLUSTER_TIME_SURE_NS / 2)
+/* The host measures its slew to within this. */
+#define SLEW_NOISE_NS      100000
 
 static void assert_is_sound(const struct cluster_clock *clock)
 {
@@ -38,6 +40,25 @@ bool cluster_clock_advance(struct cluster_clock *clock, uint64_t host_ns)
         assert_is_sound(clock);
     }
     return !went_back && elapsed_ns <= time->stride_ns;
+}
+
+void cluster_clock_unslew(struct cluster_clock *clock, uint64_t host_ns, int64_t slewed_ns)
+{
+    struct cluster_time *time = &clock->time;
+    const uint64_t elapsed_ns = host_ns > time->at_ns ? host_ns - time->at_ns : 0;
+    const int64_t drift_ns = (int64_t)(elapsed_ns / 1000 * clock->drift_ppm / 2000);
+    const int64_t new_ns = slewed_ns - clock->slewed_ns;
+    const int64_t sign = new_ns < 0 ? -1 : 1, size_ns = sign * new_ns;
+    const int64_t excess_ns = size_ns > drift_ns + SLEW_NOISE_NS ? size_ns - SLEW_NOISE_NS : 0;
+    clock->slewed_ns += sign * (excess_ns != 0          ? excess_ns
+                                   : size_ns < drift_ns ? size_ns
+                                                        : drift_ns);
+    if (cluster_clock_is_known(clock) && (uint64_t)excess_ns < time->earliest_ns &&
+        !MUTANT(slew_believed)) {
+        time->earliest_ns -= (uint64_t)(sign * excess_ns);
+        clock->likely_ns -= (uint64_t)(sign * excess_ns);
+        time->latest_ns -= (uint64_t)(sign * excess_ns);
+    }
 }
 
 void cluster_clock_set(struct cluster_clock *clock, uint64_t time_ns)

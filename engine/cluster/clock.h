@@ -21,6 +21,7 @@ struct cluster_clock {
     struct cluster_time time; /* what workers get */
     uint64_t likely_ns;       /* within the interval: the time if the host's clock is right */
     uint32_t drift_ppm;       /* between two hosts' clocks */
+    int64_t slewed_ns;        /* how much of the host's slew is accounted for */
 };
 
 static inline bool cluster_clock_is_known(const struct cluster_clock *clock)
@@ -34,6 +35,10 @@ bool cluster_clock_is_sure(const struct cluster_clock *clock);
 /* Moves the interval to a reading of the host's clock. False: that clock made a long step, or went
  * back. */
 bool cluster_clock_advance(struct cluster_clock *clock, uint64_t host_ns);
+
+/* Call before cluster_clock_advance. `slewed_ns` is all that NTP has added to the host's clock so
+ * far. What it adds faster than drift explains corrects the time of day, and has not elapsed. */
+void cluster_clock_unslew(struct cluster_clock *clock, uint64_t host_ns, int64_t slewed_ns);
 
 /* Sets the time exactly. */
 void cluster_clock_set(struct cluster_clock *clock, uint64_t time_ns);

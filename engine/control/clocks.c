@@ -37,6 +37,7 @@ void clocks_publish(struct membership *m)
 
 void clocks_advance(struct membership *m, uint64_t host_ns)
 {
+    cluster_clock_unslew(&m->clocks.own, host_ns, m->control->slewed_ns);
     if (!cluster_clock_advance(&m->clocks.own, host_ns))
         clock_vote_repeat(m);
     else if (clock_vote_is_settled(m))

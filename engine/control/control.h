@@ -152,6 +152,7 @@ struct control {
     struct monotonic clock;
     uint64_t now_ns;
     uint64_t wall_ns;    /* this node's time of day minus the host's clock; 0: not known */
+    int64_t slewed_ns;   /* what NTP has added to the host's clock */
     struct health facts; /* what stands in the way */
     uint64_t state;      /* enum torc_node_state; read by any thread */
     uint64_t trouble[CONTROL_TROUBLE_BYTES / 8]; /* text; read by any thread, word by word */

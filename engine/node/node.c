@@ -238,6 +238,11 @@ void node_time_of_day(struct node *node, uint64_t now_ns, uint64_t since_1970_ms
     node->control->wall_ns = since_1970_ms * 1000000 - now_ns;
 }
 
+void node_clock_slewed(struct node *node, int64_t slewed_ns)
+{
+    node->control->slewed_ns = slewed_ns;
+}
+
 uint64_t node_control_step(struct node *node, uint64_t now_ns)
 {
     return control_step(node->control, now_ns);

@@ -120,6 +120,8 @@ void node_worker_step(struct node *node, unsigned worker, struct torc_burst *bur
  * thread, before a step, as often as it likes. Without it entries have no time, and keys no expiry.
  */
 void node_time_of_day(struct node *node, uint64_t now_ns, uint64_t since_1970_ms);
+/* Likewise: all that NTP has added to the clock that steps get, by changing its rate. */
+void node_clock_slewed(struct node *node, int64_t slewed_ns);
 
 /* One loop of control. Its thread only. Returns when it wants to be called again at the latest. */
 uint64_t node_control_step(struct node *node, uint64_t now_ns);

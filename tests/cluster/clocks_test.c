@@ -207,6 +207,19 @@ static void a_jump_of_one_steady_clock_changes_nothing(void **state)
     }
 }
 
+/* chrony corrects a wrong clock by making it run up to 8 % faster or slower. */
+static void a_clock_that_is_slewed_changes_nothing(void **state)
+{
+    (void)state;
+    for (unsigned turn = 0; turn < 2 * NODES; turn++) {
+        struct scene scene = in_memory(4);
+        const uint64_t end_ns = put_for(&scene, scene.key, 3000);
+        world_slew(scene.world, 1 + turn / 2, turn % 2 == 0 ? 83000 : -83000);
+        ends_at(&scene, scene.key, end_ns, 30);
+        world_destroy(scene.world);
+    }
+}
+
 /* The head's time stands while its control does not run, and then catches up. */
 static void a_stalled_control_shortens_no_time_to_live(void **state)
 {
@@ -571,6 +584,7 @@ TEST_GROUP(clocks)
         cmocka_unit_test(a_wrong_clock_is_no_majority_while_a_member_is_down),
         cmocka_unit_test(a_lock_outlives_a_head_whose_clock_is_behind),
         cmocka_unit_test(a_jump_of_one_steady_clock_changes_nothing),
+        cmocka_unit_test(a_clock_that_is_slewed_changes_nothing),
         cmocka_unit_test(a_stalled_control_shortens_no_time_to_live),
         cmocka_unit_test(pauses_of_the_leader_lose_no_time),
         cmocka_unit_test(a_node_without_a_leader_allows_for_drift),

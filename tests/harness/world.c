@@ -63,6 +63,13 @@ uint64_t clock_at(const struct world_node *node, uint64_t world_ns)
     return node->shown_ns + (uint64_t)(passed + passed / 1000000 * node->drift_ppm);
 }
 
+int64_t clock_slewed_ns(const struct world_node *node, uint64_t world_ns)
+{
+    if (!node->is_slewed)
+        return node->slewed_ns;
+    return node->slewed_ns + (int64_t)(world_ns - node->since_ns) / 1000000 * node->drift_ppm;
+}
+
 /* The moment at which the node's clock, which shows shown_ns at now_ns, shows then_ns, or soon
  * after. */
 uint64_t clock_reaches(
@@ -96,6 +103,8 @@ uint64_t world_clock_jumped_ns(const struct world *world)
 void world_clock(struct world *world, unsigned id, int drift_ppm, int64_t jump_ns)
 {
     struct world_node *node = &world->node[id];
+    node->slewed_ns = clock_slewed_ns(node, world->now_ns);
+    node->is_slewed = false;
     node->shown_ns = clock_at(node, world->now_ns) + (uint64_t)jump_ns;
     node->since_ns = world->now_ns;
     node->drift_ppm = drift_ppm;
@@ -105,6 +114,12 @@ void world_clock(struct world *world, unsigned id, int drift_ppm, int64_t jump_n
         end_wake(world, world_end(world, world_address(id, w)), world->now_ns);
     node->control_ns = world->now_ns;
     world_due(world, id);
+}
+
+void world_slew(struct world *world, unsigned id, int ppm)
+{
+    world_clock(world, id, ppm, 0);
+    world->node[id].is_slewed = true;
 }
 
 /* ---- nodes and clients ---- */

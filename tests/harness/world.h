@@ -174,6 +174,8 @@ void world_pause(struct world *world, unsigned id, uint64_t ns);
 void world_stall(struct world *world, unsigned id, uint64_t ns);
 /* The node's clock goes wrong by so much of a million, and jumps, from now on. */
 void world_clock(struct world *world, unsigned id, int drift_ppm, int64_t jump_ns);
+/* NTP changes the rate of that clock by so much of a million, from now on. */
+void world_slew(struct world *world, unsigned id, int ppm);
 /* When such a clock jumped last; 0: none has. */
 uint64_t world_clock_jumped_ns(const struct world *world);
 

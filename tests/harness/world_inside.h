@@ -54,6 +54,8 @@ struct world_node {
     /* its clock: at world time since_ns it showed shown_ns, and goes by (1 + drift_ppm / 10^6) */
     uint64_t since_ns, shown_ns;
     int64_t drift_ppm;
+    int64_t slewed_ns;    /* by NTP, until since_ns */
+    bool is_slewed;       /* the drift is NTP's, so the node can measure it */
     int64_t day_ahead_ms; /* its time of day is the world's and so much */
     /* its disk, and the log of Raft on it */
     struct torc_disk *disk;
@@ -125,6 +127,7 @@ struct net_sim_faults world_net_faults(const struct world_config *config);
 
 /* What a node's clock shows at a moment of the world. */
 uint64_t clock_at(const struct world_node *node, uint64_t world_ns);
+int64_t clock_slewed_ns(const struct world_node *node, uint64_t world_ns);
 /* The moment at which the clock, which shows shown_ns at now_ns, shows then_ns, or soon after. */
 uint64_t clock_reaches(
     const struct world_node *node, uint64_t now_ns, uint64_t shown_ns, uint64_t then_ns);

@@ -402,6 +402,7 @@ static void world_control(struct world *world, unsigned id)
     const uint64_t shown_ns = clock_at(node, world->now_ns);
     world_live_disk(world, node);
     node_time_of_day(node->node, shown_ns, world_day_ms(world) + (uint64_t)node->day_ahead_ms);
+    node_clock_slewed(node->node, clock_slewed_ns(node, world->now_ns));
     uint64_t wake = node_control_step(node->node, shown_ns);
     if (world_meeting(world, id)->ring.current != ring)
         world_published(world, id);
