@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # Benchmarks, in C but for the wrapper around Google Benchmark. Suite bench runs each for a moment,
-# to see that it works; the figures come from running it by hand (docs/reference/performance.md).
+# to see that it works; the figures of docs/reference/performance.md come from bench/page.
 bench_memory = files('memory.c')
 
 # Sanitizers' times say nothing, and their two compilers seldom link together.

@@ -14,6 +14,7 @@ foreach check : ['layers', 'house', 'docs']
 endforeach
 
 test('help', python, args: [files('help.py'), checks_root], suite: ['unit', 'house'])
+test('bench-page', python, args: ['-B', files('bench_page.py')], suite: ['unit', 'house'])
 test('symbols', python, args: [files('symbols.py'), nm.full_path(), engine], suite: ['unit', 'house'])
 test('symbols-sees', python,
   args: [files('symbols.py'), '--self-test', nm.full_path(), cc.cmd_array()], suite: ['unit', 'house'])

@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What bench/page runs: each part is one command of another benchmark."""
+import dataclasses
+import json
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+PROGRAMS = ["tools/torc", "tools/torcd", "tools/torc-redis", "bench/bench-chain", "bench/bench-cluster",
+            "bench/bench-control", "bench/bench-disk", "bench/bench-micro", "bench/bench-syncs",
+            "bench/peer-redis-wait", "bench/slow_sync.so"]
+PEERS = ["udp", "disk", "door", "redis", "etcd", "memcached"]
+BATCHES = [1, 8]
+VALUES = [64, 1024]
+SLOW_SYNC_US = 500
+CONTROL_COLUMNS = ["seconds", "packets", "mb", "sent", "sent_mb", "received", "received_mb", "others", "lost",
+                   "leader_ms", "longest_ms"]
+
+
+@dataclasses.dataclass
+class Part:
+    command: str                    # as a reader types it at the top of the repository
+    options: str = "--json"         # that only bench/page needs; they follow the program's name
+    parse: Callable[[str], Any] = json.loads
+
+    def arguments(self, build: Path) -> list[str]:
+        program, *rest = self.command.split()
+        return [re.sub(r"^build(?=/|$)", lambda _: str(build), word)
+                for word in [program, *self.options.split(), *rest]]
+
+
+def micro_ms(output: str) -> dict[str, float]:
+    """Processor time of each benchmark in Google Benchmark's JSON, which counts nanoseconds."""
+    return {one["name"]: one["cpu_time"] / 1e6 for one in json.loads(output)["benchmarks"]}
+
+
+def control_phases(output: str) -> dict[str, dict[str, float]]:
+    """The table of bench-control, by phase."""
+    rows = re.findall(rf"^(\S.*?)((?: +[\d.]+){{{len(CONTROL_COLUMNS)}}})$", output, re.M)
+    if not rows or "NOT DONE" in output:
+        raise ValueError(f"a phase did not end:\n{output}")
+    return {name: dict(zip(CONTROL_COLUMNS, map(float, numbers.split()))) for name, numbers in rows}
+
+
+def parts(quick: bool) -> dict[str, Part]:
+    """By name, in the order in which they run. The full sizes add up to about five minutes."""
+    def size(full: str, moment: str) -> str:
+        return moment if quick else full
+
+    def script(command: str) -> Part:
+        return Part(command.strip(), "--json --build build")
+
+    def chain(options: str, length: str) -> Part:
+        length = size(length, "--keys 20000 --seconds 0.1 --rounds 2 --floor-log 16")
+        return Part(f"build/bench/bench-chain {options} {length}", "--json --verify 1000")
+
+    def cluster(case: str, options: str) -> Part:
+        return Part(f"build/bench/bench-cluster {case} {size(options, '--keys 4000 --seconds 0.1 --rounds 1')}")
+
+    found = {f"peers-{name}": script(f"bench/peers {name} {size('', '--quick')}") for name in PEERS}
+    for batch in BATCHES:
+        found[f"put-{batch}"] = chain(f"--batch {batch}", "--seconds 1 --rounds 50")
+        found[f"sign-{batch}"] = chain(f"--batch {batch} --protect sign", "--seconds 1 --rounds 5")
+        found[f"instructions-{batch}"] = Part(f"bench/instructions build/bench/bench-chain --batch {batch} " +
+                                              size("--keys 20000 --loops 200", "--keys 4000 --loops 20"))
+    found["partitions"] = chain("--partitions 65536", "--seconds 1 --rounds 50")
+    found["unloaded"] = cluster("unloaded", "--keys 1000 --seconds 2 --rounds 20")
+    found["reads"] = cluster("reads", "--seconds 1")
+    found["keys"] = cluster("keys --value 8", "--keys 10000000 --seconds 0.1")
+    found["workers"] = cluster("workers", "--seconds 2")
+    durable = size("--rounds 3 --seconds 1", "--rounds 1 --seconds 0.2")
+    found["disk"] = script(f"bench/durable {durable}")
+    found["slow-disk"] = script(f"bench/durable {durable} --sync {SLOW_SYNC_US}")
+    for value, mib in zip(VALUES, [128, 256]):
+        found[f"recovery-{value}"] = script(
+            f"bench/restart --value {value} {size(f'--mib {mib}', '--mib 16 --rounds 1')}")
+    found["join"] = script(f"bench/join {size('--keys 200000 --joins 2', '--keys 5000 --joins 1')}")
+    found["plan"] = Part("build/bench/bench-micro --benchmark_filter=^plan/",
+                         f"--benchmark_format=json --benchmark_min_time={size('0.2', '0.001')}", micro_ms)
+    found["control"] = Part(
+        f"build/bench/bench-control {size('--nodes 1000 --partitions 16384', '--nodes 20 --partitions 64')}",
+        "", control_phases)
+    return found
