@@ -219,9 +219,10 @@ static void a_node_that_went_back_too_late_is_dismissed(void **unused)
 static void calls_go_on_through_an_upgrade(void **unused)
 {
     (void)unused;
-    for (uint8_t durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
-        struct world *world = cluster((struct world_config){
-            .older = ALL, .loss = 5, .class = {.durability = durability, .kv_blocks = 2000}});
+    for (unsigned durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
+        struct world *world = cluster((struct world_config){.older = ALL,
+            .loss = 5,
+            .class = {.durability = (uint8_t)durability, .kv_blocks = 2000}});
         struct load *load = load_create(world,
             &(struct load_config){
                 .keys = 20, .value_bytes = 40, .deadline_ns = S, .every_ns = MS / 2, .reads = 50});

@@ -188,7 +188,7 @@ def every_feature(recording: Recording) -> None:
     features = {"tagged": ["--part", "tag"], "lasting": ["--ttl", "36500d"],
                 "cache": ["--partitions", "2", "--memory", "64KiB", "--evict", "oldest"]}
     if recording.said["level"] >= 1:
-        features["by-age"] = ["--partitions", "2", "--memory", "64KiB", "--evict", "age"]
+        features["expiring-first"] = ["--partitions", "2", "--memory", "64KiB", "--evict", "expiring-first"]
     for bucket, options in features.items():
         cluster.must("bucket", "create", bucket, *options)
     for part in ("snapshot", "entry"):
