@@ -29,6 +29,15 @@ static uint64_t limits_blocks(const struct vnode_set *set, uint32_t vnode)
     return first != 0 ? first : set->first_blocks[0];
 }
 
+/* U6: the last LIMITS entry decides. Members adopt a ring at different entries, and a log is
+ * replayed without one. */
+static bool limits_by_age(const struct vnode_set *set, uint32_t vnode)
+{
+    if (MUTANT(meaning_by_ring))
+        return set->ring != NULL && vnode_class(set, vnode)->order == RING_ORDER_BY_AGE;
+    return (set->limits[vnode] & WIRE_LIMITS_BY_AGE) != 0;
+}
+
 bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
 {
     const struct torc_service_ops *ops = set->service->ops;
@@ -40,7 +49,7 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
     if (!ops->limit(set->service, vnode, limits_blocks(set, vnode)))
         return false;
     if (set->services.store != NULL)
-        kv_evict_by_age(set->services.store, vnode, (limits & WIRE_LIMITS_BY_AGE) != 0);
+        kv_evict_by_age(set->services.store, vnode, limits_by_age(set, vnode));
     if (ops->evict != NULL)
         ops->evict(set->service, vnode, (limits & WIRE_LIMITS_EVICTS) != 0, 0);
     return true;
