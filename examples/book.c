@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Changes a value that others may change at the same time: books one of three places in a course.
- * docs/CLIENT.md explains it.
+ * docs/using/client.md explains it.
  *
  *   book 10.0.0.1,10.0.0.2 NAME
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The first client: writes a key and reads it back. docs/CLIENT.md explains it.
+ * The first client: writes a key and reads it back. docs/using/client.md explains it.
  *
  *   hello 10.0.0.1,10.0.0.2
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Many calls at the same time: writes each line "KEY VALUE" of standard input. docs/CLIENT.md
+ * Many calls at the same time: writes each line "KEY VALUE" of standard input. docs/using/client.md
  * explains it.
  *
  *   import 10.0.0.1,10.0.0.2 < pairs

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * All keys that begin with "user:". docs/CLIENT.md explains it.
+ * All keys that begin with "user:". docs/using/client.md explains it.
  *
  *   list 10.0.0.1,10.0.0.2
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Takes one item from a stock, and finds out whether it did, even if the cluster does not answer
- * for a while. docs/CLIENT.md explains it.
+ * for a while. docs/using/client.md explains it.
  *
  *   sell 10.0.0.1,10.0.0.2
  */

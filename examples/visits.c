@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The smallest service: counts how often each key was written. docs/SERVICES.md explains it.
+ * The smallest service: counts how often each key was written. docs/using/services.md explains it.
  */
 #include <torc/service.h>
 

@@ -54,7 +54,7 @@ if get_option('bench')
     c_args: ['-D_GNU_SOURCE'] + (engine_lto ? ['-flto=auto'] : []), link_args: engine_lto_args,
     dependencies: [engine_dep, crypt_dep, net_frame_dep, disk_sim_dep, host_storage_dep], build_by_default: false)
   test('bench-sim', torc_sim, args: ['--benchmark'], suite: 'bench', is_parallel: false)
-  # Counts are alike everywhere with this compiler and these flags (docs/SIMULATOR.md, "Speed").
+  # Counts are alike everywhere with this compiler and these flags (docs/internals/simulator.md, "Speed").
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
     # What malloc writes into free memory, to show faults, does not count.
     test('bench-sim-instructions', python, args: [sim_replay, 'speed', torc_sim, '15900'],

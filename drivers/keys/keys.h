@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The key file: whether packets are protected, and by which secrets (docs/SECURITY.md).
+ * The key file: whether packets are protected, and by which secrets (docs/operating/security.md).
  *
  *   protect: sign
  *   key 1 7b6f...       64 hexadecimal digits; or two such lines, with consecutive numbers

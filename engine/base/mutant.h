@@ -4,14 +4,14 @@
  * such a bug. `MUTANT(name)` is the constant false, and costs nothing, in every build but one made
  * with -Dmutants=true; there a test may switch on one of them. Each name stands where the rule that
  * it breaks is kept; to add one, add a line here and an `if (MUTANT(name))` there, and see
- * docs/TESTING.md.
+ * docs/internals/testing.md.
  */
 #ifndef BASE_MUTANT_H
 #define BASE_MUTANT_H
 
 #include <stdbool.h>
 
-/* X(name, what is wrong), by the rules of docs/CONCEPTS.md */
+/* X(name, what is wrong), by the rules of docs/internals/rules.md */
 #define MUTANTS(X)                                                                                 \
     /* rule 1: one writer */                                                                       \
     X(number_skipped, "the head leaves a number out")                                              \

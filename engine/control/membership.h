@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The cluster state on every node, driven by Raft; the leader's decisions; leases; and the rings
- * that are built from the state. docs/MEMBERSHIP.md explains them. membership.c runs one step of
- * all parts.
+ * that are built from the state. docs/internals/membership.md explains them. membership.c runs one
+ * step of all parts.
  *
  * peers.h      presence.c        which nodes run, and how a cluster begins
  *              packets.c         packets between members

@@ -2,7 +2,7 @@
  *
  * Raft as a pure step. An event and the time go in. What to persist, send, apply and install comes
  * out, and when to call again. No clock, no random source but the seed, no memory but the arena's.
- * docs/MEMBERSHIP.md, "Raft", says which variant this is.
+ * docs/internals/membership.md, "Raft", says which variant this is.
  *
  *   raft_create -> raft_restore_* (from storage) -> raft_start -> raft_step, raft_step, ...
  *

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The format on disk. A stream is a sequence of segments; docs/STORAGE.md describes every field.
+ * The format on disk. A stream is a sequence of segments; docs/reference/storage.md describes every
+ * field.
  *
  *   segment  head, one block | batch | batch | ... | zeros: reserved, never written
  *   batch    head | record | record | ... | zeros | trailer       a multiple of 4096 bytes

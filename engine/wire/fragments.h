@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * How something that fits no packet is cut into fragments, whether it is pushed or pulled
- * (docs/ARCHITECTURE.md, "What fits no packet"). All fragments but the last have `size` bytes.
+ * (docs/internals/architecture.md, "What fits no packet"). All fragments but the last have `size`
+ * bytes.
  */
 #ifndef WIRE_FRAGMENTS_H
 #define WIRE_FRAGMENTS_H

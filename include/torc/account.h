@@ -2,7 +2,7 @@
  *
  * Accounts: clients that do not have the cluster's key file. An account has a name, a secret,
  * rights, and perhaps key prefixes, buckets and a rate. Nodes check each request against these.
- * docs/SECURITY.md has the rules.
+ * docs/operating/security.md has the rules.
  *
  *   struct torc_client_options options = {.account = "shop", .secret = "torc-1-1-5f0c..."};
  *   struct torc_account account;

@@ -2,7 +2,7 @@
  *
  * Services. A service gives commands their meaning: it decides what a write changes and what a read
  * answers. The engine replicates the commands. The key-value store, "kv", is a service, and uses
- * nothing but this header. docs/SERVICES.md is a tutorial.
+ * nothing but this header. docs/using/services.md is a tutorial.
  *
  * This is a whole service, which counts how often each key was written:
  *

@@ -3,10 +3,10 @@
 """Checks what the documentation refers to.
 
 Every relative link leads to a file and, where it names one, to a heading of that file. Every source
-file and planted bug in the table of rules (docs/CONCEPTS.md) exists. Every "rule N" in the
-sources is in that table. Every function in a table of docs/ARCHITECTURE.md is in a source file that
-its row links. The C code in docs/CLIENT.md is in an example, which a test compiles and runs. Every
-message that docs/OPERATIONS.md explains is in the sources. README.md has no figure that
+file and planted bug in the table of rules (docs/internals/rules.md) exists. Every "rule N" in the
+sources is in that table. Every function in a table of docs/internals/architecture.md is in a source file that
+its row links. The C code in docs/using/client.md is in an example, which a test compiles and runs. Every
+message that docs/operating/operations.md explains is in the sources. README.md has no figure that
 docs/reference/performance.md lacks.
 
 usage: docs.py ROOT | docs.py --self-test
@@ -53,52 +53,52 @@ def broken_links(root: pathlib.Path) -> Iterator[str]:
 
 
 def broken_rules(root: pathlib.Path) -> Iterator[str]:
-    concepts = (root / "docs/CONCEPTS.md").read_text()
+    concepts = (root / "docs/internals/rules.md").read_text()
     planted = set(re.findall(r"X\((\w+),", (root / "engine/base/mutant.h").read_text()))
     rows = re.findall(r"^\| \[(\d+)\. [^|]*\|([^|]*)\|([^|]*)\|$", concepts, re.M)
     for number, files, bugs in rows:
         for name in re.findall(r"`([^`]+)`", files):
             if not (root / name).exists():
-                yield f"docs/CONCEPTS.md: rule {number}: there is no file {name}"
+                yield f"docs/internals/rules.md: rule {number}: there is no file {name}"
         for name in re.findall(r"`([^`]+)`", bugs):
             if name not in planted:
-                yield f"docs/CONCEPTS.md: rule {number}: there is no planted bug {name}"
+                yield f"docs/internals/rules.md: rule {number}: there is no planted bug {name}"
     known = {number for number, _, _ in rows}
     for path in sorted(p for top in SOURCES for p in (root / top).rglob("*.[ch]")):
         for match in RULE.finditer(path.read_text(errors="replace")):
             for number in re.findall(r"\d+", match.group()):
                 if number not in known:
-                    yield f"{path.relative_to(root)}: docs/CONCEPTS.md has no rule {number}"
+                    yield f"{path.relative_to(root)}: docs/internals/rules.md has no rule {number}"
 
 
 def broken_functions(root: pathlib.Path) -> Iterator[str]:
-    page = root / "docs/ARCHITECTURE.md"
+    page = root / "docs/internals/architecture.md"
     for row in re.findall(r"^\|.*\|$", page.read_text(), re.M):
         files = [page.parent / link for link in LINK.findall(row) if re.search(r"\.[ch]$", link)]
         sources = "".join(file.read_text() for file in files if file.exists())
         for name in re.findall(r"`([a-z]+_\w+)`", row):
             if files and not re.search(rf"\b{name}\(", sources):
-                yield f"docs/ARCHITECTURE.md: {name} is in no file that its row links"
+                yield f"docs/internals/architecture.md: {name} is in no file that its row links"
 
 
 def broken_code(root: pathlib.Path) -> Iterator[str]:
     examples = [file.read_text() for file in sorted((root / "examples").glob("*.c"))]
-    page = (root / "docs/CLIENT.md").read_text()
+    page = (root / "docs/using/client.md").read_text()
     for code in re.findall(r"^```c\n(.*?)^```$", page, re.M | re.S):
         if not any(code in example for example in examples):
-            yield f"docs/CLIENT.md: no example has this code: {code.splitlines()[0].strip()}"
+            yield f"docs/using/client.md: no example has this code: {code.splitlines()[0].strip()}"
 
 
 def broken_messages(root: pathlib.Path) -> Iterator[str]:
     """Messages stand in the first column; "..." is what differs."""
-    page = (root / "docs/OPERATIONS.md").read_text().partition("## Messages\n")[2]
+    page = (root / "docs/operating/operations.md").read_text().partition("## Messages\n")[2]
     sources = "".join(path.read_text(errors="replace") for top in ("include", "engine", "drivers", "tools")
                       for path in sorted((root / top).rglob("*.[ch]")))
     sources = re.sub(r'"\s*\\?\s*\n\s*"', "", sources)  # literals on several lines
     for first in re.findall(r"^\| (.*?) \|", page.partition("\n## ")[0], re.M):
         for message in re.findall(r"`([^`]+)`", first):
             if any(part.strip() not in sources for part in message.split("...")):
-                yield f"docs/OPERATIONS.md: no source has the message {message}"
+                yield f"docs/operating/operations.md: no source has the message {message}"
 
 
 def broken_commands(root: pathlib.Path) -> Iterator[str]:
@@ -136,17 +136,17 @@ def self_test() -> int:
     with tempfile.TemporaryDirectory() as folder:
         root = pathlib.Path(folder)
         for name, text in {
-            "README.md": "[a](docs/CONCEPTS.md#words) [b](gone.md) [c](docs/CONCEPTS.md#gone)\n"
+            "README.md": "[a](docs/internals/rules.md#words) [b](gone.md) [c](docs/internals/rules.md#gone)\n"
                          "```\n[not a link](nowhere.md)\n```\n## Figures\n| 1,286 | 2.97 |\n",
             "docs/reference/performance.md": "| 1,286 |\n",
-            "docs/CONCEPTS.md": "# Words\n| [1. One](#words) | `engine/a.c`, `engine/b.c` "
+            "docs/internals/rules.md": "# Words\n| [1. One](#words) | `engine/a.c`, `engine/b.c` "
                                 "| `known`, `unknown` |\n",
             "engine/base/mutant.h": 'X(known, "")\n',
             "engine/a.c": "/* rule 1 */ /* rules 1 and 7 */\nint a_step(void);\n",
-            "docs/ARCHITECTURE.md": "| [a](../engine/a.c) | `a_step`, `a_gone` |\n",
-            "docs/CLIENT.md": "```c\n    a();\n```\n```c\n    b();\n```\n",
+            "docs/internals/architecture.md": "| [a](../engine/a.c) | `a_step`, `a_gone` |\n",
+            "docs/using/client.md": "```c\n    a();\n```\n```c\n    b();\n```\n",
             "examples/a.c": "{\n    a();\n}\n",
-            "docs/OPERATIONS.md": "## Messages\n| `disk ... is full` | a |\n| `disk is lost` | `b` |\n"
+            "docs/operating/operations.md": "## Messages\n| `disk ... is full` | a |\n| `disk is lost` | `b` |\n"
                                   "## Repair\n| `c` | d |\n",
             "CONTRIBUTING.md": "```\ntools/a.c --all\n```\n",
             "tools/a.c": 'say("disk %d "\n    "is full");\n',

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Checks who includes whom, as docs/ARCHITECTURE.md draws it.
+"""Checks who includes whom, as docs/internals/architecture.md draws it.
 
     node -> {control, replication, client} -> {cluster, raft, services} -> {placement, shared, kv}
     -> {link, ring} -> {storage, seal} -> wire -> base

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Members of two releases, and the rules by which the level rises (docs/PROTOCOL.md, "Levels").
+ * Members of two releases, and the rules by which the level rises (docs/reference/protocol.md,
+ * "Levels").
  */
 #include <string.h>
 

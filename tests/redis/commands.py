@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""docs/REDIS.md names each command that torc-redis has, and no other.
+"""docs/using/redis.md names each command that torc-redis has, and no other.
 
 usage: commands.py TORC-REDIS REDIS.md
 """

@@ -29,6 +29,6 @@ test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [tor
   suite: ['cluster', 'lab'], timeout: 120)
 test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,
   depends: [torc_redis, executable('without-pwait2', 'without_pwait2.c', c_args: '-D_GNU_SOURCE')])
-test('unit-redis-doc', python, args: [files('commands.py'), torc_redis.full_path(), files('../../docs/REDIS.md')],
+test('unit-redis-doc', python, args: [files('commands.py'), torc_redis.full_path(), files('../../docs/using/redis.md')],
   depends: torc_redis, suite: 'unit')
 test('unit-redis-settings', python, args: [files('settings.py'), torc_redis.full_path()], depends: torc_redis, suite: 'unit')

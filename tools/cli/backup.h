@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Backup files, as docs/STORAGE.md describes them: written block by block, and read to verify or
- * restore them.
+ * Backup files, as docs/reference/storage.md describes them: written block by block, and read to
+ * verify or restore them.
  *
  *   head | bucket ... | records or gap ... | end
  */

@@ -284,7 +284,7 @@ const struct cli_verb cli_verbs_account[] = {
             "account's password for torc-redis and the status page.\n\nAll commands but list need "
             "the cluster's key file (torc help key). A change is in force on all nodes that are up "
             "when the command ends. Accounts keep nobody out until the nodes' key files say "
-            "protect: sign or encrypt. docs/SECURITY.md has the rules.",
+            "protect: sign or encrypt. docs/operating/security.md has the rules.",
         .words = CLI_ITEMS({"add", "make an account, and print its file"},
             {"list", "show the accounts; one without the admin right sees only itself"},
             {"renew", "give an account a new secret and print its file; the former one is refused"},

@@ -223,7 +223,8 @@ const struct cli_verb cli_verbs_key[] = {
                 "their torc.yaml, and read it again when it changes. Programs with libtorc, torc "
                 "and torc-redis read the file that the environment variable TORC_KEYS names; torc "
                 "reads " CLI_KEYS_DEFAULT " without it, if this user may.\n\n"
-                "docs/SECURITY.md says what signatures protect, and how a running cluster gets "
+                "docs/operating/security.md says what signatures protect, and how a running "
+                "cluster gets "
                 "them.",
         .words = CLI_ITEMS({"new", "make the file, or add the next key to it"},
             {"show", "print the file's protect setting, and a fingerprint of each key"},

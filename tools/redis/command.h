@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The kinds of commands. commands.c has the table of all of them. Arity checks, the answers to
- * COMMAND, torc-redis --help and the list in docs/REDIS.md follow from it.
+ * COMMAND, torc-redis --help and the list in docs/using/redis.md follow from it.
  */
 #ifndef REDIS_COMMAND_H
 #define REDIS_COMMAND_H

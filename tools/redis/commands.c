@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The table of all commands, by name. docs/REDIS.md has the same list: tests/redis/commands.py
- * compares them.
+ * The table of all commands, by name. docs/using/redis.md has the same list:
+ * tests/redis/commands.py compares them.
  */
 #include "tools/redis/commands.h"
 

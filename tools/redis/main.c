@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * torc-redis: lets programs that know Redis use a torc cluster (docs/REDIS.md).
+ * torc-redis: lets programs that know Redis use a torc cluster (docs/using/redis.md).
  */
 #include <errno.h>
 #include <signal.h>

@@ -6,7 +6,8 @@
  * acknowledges and applies entries like a full member.
  *
  * The snapshot may be a delta: what changed since the joiner's state. For any other snapshot, the
- * joiner first clears its state. docs/MEMBERSHIP.md has a table of the states (enum vnode_join).
+ * joiner first clears its state. docs/internals/membership.md has a table of the states (enum
+ * vnode_join).
  */
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Sessions as they travel in snapshots and lie on disk: docs/PROTOCOL.md, "Parts of a snapshot".
+ * Sessions as they travel in snapshots and lie on disk: docs/reference/protocol.md, "Parts of a
+ * snapshot".
  */
 #ifndef SESSION_SESSION_RECORD_H
 #define SESSION_SESSION_RECORD_H

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""torc log upon data directories that this test writes itself, by docs/STORAGE.md.
+"""torc log upon data directories that this test writes itself, by docs/reference/storage.md.
 
 usage: torc_log.py TORC
 """

@@ -61,7 +61,8 @@ static const struct torc_command usual = {.operation = KV_PUT,
     .expiry_ms = 5000,
     .bucket = 2};
 
-/* Members of two releases compare their sums. The number was computed from docs/PROTOCOL.md. */
+/* Members of two releases compare their sums. The number was computed from
+ * docs/reference/protocol.md. */
 static void the_function_never_changes(void **state)
 {
     (void)state;

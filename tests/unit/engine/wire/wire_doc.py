@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Do the tables of docs/PROTOCOL.md and docs/STORAGE.md agree with the structs and reasons in the headers?
+"""Do the tables of docs/reference/protocol.md and docs/reference/storage.md agree with the structs and reasons in the headers?
 
 usage: wire_doc.py ROOT
 
@@ -55,8 +55,8 @@ def compare(what, real, told):
 
 def main():
     root = Path(sys.argv[1])
-    document = (root / "docs/PROTOCOL.md").read_text()
-    told = tables(document + (root / "docs/STORAGE.md").read_text())
+    document = (root / "docs/reference/protocol.md").read_text()
+    told = tables(document + (root / "docs/reference/storage.md").read_text())
     faults, count, size = [], 0, {}
     for header in HEADERS:
         for name, fields in structs((root / header).read_text(), size).items():
