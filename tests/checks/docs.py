@@ -143,7 +143,7 @@ def self_test() -> int:
                                 "| `known`, `unknown` |\n",
             "engine/base/mutant.h": 'X(known, "")\n',
             "engine/a.c": "/* rule 1 */ /* rules 1 and 7 */\nint a_step(void);\n",
-            "docs/internals/architecture.md": "| [a](../engine/a.c) | `a_step`, `a_gone` |\n",
+            "docs/internals/architecture.md": "| [a](../../engine/a.c) | `a_step`, `a_gone` |\n",
             "docs/using/client.md": "```c\n    a();\n```\n```c\n    b();\n```\n",
             "examples/a.c": "{\n    a();\n}\n",
             "docs/operating/operations.md": "## Messages\n| `disk ... is full` | a |\n| `disk is lost` | `b` |\n"
