@@ -9,8 +9,8 @@
 node: 1                       # id of the member that this node is; the only key that differs between nodes
 data_dir: /var/lib/torc       # default: none; directory for logs, which no other node may use
 services: []                  # default; services of your own, as shared objects: [/usr/lib/torc/visits.so] (docs/using/services.md)
-http: 127.0.0.1:7400          # default: none; a page, metrics and health checks over HTTP (docs/operating/operations.md); port: 7400 by default
-http_login: optional          # default; required: the page and the metrics are only for accounts (docs/operating/operations.md)
+http: 127.0.0.1:7400          # default: none; a page, metrics and health checks over HTTP (docs/operating/monitoring.md); port: 7400 by default
+http_login: optional          # default; required: the page and the metrics are only for accounts (docs/operating/monitoring.md)
 idle: adaptive                # default; poll: workers never sleep, and each needs a processor of its own
 
 cluster:                      # the same on all nodes, with members in the same order

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# Alerts for a torc cluster whose nodes Prometheus reads as job "torc" (docs/operating/operations.md, "Monitoring").
+# Alerts for a torc cluster whose nodes Prometheus reads as job "torc" (docs/operating/monitoring.md).
 groups:
   - name: torc
     rules:

@@ -6,7 +6,7 @@ Every relative link leads to a file and, where it names one, to a heading of tha
 file and planted bug in the table of rules (docs/internals/rules.md) exists. Every "rule N" in the
 sources is in that table. Every function in a table of docs/internals/architecture.md is in a source file that
 its row links. The C code in docs/using/client.md is in an example, which a test compiles and runs. Every
-message that docs/operating/operations.md explains is in the sources. README.md has no figure that
+message that docs/operating/troubleshooting.md explains is in the sources. README.md has no figure that
 docs/reference/performance.md lacks.
 
 usage: docs.py ROOT | docs.py --self-test
@@ -91,14 +91,14 @@ def broken_code(root: pathlib.Path) -> Iterator[str]:
 
 def broken_messages(root: pathlib.Path) -> Iterator[str]:
     """Messages stand in the first column; "..." is what differs."""
-    page = (root / "docs/operating/operations.md").read_text().partition("## Messages\n")[2]
+    page = (root / "docs/operating/troubleshooting.md").read_text().partition("## Messages\n")[2]
     sources = "".join(path.read_text(errors="replace") for top in ("include", "engine", "drivers", "tools")
                       for path in sorted((root / top).rglob("*.[ch]")))
     sources = re.sub(r'"\s*\\?\s*\n\s*"', "", sources)  # literals on several lines
     for first in re.findall(r"^\| (.*?) \|", page.partition("\n## ")[0], re.M):
         for message in re.findall(r"`([^`]+)`", first):
             if any(part.strip() not in sources for part in message.split("...")):
-                yield f"docs/operating/operations.md: no source has the message {message}"
+                yield f"docs/operating/troubleshooting.md: no source has the message {message}"
 
 
 def broken_commands(root: pathlib.Path) -> Iterator[str]:
@@ -140,14 +140,14 @@ def self_test() -> int:
                          "```\n[not a link](nowhere.md)\n```\n## Figures\n| 1,286 | 2.97 |\n",
             "docs/reference/performance.md": "| 1,286 |\n",
             "docs/internals/rules.md": "# Words\n| [1. One](#words) | `engine/a.c`, `engine/b.c` "
-                                "| `known`, `unknown` |\n",
+                                       "| `known`, `unknown` |\n",
             "engine/base/mutant.h": 'X(known, "")\n',
             "engine/a.c": "/* rule 1 */ /* rules 1 and 7 */\nint a_step(void);\n",
             "docs/internals/architecture.md": "| [a](../../engine/a.c) | `a_step`, `a_gone` |\n",
             "docs/using/client.md": "```c\n    a();\n```\n```c\n    b();\n```\n",
             "examples/a.c": "{\n    a();\n}\n",
-            "docs/operating/operations.md": "## Messages\n| `disk ... is full` | a |\n| `disk is lost` | `b` |\n"
-                                  "## Repair\n| `c` | d |\n",
+            "docs/operating/troubleshooting.md": "## Messages\n| `disk ... is full` | a |\n| `disk is lost` | `b` |\n"
+                                                 "## Repair\n| `c` | d |\n",
             "CONTRIBUTING.md": "```\ntools/a.c --all\n```\n",
             "tools/a.c": 'say("disk %d "\n    "is full");\n',
         }.items():

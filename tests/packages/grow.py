@@ -3,7 +3,7 @@
 """usage: grow.py TORCD TORC ROOT
 
 The configuration of the package torc-server: it serves its machine at once, keeps its data over a restart, and grows
-to three nodes as docs/operating/operations.md says ("From one node to three"). Needs a network of its own.
+to three nodes as docs/operating/install.md says ("From one node to three"). Needs a network of its own.
 """
 import json
 import pathlib

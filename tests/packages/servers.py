@@ -4,7 +4,7 @@
 
 Three servers with systemd, each a container made from the folder DEBIAN. That is a bare Debian with systemd, the
 packages in /packages, and what they depend on in apt's cache. An operator installs them and follows
-docs/operating/operations.md, "From one node to three". An application that knows only Redis runs while nodes fail, and must
+docs/operating/install.md, "From one node to three". An application that knows only Redis runs while nodes fail, and must
 notice nothing. Needs root, systemd-nspawn and python3-redis. The containers have a network of their own.
 """
 import contextlib

@@ -92,7 +92,7 @@ const char *status_explain(const struct cli_item *item, const char *name);
     "some nodes have the data of another cluster of this name, and are kept apart. One of the "    \
     "two "                                                                                         \
     "was formed from empty data_dirs: is a volume not mounted? See \"Two histories\" in "          \
-    "OPERATIONS.md"
+    "troubleshooting.md"
 
 /* Writes why there is no leader, and what to do, as one line without a newline. */
 #define STATUS_TEXT_BYTES 512u

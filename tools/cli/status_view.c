@@ -104,7 +104,7 @@ void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES])
         if (votes < needed)
             add(&line,
                 "%zu of %zu voters are needed, and only %zu can still vote: see \"When no "
-                "leader is left\" in OPERATIONS.md",
+                "leader is left\" in troubleshooting.md",
                 needed, voters, votes);
         else if (votes - away < needed)
             add(&line, "start %s: %zu of %zu voters are needed", away == 1 ? "it" : "them", needed,

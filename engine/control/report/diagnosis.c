@@ -16,7 +16,7 @@ static const char *fault_text(enum peer_fault fault)
     case PEER_OTHER_HISTORY:
         return " has the data of another cluster of this name, so the two are kept apart. One was "
                "formed from empty data_dirs: is a volume not mounted? See \"Two histories\" in "
-               "OPERATIONS.md";
+               "troubleshooting.md";
     case PEER_OTHER_CONFIG:
         return " has another cluster configuration: the cluster section must be the same on every "
                "node, and its service must have the same revision";
