@@ -243,7 +243,7 @@ bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_
         .hash = (uint8_t)bucket->hash,
         .differs = differs(first, bucket),
         .eviction = bucket->eviction != TORC_EVICTION_NONE,
-        .policy = (unsigned)bucket->eviction > 1 ? (uint8_t)bucket->eviction : 0,
+        .policy = bucket->eviction > TORC_EVICTION_EXPIRING_FIRST ? (uint8_t)bucket->eviction : 0,
         .partitions = bucket->partitions,
         .replicas = bucket->replicas,
         .ttl_ms = bucket->ttl_ms,

@@ -127,17 +127,16 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
     json_decref(options);
 }
 
-/* Asks the leader. A cluster below the level of the eviction policy gets the first one instead. */
+/* Asks the leader. A cluster below the level of the eviction policy gets expiring-first. */
 static int request(const struct restore_buckets *buckets, enum torc_bucket_verb verb,
     struct torc_bucket_info *wanted, uint32_t fields, struct torc_changed *result)
 {
     const uint64_t timeout_ns = buckets->cli->timeout_ns;
     const int code =
         torc_client_bucket_change(buckets->client, verb, wanted, fields, timeout_ns, result);
-    if (code != -TORC_EREFUSED || (unsigned)wanted->eviction <= 1 ||
-        client_ring_table(buckets->client)->level != 0)
+    if (code != -TORC_EREFUSED || result->status != TORC_STATUS_UPGRADE)
         return code;
-    wanted->eviction = (enum torc_eviction)1;
+    wanted->eviction = TORC_EVICTION_EXPIRING_FIRST;
     return torc_client_bucket_change(buckets->client, verb, wanted, fields, timeout_ns, result);
 }
 
