@@ -172,13 +172,19 @@ static void take_probe(void *context, const struct torc_scanned *scanned)
         *(uint8_t *)context = BACKUP_UNCONFIRMED;
 }
 
-/* False if the ring says that the partition has no replica, in the client's bucket. */
+/* False if the ring says that no replica of this partition of the client's bucket is up. */
 static bool has_replica(const struct torc_client *client, uint32_t partition)
 {
     const struct ring *ring = client_ring_table(client);
     const struct ring_bucket *bucket =
         ring_bucket_find(ring->bucket, ring->buckets, client->bucket);
-    return bucket != NULL && ring->chain_length[ring->class[bucket->class].first + partition] != 0;
+    if (bucket == NULL)
+        return false;
+    const uint32_t place = ring->class[bucket->class].first + partition;
+    for (uint32_t i = 0; i < ring->chain_length[place]; i++)
+        if (ring_member_serves(ring->member[ring_chain(ring, place)[i].member].state))
+            return true;
+    return false;
 }
 
 bool backup_replicas(struct backup_group *group)
