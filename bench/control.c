@@ -149,7 +149,8 @@ static void drain_tenth(struct cluster *cluster)
     while (leader_now(cluster)->consensus.inflight != 0)
         tick(cluster);
     time_text(cluster, "torc cluster plan", staged_write);
-    if (staged_commit(leader_now(cluster), leader_now(cluster)->staged.number) != STAGED_PROPOSED)
+    if (staged_commit(leader_now(cluster), leader_now(cluster)->staged.number, false) !=
+        STAGED_PROPOSED)
         die("the plan is refused");
     run_for(cluster, "a tenth is drained", 5 * cluster->heartbeat_ns);
     time_text(cluster, "torc transfers", transfers_text_write);
