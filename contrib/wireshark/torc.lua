@@ -25,9 +25,8 @@ local frame_types = {
 local operations = {
     [1] = "SESSION_OPEN", [2] = "SESSION_CLOSE", [3] = "NOOP", [4] = "TIME", [5] = "DIGEST", [6] = "DIVIDE",
     [7] = "LIMITS", [8] = "HOLD", [9] = "COMMIT", [10] = "VOID", [11] = "END", [12] = "CLEAR", [13] = "CLOCK",
-    [16] = "PUT",
-    [17] = "DELETE", [18] = "CAS", [19] = "ADD", [20] = "EXPIRE", [128] = "GET", [129] = "LOOK", [240] = "SCAN",
-    [241] = "VERDICT", [242] = "DOUBTS",
+    [16] = "PUT", [17] = "DELETE", [18] = "CAS", [19] = "ADD", [20] = "EXPIRE", [128] = "GET", [129] = "LOOK",
+    [240] = "SCAN", [241] = "VERDICT", [242] = "DOUBTS",
 }
 local statuses = {
     [0] = "OK", [1] = "NOT_FOUND", [2] = "MISMATCH", [3] = "FULL", [4] = "INVALID", [5] = "BUSY",
