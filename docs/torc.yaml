@@ -6,7 +6,7 @@
 # Keys, units and words may be in capital or small letters. Keys may have - instead of _.
 # A file may have 1 MiB, 32 levels of nesting, 256 anchors and 16,384 references to them.
 
-node: 1                       # id of the member that this node is; the only key that differs between nodes
+node: 1                       # id of the member that this node is; differs on each node
 data_dir: /var/lib/torc       # default: none; directory for logs, which no other node may use
 services: []                  # default; services of your own, as shared objects: [/usr/lib/torc/visits.so] (docs/using/services.md)
 http: 127.0.0.1:7400          # default: none; a page, metrics and health checks over HTTP (docs/operating/monitoring.md); port: 7400 by default
@@ -17,7 +17,7 @@ cluster:                      # the same on all nodes, with members in the same 
   name: lab                   # letters, digits, . _ -; nodes with another name belong to another cluster
   partitions: 64              # 1 to 65536; cannot be changed later
   replicas: 3                 # 1 to 8: replicas of each partition
-  service: kv                 # default: the key-value store; or the name of one of services: has the keys of the bucket default; cannot be changed later
+  service: kv                 # default: the key-value store; or the name of one of services, which then serves the bucket default; cannot be changed later
   hash: xxh3                  # default; or sha1: the hash that assigns keys to partitions
   claim: spread               # default; blocks: each node gets neighbouring partitions
   window: 256                 # default; writes of one partition in progress; a power of two
@@ -26,7 +26,7 @@ cluster:                      # the same on all nodes, with members in the same 
   session_idle: 60s           # default; a client that is idle for this long loses its session; after 2 s if another client needs one
   durability: memory          # default; disk: a write is answered when all replicas have synced it
   membership: live            # default; static: no members will be added, so each node reserves memory only for its share
-  voters: 3                   # 1, 3, 5 or 7: how many of the first members elect the leader; default: 1, 3 or 5, by the number of members
+  voters: 3                   # 1, 3, 5 or 7: how many members elect the leader; default: 1, 3 or 5, by the number of members
   on_loss: wait               # default; empty: a partition that lost all its replicas starts empty; not with durability: disk
   min_members: 1              # default; partitions with fewer replicas refuse writes
   heartbeat: 40ms             # default: a tenth of lease; after 10 to 20 without a leader, another one is elected
@@ -47,7 +47,7 @@ memory:
   kv: 64MiB                   # default; for keys and values of this node; may differ between nodes. `torc check`
                               # shows what the node needs altogether
   log: 16MiB                  # default; for each worker: writes that are still in progress
-  partitions: 0               # default; partitions that this node can take of buckets with other replicas, hash,
+  partitions: 0               # default; partitions that this node can hold of buckets with other replicas, hash,
                               # durability or service than the cluster's, or that evict; each costs about 90 KiB.
                               # With a data_dir the node then writes logs, as the section disk says
 
@@ -73,6 +73,6 @@ net:
     gateway: 10.77.0.254      # default: none; router to other subnets
     vlan: 0                   # default: untagged; or 1 to 4094
 
-tls:                          # default: none; with it, `http` takes HTTPS only. The files are read again when they change
+tls:                          # default: none; with it, `http` accepts only HTTPS. The files are read again when they change
   certificate: /etc/torc/tls/chain.pem  # certificates as PEM, the node's first
   key: /etc/torc/tls/key.pem  # their private key as PEM, without a passphrase
