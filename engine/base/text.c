@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/base/text.h"
 
+#include <stdbool.h>
 #include <string.h>
 
 #include "engine/base/assert.h"
@@ -60,4 +61,46 @@ void text_add_address(struct text *text, uint32_t ip, uint16_t port)
         text_add_char(text, shift > 0 ? '.' : ':');
     }
     text_add_number(text, port);
+}
+
+static void add_formatted(struct text *text, const char *format, va_list arguments)
+{
+    for (const char *at = format; *at != 0; at++) {
+        if (*at != '%') {
+            text_add_char(text, *at);
+            continue;
+        }
+        const bool is_long = at[1] == 'l';
+        at += is_long ? 2 : 1;
+        TORC_ASSERT(*at == 's' || *at == 'u');
+        if (*at == 's')
+            text_add(text, va_arg(arguments, const char *));
+        else if (is_long)
+            text_add_number(text, va_arg(arguments, unsigned long));
+        else
+            text_add_number(text, (uint32_t)va_arg(arguments, unsigned));
+    }
+}
+
+void text_format(struct text *text, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    add_formatted(text, format, arguments);
+    va_end(arguments);
+}
+
+void text_print_list(char *buffer, size_t bytes, const char *format, va_list arguments)
+{
+    struct text text;
+    text_init(&text, buffer, bytes);
+    add_formatted(&text, format, arguments);
+}
+
+void text_print(char *buffer, size_t bytes, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    text_print_list(buffer, bytes, format, arguments);
+    va_end(arguments);
 }

@@ -6,6 +6,7 @@
 #ifndef BASE_TEXT_H
 #define BASE_TEXT_H
 
+#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,5 +26,15 @@ void text_add_field(struct text *text, const char *name, uint64_t number);
 void text_add_line(struct text *text, const char *name, uint64_t number);
 /* 127.0.0.1:7400 */
 void text_add_address(struct text *text, uint32_t ip, uint16_t port);
+
+/* Lets the compiler check the arguments. The format is the function's parameter of that number. */
+#define FORMAT_AT(number) __attribute__((format(printf, number, number + 1)))
+
+/* Appends like printf. The only conversions are %s, %u and %lu, which takes a uint64_t. */
+FORMAT_AT(2) void text_format(struct text *text, const char *format, ...);
+
+/* Replace the content of the buffer, like snprintf and vsnprintf. */
+FORMAT_AT(3) void text_print(char *buffer, size_t bytes, const char *format, ...);
+void text_print_list(char *buffer, size_t bytes, const char *format, va_list arguments);
 
 #endif

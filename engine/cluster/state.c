@@ -10,8 +10,11 @@ void state_create(struct state *state, struct arena *arena, uint32_t partitions,
     uint16_t members)
 {
     uint16_t stride = (uint16_t)(replicas + 2);
-    *state = (struct state){
-        .places_max = partitions, .replicas_max = replicas, .slots_max = members, .stride = stride};
+    *state = (struct state){.classes = 1,
+        .places_max = partitions,
+        .replicas_max = replicas,
+        .slots_max = members,
+        .stride = stride};
     state->member = ARENA_ARRAY(arena, struct state_member, members);
     state->chain = ARENA_ARRAY(arena, struct state_chain, partitions);
     state->replica = ARENA_ARRAY(arena, struct ring_replica, (size_t)partitions * stride);
@@ -60,32 +63,26 @@ const char *state_form_fault(const struct state *state, const struct command_for
 
 void state_shape_set(struct state *state, const struct command_form *form)
 {
-    state->shape = (struct state_shape){.cluster = form->cluster,
-        .config_hash = form->config_hash,
+    state->cluster = form->cluster;
+    state->config_hash = form->config_hash;
+    state->members_max = form->members_max;
+    state->claim = form->claim;
+    state->class[0] = (struct ring_class){.number = form->class_number,
         .partitions = form->partitions,
-        .replicas = form->replicas,
-        .members_max = form->members_max,
+        .replicas = (uint8_t)form->replicas,
         .hash = form->hash,
-        .claim = form->claim,
-        .on_loss = form->on_loss,
+        .service = "kv",
+        .session_window = form->session_window,
+        .sessions = form->sessions,
+        .window = form->window,
+        .kv_blocks = form->kv_blocks,
+        .kv_first = form->kv_blocks,
+        .session_idle_ms = form->session_idle_ms,
         .min_members = form->min_members,
-        .class = {.number = form->class_number,
-            .partitions = form->partitions,
-            .replicas = (uint8_t)form->replicas,
-            .hash = form->hash,
-            .service = "kv",
-            .session_window = form->session_window,
-            .sessions = form->sessions,
-            .window = form->window,
-            .kv_blocks = form->kv_blocks,
-            .kv_first = form->kv_blocks,
-            .session_idle_ms = form->session_idle_ms,
-            .min_members = form->min_members,
-            .durability = form->durability,
-            .on_loss =
-                form->on_loss == COMMAND_LOSS_EMPTY ? RING_ON_LOSS_EMPTY : RING_ON_LOSS_WAIT}};
+        .durability = form->durability,
+        .on_loss = form->on_loss == COMMAND_LOSS_EMPTY ? RING_ON_LOSS_EMPTY : RING_ON_LOSS_WAIT};
     state->places = form->partitions;
-    state->more = 0;
+    state->classes = 1;
     state->formed = true;
 }
 
@@ -106,7 +103,7 @@ static void form_apply(
     }
     state_shape_set(state, form);
     if (form->head.count != 0)
-        memcpy(state->shape.class.service, form + 1, sizeof(struct command_service));
+        memcpy(state->class[0].service, form + 1, sizeof(struct command_service));
     state_bucket_first(state);
     for (uint32_t p = 0; p < form->partitions; p++)
         state->chain[p] = (struct state_chain){.epoch = 1, .lost = STATE_NO_SLOT};
@@ -116,27 +113,23 @@ static void form_apply(
 static void tune_apply(
     struct state *state, const struct command_tune *tune, struct state_result *result)
 {
-    if (tune->min_members < 1 || tune->min_members > state->shape.replicas) {
+    if (tune->min_members < 1 || tune->min_members > state->class[0].replicas) {
         state_refuse(
             result, TORC_STATUS_INVALID, "min_members must be from 1 to the number of replicas");
         return;
     }
-    result->ring = state->shape.min_members != tune->min_members;
-    state->shape.min_members = tune->min_members;
-    state->shape.class.min_members = tune->min_members;
+    result->ring = state->class[0].min_members != tune->min_members;
+    state->class[0].min_members = tune->min_members;
 }
 
 static void quota_apply(
     struct state *state, const struct command_quota *quota, struct state_result *result)
 {
-    struct ring_class *class = quota->class_number == 0 ? &state->shape.class
-                               : quota->class_number <= state->more
-                                   ? &state->other[quota->class_number - 1]
-                                   : NULL;
-    if (class == NULL || quota->kv_blocks == 0) {
+    if (quota->class_number >= state->classes || quota->kv_blocks == 0) {
         state_refuse(result, TORC_STATUS_INVALID, "no class has that number, or the quota is 0");
         return;
     }
+    struct ring_class *class = &state->class[quota->class_number];
     result->ring = class->kv_blocks != quota->kv_blocks;
     class->kv_blocks = quota->kv_blocks;
 }

@@ -74,17 +74,6 @@ struct state_chain {
     uint16_t lost;      /* slot of the last full member of a chain without one, or STATE_NO_SLOT */
 };
 
-/* What the cluster was formed with: its first class, and what all have in common. */
-struct state_shape {
-    uint64_t cluster;
-    uint64_t config_hash;
-    uint32_t partitions;
-    uint16_t replicas;
-    uint16_t members_max;
-    uint8_t hash, claim, on_loss, min_members;
-    struct ring_class class; /* class 0, whole */
-};
-
 /* Limits on transfers, as in struct wire_transfer_limits. Each is 1 + what an operator set; 0: the
  * default. */
 struct COMMAND_PACKED state_transfers {
@@ -94,11 +83,13 @@ struct COMMAND_PACKED state_transfers {
 };
 
 struct state {
-    struct state_shape shape; /* once formed */
-    uint32_t places;          /* partitions of all classes: that many chains there are */
-    uint16_t more;            /* classes beside class 0 */
-    struct ring_class other[RING_CLASSES_MAX - 1]; /* [more] class 1 and so on */
-    uint32_t places_max;                           /* of all classes: what there is memory for */
+    uint64_t cluster, config_hash; /* these four are as the cluster was formed */
+    uint16_t members_max;
+    uint8_t claim;    /* enum torc_claim */
+    uint16_t classes; /* at least 1; class 0 has no partitions until the cluster is formed */
+    struct ring_class class[RING_CLASSES_MAX];
+    uint32_t places;     /* partitions of all classes: that many chains there are */
+    uint32_t places_max; /* what there is memory for */
     uint16_t replicas_max;
     uint16_t slots_max;
     bool formed, claimed;

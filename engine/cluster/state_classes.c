@@ -8,39 +8,33 @@
 #include "engine/cluster/state_internal.h"
 #include "engine/ring/table.h"
 
-/* The class must exist. */
-static const struct ring_class *class_at(const struct state *state, uint32_t number)
-{
-    return number == 0 ? &state->shape.class : &state->other[number - 1];
-}
-
 const struct ring_class *state_class(const struct state *state, uint32_t number)
 {
-    return number <= state->more ? class_at(state, number) : NULL;
+    return number < state->classes ? &state->class[number] : NULL;
 }
 
 const struct ring_class *state_class_of(const struct state *state, uint32_t place)
 {
-    uint32_t number = 0;
+    const struct ring_class *class = state->class;
     TORC_ASSERT(place < state->places);
-    while (place - class_at(state, number)->first >= class_at(state, number)->partitions)
-        number++;
-    return class_at(state, number);
+    while (place - class->first >= class->partitions)
+        class += 1;
+    return class;
 }
 
 uint16_t state_max_replicas(const struct state *state)
 {
     uint16_t max = 0;
-    for (uint16_t i = 0; i <= state->more; i++)
-        max = class_at(state, i)->replicas > max ? class_at(state, i)->replicas : max;
+    for (uint16_t i = 0; i < state->classes; i++)
+        max = state->class[i].replicas > max ? state->class[i].replicas : max;
     return max;
 }
 
 uint16_t state_min_members(const struct state *state)
 {
     uint16_t max = 0;
-    for (uint16_t i = 0; i <= state->more; i++)
-        max = class_at(state, i)->min_members > max ? class_at(state, i)->min_members : max;
+    for (uint16_t i = 0; i < state->classes; i++)
+        max = state->class[i].min_members > max ? state->class[i].min_members : max;
     return max;
 }
 
@@ -97,7 +91,7 @@ static void claim_spread(struct state *state, uint32_t partitions, uint16_t repl
 {
     uint32_t tails[TORC_NODES_MAX] = {0};
     bool turned[TORC_NODES_MAX] = {false};
-    if (replicas != 3 || state->shape.claim != TORC_CLAIM_SPREAD)
+    if (replicas != 3 || state->claim != TORC_CLAIM_SPREAD)
         return;
     for (uint32_t p = 0; p < partitions; p++) {
         struct ring_replica *row = &state->row[(size_t)p * replicas];
@@ -133,8 +127,8 @@ static void claim_class(struct state *state, const struct ring_class *class, con
     uint16_t turned[TORC_NODES_MAX];
     for (uint16_t i = 0; i < up; i++)
         turned[i] = slot[(i + class->number) % up];
-    ring_claim(state->shape.claim, partitions, up, replicas, state->owner);
-    ring_chains(state->shape.claim, state->owner, partitions, up, replicas, state->row);
+    ring_claim(state->claim, partitions, up, replicas, state->owner);
+    ring_chains(state->claim, state->owner, partitions, up, replicas, state->row);
     if (spreads)
         claim_spread(state, partitions, replicas);
     claim_place(state, turned, partitions, replicas);
@@ -161,9 +155,9 @@ void state_apply_claim(
         state_refuse(result, TORC_STATUS_MISMATCH, "no member is up that could hold partitions");
         return;
     }
-    for (uint16_t i = 0; i <= state->more; i++)
+    for (uint16_t i = 0; i < state->classes; i++)
         claim_class(
-            state, class_at(state, i), slot, up, claim->count >= COMMAND_CLAIM_SPREADS, result);
+            state, &state->class[i], slot, up, claim -> count >= COMMAND_CLAIM_SPREADS, result);
     state->claimed = true;
     if (command_level(claim) > state->level)
         state->level = command_level(claim);
@@ -174,8 +168,8 @@ void state_apply_claim(
 /* The class that a command describes. */
 static struct ring_class class_of(const struct state *state, const struct command_class *command)
 {
-    struct ring_class class = state->shape.class; /* limits that all have in common */
-    class.number = state->more + 1u;
+    struct ring_class class = state->class[0]; /* limits that all have in common */
+    class.number = state->classes;
     class.partitions = command->partitions;
     class.replicas = command->replicas;
     class.hash = command->hash;
@@ -190,7 +184,7 @@ static struct ring_class class_of(const struct state *state, const struct comman
 
 const char *state_class_fault(const struct state *state, const struct ring_class *class)
 {
-    struct ring_class shaped = state->shape.class; /* limits that all have in common */
+    struct ring_class shaped = state->class[0]; /* limits that all have in common */
     shaped.partitions = class->partitions;
     shaped.replicas = class->replicas;
     shaped.hash = class->hash;
@@ -205,7 +199,7 @@ const char *state_class_fault(const struct state *state, const struct ring_class
         return "min_members must be from 1 to the number of replicas";
     if (class->kv_blocks == 0)
         return "the memory limit of the partitions must not be 0";
-    if (state->more + 1u >= RING_CLASSES_MAX)
+    if (state->classes == RING_CLASSES_MAX)
         return "the cluster has 64 groups of buckets with partitions of their own, the maximum: "
                "use the settings of an existing bucket";
     if (class->replicas > state->replicas_max ||
@@ -230,12 +224,12 @@ void state_apply_class(
         state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
         return;
     }
-    if (command->number != state->more + 1u && !MUTANT(class_twice)) {
+    if (command->number != state->classes && !MUTANT(class_twice)) {
         state_refuse(result, TORC_STATUS_MISMATCH,
             "another bucket got partitions at the same time: try again");
         return;
     }
-    state->other[state->more++] = class;
+    state->class[state->classes++] = class;
     state->places += class.partitions;
     for (uint32_t p = class.first; p < state->places; p++)
         state->chain[p] = (struct state_chain){.epoch = state->epoch + 1, .lost = STATE_NO_SLOT};

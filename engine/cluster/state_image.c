@@ -95,9 +95,9 @@ static size_t rows_bytes(uint16_t slots, uint32_t classes, uint32_t buckets)
 
 size_t state_image_bytes(const struct state *state)
 {
-    size_t bytes = rows_bytes(state->slots, state->more + 1u, state->buckets);
-    for (uint16_t i = 0; i <= state->more && state->formed; i++)
-        bytes += chain_bytes(state_class(state, i)) * state_class(state, i)->partitions;
+    size_t bytes = rows_bytes(state->slots, state->classes, state->buckets);
+    for (uint16_t i = 0; i < state->classes; i++)
+        bytes += chain_bytes(state_class(state, i)) * state->class[i].partitions;
     return bytes + (state->accounts.changes != 0 ? state_accounts_bytes(state->accounts.slots) : 0);
 }
 
@@ -111,24 +111,25 @@ size_t state_image_bytes_max(const struct state *state)
 /* ---- writing ---- */
 
 /* The command that would form this cluster, without its head. */
-static struct command_form form_of(const struct state_shape *shape)
+static struct command_form form_of(const struct state *state)
 {
-    return (struct command_form){.cluster = shape->cluster,
-        .config_hash = shape->config_hash,
-        .partitions = shape->partitions,
-        .replicas = shape->replicas,
-        .members_max = shape->members_max,
-        .hash = shape->hash,
-        .claim = shape->claim,
-        .on_loss = shape->on_loss,
-        .min_members = shape->min_members,
-        .kv_blocks = shape->class.kv_first,
-        .session_idle_ms = shape->class.session_idle_ms,
-        .class_number = (uint8_t)shape->class.number,
-        .durability = shape->class.durability,
-        .session_window = shape->class.session_window,
-        .sessions = shape->class.sessions,
-        .window = shape->class.window};
+    const struct ring_class *first = &state->class[0];
+    return (struct command_form){.cluster = state->cluster,
+        .config_hash = state->config_hash,
+        .partitions = first->partitions,
+        .replicas = first->replicas,
+        .members_max = state->members_max,
+        .hash = first->hash,
+        .claim = state->claim,
+        .on_loss = first->on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .min_members = (uint8_t)first->min_members,
+        .kv_blocks = first->kv_first,
+        .session_idle_ms = first->session_idle_ms,
+        .class_number = (uint8_t)first->number,
+        .durability = first->durability,
+        .session_window = first->session_window,
+        .sessions = first->sessions,
+        .window = first->window};
 }
 
 static struct image_class class_of(const struct state *state, uint16_t number)
@@ -161,10 +162,10 @@ static struct image_head head_of(const struct state *state)
         .changes = state->changes,
         .formed = state->formed,
         .claimed = state->claimed,
-        .classes = state->more + 1u,
+        .classes = state->classes,
         .buckets = state->buckets,
         .level = state->level,
-        .form = form_of(&state->shape)};
+        .form = form_of(state)};
 }
 
 static struct image_member member_of(const struct state_member *member)
@@ -222,7 +223,7 @@ uint64_t state_digest(const struct state *state)
     }
     for (uint32_t p = 0; p < state->places; p++)
         digest = XXH3_64bits_withSeed(chain, chain_write(state, p, chain), digest);
-    for (uint16_t i = 0; i <= state->more; i++) {
+    for (uint16_t i = 0; i < state->classes; i++) {
         const struct image_class class = class_of(state, i);
         digest = XXH3_64bits_withSeed(&class, sizeof class, digest);
     }
@@ -243,7 +244,7 @@ void state_image_write(const struct state *state, uint8_t *out)
     }
     for (uint32_t p = 0; p < state->places; p++)
         out += chain_write(state, p, out);
-    for (uint16_t i = 0; i <= state->more; i++, out += sizeof(struct image_class)) {
+    for (uint16_t i = 0; i < state->classes; i++, out += sizeof(struct image_class)) {
         const struct image_class class = class_of(state, i);
         memcpy(out, &class, sizeof class);
     }
@@ -437,7 +438,7 @@ static void read_chain(
 /* Reads classes and buckets. Call after state_shape_set. */
 static void read_rows(struct state *state, const struct image *image)
 {
-    struct ring_class *first = &state->shape.class;
+    struct ring_class *first = &state->class[0];
     first->kv_blocks = image->class[0].kv_blocks;
     for (uint16_t i = 1; i < image->count; i++) {
         struct ring_class class = image->class[i];
@@ -445,7 +446,7 @@ static void read_rows(struct state *state, const struct image *image)
         class.sessions = first->sessions;
         class.window = first->window;
         class.session_idle_ms = first->session_idle_ms;
-        state->other[state->more++] = class;
+        state->class[state->classes++] = class;
         state->places += class.partitions;
     }
     if (image->head.classes > 0)

@@ -5,7 +5,7 @@
 #ifndef CLUSTER_STATE_INTERNAL_H
 #define CLUSTER_STATE_INTERNAL_H
 
-#include "engine/base/format.h"
+#include "engine/base/text.h"
 #include "engine/cluster/state.h"
 
 /* Why no cluster can be formed so, or NULL. If it can, state_shape_set adopts the shape. */

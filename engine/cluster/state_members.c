@@ -90,9 +90,9 @@ void state_apply_add(
         }
     }
     uint16_t slot = 0;
-    while (slot < state->shape.members_max && state->member[slot].state != STATE_FREE)
+    while (slot < state->members_max && state->member[slot].state != STATE_FREE)
         slot++;
-    if (slot == state->shape.members_max) {
+    if (slot == state->members_max) {
         state_refuse(result, TORC_STATUS_FULL,
             "the cluster has its maximum number of members; remove one first");
         return;

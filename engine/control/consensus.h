@@ -90,9 +90,9 @@ uint32_t consensus_leader_id(struct membership *m);
 
 /* ---- fixed_config.c ---- */
 
-/* True if this node's configuration fits a cluster of that shape. Else m->consensus.misfit says why
- * not. */
-bool fixed_config_fits(struct membership *m, const struct state_shape *shape);
+/* True if this node's configuration fits a cluster with that class 0. Else m->consensus.misfit says
+ * why not. */
+bool fixed_config_fits(struct membership *m, const struct ring_class *class);
 /* The same for the service that keeps the keys. */
 bool fixed_config_service_fits(struct membership *m);
 

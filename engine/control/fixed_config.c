@@ -33,17 +33,16 @@ static const char *value_text(
     return key->names != NULL ? key->names[value <= 2 ? value : 0] : digits;
 }
 
-bool fixed_config_fits(struct membership *m, const struct state_shape *shape)
+bool fixed_config_fits(struct membership *m, const struct ring_class *class)
 {
     static const char *const hashes[3] = {
         "another", [TORC_HASH_XXH3] = "xxh3", [TORC_HASH_SHA1] = "sha1"};
     static const char *const durabilities[3] = {
         [RING_DURABILITY_MEMORY] = "memory", [RING_DURABILITY_DISK] = "disk", "another"};
     const struct ring_spec *spec = &m->control->config.spec;
-    const struct ring_class *class = &shape->class;
     const struct shape_key keys[] = {
-        {"partitions", spec->partitions, shape->partitions, NULL},
-        {"hash", spec->hash, shape->hash, hashes},
+        {"partitions", spec->partitions, class->partitions, NULL},
+        {"hash", spec->hash, class->hash, hashes},
         {"sessions", spec->class.sessions, class->sessions, NULL},
         {"session_window", spec->class.session_window, class->session_window, NULL},
         {"durability", spec->class.durability, class->durability, durabilities},
@@ -58,8 +57,7 @@ bool fixed_config_fits(struct membership *m, const struct state_shape *shape)
 
 bool fixed_config_service_fits(struct membership *m)
 {
-    const char *configured = m->control->config.first_service,
-               *formed = m->state.shape.class.service;
+    const char *configured = m->control->config.first_service, *formed = m->state.class[0].service;
     if (configured != NULL && strcmp(configured, formed) != 0 && m->consensus.misfit[0] == 0 &&
         !MUTANT(misfit_taken))
         misfit(m, "service", configured, formed);
@@ -97,5 +95,5 @@ const char *membership_config_fault(struct membership *m, uint32_t *kv_blocks)
         return NULL;
     state_shape_set(&kept, &form);
     *kv_blocks = form.kv_blocks;
-    return fixed_config_fits(m, &kept.shape) ? NULL : m->consensus.misfit;
+    return fixed_config_fits(m, &kept.class[0]) ? NULL : m->consensus.misfit;
 }

@@ -5,7 +5,7 @@
 #ifndef CONTROL_INTERNAL_H
 #define CONTROL_INTERNAL_H
 
-#include "engine/base/format.h"
+#include "engine/base/text.h"
 #include "engine/control/control.h"
 
 static inline uint64_t membership_now(const struct membership *m)
@@ -50,18 +50,19 @@ static inline bool peer_is_heard(const struct membership *m, const struct peer *
     return peer->incarnation != 0 && membership_now(m) - peer->heard_ns <= m->config.suspect_ns;
 }
 
-/* The leader: true if the member may get replicas, and is not about to stop. */
-static inline bool member_is_usable(const struct membership *m, uint16_t slot)
+/* The leader: true if members[slot] may get replicas, and is not about to stop. */
+static inline bool member_is_usable(
+    const struct membership *m, const struct state_member *members, uint16_t slot)
 {
-    return state_is_usable(&m->state.member[slot]) && !leave_is_noted(m, slot);
+    return state_is_usable(&members[slot]) && !leave_is_noted(m, slot);
 }
 
 /* True if chains may need what members have on their disks: some class is on disk. */
 static inline bool logs_count(const struct membership *m)
 {
     bool any = false;
-    for (uint16_t i = 0; i <= m->state.more && !any; i++)
-        any = state_class(&m->state, i)->durability == RING_DURABILITY_DISK;
+    for (uint16_t i = 0; i < m->state.classes && !any; i++)
+        any = m->state.class[i].durability == RING_DURABILITY_DISK;
     return any && m->leader.recovered != NULL;
 }
 

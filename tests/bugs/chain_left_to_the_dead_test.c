@@ -23,7 +23,7 @@ static void a_chain_is_left_only_to_who_answers(void **unused)
         for (uint64_t end_ns = sim->now_ns + 1000 * MS; sim->now_ns < end_ns;) {
             sim_tick(sim);
             const struct state *state = sim_newest(sim);
-            for (uint32_t p = 0; p < state->shape.partitions; p++)
+            for (uint32_t p = 0; p < state->class[0].partitions; p++)
                 assert_true(state->chain[p].length > 0);
         }
         sim_end(sim);

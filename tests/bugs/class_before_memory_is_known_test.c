@@ -49,7 +49,7 @@ static void a_class_waits_until_memory_is_known(void **state)
         assert_non_null(why);
         assert_non_null(strstr(why, "raise memory.kv"));
         world_run(world, 100 * MS);
-        assert_int_equal(world_newest(world)->more, 0);
+        assert_int_equal(world_newest(world)->classes, 1);
     }
     world_destroy(world);
 }

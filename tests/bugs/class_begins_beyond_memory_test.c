@@ -52,12 +52,12 @@ static void a_new_class_waits_for_memory(void **state)
     world_watch(world, look, world);
     assert_true(world_serving(world, 3000 * MS));
     world_run(world, 3000 * MS);
-    const uint32_t before = world_newest(world)->shape.class.kv_blocks;
+    const uint32_t before = world_newest(world)->class[0].kv_blocks;
     assert_true(before > 400); /* it has taken what there is */
     assert_true(world_run_until(world, is_made, NULL, 1000 * MS));
     assert_true(world_serving(world, 3000 * MS));
     world_run(world, 1000 * MS);
-    assert_true(world_newest(world)->shape.class.kv_blocks < before);
+    assert_true(world_newest(world)->class[0].kv_blocks < before);
     world_watch(world, NULL, NULL);
     world_destroy(world);
 }

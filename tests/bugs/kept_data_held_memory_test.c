@@ -40,7 +40,7 @@ static void old_data_makes_way_for_joins(void **unused)
     world_start(world, NODES);
     /* Memory for its share of the replicas, and for nothing else. */
     struct vnode_set *set = &world_node(world, NODES)->worker[0]->vnodes;
-    set->service_blocks = 2 * PARTITIONS / NODES * world_newest(world)->shape.class.kv_blocks;
+    set->service_blocks = 2 * PARTITIONS / NODES * world_newest(world)->class[0].kv_blocks;
     assert_int_equal(kept_of(world, NODES), 2 * PARTITIONS / NODES);
     durable_whole(world);
     assert_int_equal(kept_of(world, NODES), 0);

@@ -36,7 +36,7 @@ static bool tell_the_other_to_leave(uint64_t seed)
     for (uint64_t end_ns = sim->now_ns + 500 * MS; again && sim->now_ns < end_ns;) {
         sim_tick(sim);
         const struct state *state = sim_newest(sim);
-        for (uint32_t p = 0; p < state->shape.partitions; p++)
+        for (uint32_t p = 0; p < state->class[0].partitions; p++)
             assert_true(state->chain[p].length > 0);
     }
     sim_end(sim);

@@ -27,7 +27,7 @@ static bool is_repaired(struct world *world, void *context)
         const bool is_complete = state->chain[p].length >= REPLICAS &&
                                  state_position(state, p, state_slot(state, 3)) < 0;
         if (was_complete[p] && !is_complete)
-            fail_msg("partition %u lost a replica under quota %u", p, state->shape.class.kv_blocks);
+            fail_msg("partition %u lost a replica under quota %u", p, state->class[0].kv_blocks);
         was_complete[p] = is_complete;
         all &= is_complete;
     }
@@ -47,10 +47,10 @@ static void complete_chains_stay_complete(void **unused)
         .class = {.kv_blocks = 100}});
     assert_true(world_serving(world, 3000 * MS));
     world_run(world, 500 * MS);
-    const uint32_t before = world_newest(world)->shape.class.kv_blocks;
+    const uint32_t before = world_newest(world)->class[0].kv_blocks;
     world_kill(world, 3);
     assert_true(world_run_until(world, is_repaired, was_complete, 8000 * MS));
-    assert_true(world_newest(world)->shape.class.kv_blocks < before);
+    assert_true(world_newest(world)->class[0].kv_blocks < before);
     world_destroy(world);
 }
 

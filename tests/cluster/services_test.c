@@ -134,7 +134,7 @@ static void reads(struct caller *caller, uint16_t bucket, unsigned key, const ch
 
 static enum torc_status create(struct world *world, struct load *load, const char *service)
 {
-    const struct ring_class *first = &world_newest(world)->shape.class;
+    const struct ring_class *first = &world_newest(world)->class[0];
     const struct ring_bucket bucket = {.name = "counts"};
     struct ring_image_class class = {.replicas = first->replicas,
         .hash = first->hash,
@@ -216,7 +216,7 @@ static void a_member_without_the_service_is_named(void **state)
     struct load *load = operator_of(world);
     assert_int_equal(create(world, load, "pairs"), TORC_STATUS_INVALID);
     assert_int_equal(create(world, load, "others"), TORC_STATUS_INVALID);
-    assert_int_equal(world_newest(world)->more, 0);
+    assert_int_equal(world_newest(world)->classes, 1);
     load_destroy(load);
     world_destroy(world);
 }
@@ -236,7 +236,7 @@ static void who_comes_without_the_service_gets_none_of_it(void **state)
     const struct state *newest = world_newest(world);
     const uint16_t slot = state_slot(newest, 3);
     assert_true(state_replicas_of(newest, slot) > 0);
-    for (uint32_t p = newest->shape.partitions; p < newest->places; p++) {
+    for (uint32_t p = newest->class[0].partitions; p < newest->places; p++) {
         assert_int_equal(newest->chain[p].length, 3);
         assert_true(state_position(newest, p, slot) < 0 && !state_is_joiner(newest, p, slot));
     }

@@ -155,7 +155,7 @@ static void all_may_stop_at_once(void **unused)
     for (unsigned id = 1; id <= NODES; id++)
         assert_true(world_run_until(world, has_left, &id, 1000 * MS));
     const struct state *state = world_newest(world);
-    for (uint32_t p = 0; p < state->shape.partitions; p++)
+    for (uint32_t p = 0; p < state->class[0].partitions; p++)
         assert_true(state->chain[p].length >= 2);
     world_destroy(world);
 }

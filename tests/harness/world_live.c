@@ -290,7 +290,7 @@ static uint16_t replicas_of(const struct state *state, uint32_t place)
  * brings its successors. */
 static uint32_t apart_in(const struct state *state, const struct ring_class *class)
 {
-    return state->shape.claim == TORC_CLAIM_BLOCKS ? class->replicas : 1;
+    return state->claim == TORC_CLAIM_BLOCKS ? class->replicas : 1;
 }
 
 /* Is every chain as long as it should be, and the work shared evenly? */
@@ -311,7 +311,7 @@ static bool live_balanced(const struct world *world, const struct state *state)
         high = replicas > high ? replicas : high;
     }
     uint32_t apart = 0;
-    for (uint16_t i = 0; i <= state->more; i++) /* each class is even by itself */
+    for (uint16_t i = 0; i < state->classes; i++) /* each class is even by itself */
         apart += apart_in(state, state_class(state, i));
     return high - low <= apart || world->config.memory != 0; /* who has more memory holds more */
 }

@@ -32,7 +32,7 @@ void changes_tell(FILE *out, uint64_t at_us, uint8_t command, const struct chang
 {
     fprintf(out, "[%6llu] == command %u, epoch %llu ", (unsigned long long)at_us, command,
         (unsigned long long)state->epoch);
-    for (uint16_t i = 0; i <= state->more && command == COMMAND_QUOTA; i++)
+    for (uint16_t i = 0; i < state->classes && command == COMMAND_QUOTA; i++)
         fprintf(out, "| quota %u ", state_class(state, i)->kv_blocks);
     for (uint16_t i = 0; i < state->slots; i++)
         tell_member(out, &before->member[i], &state->member[i]);

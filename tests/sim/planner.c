@@ -61,7 +61,7 @@ static struct membership *membership_of(const struct planner *planner, unsigned 
 static uint64_t members_number(const struct state *state)
 {
     uint64_t sum = state->places;
-    for (uint16_t i = 0; i <= state->more; i++)
+    for (uint16_t i = 0; i < state->classes; i++)
         sum = sum * 1000003 + state_class(state, i)->kv_blocks;
     for (uint16_t i = 0; i < state->slots; i++) {
         const struct state_member *member = &state->member[i];
@@ -145,7 +145,7 @@ static bool is_held_up(struct membership *leader)
     for (uint32_t p = 0; p < leader->state.places; p++)
         waits |= state_full_up(&leader->state, p) == 0;
     for (uint16_t i = 0; i < leader->state.slots && leader->plan.progress.rotations > 0; i++)
-        for (uint16_t c = 0; c <= leader->state.more && leader->state.member[i].state == STATE_UP;
+        for (uint16_t c = 0; c < leader->state.classes && leader->state.member[i].state == STATE_UP;
              c++)
             waits |= !recovered_is_reported(leader, state_class(&leader->state, c)->first, i);
     transfers_walk_queue(leader, note_queued, &waits);
@@ -165,7 +165,7 @@ static bool is_any_stopping(const struct membership *leader)
 static bool is_outgrown(const struct membership *leader)
 {
     const struct capacity *capacity = &leader->capacity;
-    return capacity_is_configured(leader) && capacity->fits < leader->state.shape.class.kv_blocks &&
+    return capacity_is_configured(leader) && capacity->fits < leader->state.class[0].kv_blocks &&
            capacity->fits < quota_floor(capacity->fullest);
 }
 

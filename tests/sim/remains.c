@@ -29,11 +29,11 @@ static void tell_member(struct world *world, const struct state_member *member, 
 static const struct shared_kept *kept_of(
     const struct shared *shared, const struct state *state, uint32_t place)
 {
-    if (shared->kept == NULL || place < state->shape.partitions)
+    if (shared->kept == NULL || place < state->class[0].partitions)
         return shared->kept != NULL ? &shared->kept[place] : NULL;
     for (uint32_t i = 0; i < shared->kept_others; i++)
         if (shared->kept_name[i] == state_name_of(state, place))
-            return &shared->kept[state->shape.partitions + i];
+            return &shared->kept[state->class[0].partitions + i];
     return NULL;
 }
 

@@ -47,7 +47,7 @@ static bool is_full_member(const struct world *world, unsigned id)
 {
     const struct state *state = world_newest(world);
     const uint16_t slot = state_slot(state, id);
-    for (uint32_t p = 0; p < state->shape.partitions; p++)
+    for (uint32_t p = 0; p < state->class[0].partitions; p++)
         if (slot != STATE_NO_SLOT && state_position(state, p, slot) >= 0)
             return true;
     return false;

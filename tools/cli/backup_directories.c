@@ -94,7 +94,7 @@ static bool write_buckets(struct directories *all)
     for (uint32_t i = 0; i < names->count; i++)
         if (state_bucket_named(state, names->item[i]) == NULL)
             return CLI_FAIL(all->cli, false, "the cluster had no bucket %s", names->item[i]);
-    if (!backup_write_head(all->writer, state->shape.cluster, backup_flags_of(all->options)))
+    if (!backup_write_head(all->writer, state->cluster, backup_flags_of(all->options)))
         return false;
     client_bucket_describe(&state->bucket[0], state_class(state, 0), &first);
     for (uint16_t i = 0; i < state->buckets; i++) {

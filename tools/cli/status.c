@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "drivers/client/client_host.h"
-#include "engine/base/format.h"
+#include "engine/base/text.h"
 #include "tools/common/status_json.h"
 
 #define TRIED_NAMED 8u /* addresses that a message lists */

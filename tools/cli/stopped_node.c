@@ -135,15 +135,15 @@ static bool create_engine(struct stopped_node *node, const struct state *newest,
     const uint16_t slot = state_slot(own, node->disk->identity.node);
     const struct ring_member self = {.id = node->disk->identity.node,
         .workers = slot != STATE_NO_SLOT ? own->member[slot].workers : 1};
-    const struct state_shape *shape = &newest->shape;
-    struct node_config config = {.ring = {.cluster = shape->cluster,
+    const struct ring_class *first = &newest->class[0];
+    struct node_config config = {.ring = {.cluster = newest->cluster,
                                      .epoch = 1,
-                                     .partitions = shape->partitions,
+                                     .partitions = first->partitions,
                                      .replicas = 1,
                                      .members = 1,
-                                     .hash = shape->hash,
-                                     .claim = shape->claim,
-                                     .class = shape->class,
+                                     .hash = first->hash,
+                                     .claim = newest->claim,
+                                     .class = *first,
                                      .member = &self},
         .self = self.id,
         .incarnation = 1,
@@ -153,9 +153,9 @@ static bool create_engine(struct stopped_node *node, const struct state *newest,
         .logs = true,
         .services = services->type,
         .service_count = services->count,
-        .service = shape->class.service};
+        .service = first->service};
     const char *why = "out of memory";
-    config.ring.class.kv_blocks = blocks_of(&shape->class);
+    config.ring.class.kv_blocks = blocks_of(first);
     config.ring.class.min_members = 1;
     size_workers(own, slot, scale, &self, &config);
     node_config_defaults(&config);
@@ -174,7 +174,7 @@ static bool create_engine(struct stopped_node *node, const struct state *newest,
             node->path, node->memory_bytes >> 20);
     node->memory = memory;
     node->engine = node_create(&config, memory, node->memory_bytes, &why);
-    node_salvage_begin(node->engine, shape->class.kv_first);
+    node_salvage_begin(node->engine, first->kv_first);
     return true;
 }
 

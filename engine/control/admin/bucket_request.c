@@ -59,7 +59,7 @@ static bool class_is_missing(
     memcpy(&bucket, admin->bucket, sizeof bucket);
     if (row.partitions == 0)
         return false;
-    const struct ring_class *first = state_class(&m->state, 0);
+    const struct ring_class *first = &m->state.class[0];
     const struct ring_class wanted = {.partitions = row.partitions,
         .replicas = row.replicas <= TORC_REPLICAS_MAX ? (uint8_t)row.replicas : 0,
         .hash = row.hash,

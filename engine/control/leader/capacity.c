@@ -40,7 +40,7 @@ struct member_memory capacity_own(const struct membership *m)
             if (place == SHARED_NO_PLACE)
                 continue;
             memory.kv_used += blocks;
-            if (place < m->state.shape.partitions && blocks > memory.kv_fullest)
+            if (place < m->state.class[0].partitions && blocks > memory.kv_fullest)
                 memory.kv_fullest = (uint32_t)blocks; /* of class 0 */
         }
     }
@@ -83,7 +83,7 @@ static uint32_t worker_holds(
 /* Vnodes of class 0 that each worker of the member has where all members have equally many. */
 static uint32_t worker_share(const struct membership *m, uint16_t slot)
 {
-    const struct ring_class *class = &m->state.shape.class;
+    const struct ring_class *class = &m->state.class[0];
     const uint32_t usable = m->capacity.usable;
     TORC_ASSERT(usable > 0);
     const uint32_t replicas = class->replicas < usable ? class->replicas : usable;
@@ -137,12 +137,12 @@ static bool is_unserved(const struct membership *m)
 }
 
 /* True if a drained member that is up still has a replica. */
-static bool is_being_emptied(const struct state *state)
+static bool is_being_emptied(const struct state *state, const struct state_member *members)
 {
     uint32_t replicas[TORC_NODES_MAX];
     bool counted = false;
     for (uint16_t i = 0; i < state->slots; i++) {
-        if (state->member[i].state != STATE_UP || (state->member[i].flags & STATE_DRAINING) == 0)
+        if (members[i].state != STATE_UP || (members[i].flags & STATE_DRAINING) == 0)
             continue;
         if (!counted)
             state_count_replicas(state, replicas);
@@ -156,21 +156,22 @@ static bool is_being_emptied(const struct state *state)
 /* The largest quota of class 0 that fits. */
 static uint32_t quota_that_fits(const struct membership *m, const struct quota_fit_member *member)
 {
-    return quota_fit_largest(&(struct quota_fit_input){.partitions = m->state.shape.partitions,
-        .replicas = m->state.shape.replicas,
+    return quota_fit_largest(&(struct quota_fit_input){.partitions = m->state.class[0].partitions,
+        .replicas = m->state.class[0].replicas,
         .members = m->state.slots,
         .member = member});
 }
 
 /* Lowers `with_spare` and `now`, and raises `fullest`, to what this member allows. */
-static void look_at_quotas(struct membership *m, uint16_t slot, const struct member_memory *memory)
+static void look_at_quotas(
+    struct membership *m, uint16_t slot, bool is_usable, const struct member_memory *memory)
 {
     struct capacity *capacity = &m->capacity;
     uint32_t with_spare = memory->kv_blocks, now = UINT32_MAX;
     if (m->state.claimed) {
         with_spare = worker_holds(m, slot, memory, 1);
         now = worker_holds(m, slot, memory, 0);
-    } else if (member_is_usable(m, slot)) {
+    } else if (is_usable) {
         with_spare /= worker_share(m, slot) + 1;
     }
     capacity->with_spare = with_spare < capacity->with_spare ? with_spare : capacity->with_spare;
@@ -190,19 +191,20 @@ static struct quota_fit_member fit_member_of(
         .max = member->capacity};
 }
 
-/* Fills in m->capacity. False if a member that is up has not reported its memory. */
-static bool look_at_members(struct membership *m)
+bool capacity_compute(struct membership *m, const struct state_member *members)
 {
     struct capacity *capacity = &m->capacity;
+    capacity->news = 0;
     capacity->with_spare = capacity->now = UINT32_MAX;
     capacity->fullest = 0;
-    capacity->empties = m->state.claimed && (is_unserved(m) || is_being_emptied(&m->state));
+    capacity->empties =
+        m->state.claimed && (is_unserved(m) || is_being_emptied(&m->state, members));
     capacity->complete = true;
     capacity->usable = 0;
     for (uint16_t i = 0; i < m->state.slots; i++)
-        capacity->usable += member_is_usable(m, i);
+        capacity->usable += member_is_usable(m, members, i);
     for (uint16_t i = 0; i < m->state.slots; i++) {
-        const struct state_member *member = &m->state.member[i];
+        const struct state_member *member = &members[i];
         struct member_memory memory;
         capacity->member[i] = (struct quota_fit_member){0};
         capacity->complete &= member->state != STATE_DOWN;
@@ -210,12 +212,12 @@ static bool look_at_members(struct membership *m)
             continue;
         if (!capacity_of_member(m, i, &memory))
             return false;
-        look_at_quotas(m, i, &memory);
-        if (member_is_usable(m, i))
+        look_at_quotas(m, i, member_is_usable(m, members, i), &memory);
+        if (member_is_usable(m, members, i))
             capacity->member[i] = fit_member_of(member, &memory);
     }
-    for (uint16_t c = 1; c <= m->state.more; c++)
-        (void)take_off(m, capacity->member, state_class(&m->state, c), shares_of(m, c));
+    for (uint16_t c = 1; c < m->state.classes; c++)
+        (void)take_off(m, capacity->member, &m->state.class[c], shares_of(m, c));
     capacity->fits = quota_that_fits(m, capacity->member);
     return true;
 }
@@ -225,7 +227,7 @@ bool capacity_update(struct membership *m)
     struct capacity *capacity = &m->capacity;
     const uint64_t news = m->state.changes + m->counters.present_proven + 1;
     if (capacity->news != news || m->plan.planned_changes != m->state.changes) {
-        capacity->known = look_at_members(m);
+        capacity->known = capacity_compute(m, m->state.member);
         capacity->news = news;
     }
     return capacity->known;
@@ -275,7 +277,7 @@ int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t wor
     if (!capacity_is_configured(m) || !capacity_of_member(m, slot, &memory))
         return INT64_MAX;
     return (int64_t)memory.kv_blocks - (int64_t)load->blocks -
-           (int64_t)load->first * m->state.shape.class.kv_blocks;
+           (int64_t)load->first * m->state.class[0].kv_blocks;
 }
 
 /*
@@ -293,9 +295,9 @@ static uint32_t quota_if(struct membership *m, uint16_t slot, const struct ring_
         if (i != slot && m->capacity.member[i].workers != 0 && capacity_of_member(m, i, &memory))
             left[i] = fit_member_of(&m->state.member[i], &memory);
     }
-    for (uint16_t c = 1; c <= m->state.more; c++) {
+    for (uint16_t c = 1; c < m->state.classes; c++) {
         const bool is_other = other != NULL && other->number == c;
-        const bool suits = take_off(m, left, is_other ? other : state_class(&m->state, c), share);
+        const bool suits = take_off(m, left, is_other ? other : &m->state.class[c], share);
         fits &= suits || !is_other;
     }
     return fits ? quota_that_fits(m, left) : 0;
@@ -350,7 +352,7 @@ static bool all_adopted(struct membership *m)
 static struct quota_facts facts_of(struct membership *m)
 {
     struct capacity *capacity = &m->capacity;
-    const uint32_t current = m->state.shape.class.kv_blocks;
+    const uint32_t current = m->state.class[0].kv_blocks;
     const struct plan_progress *progress = &m->plan.progress;
     /* A worker that recovered more vnodes than its share may lack memory for their quotas. */
     const bool beyond = capacity->now < current;
@@ -370,7 +372,7 @@ static struct quota_facts facts_of(struct membership *m)
 
 bool capacity_quota_will_fall(const struct membership *m)
 {
-    const struct quota_facts facts = {.current = m->state.shape.class.kv_blocks,
+    const struct quota_facts facts = {.current = m->state.class[0].kv_blocks,
         .fits = m->capacity.fits,
         .fullest = m->capacity.fullest};
     return capacity_is_configured(m) && facts.fits > 0 && quota_lowered(&facts) < facts.current;

@@ -44,7 +44,9 @@ bool capacity_is_configured(const struct membership *m);
 struct member_memory capacity_own(const struct membership *m);
 /* Memory that the member reported under its current incarnation; false: nothing yet. */
 bool capacity_of_member(struct membership *m, uint16_t slot, struct member_memory *memory);
-/* Updates m->capacity. False: a member that is up has not reported yet. */
+/* Fills in m->capacity for these members, by slot. False: one that is up has not reported yet. */
+bool capacity_compute(struct membership *m, const struct state_member *members);
+/* The same for the members of the cluster state, unless nothing has changed. */
 bool capacity_update(struct membership *m);
 enum capacity_purpose { CAPACITY_TARGET, CAPACITY_STEPS };
 /* Maximum number of vnodes of a class at the member, in the plan's target or while steps are under

@@ -33,9 +33,9 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     const char *service, uint16_t *number, const char **why)
 {
     *why = NULL;
-    for (uint16_t i = 0; i <= m->state.more; i++) {
+    for (uint16_t i = 0; i < m->state.classes; i++) {
         *number = i;
-        if (suits(m, state_class(&m->state, i), wanted, service))
+        if (suits(m, &m->state.class[i], wanted, service))
             return CLASS_EXISTS;
     }
     if (!m->leader.leading || m->consensus.inflight != 0 || !m->state.claimed ||
@@ -54,7 +54,7 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     if (*why != NULL)
         return CLASS_REFUSED;
     struct command_class command = {.head = command_head(COMMAND_CLASS, 0),
-        .number = m->state.more + 1u,
+        .number = m->state.classes,
         .replicas = wanted->replicas,
         .hash = wanted->hash,
         .partitions = wanted->partitions,

@@ -76,7 +76,8 @@ unsigned members_usable_without(const struct membership *m, uint16_t slot)
 {
     unsigned usable = 0;
     for (uint16_t i = 0; i < m->state.slots; i++)
-        usable += i != slot && member_is_usable(m, i) && !disks_delays_chains(m, i);
+        usable +=
+            i != slot && member_is_usable(m, m->state.member, i) && !disks_delays_chains(m, i);
     return usable;
 }
 

@@ -144,7 +144,7 @@ static bool propose_form(struct membership *m)
 static bool lead_tune(struct membership *m)
 {
     const uint8_t wanted = min_members_of(&m->control->config.spec.class);
-    if (m->state.shape.min_members == wanted || wanted > m->state.shape.replicas)
+    if (m->state.class[0].min_members == wanted || wanted > m->state.class[0].replicas)
         return false;
     const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
     return consensus_propose(m, &tune);
@@ -315,7 +315,7 @@ static bool lead_claim(struct membership *m)
     const uint16_t up = state_members_up(&m->state), members = state_members(&m->state);
     bool all = up == members && members >= m->control->config.spec.members;
     bool late = membership_now(m) - m->leader.since_ns > m->config.form_wait_ns;
-    if (!all && (!late || up < m->state.shape.replicas))
+    if (!all && (!late || up < m->state.class[0].replicas))
         return false;
     if (capacity_propose_quota(m))
         return true; /* members have less memory than was thought, or more */

@@ -107,7 +107,7 @@ bool leader_plan_is_done(const struct membership *m);
  * chains as they are in m->plan.chain, and in m->capacity what these members can hold. Returns what
  * m->plan.target_members is of such a target; 0: a member that is up has not reported its memory.
  */
-uint64_t leader_target_of(struct membership *m, struct state_member *members,
+uint64_t leader_target_of(struct membership *m, const struct state_member *members,
     struct plan_chain *target, struct plan_report *report);
 
 /* The steps for one command. */

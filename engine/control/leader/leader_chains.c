@@ -140,33 +140,28 @@ static bool steps_of_facts(struct membership *m)
 
 /* ---- the plan ---- */
 
-static uint8_t plan_state_of(const struct membership *m, uint16_t slot)
-{
-    if (m->state.member[slot].state != STATE_UP)
-        return PLAN_GONE;
-    return member_is_usable(m, slot) ? PLAN_USABLE : PLAN_DRAINING;
-}
-
 static uint64_t mix(uint64_t sum, uint64_t value)
 {
     return (sum ^ value) * 0x9e3779b97f4a7c15u;
 }
 
-/* Members for the plan. Returns a number that changes when they do; m->plan.usable changes
- * only with those that may hold replicas, and with the classes. */
-static uint64_t look_at_members(struct membership *m)
+/* Members for the plan; `first` is class 0 with the quota to plan for. Returns a number that
+ * changes when they do; m->plan.usable changes only with those that may hold replicas, and the
+ * classes. */
+static uint64_t look_at_members(
+    struct membership *m, const struct state_member *members, const struct ring_class *first)
 {
-    uint64_t sum = m->state.slots + 1 + ((uint64_t)m->state.more << 32);
-    struct plan_usable usable = {.members = m->state.more + 1u};
+    uint64_t sum = m->state.slots + 1 + ((uint64_t)(m->state.classes - 1) << 32);
+    struct plan_usable usable = {.members = m->state.classes};
     for (uint16_t i = 0; i < m->state.slots; i++) {
-        const struct state_member *member = &m->state.member[i];
+        const struct state_member *member = &members[i];
         struct plan_member *out = &m->plan.member[i];
-        *out = (struct plan_member){.state = plan_state_of(m, i),
+        const uint8_t if_up = member_is_usable(m, members, i) ? PLAN_USABLE : PLAN_DRAINING;
+        *out = (struct plan_member){.state = member->state == STATE_UP ? if_up : PLAN_GONE,
             .rack = member->rack,
-            .capacity = member->state != STATE_FREE
-                            ? capacity_vnodes(m, i, &m->state.shape.class, CAPACITY_TARGET)
-                            : 0};
-        const uint64_t lacks = m->state.more > 0 && services_lacked(m, i) != NULL;
+            .capacity =
+                member->state != STATE_FREE ? capacity_vnodes(m, i, first, CAPACITY_TARGET) : 0};
+        const uint64_t lacks = services_lacked(m, i) != NULL;
         const uint64_t one = out->state + 4u * out->rack + ((uint64_t)out->capacity << 18) +
                              ((uint64_t)member->id << 3);
         sum = mix(sum + lacks, one);
@@ -189,7 +184,7 @@ static uint32_t blocks_at(const struct membership *m, uint32_t place)
 static uint8_t give(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
 {
     struct worker_load *load = worker_load(m, slot, worker);
-    const bool is_first = place < m->state.shape.partitions;
+    const bool is_first = place < m->state.class[0].partitions;
     load->vnodes++;
     load->first += is_first;
     load->blocks += is_first ? 0 : blocks_at(m, place);
@@ -224,7 +219,7 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
     return (struct plan_input){.partitions = class->partitions,
         .members = m->state.slots,
         .replicas = class->replicas,
-        .claim = m->state.shape.claim,
+        .claim = m->state.claim,
         .member = m->plan.member,
         .chain = m->plan.chain + class->first};
 }
@@ -396,11 +391,12 @@ static void drop_impossible_orders(const struct membership *m, const struct ring
 
 /* The chains of all classes as they should be, by m->plan.member and m->plan.chain. The report is
  * that of class 0: a small class may have memory on few members. */
-static struct plan_report make_target(struct membership *m, struct plan_chain *target)
+static struct plan_report make_target(
+    struct membership *m, const struct ring_class *first, struct plan_chain *target)
 {
     struct plan_report report = {0};
-    for (uint16_t i = 0; i <= m->state.more; i++) {
-        const struct ring_class *class = state_class(&m->state, i);
+    for (uint16_t i = 0; i < m->state.classes; i++) {
+        const struct ring_class *class = i == 0 ? first : &m->state.class[i];
         const struct plan_input in = plan_input_of(m, class);
         look_at_capacities(m, class, CAPACITY_TARGET);
         struct plan_report of_class;
@@ -413,25 +409,18 @@ static struct plan_report make_target(struct membership *m, struct plan_chain *t
     return report;
 }
 
-uint64_t leader_target_of(struct membership *m, struct state_member *members,
+uint64_t leader_target_of(struct membership *m, const struct state_member *members,
     struct plan_chain *target, struct plan_report *report)
 {
-    struct state_member *const now = m->state.member;
-    const uint32_t quota = m->state.shape.class.kv_blocks;
-    uint64_t number = 0;
+    struct ring_class first = m->state.class[0];
     look_at_chains(m);
-    m->state.member = members;
-    m->capacity.news = 0; /* what is known is of the members as they are */
-    if (!capacity_is_configured(m) || capacity_update(m)) {
-        /* Where fewer members are left, the quota makes way before their chains are filled up. */
-        if (capacity_is_configured(m) && m->capacity.fits > 0 && m->capacity.fits < quota)
-            m->state.shape.class.kv_blocks = m->capacity.fits;
-        number = look_at_members(m);
-        *report = make_target(m, target);
-    }
-    m->state.shape.class.kv_blocks = quota;
-    m->state.member = now;
-    m->capacity.news = 0;
+    if (capacity_is_configured(m) && !capacity_compute(m, members))
+        return 0;
+    /* Where fewer members are left, the quota makes way before their chains are filled up. */
+    if (capacity_is_configured(m) && m->capacity.fits > 0 && m->capacity.fits < first.kv_blocks)
+        first.kv_blocks = m->capacity.fits;
+    const uint64_t number = look_at_members(m, members, &first);
+    *report = make_target(m, &first, target);
     return number;
 }
 
@@ -462,8 +451,8 @@ static void add_classes(struct steps *steps)
     const bool is_limited = (m->state.transfers.count | m->state.transfers.per_node) != 0;
     m->plan.progress = (struct plan_progress){0};
     for (int repairs = is_limited; repairs >= 0; repairs--) {
-        for (uint16_t i = 0; i <= m->state.more; i++) {
-            const struct ring_class *class = state_class(&m->state, i);
+        for (uint16_t i = 0; i < m->state.classes; i++) {
+            const struct ring_class *class = &m->state.class[i];
             if (is_limited && lacks_replicas(&m->state, class) != repairs)
                 continue;
             look_at_capacities(m, class, CAPACITY_STEPS);
@@ -480,7 +469,7 @@ static void add_classes(struct steps *steps)
 static bool blocks_are_stuck(const struct steps *steps)
 {
     const struct membership *m = steps->m;
-    return m->state.shape.claim == TORC_CLAIM_BLOCKS && capacity_is_configured(m) &&
+    return m->state.claim == TORC_CLAIM_BLOCKS && capacity_is_configured(m) &&
            m->plan.shown.members == 0 && steps->count == 0 && m->plan.progress.joining == 0 &&
            m->plan.progress.below > 0 && !MUTANT(blocks_beyond_memory);
 }
@@ -494,9 +483,9 @@ static bool steps_of_plan(struct membership *m)
     pace_update(m);
     if (capacity_is_configured(m) && !capacity_update(m))
         return false; /* a member that is up has not reported its memory */
-    const uint64_t members = look_at_members(m);
+    const uint64_t members = look_at_members(m, m->state.member, &m->state.class[0]);
     if (m->plan.shown.members != 0 ? !target_is_shown(m) : members != m->plan.target_members) {
-        (void)make_target(m, m->plan.target);
+        (void)make_target(m, &m->state.class[0], m -> plan.target);
         m->plan.shown.members = 0;
     }
     m->plan.target_members = members;
@@ -506,7 +495,7 @@ static bool steps_of_plan(struct membership *m)
         return steps_propose(&steps);
     add_classes(&steps);
     if (blocks_are_stuck(&steps)) {
-        (void)make_target(m, m->plan.target);
+        (void)make_target(m, &m->state.class[0], m -> plan.target);
         add_classes(&steps);
     }
     if (steps.count == 0 && transfers_rest(m, &counts))

@@ -37,7 +37,7 @@ static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
 static struct wire_fact kept_here(const struct membership *m, uint32_t place)
 {
     const struct shared *shared = m->control->shared;
-    const uint32_t first = m->state.shape.partitions, name = state_name_of(&m->state, place);
+    const uint32_t first = m->state.class[0].partitions, name = state_name_of(&m->state, place);
     uint32_t low = 0, high = shared->kept_others;
     if (place < first)
         return kept_fact(&shared->kept[place], name);

@@ -45,14 +45,14 @@ static uint64_t mark_of_member(struct membership *m, uint16_t slot, uint64_t wan
 /* Every member has the service of the first class, or it would not be one. */
 static bool is_everywhere(const struct membership *m, const char *name)
 {
-    return strcmp(name, STORE_NAME) == 0 || strcmp(name, m->state.shape.class.service) == 0;
+    return strcmp(name, STORE_NAME) == 0 || strcmp(name, m->state.class[0].service) == 0;
 }
 
 const char *services_lacked(struct membership *m, uint16_t slot)
 {
-    for (uint16_t i = 1; i <= m->state.more; i++)
-        if (!services_suffice(m, slot, state_class(&m->state, i)))
-            return state_class(&m->state, i)->service;
+    for (uint16_t i = 1; i < m->state.classes; i++)
+        if (!services_suffice(m, slot, &m->state.class[i]))
+            return m->state.class[i].service;
     return NULL;
 }
 
@@ -84,7 +84,7 @@ bool services_are_known(struct membership *m, const char *name)
 const char *services_fault(struct membership *m, const char *name)
 {
     const struct control_config *config = &m->control->config;
-    if (strcmp(name, m->state.shape.class.service) == 0)
+    if (strcmp(name, m->state.class[0].service) == 0)
         return NULL;
     if (config->first_is_alone)
         return "cluster.service keeps its data in memory of its own, so no other service can have "

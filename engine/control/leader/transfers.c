@@ -229,8 +229,8 @@ void transfers_walk_queue(struct membership *m, transfers_visit *visit, void *co
     transfers_count(&m->state, &queue.counts);
     queue.rests = transfers_rest(m, &queue.counts);
     queue.lacks_report = capacity_is_configured(m) && !m->capacity.known;
-    for (uint16_t i = 0; i <= m->state.more; i++) {
-        queue.class = state_class(&m->state, i);
+    for (uint16_t i = 0; i < m->state.classes; i++) {
+        queue.class = &m->state.class[i];
         count_held(&queue);
         for (uint32_t p = 0; p < queue.class->partitions; p++)
             walk_chain(&queue, queue.class->first + p, visit, context);

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "engine/base/format.h"
-
 void health_begin(struct health *health, uint64_t now_ns, struct text *all)
 {
     health->round++;

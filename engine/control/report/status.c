@@ -277,7 +277,7 @@ static void status_memory(struct membership *m, struct text *text)
         spare = m->capacity.member[i].workers == 0 || has_earlier_equal(m, i) ||
                 capacity_suffices_without(m, i);
     text_add_line(
-        text, "memory.partition ", (uint64_t)m->state.shape.class.kv_blocks * QUOTA_BLOCK_BYTES);
+        text, "memory.partition ", (uint64_t)m->state.class[0].kv_blocks * QUOTA_BLOCK_BYTES);
     text_add_line(text, "memory.partition_max ", (uint64_t)m->capacity.fits * QUOTA_BLOCK_BYTES);
     text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
 }
@@ -350,11 +350,11 @@ static void status_lines(struct membership *m, struct text *text)
     text_add_line(text, "cluster.generation ", history_generation(m));
     text_add_line(text, "cluster.foreign_nodes ", history_count_refused(m));
     text_add_line(text, "cluster.epoch ", state->epoch);
-    text_add_line(text, "cluster.partitions ", state->shape.partitions);
-    text_add_line(text, "cluster.replicas ", state->shape.replicas);
+    text_add_line(text, "cluster.partitions ", state->class[0].partitions);
+    text_add_line(text, "cluster.replicas ", state->class[0].replicas);
     text_format(text, "cluster.on_loss %s\n",
-        state->shape.on_loss == COMMAND_LOSS_EMPTY ? "empty" : "wait");
-    text_add_line(text, "cluster.min_members ", state->shape.min_members);
+        state->class[0].on_loss == RING_ON_LOSS_EMPTY ? "empty" : "wait");
+    text_add_line(text, "cluster.min_members ", state->class[0].min_members);
     if (state_transfers_paused(state))
         text_add(text, "cluster.transfers paused\n");
     levels_tell(m, text);

@@ -58,7 +58,7 @@ static uint16_t command_random(struct prng *prng, const struct state *state, uin
         return bytes;
     }
     case 10:
-        return command_class_of(out, (uint16_t)(state->more + prng_below(prng, 3)),
+        return command_class_of(out, (uint16_t)(state->classes - 1 + prng_below(prng, 3)),
             prng_below(prng, 10), (uint8_t)prng_below(prng, 6));
     case 11: {
         uint16_t bytes = command_add_of(out, id);

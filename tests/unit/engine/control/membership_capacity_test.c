@@ -11,7 +11,7 @@
 
 static uint32_t quota_of(const struct sim *sim)
 {
-    return sim_newest(sim)->shape.class.kv_blocks;
+    return sim_newest(sim)->class[0].kv_blocks;
 }
 
 /* What a member has promised to hold: vnodes and joiners, each up to the quota. */
@@ -24,9 +24,9 @@ static void check_memory(const struct sim *sim)
             continue;
         uint64_t vnodes = state_replicas_of(state, slot);
         const uint32_t blocks = sim->node[member->id - 1].blocks;
-        if (vnodes * state->shape.class.kv_blocks > blocks)
+        if (vnodes * state->class[0].kv_blocks > blocks)
             fail_msg("member %u has %lu vnodes of up to %u blocks, and memory for %u", member->id,
-                (unsigned long)vnodes, state->shape.class.kv_blocks, blocks);
+                (unsigned long)vnodes, state->class[0].kv_blocks, blocks);
     }
 }
 

@@ -101,7 +101,7 @@ static void min_members_is_changed_node_by_node(void **unused)
         (void)SIM_UNTIL(sim, sim_leased(sim, i), 1000 * MS);
         (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
     }
-    (void)SIM_UNTIL(sim, sim_newest(sim)->shape.class.min_members == 2, 1000 * MS);
+    (void)SIM_UNTIL(sim, sim_newest(sim)->class[0].min_members == 2, 1000 * MS);
     sim_end(sim);
 }
 

@@ -155,7 +155,7 @@ static void a_plan_counts_on_the_quota_to_come(void **unused)
     for (uint32_t i = 0; i < 6; i++)
         sim->node[i].blocks = 17000;
     sim_boot(sim);
-    (void)SIM_UNTIL(sim, sim_newest(sim)->shape.class.kv_blocks == 17000 / 9, 3000 * MS);
+    (void)SIM_UNTIL(sim, sim_newest(sim)->class[0].kv_blocks == 17000 / 9, 3000 * MS);
     (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
     assert_int_equal(sim_ask(sim, WIRE_VERB_PLAN_DRAIN, 6, 0), TORC_STATUS_OK);
     const struct staged_plan *plan = look(sim);
@@ -166,7 +166,7 @@ static void a_plan_counts_on_the_quota_to_come(void **unused)
         for (unsigned i = 0; i < 3; i++)
             assert_int_not_equal(plan->target[p].member[i], slot);
     }
-    assert_int_equal(sim_newest(sim)->shape.class.kv_blocks, 17000 / 9);
+    assert_int_equal(sim_newest(sim)->class[0].kv_blocks, 17000 / 9);
     assert_int_equal(commit(sim, plan->number), TORC_STATUS_OK);
     (void)SIM_UNTIL(sim, !sim_holds(sim, 5) && sim_balanced(sim, 3), 3000 * MS);
     assert_int_not_equal(leader_of(sim)->plan.shown.members, 0); /* it was never planned anew */
