@@ -37,8 +37,8 @@ def names(text: str, header: str) -> dict[int, str]:
 
 def operations(text: str) -> dict[int, str]:
     found = names(text, "| operation | | session, number | key | value | argument |")
-    for kept, _ in rows(text, "| kept | for |"):
-        found |= {int(number): word for number, word in re.findall(r"(\d+) ([A-Z_]+)", kept)}
+    for reserved, _ in rows(text, "| reserved | for |"):
+        found |= {int(number): word for number, word in re.findall(r"(\d+) ([A-Z_]+)", reserved)}
     return dict(sorted(found.items()))
 
 

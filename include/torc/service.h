@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Services. A service gives commands their meaning: it decides what a write changes and what a read
- * answers. The engine replicates the commands. The key-value store, "kv", is a service, and uses
- * nothing but this header. docs/using/services.md is a tutorial.
+ * answers. The engine replicates the commands. The key-value store, "kv", is a service, too.
+ * docs/using/services.md is a tutorial.
  *
  * This is a whole service, which counts how often each key was written:
  *
