@@ -289,6 +289,7 @@
     X(level_despite_older, "the level rises above that of a member")                               \
     X(level_keeps_epochs, "chains keep their epochs when the level rises")                         \
     X(published_unlocked, "a ring is published before the data directory has its level")           \
+    X(unlocked_stays, "chains wait for ever for a member that cannot record the level")            \
     X(directory_above_level, "a release opens a data directory above its own level")               \
     X(meaning_by_ring, "a member takes a new meaning from its ring, not from an entry")            \
     X(older_admitted, "a member accepts a node below the cluster's level")                         \

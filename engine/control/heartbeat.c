@@ -44,6 +44,8 @@ static void heartbeat_send(struct membership *m, const struct peer *leader)
                        .asked = silence->asked,
                        .silent = silence->mute,
                        .clock = clocks_own_ms(m)}};
+    if (m->levels.locking_ns != 0)
+        heartbeat.head.frame.flags |= WIRE_HEARTBEAT_UNLOCKED;
     memcpy(heartbeat.silent, silence->silent, sizeof silence->silent);
     memcpy(&heartbeat.silent[count], &time_ns, sizeof time_ns);
     if (disk_ms >= DISKS_REPORTED_MS)

@@ -172,6 +172,31 @@ static void a_member_gets_no_entry_before_its_directory_is_locked(void **unused)
     world_destroy(world);
 }
 
+/* Its disk is full or hangs. It may be the leader, and chains may keep nothing on disks. */
+static void chains_go_on_without_a_member_that_cannot_lock(void **unused)
+{
+    (void)unused;
+    for (unsigned turn = 0; turn < 4; turn++) {
+        struct world *world = upgraded((struct world_config){.partitions = 1,
+            .class = {.durability = turn % 2 == 0 ? RING_DURABILITY_MEMORY : RING_DURABILITY_DISK},
+            .data_away_ns = 100 * MS});
+        const unsigned stuck = turn < 2 ? follower(world) : world_leader(world);
+        disk_sim_lock(world_disk(world, stuck))->hangs_ns = UINT64_MAX;
+        assert_int_equal(upgrade_ask(world).status, TORC_STATUS_OK);
+        world_run(world, 600 * MS);
+        assert_true(state_is_isolated(state_member(world_newest(world), stuck)));
+        assert_int_equal(ring_of(world, stuck)->level, 0);
+        struct hand hand = hand_new(world, 0);
+        assert_true(hand_open(&hand, 0, 1));
+        durable_put(&hand, 0, 1, 1);
+        disk_sim_lock(world_disk(world, stuck))->hangs_ns = 0;
+        durable_whole(world);
+        assert_int_equal(world_newest(world)->chain[0].length, 3);
+        durable_is_there(&hand, 0, 1, 1);
+        world_destroy(world);
+    }
+}
+
 static void assert_outside(struct world *world, unsigned id)
 {
     world_run(world, S);
@@ -251,6 +276,7 @@ TEST_GROUP(level)
         cmocka_unit_test(a_head_refuses_an_operation_above_the_level),
         cmocka_unit_test(old_requests_are_served_at_each_level),
         cmocka_unit_test(a_member_gets_no_entry_before_its_directory_is_locked),
+        cmocka_unit_test(chains_go_on_without_a_member_that_cannot_lock),
         cmocka_unit_test(an_older_node_is_refused_with_the_reason),
         cmocka_unit_test(a_node_that_went_back_too_late_is_dismissed),
         cmocka_unit_test(calls_go_on_through_an_upgrade),

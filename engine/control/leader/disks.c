@@ -6,15 +6,24 @@
  * longest time of all workers and Raft's log. The leader isolates a member with a slow disk if its
  * chains have enough other members. A leader with a slow disk hands over leadership, since it has
  * to persist its decisions.
+ *
+ * With durability memory, chains wait for a disk in one case only: a member adopts no ring until
+ * its disk has recorded the cluster's level (levels.c). That wait counts as a sync, also on a full
+ * disk.
  */
 #include "engine/base/mutant.h"
 #include "engine/control/internal.h"
 
+static uint64_t ms_since(const struct membership *m, uint64_t since_ns)
+{
+    return since_ns != 0 ? (membership_now(m) - since_ns) / 1000000 : 0;
+}
+
 uint32_t disks_own_ms(const struct membership *m)
 {
-    const uint64_t waits_ns =
-        m->consensus.persist_ns != 0 ? membership_now(m) - m->consensus.persist_ns : 0;
-    uint64_t longest = waits_ns / 1000000;
+    const uint64_t lock_ms = MUTANT(unlocked_stays) ? 0 : ms_since(m, m->levels.locking_ns);
+    const uint64_t raft_ms = ms_since(m, m->consensus.persist_ns);
+    uint64_t longest = lock_ms > raft_ms ? lock_ms : raft_ms;
     for (uint32_t w = 0; w < m->control->shared->workers; w++) {
         const uint64_t sync_ms =
             __atomic_load_n(&m->control->shared->worker[w].disk_sync_ms, __ATOMIC_RELAXED);
@@ -46,7 +55,8 @@ bool disks_is_slow(const struct membership *m, uint16_t slot)
 
 bool disks_delays_chains(const struct membership *m, uint16_t slot)
 {
-    return (logs_count(m) || MUTANT(slow_disk_keeps_out)) && disks_is_slow(m, slot);
+    const bool is_awaited = logs_count(m) || m->isolation.report[slot].unlocked;
+    return (is_awaited || MUTANT(slow_disk_keeps_out)) && disks_is_slow(m, slot);
 }
 
 /* Returns how many healthy full members the chain has without the member in `slot`. */
@@ -99,14 +109,22 @@ static bool is_one_too_many(const struct membership *m)
     return 2 * gone > state_members_up(&m->state);
 }
 
+static bool any_unlocked(const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->isolation.disk[i].up && m->isolation.report[i].unlocked)
+            return true;
+    return false;
+}
+
 uint16_t disks_next_isolated(struct membership *m, uint16_t chosen)
 {
     struct isolation *isolation = &m->isolation;
     uint16_t slot;
-    if (!logs_count(m)) /* durability is memory: chains do not wait for disks */
+    if (!logs_count(m) && !any_unlocked(m)) /* no chain waits for a disk */
         return STATE_NO_SLOT;
     while ((slot = disks_slowest(isolation->disk, m->state.slots, chosen)) != DISKS_NO_INDEX) {
-        if (!is_one_too_many(m) && can_spare(m, slot))
+        if (disks_delays_chains(m, slot) && !is_one_too_many(m) && can_spare(m, slot))
             return slot;
         isolation->disk[slot].needed = true;
     }

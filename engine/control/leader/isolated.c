@@ -78,8 +78,10 @@ void isolated_note(struct membership *m, uint16_t slot, uint64_t incarnation,
     const uint32_t bytes = heartbeat->frame.length - (uint32_t)sizeof *heartbeat -
                            wire_heartbeat_time_bytes(heartbeat);
     const struct wire_silent *silent = (const struct wire_silent *)(heartbeat + 1);
-    *report = (struct silence){
-        .incarnation = incarnation, .asked = heartbeat->asked, .mute = heartbeat->silent};
+    *report = (struct silence){.incarnation = incarnation,
+        .asked = heartbeat->asked,
+        .mute = heartbeat->silent,
+        .unlocked = (heartbeat->frame.flags & WIRE_HEARTBEAT_UNLOCKED) != 0};
     for (uint32_t i = 0; i < bytes / sizeof *silent; i++) {
         if (silent[i].id == m->state.member[slot].id)
             report->disk_ms = silent[i].for_ms;

@@ -22,6 +22,7 @@ struct silence {
     uint64_t incarnation; /* of the reporting member */
     uint32_t asked, mute; /* members that it sends to, and those of them that do not answer */
     uint32_t disk_ms;     /* that a sync of its disk takes */
+    bool unlocked;        /* its disk has yet to record the level, so it adopts no ring */
     uint32_t count;
     struct wire_silent silent[WIRE_SILENT_MAX]; /* the longest silences, in falling order */
 };

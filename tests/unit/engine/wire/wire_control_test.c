@@ -85,6 +85,8 @@ static void the_cluster_time_has_one_place_in_heartbeats_and_grants(void **state
     assert_int_equal(open_heartbeat(WIRE_HEARTBEAT_TIME, WIRE_SILENT_MAX + 1), WIRE_TAKEN);
     assert_int_equal(open_heartbeat(0, WIRE_SILENT_MAX + 1), WIRE_DROP_bad_frame_length);
     assert_int_equal(open_heartbeat(WIRE_HEARTBEAT_SURE, 1), WIRE_DROP_bad_flags);
+    assert_int_equal(
+        open_heartbeat(WIRE_HEARTBEAT_SURE | WIRE_HEARTBEAT_UNLOCKED, 1), WIRE_DROP_bad_flags);
     struct built built;
     (void)begin(&built, WIRE_CONTROL, WIRE_FRAME_GRANT, 48 + 8);
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_frame_length);
