@@ -470,6 +470,7 @@
     X(drain_goes_on_to_one, "a drain goes on to one copy after a member went down")                \
     X(force_outlasts_drain, "a forced drain also forces the member's next one")                    \
     X(full_stays_full, "a partition counts as full after keys were deleted")                       \
+    X(partial_keys_shown, "a sum that lacks some members' keys counts as the cluster's")           \
     X(ring_asked_of_the_restarted,                                                                 \
         "a client keeps asking a node that has restarted for the rest of a ring")                  \
     X(search_stays_with_the_dead,                                                                  \

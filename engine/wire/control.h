@@ -55,7 +55,7 @@ struct WIRE_PACKED wire_present {
     uint32_t generation; /* of the sender's Raft term, with WIRE_PRESENT_STATE */
     uint32_t reserved_too;
     /* Keys in the lower 48 bits, full partitions in the upper 16: of the partitions whose tail is
-     * on the sender; from a leader, of all. */
+     * on the sender; from a leader, of all. Keys with all bits set: not known. */
     uint64_t totals;
 };
 static_assert(sizeof(struct wire_present) == 264, "present");

@@ -329,7 +329,7 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->incarnation = view->header.sender_incarnation;
     peer->disk = present->disk;
     peer->history = history_of(present, peer->id);
-    peer->totals = usage_totals_read(present->totals);
+    peer->totals = usage_totals_read(present);
     peer->workers = present->workers;
     peer->lease = present->lease;
     peer->level = present->level;

@@ -2,6 +2,7 @@
  *
  * The text that `torc status` reads: one `name value` a line, like the counters.
  */
+#include "engine/base/mutant.h"
 #include "engine/control/internal.h"
 #include "engine/control/report/usage.h"
 
@@ -320,7 +321,7 @@ static void status_contents(struct membership *m, struct text *text)
     const struct control_protect *protect = &m->control->protect;
     uint32_t buckets = 0;
     text_format(text, "cluster.protect %s\n", protect->is_present ? protect->mode : "none");
-    if (consensus_leader_id(m) != 0)
+    if (consensus_leader_id(m) != 0 && (!totals.lacks_keys || MUTANT(partial_keys_shown)))
         text_add_line(text, "cluster.keys ", totals.keys);
     text_add_line(text, "cluster.full_partitions ", totals.full);
     for (uint16_t i = 0; i < m->state.buckets; i++) {

@@ -5,8 +5,9 @@
 #include "engine/control/internal.h"
 
 /* So long after the last refusal the store counts as full. */
-#define REFUSED_LATELY_NS 60000000000u
-#define TOTALS_KEY_BITS   48u
+#define REFUSED_LATELY_NS   60000000000u
+#define TOTALS_KEY_BITS     48u
+#define TOTALS_KEYS_UNKNOWN ((UINT64_C(1) << TOTALS_KEY_BITS) - 1)
 
 static uint64_t refused(const struct shared *shared)
 {
@@ -89,11 +90,16 @@ static void totals_update(struct control *control)
     struct membership *m = control->membership;
     control->totals_ns = control->now_ns + CONTROL_STATS_FRESH_NS;
     control->cluster_totals = control->totals = totals_of_node(control);
+    control->cluster_totals.lacks_keys = !m->leader.leading;
     for (uint16_t i = 0; m->leader.leading && i < m->state.slots; i++) {
         const struct peer *peer = peer_of(m, &m->state.member[i]);
-        /* What a former leader said last is the sum of all. */
-        if (m->state.member[i].state != STATE_UP || peer == NULL || peer->history.leads)
+        if (m->state.member[i].state != STATE_UP || m->state.member[i].id == own_id(m))
             continue;
+        /* What a former leader said last is the sum of all. */
+        if (peer == NULL || peer->history.leads || peer->totals.lacks_keys) {
+            control->cluster_totals.lacks_keys = true;
+            continue;
+        }
         control->cluster_totals.keys += peer->totals.keys;
         control->cluster_totals.full += peer->totals.full;
     }
@@ -102,7 +108,8 @@ static void totals_update(struct control *control)
 struct usage_totals usage_totals_of_cluster(struct membership *m)
 {
     const struct peer *leader = consensus_leader(m);
-    return leader != NULL && leader->history.leads ? leader->totals : m->control->cluster_totals;
+    const bool is_told = leader != NULL && leader->history.leads && leader->history.is_given;
+    return is_told ? leader->totals : m->control->cluster_totals;
 }
 
 uint64_t usage_totals_told(struct membership *m)
@@ -110,13 +117,16 @@ uint64_t usage_totals_told(struct membership *m)
     const struct usage_totals *totals =
         m->leader.leading ? &m->control->cluster_totals : &m->control->totals;
     const uint64_t full = totals->full < UINT16_MAX ? totals->full : UINT16_MAX;
-    return full << TOTALS_KEY_BITS | (totals->keys & ((UINT64_C(1) << TOTALS_KEY_BITS) - 1));
+    return full << TOTALS_KEY_BITS | (totals->lacks_keys ? TOTALS_KEYS_UNKNOWN : totals->keys);
 }
 
-struct usage_totals usage_totals_read(uint64_t totals)
+struct usage_totals usage_totals_read(const struct wire_present *present)
 {
-    return (struct usage_totals){.keys = totals & ((UINT64_C(1) << TOTALS_KEY_BITS) - 1),
-        .full = (uint32_t)(totals >> TOTALS_KEY_BITS)};
+    const uint64_t keys = present->totals & TOTALS_KEYS_UNKNOWN;
+    const bool is_older = (present->flags & WIRE_PRESENT_GENERATION) == 0;
+    return (struct usage_totals){.keys = keys,
+        .full = (uint32_t)(present->totals >> TOTALS_KEY_BITS),
+        .lacks_keys = is_older || keys == TOTALS_KEYS_UNKNOWN};
 }
 
 static void add(

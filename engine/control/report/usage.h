@@ -7,10 +7,13 @@
 #ifndef REPORT_USAGE_H
 #define REPORT_USAGE_H
 
+#include <stdbool.h>
+
 #include "engine/base/text.h"
 
 struct control;
 struct membership;
+struct wire_present;
 
 /* X(name, what a person reads). In `torc stats` and `torc status`, as store.NAME. */
 #define CONTROL_STORE(X)                                                                           \
@@ -51,7 +54,8 @@ struct control_store {
 /* Of partitions. Each counts at its tail, so the sum over all nodes is the cluster's. */
 struct usage_totals {
     uint64_t keys;
-    uint32_t full; /* partitions that refuse writes for lack of memory */
+    uint32_t full;   /* partitions that refuse writes for lack of memory */
+    bool lacks_keys; /* `keys` means nothing: a member has not told its own */
 };
 
 /* The cluster's totals. The leader adds up what members said in PRESENT, and tells them the sum. So
@@ -59,7 +63,7 @@ struct usage_totals {
 struct usage_totals usage_totals_of_cluster(struct membership *m);
 /* The field `totals` of a PRESENT that this node sends, and what such a field says. */
 uint64_t usage_totals_told(struct membership *m);
-struct usage_totals usage_totals_read(uint64_t totals);
+struct usage_totals usage_totals_read(const struct wire_present *present);
 
 /* All of it as lines of "store.NAME value", and "class.NUMBER.NAME value". */
 void control_store_write(const struct control *control, struct text *text);

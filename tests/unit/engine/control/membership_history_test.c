@@ -282,6 +282,27 @@ static void empty_voters_may_be_told_to_form_nothing(void **unused)
     sim_end(sim);
 }
 
+static void check_keys_shown(struct sim *sim, uint32_t older)
+{
+    run_as(sim, older, 800 * MS);
+    for (uint32_t i = 0; i < NODES; i++) {
+        uint32_t bytes;
+        const char *status = control_status_text(sim->node[i].control, &bytes);
+        assert_int_equal(memmem(status, bytes, "cluster.keys ", 13) != NULL, older == 0);
+    }
+}
+
+/* That release tells no totals. Its keys must not seem to be lost during an upgrade. */
+static void keys_are_not_counted_without_those_of_the_older_release(void **unused)
+{
+    (void)unused;
+    struct sim *sim = first_history(1, ALL);
+    check_keys_shown(sim, 1u << sim_leader(sim));
+    check_keys_shown(sim, 1u << (NODES - 1));
+    check_keys_shown(sim, 0);
+    sim_end(sim);
+}
+
 TEST_GROUP(membership_history)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +314,7 @@ TEST_GROUP(membership_history)
         cmocka_unit_test(a_survivor_that_is_no_member_learns_the_cause),
         cmocka_unit_test(a_cluster_forms_with_a_voter_of_the_older_release),
         cmocka_unit_test(members_of_one_history_are_never_refused),
+        cmocka_unit_test(keys_are_not_counted_without_those_of_the_older_release),
         cmocka_unit_test(empty_voters_may_be_told_to_form_nothing),
     };
     return GROUP_RUN(tests);
