@@ -128,8 +128,9 @@ static inline uint32_t disk_posix_queue(const struct torc_disk_request *request,
  * Opens the data directory, creates it if it is missing, and locks it. Sets *disk, or `why` to a
  * reason that names the remedy. A directory that is refused is not changed.
  *   0               `why` may hold a remark, else it is ""
- *   -TORC_ECONFIG   it belongs to another cluster or node, is of another format version or a higher
- * level, or is no data directory -TORC_EINUSE    another process has it; `why` names that one
+ *   -TORC_ECONFIG   it belongs to another cluster or node, is of another format version or a
+ *                   higher level, or is no data directory
+ *   -TORC_EINUSE    another process has it; `why` names that one
  *   -TORC_EPERM     not permitted
  *   -TORC_EIO       the operating system refused; also for an identity that is damaged
  */
