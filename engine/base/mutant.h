@@ -217,6 +217,7 @@
     X(lease_ignored, "reads are answered without a lease")                                         \
     X(lease_epoch_ignored, "a lease counts whatever the worker's ring is")                         \
     X(stop_unheard, "the leader does not take out who says that it is about to stop")              \
+    X(stop_of_another_incarnation, "a restarted member's stop counts for its former incarnation")  \
     X(stop_leaves_one, "who stops leaves a chain even to a single other member")                   \
     X(stop_forgets, "who stops gives up what it has on disk")                                      \
     X(gave_up_reads, "who gave a chain up goes on answering reads of it")                          \

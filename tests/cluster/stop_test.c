@@ -12,6 +12,8 @@
 #include <cmocka.h>
 
 #include "engine/cluster/state.h"
+#include "engine/control/membership.h"
+#include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
 
@@ -176,11 +178,30 @@ static void without_a_leader_it_ends_soon_and_says_so(void **unused)
     world_destroy(world);
 }
 
+/* The former incarnation stays up until its lease has ended, and cannot give up a chain. */
+static void a_stop_counts_only_for_the_incarnation_that_asks(void **state)
+{
+    (void)state;
+    struct world *world = served(9, false);
+    const unsigned leader = world_leader(world), id = leader % NODES + 1;
+    const struct membership *m = world_node(world, leader)->control->membership;
+    const uint64_t former = world_incarnation(world, id);
+    world_kill(world, id);
+    world_start(world, id);
+    node_leave(world_node(world, id));
+    for (unsigned i = 0; i < 200; i++) {
+        world_run(world, LEASE_NS / 100);
+        assert_true(m->leader.leaving[state_slot(&m->state, id)] != former);
+    }
+    world_destroy(world);
+}
+
 TEST_GROUP(stop)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nobody_waits_for_who_stops),
         cmocka_unit_test(a_rolling_restart_shows_no_gap),
+        cmocka_unit_test(a_stop_counts_only_for_the_incarnation_that_asks),
         cmocka_unit_test(all_may_stop_at_once),
         cmocka_unit_test(without_a_leader_it_ends_soon_and_says_so),
     };

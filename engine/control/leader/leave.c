@@ -80,7 +80,11 @@ void leave_note(struct membership *m, uint32_t id)
     if (!m->leader.leading || slot == STATE_NO_SLOT || m->state.member[slot].state != STATE_UP)
         return;
     const uint64_t incarnation = m->state.member[slot].incarnation;
-    if (m->leader.leaving[slot] == incarnation)
+    /* A member that has restarted cannot stop the incarnation that the state still has. */
+    const struct peer *peer = peer_find(m, id);
+    const uint64_t asking = peer != NULL ? peer->incarnation : m->control->config.incarnation;
+    if (m->leader.leaving[slot] == incarnation ||
+        (asking != incarnation && !MUTANT(stop_of_another_incarnation)))
         return;
     m->leader.leaving[slot] = incarnation;
     m->leader.leave_changes = m->plan.planned_changes = UINT64_MAX; /* the plan changes with it */
