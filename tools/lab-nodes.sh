@@ -11,6 +11,8 @@ process_read() {
     # The name, in parentheses, may hold anything: count from its end.
     read -ra fields <<<"${stat##*) }"
     process_state=${fields[0]} process_start=${fields[19]}
+    # The main thread ends first. Ports and locks are free only once the other threads have ended.
+    if [ "$process_state" = Z ] && ((fields[17] > 1)); then process_state=R; fi
 }
 
 # Also sets process_state.
