@@ -204,7 +204,7 @@ bool train_read(
 /*
  * Length of the first packet with its signature; 0 if it is damaged. It is signed unless the train
  * ends or the next packet begins behind it. A signature never begins like a packet: its first word
- * counts the packets that one thread signed within 4.3 s, and stays far below TRAIN_MAGIC.
+ * begins below 2^30 every 4.3 s, counts one thread's packets, and so stays below TRAIN_MAGIC.
  */
 static uint32_t train_first(const uint8_t *payload, uint32_t bytes)
 {

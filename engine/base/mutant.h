@@ -335,6 +335,8 @@
     /* members come and go: clients */                                                             \
     X(unknown_is_logged, "a head logs operations that its service does not know")                  \
     X(refusals_hide_timeouts, "a client whose calls are refused never searches the path's MTU")    \
+    X(late_ring_dropped, "a client far from its nodes never gets a newer ring")                    \
+    X(late_pieces_hurried, "a distant client gives up a long ring after its first piece")          \
     X(ring_pause_kept, "a new ring is fetched late since fetches before the last were in vain")    \
     X(ring_older_taken, "a client takes a ring older than the one it has")                         \
     X(moved_renumbered, "a write in flight gets another number when its head changes")             \
@@ -348,12 +350,17 @@
     X(kept_expiry_without_ttl, "a new key that is to keep its expiry gets none in a bucket")       \
     X(settled_renumbered, "an unknown write is settled under another number")                      \
     X(settled_unawaited, "a client says that it no longer awaits a write that it settles")         \
+    X(settling_takes_all_slots, "unknown writes may take all slots for large values")              \
+    X(settling_keeps_slot, "an unknown write keeps its slot for as long as it takes")              \
     X(new_cluster_ignored, "a client never follows a cluster that was created again")              \
     X(new_cluster_unproven, "an old ring of a removed node passes for a new cluster")              \
     X(new_cluster_at_once, "a stray new cluster draws clients away from one that answers")         \
+    X(idle_counts_as_silence, "a cluster counts as silent while nobody asks it")                   \
+    X(refused_ring_skips_node, "after a refused ring, a client skips the next node")               \
     X(old_cluster_again, "a survivor of the former cluster draws a client back")                   \
     X(bucket_numbers_kept, "a bucket's number names another bucket in a new cluster")              \
     X(count_from_zero, "the counts of all senders begin alike")                                    \
+    X(count_begins_anywhere, "a signature may begin with a packet's magic number")                 \
     X(ring_asked_at_length,                                                                        \
         "a client that heard nobody asks for the ring with long packets alone")                    \
     /* the log on disk */                                                                          \

@@ -22,7 +22,8 @@ struct client_fetch {
     uint64_t nonce;        /* upper half of the packet numbers; the lower is 0 */
     uint32_t packet_bytes; /* length of requests, and so of answers */
     uint64_t generation;
-    uint64_t due_ns; /* when to repeat the request */
+    uint64_t due_ns;  /* when to repeat the request */
+    uint64_t slow_ns; /* added to timeouts: the round trip of a first piece that came late */
     uint64_t deadline_ns;
     uint32_t total;
     uint32_t piece; /* bytes of every piece but the last */
@@ -33,6 +34,17 @@ struct client_fetch {
     uint8_t *buffer;
     uint32_t capacity;
     uint8_t *got; /* [capacity / 64] a flag a piece */
+};
+
+/* The latest requests for the ring's first piece within one fetch: fetch_late.c. */
+#define CLIENT_QUESTIONS 64u
+struct client_questions {
+    uint32_t count; /* ever; the next one goes to count % CLIENT_QUESTIONS */
+    struct client_question {
+        uint64_t nonce, asked_ns;
+        struct torc_addr to;
+        uint32_t packet_bytes;
+    } question[CLIENT_QUESTIONS];
 };
 
 /* The search for the longest packets that pass between this client and its nodes: mtu.c. */

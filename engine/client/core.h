@@ -42,7 +42,8 @@ struct client_unknown {
 /* What tells this cluster from one that was created again (history.c). */
 struct client_history {
     uint64_t answerer;   /* incarnation of the node that sent the first piece of the ring */
-    uint64_t give_up_ns; /* on this cluster, unless it answers; 0: no other one was seen since */
+    uint64_t seen_ns;    /* when another cluster was last seen; 0: not since this one answered */
+    uint64_t silence_ns; /* for which this one was asked in vain meanwhile */
     uint64_t *former;    /* [members_max] incarnations in the cluster that the client has left */
     uint32_t formers;
 };
@@ -112,6 +113,7 @@ struct client_core {
     client_info_done info_done;
     void *info_context;
 
+    struct client_questions ring_questions;
     struct client_history history;
     struct client_alias *alias; /* [CLIENT_ALIASES_MAX] */
     uint32_t aliases;           /* 0: numbers are ids */
@@ -285,6 +287,10 @@ bool client_history_accepts(struct client_core *core, const struct ring *ring);
 
 /* ---- settle.c ---- */
 
+/* For a request that settles. True: it is delayed, since others of its kind have their share. */
+bool client_settle_awaits_slot(struct client_core *core, struct client_request *request);
+/* For one that is to be repeated. True: it is delayed, and has left its slot to others. */
+bool client_settle_leaves_slot(struct client_core *core, struct client_request *request);
 /* Calls done() of a request that has just been freed, and lets done() settle it. */
 void client_report_unknown(
     struct client_core *core, struct client_request *request, const struct client_result *result);
@@ -385,6 +391,13 @@ enum client_advice client_advice_on(uint16_t status);
 
 void client_receive(struct client_core *core, const struct torc_rx *rx);
 void client_reply(struct client_core *core, uint32_t partition, const struct wire_reply *reply);
+
+/* ---- fetch_late.c ---- */
+
+/* Notes that the ring's fetch asks for a first piece now. */
+void client_question_note(struct client_core *core);
+/* If that packet number answers an earlier question, the ring's fetch goes on with its node. */
+void client_question_resume(struct client_core *core, uint64_t number);
 
 /* ---- large.c, put_fragments.c, get_fragments.c ---- */
 

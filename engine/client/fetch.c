@@ -93,12 +93,14 @@ static void restart(struct client_core *core, struct client_fetch *fetch)
     fetch->packet_bytes = question_bytes(core);
     fetch->first = true;
     fetch->tries = 0;
+    fetch->slow_ns = 0;
     fetch->nonce = client_random(core) << 32;
     fetch->due_ns = core->now_ns;
 }
 
 void client_fetch_again(struct client_core *core)
 {
+    core->ring_questions.count = 0; /* they had another length */
     if (core->ring_fetch.active)
         restart(core, &core->ring_fetch);
     if (core->info_fetch.active)
@@ -276,6 +278,7 @@ static void ring_start(struct client_core *core)
     core->ring_wanted = false;
     core->ring_next_ns = core->now_ns + poll_after(core);
     core->counters.ring_fetches++;
+    core->ring_questions.count = 0;
     fetch->active = true;
     fetch->kind = WIRE_INFO_RING;
     fetch->incarnation = 0;
@@ -300,6 +303,9 @@ static void ring_overdue(struct client_core *core)
     fetch->tries++;
     fetch->next = 0;
     fetch->due_ns = core->now_ns + (core->version_refused ? REFUSED_RETRY : answer_after(core));
+    fetch->due_ns += fetch->slow_ns;
+    if (fetch->first)
+        client_question_note(core);
     ask(core, fetch, CLIENT_FETCH_WINDOW);
 }
 
@@ -397,7 +403,7 @@ static bool take_piece(
     memcpy(fetch->buffer + chunk->offset, chunk + 1, chunk->bytes);
     fetch->got[piece] = 1;
     fetch->tries = 0;
-    fetch->due_ns = core->now_ns + core->config.fetch_retry_ns;
+    fetch->due_ns = core->now_ns + core->config.fetch_retry_ns + fetch->slow_ns;
     return ++fetch->have == fetch->pieces;
 }
 
@@ -531,6 +537,8 @@ void client_chunk(
         client_accepted(core);
     if (!is_hint && client_mtu_chunk(core, number))
         return;
+    if (chunk->kind == WIRE_INFO_RING && chunk->status == TORC_STATUS_OK && chunk->offset == 0)
+        client_question_resume(core, number);
     if (is_answer(&core->ring_fetch, chunk->kind, number))
         ring_chunk(core, chunk, header->sender_incarnation);
     else if (is_answer(&core->info_fetch, chunk->kind, number))

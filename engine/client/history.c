@@ -15,6 +15,7 @@
 #include "engine/client/core.h"
 
 #define SILENCE_NS 2000000000u
+#define GAP_MAX_NS 250000000u /* that counts of a gap: a program may not have run its client */
 
 static bool has_incarnation(const struct ring *ring, uint64_t incarnation)
 {
@@ -46,7 +47,7 @@ void client_history_answered(struct client_core *core, uint64_t incarnation)
 {
     core->history.answerer = incarnation;
     if (core->ring != NULL && has_incarnation(core->ring, incarnation))
-        core->history.give_up_ns = 0;
+        core->history.seen_ns = core->history.silence_ns = 0;
 }
 
 bool client_history_replaced(const struct client_core *core)
@@ -74,12 +75,14 @@ static bool follows(struct client_core *core, const struct ring *ring)
     if (!client_history_replaced(core) || !has_incarnation(ring, history->answerer) ||
         !client_rings_are_disjoint(core->ring, ring) || MUTANT(new_cluster_ignored))
         return false;
-    if (history->give_up_ns == 0)
-        history->give_up_ns = core->now_ns + SILENCE_NS;
-    if (!has_most_addresses(ring, core->ring) && core->now_ns < history->give_up_ns &&
+    const uint64_t gap_ns = history->seen_ns != 0 ? core->now_ns - history->seen_ns : 0;
+    history->silence_ns +=
+        gap_ns < GAP_MAX_NS || MUTANT(idle_counts_as_silence) ? gap_ns : GAP_MAX_NS;
+    history->seen_ns = core->now_ns;
+    if (!has_most_addresses(ring, core->ring) && history->silence_ns < SILENCE_NS &&
         !MUTANT(new_cluster_at_once))
         return false;
-    history->give_up_ns = 0;
+    history->seen_ns = history->silence_ns = 0;
     history->formers = core->ring->members;
     for (uint32_t i = 0; i < core->ring->members; i++)
         history->former[i] = core->ring->member[i].incarnation;

@@ -19,6 +19,7 @@ bool client_large_take(struct client_core *core, struct client_request *request)
         if (large->request != CLIENT_NONE)
             continue;
         large->request = client_index(core, request);
+        large->taken_ns = core->now_ns;
         large->in_flight = large->base = large->fragments = large->restarts = 0;
         large->pump = large->active = large->probing = false;
         request->large = (uint16_t)i;

@@ -225,6 +225,8 @@ static void fire(struct client_core *core, struct client_request *request)
     TORC_ASSERT(sent || request->state == CLIENT_DELAYED);
     if (sent)
         timed_out(core, request);
+    if (request->settles && client_settle_leaves_slot(core, request))
+        return;
     if (sent && request->large != CLIENT_NO_LARGE && !request->opening &&
         core->large[request->large].active) {
         client_large_timeout(core, request);

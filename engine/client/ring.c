@@ -288,8 +288,11 @@ void client_ring_adopt(struct client_core *core)
     if (core->ring != NULL && bytes == core->ring_image && crc == core->ring_crc)
         return;
     struct ring *ring = read_image(core);
-    if (ring == NULL) {
-        core->seed_next++; /* another node may have a better one */
+    if (ring == NULL) { /* another node may have a better one */
+        if (core->ring == NULL || MUTANT(refused_ring_skips_node))
+            core->seed_next++;
+        else
+            core->ring_polls++; /* client_draw_member goes on by itself */
         core->ring_wanted = true;
         return;
     }

@@ -224,6 +224,17 @@ static bool refuse_above_level(struct client_core *core, struct client_request *
     return true;
 }
 
+/* Gives a request a slot for its large value. False: it waits for one. */
+static bool take_slot(struct client_core *core, struct client_request *request)
+{
+    if (request->settles && client_settle_awaits_slot(core, request))
+        return false;
+    if (client_large_take(core, request))
+        return true;
+    client_park(core, request, CLIENT_LARGE);
+    return false;
+}
+
 /* Gives a request its partition, slot and number. False: it waits, or has ended. */
 static bool prepare(struct client_core *core, struct client_request *request)
 {
@@ -245,10 +256,8 @@ static bool prepare(struct client_core *core, struct client_request *request)
     if (!request->routed)
         route(core, request, bucket);
     if (TORC_UNLIKELY(request->wants_large) && request->large == CLIENT_NO_LARGE &&
-        !request->opening && !client_large_take(core, request)) {
-        client_park(core, request, CLIENT_LARGE);
+        !request->opening && !take_slot(core, request))
         return false;
-    }
     if (client_is_read(request)) {
         if (request->number == 0)
             number_read(request, client_index(core, request));

@@ -6,12 +6,18 @@
  *
  * A session forgets an answer as soon as a later request says that it is not awaited. So a write
  * can only be settled from its done(): nothing was sent since it ended.
+ *
+ * Settling takes as long as a partition is down. So that large values of other partitions go on,
+ * such writes use at most half of the slots for large values, and take turns in them.
  */
 #include <string.h>
 #include <torc/error.h>
 
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+
+#define TURN_NS 1000000000u /* in a slot, at least */
+#define POLL_NS 50000000u   /* between two looks for one */
 
 __attribute__((noinline)) void client_report_unknown(
     struct client_core *core, struct client_request *request, const struct client_result *result)
@@ -61,7 +67,32 @@ int client_core_settle(struct client_core *core, uint8_t *copy, uint64_t deadlin
     /* It ends in a later step, even if done() settles it again and again. */
     request->deadline_ns = deadline_ns > core->now_ns ? deadline_ns : core->now_ns + 1;
     request->state = CLIENT_DELAYED;
+    request->settles = true;
     client_delay(core, request, 0);
     core->counters.calls++;
     return 0;
+}
+
+__attribute__((noinline)) bool client_settle_awaits_slot(
+    struct client_core *core, struct client_request *request)
+{
+    uint32_t taken = 0;
+    for (uint32_t i = 0; i < core->config.large; i++)
+        taken +=
+            core->large[i].request != CLIENT_NONE && core->requests[core->large[i].request].settles;
+    if (2 * taken < core->config.large || MUTANT(settling_takes_all_slots))
+        return false;
+    client_delay(core, request, POLL_NS);
+    return true;
+}
+
+bool client_settle_leaves_slot(struct client_core *core, struct client_request *request)
+{
+    if (request->large == CLIENT_NO_LARGE ||
+        core->now_ns - core->large[request->large].taken_ns < TURN_NS ||
+        MUTANT(settling_keeps_slot))
+        return false;
+    client_large_release(core, request);
+    client_delay(core, request, 2 * (uint64_t)POLL_NS); /* all that wait look before it does */
+    return true;
 }

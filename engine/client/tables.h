@@ -57,7 +57,8 @@ struct client_request {
     bool routed : 1;      /* partition is of the ring in use */
     bool wants_large : 1; /* fits no packet */
     bool bound : 1;       /* client_bucket_bind has seen it */
-    uint8_t unused : 2;   /* set with the others, so that they are written at once */
+    bool settles : 1;     /* its outcome was reported as unknown */
+    uint8_t unused : 1;   /* set with the others, so that they are written at once */
     uint8_t state;        /* enum client_state */
     uint8_t tries;        /* sent so many times before without an answer: backoff */
     uint8_t retries;      /* for the result */
@@ -149,8 +150,9 @@ struct client_large {
     bool probing;       /* put: sends only the first fragment, until a FRAGMENT_ACK comes */
     bool active;        /* the fragments go out; a get before its first answer: not yet */
     struct wire_request
-        header;       /* put: signed once, so that fragments of all retries fit together */
-    uint64_t version; /* get: all fragments have this one */
+        header;        /* put: signed once, so that fragments of all retries fit together */
+    uint64_t taken_ns; /* when the request got this slot */
+    uint64_t version;  /* get: all fragments have this one */
     uint32_t restarts;
     bool stale; /* get: a fragment of it may be older than it should */
     uint32_t sent_us[CLIENT_FRAGMENTS_MAX];

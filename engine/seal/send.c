@@ -10,8 +10,11 @@
 /* Returns a count that was not used before, since nonces contain it. */
 static uint64_t next_count(struct seal *seal)
 {
-    /* Half of a unit's counts are left: 500 million per second. */
-    const uint32_t first = MUTANT(count_from_zero) ? 0 : seal->config.first_count / 2;
+    /* Below 2^30, and so 55 million counts below WIRE_MAGIC: in a train of packets, a signature
+     * must not look like the next packet. */
+    static_assert(WIRE_MAGIC > UINT32_MAX / 4 + 55000000, "see drivers/net/train.c");
+    const uint32_t divisor = MUTANT(count_begins_anywhere) ? 2 : 4;
+    const uint32_t first = MUTANT(count_from_zero) ? 0 : seal->config.first_count / divisor;
     const uint64_t begun = (seal_time(seal) << SEAL_TIME_BITS) + first;
     if (!MUTANT(nonce_again) || seal->count == 0)
         seal->count = seal->count >= begun ? seal->count + 1 : begun;

@@ -293,7 +293,8 @@ struct torc_look torc_result_look(const struct torc_result *result);
  *
  * The client goes on sending the same request for timeout_ns, so the write takes effect at most
  * once, and usually does. The same callback then runs again: with DONE or REFUSED and the write's
- * result, or with UNKNOWN, which may be settled again. Keep key and value until then.
+ * result, or with UNKNOWN, which may be settled again. Keep key and value until then. Writes that
+ * are being settled share half of large_values, so they do not block other large values.
  *
  * 0: the callback will run again. -TORC_EFORGOTTEN: the write can no longer take effect, but the
  * cluster does not know whether it did, since its session or bucket has ended; a read now tells.

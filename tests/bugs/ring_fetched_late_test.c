@@ -6,6 +6,9 @@
  *
  * A path began to drop long packets while calls were refused for an old ring. Each refusal began
  * the fetch again, so it never timed out, and the client never tried shorter packets.
+ *
+ * A client asked the next node after 25 ms at most, and dropped the answer of the one before. With
+ * longer round trips it kept its first ring for ever.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -77,11 +80,60 @@ static void refused_calls_do_not_hide_a_smaller_mtu(void **state)
     fake_result_free(&result);
 }
 
+/* Runs the client for a millisecond. What nodes answer meanwhile arrives `ms` later. */
+static void run_far_away(struct fake *fake, uint32_t ms)
+{
+    static struct fake_packet way[256];
+    static uint64_t due_ns[256];
+    fake_step(fake);
+    uint32_t at = 0;
+    for (; fake->in_count != 0; at++) {
+        assert_true(at < 256);
+        if (due_ns[at] != 0)
+            continue;
+        way[at] = fake->in[--fake->in_count];
+        due_ns[at] = fake->now_ns + ms * MS;
+    }
+    fake->now_ns += MS;
+    for (at = 0; at < 256; at++) {
+        if (due_ns[at] == 0 || due_ns[at] > fake->now_ns)
+            continue;
+        fake_inject(fake, way[at].data, way[at].bytes, way[at].address);
+        due_ns[at] = 0;
+    }
+}
+
+static void a_distant_client_gets_a_newer_ring(void **state)
+{
+    (void)state;
+    for (uint32_t ms = 30; ms <= 270; ms += 120) {
+        struct fake *fake = fake_new();
+        fake->spec.partitions = fake->config.partitions_max;
+        fake_start(fake);
+        fake_settle(fake);
+        next_ring(fake);
+        assert_true(fake->image_bytes > WIRE_PACKET_BYTES);
+        client_core_look(fake->core);
+        for (uint32_t i = 0; i < 20 + 2 * ms; i++)
+            run_far_away(fake, ms);
+        assert_int_equal(client_core_ring(fake->core)->epoch, 2);
+        /* A look that finds nothing new ends, too. */
+        client_core_look(fake->core);
+        for (uint32_t i = 0; i < 20 + 3 * ms; i++)
+            run_far_away(fake, ms);
+        const uint32_t infos = fake->infos;
+        fake_run(fake, 1000 * MS, 0);
+        assert_int_equal(fake->infos, infos);
+        fake_free(fake);
+    }
+}
+
 TEST_GROUP(ring_fetched_late)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_second_change_is_fetched_as_soon_as_the_first),
         cmocka_unit_test(refused_calls_do_not_hide_a_smaller_mtu),
+        cmocka_unit_test(a_distant_client_gets_a_newer_ring),
     };
     return GROUP_RUN(tests);
 }

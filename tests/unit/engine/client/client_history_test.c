@@ -116,6 +116,41 @@ static void a_lone_new_node_counts_only_once_the_old_cluster_is_silent(void **st
     assert_int_equal(epoch_after(fake, 2500 * MS), 2);
 }
 
+static void a_pause_of_the_client_is_no_silence_of_the_cluster(void **state)
+{
+    struct fake *fake = *state;
+    serve(fake, 2, NEW, 1);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(epoch_after(fake, 300 * MS), OLD_EPOCH);
+        fake->now_ns += 60000 * MS;
+    }
+    assert_true(client_core_counters(fake->core)->ring_old >= 2);
+}
+
+/* Lets the second member answer as a cluster of its own, and the others as before. */
+static bool with_a_stray_node(struct fake *fake, struct fake_packet *packet)
+{
+    const bool is_stray = packet->address.port == fake->member[1].address.port;
+    if (is_stray != (fake->spec.epoch != OLD_EPOCH))
+        serve(fake, is_stray ? 2 : OLD_EPOCH, is_stray ? NEW : OLD, is_stray ? 2 : 7);
+    return false;
+}
+
+static void a_stray_seed_does_not_hide_the_members(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_new();
+    fake->spec.epoch = OLD_EPOCH;
+    fake->config.seeds = 1;
+    fake->config.seed[0] = fake->member[1].address;
+    fake_start(fake);
+    assert_int_equal(epoch_after(fake, 10 * MS), OLD_EPOCH);
+    fake->harm = with_a_stray_node;
+    assert_int_equal(epoch_after(fake, 4000 * MS), OLD_EPOCH);
+    assert_true(client_core_counters(fake->core)->ring_old != 0);
+    fake_free(fake);
+}
+
 static void note_status(void *context, const struct client_result *result)
 {
     *(enum torc_status *)context = result->status;
@@ -183,6 +218,9 @@ TEST_GROUP(client_history)
             an_old_ring_of_a_node_that_restarted_is_no_new_cluster, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_lone_new_node_counts_only_once_the_old_cluster_is_silent, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_pause_of_the_client_is_no_silence_of_the_cluster, setup, teardown),
+        cmocka_unit_test(a_stray_seed_does_not_hide_the_members),
         cmocka_unit_test_setup_teardown(numbers_of_buckets_stay_with_their_names, setup, teardown),
     };
     return GROUP_RUN(tests);

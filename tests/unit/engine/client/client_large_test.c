@@ -4,6 +4,7 @@
  */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -308,6 +309,54 @@ static void the_longest_value_goes_both_ways(void **state)
         first.part.total);
 }
 
+static void settle_for_ever(void *context, const struct client_result *result)
+{
+    const struct fake *fake = context;
+    assert_int_equal(result->outcome, TORC_OUTCOME_UNKNOWN);
+    assert_int_equal(client_core_settle(fake->core, NULL, UINT64_MAX), 0);
+}
+
+/* Returns a bitmap of the partitions that got fragments since the last call. */
+static uint32_t partitions_sent_to(struct fake *fake)
+{
+    uint32_t partitions = 0;
+    for (uint32_t i = 0; i < fake->frames; i++)
+        if (fake->frame[i].frame.type == WIRE_FRAME_WRITE_FRAGMENT)
+            partitions |= 1u << fake->frame[i].frame.partition;
+    fake_forget(fake);
+    return partitions;
+}
+
+static void unknown_writes_leave_slots_to_others(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    char key[3][32];
+    for (uint32_t i = 0; i < 3; i++)
+        snprintf(key[i], sizeof key[i], "%s", fake_key(fake, i, 0));
+    for (uint32_t i = 0; i < fake->config.large; i++) {
+        const struct client_call call = {.key = key[i],
+            .key_bytes = (uint16_t)strlen(key[i]),
+            .value = big,
+            .value_bytes = 2 * WIRE_PACKET_BYTES,
+            .operation = WIRE_OP_PUT,
+            .deadline_ns = fake->now_ns + 100 * MS,
+            .done = settle_for_ever,
+            .context = fake};
+        assert_int_equal(client_core_submit(fake->core, &call), 0);
+    }
+    fake_settle(fake);
+    fake_run(fake, 200 * MS, 0);
+    /* Each of them gets its turns, since its partition may be the first to come back. */
+    fake_forget(fake);
+    fake_run(fake, 4000 * MS, 0);
+    assert_int_equal(partitions_sent_to(fake), 3);
+    /* Another large value does not wait for the end of a turn. */
+    put_big(fake, key[2], &result);
+    fake_settle(fake);
+    assert_true((partitions_sent_to(fake) & 4) != 0);
+}
+
 TEST_GROUP(client_large)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +367,7 @@ TEST_GROUP(client_large)
             no_room_for_parts_asks_with_one_until_there_is, setup, teardown),
         cmocka_unit_test_setup_teardown(parts_dropped_by_the_head_are_sent_again, setup, teardown),
         cmocka_unit_test_setup_teardown(large_values_wait_for_a_slot, setup, teardown),
+        cmocka_unit_test_setup_teardown(unknown_writes_leave_slots_to_others, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_large_get_asks_for_ranges_of_one_version, setup, teardown),
         cmocka_unit_test_setup_teardown(

@@ -468,6 +468,19 @@ static void two_ends_that_drew_the_same_life_have_other_nonces(void **state)
     assert_int_not_equal(word[0], word[1]);
 }
 
+/* A port that cuts trains of packets by itself tells the two apart by the first word. */
+static void no_signature_begins_like_a_packet(void **state)
+{
+    (void)state;
+    uint32_t word;
+    struct seal_end *end = seal_end_create(5, SEAL_SIGN);
+    end->seal->config.first_count = UINT32_MAX;
+    assert_int_equal(seal_end_send(end, end, (enum sample)0, 0), 1);
+    memcpy(&word, end->tx[0].data + end->tx[0].bytes - WIRE_AUTH_BYTES, sizeof word);
+    assert_true(word < WIRE_MAGIC - 50000000);
+    seal_end_destroy(end);
+}
+
 TEST_GROUP(seal)
 {
     const struct CMUnitTest tests[] = {
@@ -489,6 +502,7 @@ TEST_GROUP(seal)
         cmocka_unit_test(packets_are_doubled_only_at_first),
         cmocka_unit_test(a_client_without_key_hears_why),
         cmocka_unit_test(two_ends_that_drew_the_same_life_have_other_nonces),
+        cmocka_unit_test(no_signature_begins_like_a_packet),
     };
     return GROUP_RUN(tests);
 }
