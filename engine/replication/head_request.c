@@ -223,8 +223,10 @@ static uint16_t vnode_unknown(
     if ((request->flags & WIRE_RESTORES) != 0)
         return vnode_restores_refusal(set, request);
     if (request->flags != 0) {
-        if (request->flags > (WIRE_EXPIRES | WIRE_KEEPS_EXPIRY) ||
-            request->operation < WIRE_OP_PUT || service->ops->due == NULL)
+        /* Clients add their bucket's time to live with both flags, whatever its service is. */
+        const uint8_t both = WIRE_EXPIRES | WIRE_KEEPS_EXPIRY;
+        if (request->flags > both || request->operation < WIRE_OP_PUT ||
+            (service->ops->due == NULL && request->flags != both))
             return TORC_STATUS_INVALID;
     }
     if (request->operation < WIRE_OP_PUT)

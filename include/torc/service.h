@@ -372,7 +372,8 @@ struct torc_service_ops {
      * Returns when the state next changes by time alone, in milliseconds since 1970; 0: never. A
      * key with an expiry is gone as soon as time_ms of a command has reached it. If no entry comes
      * by then, the head appends one, which apply() gets as TORC_OPERATION_TIME. Called often. NULL:
-     * time changes nothing.
+     * time changes nothing. Writes with an expiry are then refused, but not those with both flags,
+     * which only carry their bucket's time to live.
      */
     uint64_t (*due)(struct torc_service *service, uint32_t vnode);
     /*

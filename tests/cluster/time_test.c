@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "engine/kv/kv.h"
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
 #include "tests/harness/group.h"
@@ -180,6 +181,27 @@ static void a_key_that_ended_never_comes_back(void **state)
     world_destroy(world);
 }
 
+/* Its own writes must work in a bucket with a time to live, although it can only ignore that. */
+static void a_service_without_expiry_refuses_only_an_expiry_that_was_asked_for(void **state)
+{
+    (void)state;
+    struct torc_service_ops ops = *kv_type.ops;
+    struct torc_service_type timeless = kv_type;
+    ops.due = NULL;
+    timeless.name = "timeless";
+    timeless.ops = &ops;
+    struct world *world = tale_world(
+        &(struct world_config){.seed = 5, .nodes = 3, .partitions = 1, .service = &timeless});
+    char key[16];
+    struct hand hand = tale_hand(world, 0, key);
+    hand.expiry = WIRE_EXPIRY_IN | 1000;
+    hand.flags = WIRE_EXPIRES | WIRE_KEEPS_EXPIRY;
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_ADD, key, NULL, 1).status, TORC_STATUS_OK);
+    hand.flags = WIRE_EXPIRES;
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, "v", 0).status, TORC_STATUS_INVALID);
+    world_destroy(world);
+}
+
 TEST_GROUP(time)
 {
     const struct CMUnitTest tests[] = {
@@ -189,6 +211,7 @@ TEST_GROUP(time)
         cmocka_unit_test(a_key_is_gone_everywhere_although_nobody_writes),
         cmocka_unit_test(a_key_ends_although_its_head_died),
         cmocka_unit_test(a_key_that_ended_never_comes_back),
+        cmocka_unit_test(a_service_without_expiry_refuses_only_an_expiry_that_was_asked_for),
     };
     return GROUP_RUN(tests);
 }
