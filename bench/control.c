@@ -11,7 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "engine/control/leader/transfers.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/report/report.h"
 
 /* ---- what is told ---- */
 

@@ -5,7 +5,7 @@
  * leader counts (leader/clock_vote.c).
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 /* Beyond two heartbeats, a step of control may be this late without a pause being assumed. */
 #define STRIDE_SLACK_NS 20000000u

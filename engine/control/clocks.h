@@ -7,7 +7,6 @@
 #define CONTROL_CLOCKS_H
 
 #include "engine/base/arena.h"
-#include "engine/base/text.h"
 #include "engine/cluster/clock.h"
 #include "engine/wire/control.h"
 
@@ -64,24 +63,5 @@ void clocks_publish(struct membership *m);
 /* Returns the flags of a HEARTBEAT. With WIRE_HEARTBEAT_TIME, it ends with *time_ns. */
 uint8_t clocks_report(const struct membership *m, uint64_t *time_ns);
 void clocks_granted(struct membership *m, const struct wire_grant *grant);
-
-/* ---- leader/clock_vote.c ---- */
-
-/* Gives out no time until the members have voted on it. */
-void clock_vote_begin(struct membership *m);
-/* The same after a long step of this node's clock. A wait for clocks that agree goes on. */
-void clock_vote_repeat(struct membership *m);
-bool clock_vote_is_settled(const struct membership *m);
-void clock_vote_note(
-    struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_heartbeat *beat);
-/* Puts the time into a GRANT, or behind it. Returns how many bytes of *time are to be sent. */
-uint32_t clock_vote_grant(const struct membership *m, uint16_t slot, struct wire_grant *grant,
-    struct wire_grant_time *time);
-void clock_vote_step(struct membership *m);
-/* Proposes another offset of the time of day, if the last round asked for one. True if it did. */
-bool clock_vote_propose(struct membership *m);
-/* Appends " clock_ahead_ms=230" or " clock_behind_ms=230" if the member's time of day is that far
- * from the median. */
-void clock_vote_tell(const struct membership *m, struct text *text, uint16_t slot);
 
 #endif

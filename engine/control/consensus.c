@@ -8,7 +8,10 @@
 #include <torc/error.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 
 void consensus_fail(struct membership *m, enum membership_fault fault)
 {

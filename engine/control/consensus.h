@@ -10,7 +10,7 @@
 #include "engine/base/text.h"
 #include "engine/cluster/lease.h"
 #include "engine/control/clocks.h"
-#include "engine/control/peers/peers.h"
+#include "engine/control/peers/types.h"
 
 /*
  * What this node does in the group that orders commands.

@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
-#include "engine/control/internal.h"
-#include "engine/control/report/usage.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 
 /* The largest ring that there may be. */
 static struct ring_spec control_largest(const struct control_config *config)

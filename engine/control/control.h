@@ -3,9 +3,6 @@
  * Control: one thread, off the hot path. It publishes the ring and answers questions (INFO). Who is
  * a member, and what the ring is, is membership.h's.
  *
- *   info.c     pieces of the ring and of counters   stats.c    counters as text
- *   publish.c  rings, from building to retirement   health.c  what stands in the way, fact by fact
- *
  * Context: control's thread, but for control_state and control_trouble.
  */
 #ifndef CONTROL_CONTROL_H

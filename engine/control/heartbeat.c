@@ -5,7 +5,8 @@
  */
 #include <string.h>
 
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 #define KEPT_HEARTBEATS 8u /* between two reports of what the disk kept */
 

@@ -5,7 +5,6 @@
 #ifndef CONTROL_INTERNAL_H
 #define CONTROL_INTERNAL_H
 
-#include "engine/base/text.h"
 #include "engine/control/control.h"
 
 static inline uint64_t membership_now(const struct membership *m)
@@ -50,13 +49,6 @@ static inline bool peer_is_heard(const struct membership *m, const struct peer *
     return peer->incarnation != 0 && membership_now(m) - peer->heard_ns <= m->config.suspect_ns;
 }
 
-/* The leader: true if members[slot] may get replicas, and is not about to stop. */
-static inline bool member_is_usable(
-    const struct membership *m, const struct state_member *members, uint16_t slot)
-{
-    return state_is_usable(&members[slot]) && !leave_is_noted(m, slot);
-}
-
 /* True if chains may need what members have on their disks: some class is on disk. */
 static inline bool logs_count(const struct membership *m)
 {
@@ -64,12 +56,6 @@ static inline bool logs_count(const struct membership *m)
     for (uint16_t i = 0; i < m->state.classes && !any; i++)
         any = m->state.class[i].durability == RING_DURABILITY_DISK;
     return any && m->leader.recovered != NULL;
-}
-
-static inline struct worker_load *worker_load(
-    const struct membership *m, uint16_t slot, uint16_t worker)
-{
-    return &m->plan.load[(size_t)slot * TORC_WORKERS_MAX + worker];
 }
 
 /* ---- control.c ---- */
@@ -82,19 +68,6 @@ bool control_send(struct control *control, const struct wire_packet *header,
     enum wire_frame_type type, const void *frame, uint32_t bytes, struct torc_addr to);
 /* Publishes the node's state and the text of its faults, of at most CONTROL_TROUBLE_BYTES. */
 void control_tell(struct control *control, enum torc_node_state state, const char *text);
-
-/* ---- info.c, stats.c, ring_image.c ---- */
-
-/* Answers an INFO. */
-void control_info(struct control *control, const struct wire_view *view, struct torc_addr from);
-/* Makes the next request for the status get a new text. */
-void info_status_outdated(struct membership *m);
-/* The last request for snapshots (shared.renew) that all workers have carried out. */
-uint64_t control_renewed(const struct control *control);
-/* Writes the counters as text into control->stats. */
-void control_stats_write(struct control *control);
-/* The image with that generation, or the newest one: for 0, or if there is no such image. */
-const struct control_image *ring_image_of(struct control *control, uint64_t generation);
 
 /* ---- publish.c ---- */
 
@@ -110,15 +83,5 @@ bool control_swapping(const struct control *control);
 bool build_ring_wanted(const struct membership *m);
 /* Builds the ring of the cluster state in `memory`. */
 struct ring *build_ring(struct membership *m, void *memory);
-
-/* ---- diagnosis.c ---- */
-
-/* Derives the node's state and the reasons that operators read. */
-void diagnosis_update(struct membership *m);
-/* State of this node's log disks: the worst of them. */
-enum disk_health diagnosis_disk(const struct membership *m);
-/* Why a running member is kept out, as `excluded` in the status names it, or NULL.
- * Of several members with wrong key files, only the last sender is known. */
-const char *diagnosis_exclusion(struct membership *m, uint32_t id);
 
 #endif

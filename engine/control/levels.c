@@ -10,7 +10,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/peers/peers.h"
 
 uint16_t level_own(const struct membership *m)
 {

@@ -8,8 +8,10 @@
 #define CONTROL_LEVELS_H
 
 #include "engine/base/text.h"
-#include "engine/control/peers/peers.h"
+#include "engine/control/peers/types.h"
 #include "engine/wire/level.h"
+
+struct membership;
 
 struct levels {
     uint16_t locked;     /* the data directory keeps out releases below this level */

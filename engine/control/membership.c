@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/control/membership.h"
 
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 
 #define DEFAULT_HEARTBEAT_NS 1000000u
 #define DEFAULT_LEASE_NS     10000000u

@@ -4,51 +4,18 @@
  * that are built from the state. docs/internals/membership.md explains them. membership.c runs one
  * step of all parts.
  *
- * peers.h      presence.c        which nodes run, and how a cluster begins
- *              packets.c         packets between members
- *              history.c         nodes with the state of another cluster of the same name
- *              address_change.c  members that restart at another address
- *              non_members.c     nodes that are no members, or not any more
- * consensus.h  consensus.c       drives Raft, and applies commands
- *              fixed_config.c    what no restart may change
- *              heartbeat.c       heartbeats, lease requests, reports
- *              lease_length.c    members whose lease and heartbeat differ
- *              clocks.c          the cluster time; leader/clock_vote.c decides it
- * levels.h     levels.c          members of different releases
- * leader.h     leader.c          which members are up or down, and which get a lease
- *              leader_chains.c   steps of chains
- *              resume_chains.c   chains that continue from what disks kept
- *              survivors.c       checks that a chain keeps a member that runs
- *              copies.c          drains that would leave one copy
- *              leave.c           members that leave their chains before they stop
- *              voters.c          Raft's own configuration
- *              buckets.c         buckets that were removed
- * isolated.h   isolated.c        members that packets of data do not reach
- *              disks.c           members whose disks hang or are slow
- *              restarts.c        members that go down again and again
- * capacity.h   capacity.c        memory, and the quotas that follow from it
- *              services.c        which members have a bucket's service
- *              classes.c         classes that are made while the cluster runs
- * operators.h  admin.c           commands; also bucket_request.c and accounts.c
- *              staged.c          what staged changes would do, and their commit
- *              pace.c            how fast replicas are copied
- *              status.c          the status
- * digests.h    digests.c         comparisons of replicas; digests_member.c answers them
- * transfers.h  transfers.c       limits on transfers, and why one stands still
- * internal.h   build_ring.c      the ring of a cluster state
- *              diagnosis.c       faults, and the node's state
- *
- * A file NAME_text.c writes what operators read of NAME.c.
+ * The folders stand in the order peers, leader, admin, report. Each calls only those before it,
+ * and the files beside this one; tests/checks/layers.py has the exceptions. FOLDER/FOLDER.h
+ * declares a folder's functions. This header includes only their types.
  *
  * Context: control's thread.
  */
 #ifndef CONTROL_MEMBERSHIP_H
 #define CONTROL_MEMBERSHIP_H
 
-#include "engine/control/admin/operators.h"
+#include "engine/control/admin/types.h"
 #include "engine/control/consensus.h"
-#include "engine/control/leader/digests.h"
-#include "engine/control/leader/isolated.h"
+#include "engine/control/leader/types.h"
 #include "engine/control/levels.h"
 
 /* Where the host keeps Raft's log, term and vote. Without a store, a member that restarts has

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/control/control.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/world.h"

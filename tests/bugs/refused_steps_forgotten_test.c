@@ -3,6 +3,7 @@
  * Raft takes no command while leadership is being handed over. A leader counted its plan as done
  * all the same. If the hand-over failed, it took no step until the cluster changed again.
  */
+#include "engine/control/leader/leader.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

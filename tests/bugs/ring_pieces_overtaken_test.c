@@ -4,7 +4,7 @@
  * in pieces, and each time the next ring was there before it had them all: it had to begin again,
  * and wrote to a node that had left until the cluster rested.
  */
-#include "engine/control/internal.h"
+#include "engine/control/report/report.h"
 #include "tests/harness/group.h"
 #include "tests/harness/ring_fixture.h"
 

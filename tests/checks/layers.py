@@ -8,8 +8,13 @@
     tools, bench, tests -> all
 
 A file includes only what stands to the right, or in its own folder and its subfolders.
-Folders within one pair of braces do not include each other, except where EXCEPTIONS says why. The engine includes no driver
-and no system header outside ENGINE_SYSTEM; worker and control code never include each other.
+Folders within one pair of braces do not include each other, except where EXCEPTIONS says why.
+The engine includes no driver and no system header outside ENGINE_SYSTEM; worker and control code
+never include each other.
+
+Within engine/control, report -> admin -> leader -> peers. A folder calls only those to its right,
+except where CONTROL_CALLS says why; the files at the top of control call all, and all call them.
+FOLDER/FOLDER.h declares a folder's functions, and only sources that call one of them include it.
 
 usage: layers.py ROOT | layers.py --self-test
 """
@@ -27,6 +32,18 @@ HOSTS = ("drivers/host/", "drivers/client/", "drivers/config/", "drivers/keys/")
 # (folder, file it may include): why. Keep it short; each line is a debt.
 EXCEPTIONS = {}
 
+CONTROL_PARTS = ("peers", "leader", "admin", "report")
+# The calls against that order, by file.
+CONTROL_CALLS = {
+    # It hands each frame of a member to the part that the frame is for.
+    "peers/packets.c": {"digests_receive", "leader_heartbeat", "leader_note_fact"},
+    # A PRESENT carries this node's memory and totals, and is sent sooner while a member stops.
+    "peers/presence.c": {"capacity_is_configured", "capacity_own", "leave_is_under_way",
+                         "usage_totals_read", "usage_totals_told"},
+    # It answers the operator who asked for a comparison.
+    "leader/digests.c": {"operator_answer"},
+}
+
 FREESTANDING = {"assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h",
                 "stddef.h", "stdint.h", "stdatomic.h", "stdnoreturn.h"}
 ENGINE_SYSTEM = FREESTANDING | {"string.h", "endian.h", "emmintrin.h",
@@ -37,6 +54,8 @@ RCU_FILES = {"engine/shared/publish.c"}
 RCU_HEADER = re.compile(r"(urcu|urcu[-/].*|sanitizer/tsan_interface)\.h")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
+NOT_CODE = re.compile(r'/\*.*?\*/|"(?:\\.|[^"\\\n])*"', re.S)
+DECLARED = re.compile(r"^[a-z][^(\n]*?(\w+)\(", re.M)
 TOPS = ("include", "engine", "drivers", "tools", "bench", "tests")
 
 
@@ -121,6 +140,32 @@ def check_file(root, path):
             yield f"{source}:{line}: includes {name or system}: {why}"
 
 
+def code_of(path):
+    """The file with the same lines, but without comments and strings."""
+    return NOT_CODE.sub(lambda match: "\n" * match.group().count("\n"), path.read_text(encoding="utf-8"))
+
+
+def check_control(control):
+    owner = {name: part for part in CONTROL_PARTS for header in (control / part).glob("*.h")
+             for name in DECLARED.findall(code_of(header))}
+    for path in sorted(control.rglob("*.[ch]")):
+        name, mine = path.relative_to(control).as_posix(), path.parent.name
+        calls = {word: number for number, line in enumerate(code_of(path).splitlines(), 1)
+                 for word in re.findall(r"\w+", line) if word in owner}
+        above = CONTROL_PARTS[CONTROL_PARTS.index(mine) + 1:] if mine in CONTROL_PARTS else ()
+        allowed = CONTROL_CALLS.get(name, set())
+        for call, line in calls.items():
+            if owner[call] in above and call not in allowed:
+                yield f"engine/control/{name}:{line}: calls {call}: {owner[call]} does not stand below {mine}"
+        for call in sorted(allowed - set(calls)):
+            yield f"engine/control/{name}: does not call {call}: remove it from CONTROL_CALLS"
+        included = {quote for quote, _ in INCLUDE.findall(path.read_text(encoding="utf-8"))}
+        used = {mine} | {owner[call] for call in calls} if path.suffix == ".c" else set()
+        for part in CONTROL_PARTS:
+            if f"engine/control/{part}/{part}.h" in included and part not in used:
+                yield f"engine/control/{name}: includes {part}.h, which is for sources that call {part}"
+
+
 def check(root):
     root = pathlib.Path(root)
     found, files = [], 0
@@ -128,7 +173,7 @@ def check(root):
         for path in sorted((root / top).rglob("*.[ch]")):
             files += 1
             found += check_file(root, path)
-    return files, found
+    return files, found + list(check_control(root / "engine/control"))
 
 
 PLANTED_BAD = [
@@ -142,6 +187,13 @@ PLANTED_BAD = [
     ("engine/link/a.c", '#include "engine/replication/vnode.h"'),
     ("engine/control/a.c", '#include "engine/replication/chain.h"'),
     ("engine/control/a.c", '#include "engine/replication/vnode.h"'),
+    ("engine/control/peers/a.c", "leader_call(m);"),
+    ("engine/control/leader/a.c", "admin_call(m);"),
+    ("engine/control/admin/a.c", "visit(m, report_call);"),
+    ("engine/control/leader/digests.c", "operator_answer(m); report_call(m);"),
+    ("engine/control/leader/digests.c", "/* an exception that is not needed */"),
+    ("engine/control/a.c", '#include "engine/control/leader/leader.h"\n/* leader_call(m) */'),
+    ("engine/control/a.h", '#include "engine/control/leader/leader.h"\nleader_call(m);'),
     ("engine/replication/a.c", '#include "engine/raft/raft.h"'),
     ("engine/node/a.c", '#include "drivers/net/net.h"'),
     ("engine/node/a.c", '#include "node.h"'),
@@ -160,6 +212,9 @@ PLANTED_BAD = [
     ("include/torc/a.h", "#include <sys/uio.h>"),
 ]
 PLANTED_GOOD = [
+    ("engine/control/a.c", '#include "engine/control/report/report.h"\nreport_call(m);'),
+    ("engine/control/admin/a.c", '#include "engine/control/peers/peers.h"\npeers_call(m, "report_call");'),
+    ("engine/control/leader/digests.c", "operator_answer(m);"),
     ("engine/node/a.c", '#include "engine/control/control.h"'),
     ("engine/node/a.c", '#include "engine/replication/vnode.h"'),
     ("engine/replication/a.c", '#include "engine/services/service.h"'),
@@ -175,8 +230,12 @@ PLANTED_GOOD = [
 
 def planted(source, text):
     with tempfile.TemporaryDirectory() as root:
+        for part in CONTROL_PARTS:
+            header = pathlib.Path(root, "engine/control", part, part + ".h")
+            header.parent.mkdir(parents=True)
+            header.write_text(f"void {part}_call(void);\n" + "void operator_answer(void);\n" * (part == "admin"))
         path = pathlib.Path(root, source)
-        path.parent.mkdir(parents=True)
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("/* first line */\n" + text + "\n")
         return check(root)[1]
 

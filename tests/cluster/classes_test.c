@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/control/control.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "tests/harness/durable.h"

@@ -4,7 +4,7 @@
  */
 #include <torc/service.h>
 
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
 #include "tests/cluster/clocks_fixture.h"

@@ -7,6 +7,7 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/control/control.h"
+#include "engine/control/peers/peers.h"
 #include "engine/node/internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
+#include "engine/control/admin/admin.h"
 #include "engine/control/control.h"
-#include "engine/control/internal.h"
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"

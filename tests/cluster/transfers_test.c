@@ -10,7 +10,8 @@
 #include <cmocka.h>
 
 #include "drivers/disk/sim.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/report/report.h"
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 
 #define MS_NS     UINT64_C(1000000)

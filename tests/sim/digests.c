@@ -3,6 +3,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/control/control.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/tamper.h"
 

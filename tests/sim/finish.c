@@ -3,7 +3,7 @@
  * The end of a simulated world: all faults heal, the cluster comes to rest, and the last checks
  * run.
  */
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/expiry.h"

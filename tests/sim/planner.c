@@ -8,8 +8,8 @@
 #include "engine/base/prng.h"
 #include "engine/client/client.h"
 #include "engine/cluster/quota.h"
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/pages.h"
 

@@ -5,8 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/tamper.h"
 #include "tests/harness/world_inside.h"

@@ -3,7 +3,7 @@
  * What an account may ask of a node's control, and operators' changes of accounts.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/admin/admin.h"
 
 bool accounts_is_admin(struct membership *m, uint32_t id, struct torc_addr from)
 {

@@ -9,7 +9,9 @@
 #include <torc/error.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 #include "engine/ring/image.h"
 #include "engine/ring/naming.h"
 

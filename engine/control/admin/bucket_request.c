@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
 #include "engine/ring/image.h"
 
 #define BUCKET_SHARE 8u /* of the memory of class 0: what a new class gets, if nothing is said */

@@ -15,7 +15,8 @@
 
 #include "engine/base/mutant.h"
 #include "engine/cluster/quota.h"
-#include "engine/control/internal.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
 
 #define STAGED_COMMON_BYTES   1024u
 #define STAGED_MEMBER_BYTES   256u

@@ -7,7 +7,7 @@
  * so it accepts no more keys for the bucket.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 /* The first that was removed and is not cleared yet; NULL: there is none. */
 static const struct ring_bucket *first_gone(const struct membership *m)

@@ -14,7 +14,8 @@
 
 #include "engine/base/mutant.h"
 #include "engine/cluster/quota.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 /* A member that restarts is back by then. Afterwards the quota falls, so that others can hold its
  * replicas. */

@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 bool class_is_such(const struct membership *m, uint16_t number, const struct ring_class *wanted,
     const char *service)

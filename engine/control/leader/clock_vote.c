@@ -13,7 +13,7 @@
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 #define MS_NS            INT64_C(1000000)
 #define ROUND_HEARTBEATS 4u

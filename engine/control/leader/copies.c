@@ -8,7 +8,7 @@
  * wait again. That errs on the side of more copies, and needs nothing in the cluster state.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 #define COPIES_MIN 2u
 

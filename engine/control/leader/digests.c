@@ -19,7 +19,9 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 #define DIGEST_TRIES       4u         /* for a chain, each time that it is due */
 #define DIGEST_ASK_NS      5000000u   /* between two requests to a member, at least */

@@ -4,7 +4,8 @@
  * and answers with what that worker has published. It keeps no state: the leader repeats its
  * requests.
  */
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 /* False if the worker has nothing of that comparison, or is just writing. */
 static bool read_answer(const struct shared_digest *shared, struct wire_digest *answer)

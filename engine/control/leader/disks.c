@@ -12,7 +12,7 @@
  * disk.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 static uint64_t ms_since(const struct membership *m, uint64_t since_ns)
 {

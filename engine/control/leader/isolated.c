@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 #define ISOLATED_DOUBLES 5u  /* a member need not be well for longer than 2^5 times data_away_ns */
 #define ISOLATED_FORGETS 64u /* times data_away_ns after which earlier isolations are forgotten */

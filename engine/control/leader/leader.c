@@ -6,7 +6,8 @@
  */
 #include <string.h>
 
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 /* Between two attempts to hand over leadership. Raft gives one up after half of that. */
 #define HAND_OVER_HEARTBEATS 40u

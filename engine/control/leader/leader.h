@@ -1,86 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What only the leader keeps and does: members, voters, and the steps of chains.
- *
- * Context: control's thread.
+ * The leader's decisions about members, voters, chains and memory, and what members report for
+ * them.
  */
 #ifndef LEADER_LEADER_H
 #define LEADER_LEADER_H
 
-#include "engine/cluster/lease.h"
-#include "engine/control/leader/capacity.h"
-#include "engine/placement/plan.h"
-
-/* A member's report about a chain, until it becomes a step. */
-struct chain_fact {
-    uint32_t partition; /* its place in the state */
-    uint16_t slot;      /* of the reporting member */
-    uint16_t what;      /* enum wire_fact_what */
-    uint64_t chain_epoch;
-    uint64_t noted_ns;
-};
-#define CHAIN_FACTS_MAX 256u
-
-/* What a member has reported of a chain that its disk kept over a restart. */
-struct recovered_chain {
-    uint64_t incarnation; /* of that member; 0: the entry is free */
-    uint64_t last;        /* number of its last entry */
-    uint16_t slot;
-    uint16_t worker;
-    uint8_t suspect; /* enum wire_kept_suspect */
-};
-
-/* Why a member is to leave chains. */
-enum departure { DEPARTURE_DOWN, DEPARTURE_RESTARTED, DEPARTURE_ISOLATED, DEPARTURES };
-
-/* When survivors_answered began to check a departure, and when it was called last. */
-struct survivors_check {
-    uint64_t since_ns, looked_ns;
-};
-
-/* Arrays by slot are [members_max]. */
-struct leader {
-    bool leading;
-    bool leases_awaited; /* `leases` has those that earlier leaders may have granted */
-    struct lease_book leases;
-    uint64_t since_ns;        /* when this node began to lead */
-    uint64_t handed_ns;       /* when it began to hand over; 0: it did not */
-    uint64_t pace_changes;    /* changes and answers when heartbeats were last paced */
-    uint64_t *down_since_ns;  /* by slot, as this leader saw it; 0: not down */
-    uint64_t *emptied_ns;     /* by slot: since when a drained member holds nothing */
-    bool emptied_looked;      /* this leader has filled in emptied_ns, */
-    uint64_t emptied_changes; /* the last time at this state.changes */
-    struct survivors_check survivors[DEPARTURES];
-    uint64_t parting_ns;    /* since when a voter is to go; 0: none is */
-    uint64_t *leaving;      /* by slot: the incarnation that is about to stop; 0: none */
-    bool *forced;           /* by slot: an operator lets its drain go on to one copy */
-    uint64_t leave_changes; /* state.changes for which their steps were made */
-    struct chain_fact fact[CHAIN_FACTS_MAX];
-    uint32_t facts;
-    uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
-    bool cleared_news; /* `cleared` has changed since it was checked */
-    struct recovered_chain *recovered; /* [places * state.stride]; NULL: this node has no logs */
-    bool recovered_news;               /* a halted chain has a new report */
-};
-
-/* Numbers that change with the members that may hold replicas, and their capacities. */
-struct plan_usable {
-    uint64_t members, capacities;
-};
-
-/* The leader's plan of chains (leader_chains.c). */
-struct chain_plan {
-    uint64_t planned_changes; /* state.changes that it was made for */
-    uint64_t target_members;  /* a number for the members that the target was made for */
-    struct plan_usable usable;
-    struct plan_usable shown;   /* of a committed target; `members` 0: there is none */
-    struct plan_member *member; /* by slot */
-    struct plan_chain *chain;   /* [partitions] */
-    struct plan_chain *target;  /* [partitions] */
-    struct worker_load *load;   /* [members_max * TORC_WORKERS_MAX] */
-    void *scratch;
-    struct plan_progress progress;
-};
+#include "engine/control/internal.h"
+#include "engine/shared/transfer.h"
 
 /* ---- leader.c ---- */
 
@@ -166,13 +93,6 @@ bool survivors_answered(
 
 /* ---- leave.c ---- */
 
-/* On a node that is about to stop, whether it leads or not. */
-struct leave {
-    uint64_t since_ns; /* when it last made progress; 0: never */
-    uint32_t rest;     /* what was left to do in the last step */
-    uint32_t left;     /* enum shared_left */
-};
-
 /* True if this node is about to stop and has to leave its chains first. */
 bool leave_is_wanted(const struct membership *m);
 /* Tells the host when this node has left its chains, or cannot. */
@@ -181,6 +101,12 @@ void leave_step(struct membership *m);
 void leave_note(struct membership *m, uint32_t id);
 /* True if the member in that slot is about to stop. */
 bool leave_is_noted(const struct membership *m, uint16_t slot);
+/* True if members[slot] may get replicas, and is not about to stop. */
+static inline bool member_is_usable(
+    const struct membership *m, const struct state_member *members, uint16_t slot)
+{
+    return state_is_usable(&members[slot]) && !leave_is_noted(m, slot);
+}
 /* Adds steps that take stopping members out of their chains. */
 void leave_steps(struct steps *steps);
 /* True if a stopping member is still in a chain that it can leave. */
@@ -208,5 +134,265 @@ uint16_t buckets_first_removed(const struct membership *m);
 void buckets_note_cleared(struct membership *m, uint16_t slot, const struct wire_fact *fact);
 /* Proposes to forget a bucket that all heads have cleared. True if it did. */
 bool buckets_propose_forget(struct membership *m);
+
+/* ---- capacity.c ---- */
+
+/* True if this node reports its memory, so that quotas follow it. */
+bool capacity_is_configured(const struct membership *m);
+/* Memory of this node's workers, and how much of it is in use. */
+struct member_memory capacity_own(const struct membership *m);
+/* Memory that the member reported under its current incarnation; false: nothing yet. */
+bool capacity_of_member(struct membership *m, uint16_t slot, struct member_memory *memory);
+/* Fills in m->capacity for these members, by slot. False: one that is up has not reported yet. */
+bool capacity_compute(struct membership *m, const struct state_member *members);
+/* The same for the members of the cluster state, unless nothing has changed. */
+bool capacity_update(struct membership *m);
+enum capacity_purpose { CAPACITY_TARGET, CAPACITY_STEPS };
+/* Maximum number of vnodes of a class at the member, in the plan's target or while steps are under
+ * way. */
+uint32_t capacity_vnodes(struct membership *m, uint16_t slot, const struct ring_class *class,
+    enum capacity_purpose what);
+/* True if every member that is up has reported its memory. A new leader waits for that. */
+bool capacity_is_known(struct membership *m);
+/* True if another class fits after lowering the quota of class 0 as far as possible. Only while
+ * capacity_is_known. */
+bool capacity_takes_class(struct membership *m, const struct ring_class *class);
+/* The same if one of the classes were `other`, which has its number. */
+bool capacity_takes_change(struct membership *m, const struct ring_class *other);
+/* Proposes that each vnode of the class may hold so many blocks. */
+bool capacity_propose(struct membership *m, uint16_t class, uint32_t blocks);
+/* Blocks that the worker has beyond what the vnodes in m->plan.load may hold; negative: too few. */
+int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t worker);
+/* True if all replicas fit without that member after lowering the quota as far as possible, or if
+ * that is not known. */
+bool capacity_suffices_without(struct membership *m, uint16_t slot);
+/* True if each member that is up has reported its memory since. If not, asks them; call again
+ * later. */
+bool capacity_all_reported_since(struct membership *m, uint64_t at_ns);
+/* Proposes another quota if one is due. True if it did. */
+bool capacity_propose_quota(struct membership *m);
+/* True if the quota is to be lowered, at once or when the wait for a member ends. Call it after
+ * capacity_update. */
+bool capacity_quota_will_fall(const struct membership *m);
+
+static inline struct worker_load *worker_load(
+    const struct membership *m, uint16_t slot, uint16_t worker)
+{
+    return &m->plan.load[(size_t)slot * TORC_WORKERS_MAX + worker];
+}
+
+/* ---- services.c ---- */
+
+/* True if every member that is up has reported its services; else ask again later. */
+bool services_are_known(struct membership *m, const char *name);
+/* Why no bucket can be made with that service, and what to do, for the operator; NULL: it can. The
+ * text is valid until the next call. Only while services_are_known. */
+const char *services_fault(struct membership *m, const char *name);
+/* True if the member has the service of the class, or has not reported yet. */
+bool services_suffice(struct membership *m, uint16_t slot, const struct ring_class *class);
+/* Name of a service that the member lacks, so that it gets no partitions of some bucket; NULL: it
+ * lacks none. */
+const char *services_lacked(struct membership *m, uint16_t slot);
+
+/* ---- classes.c ---- */
+
+enum class_answer {
+    CLASS_EXISTS,
+    CLASS_PENDING, /* not yet: call again after the next step, on the node that leads then */
+    CLASS_REFUSED, /* *why has the reason, for the operator */
+};
+/*
+ * The leader finds or proposes a class with the replicas, hash, durability, on_loss and min_members
+ * of `wanted`, and with the service of that name. A new class also gets the partitions and
+ * kv_blocks of `wanted`. With CLASS_EXISTS, *number is the class.
+ */
+enum class_answer class_choose(struct membership *m, const struct ring_class *wanted,
+    const char *service, uint16_t *number, const char **why);
+/* True if the class of that number has these settings and that service. */
+bool class_is_such(const struct membership *m, uint16_t number, const struct ring_class *wanted,
+    const char *service);
+/* The leader lets all partitions of a class other than 0 hold so many bytes together. */
+enum class_answer class_resize(
+    struct membership *m, uint16_t number, uint64_t bytes, const char **why);
+
+/* ---- isolated.c ---- */
+
+/* Members that do not answer this node's workers. */
+const struct silence *isolated_own_silence(struct membership *m);
+/* The leader notes what a member's heartbeat says about silent members and its disk. */
+void isolated_note(struct membership *m, uint16_t slot, uint64_t incarnation,
+    const struct wire_heartbeat *heartbeat);
+/* Allocates the leader's records. */
+void isolated_create(struct membership *m, struct arena *arena);
+/* Call when this node becomes leader. */
+void isolated_begin(struct membership *m);
+/* Proposes to isolate a member or to take one back, if one must be. True if it did. */
+bool isolated_propose(struct membership *m);
+/* Appends " unheard_by=1,3" if members do not hear the one with that id. */
+void isolated_tell_by(const struct membership *m, struct text *text, uint32_t id);
+
+/* Appends why the member is isolated and until when, as far as this node knows. */
+void isolated_tell_why(const struct membership *m, struct text *text, uint16_t slot);
+
+/* ---- disks.c ---- */
+
+/* Time that this node's slowest disk takes for a sync, or has been waiting for one, in ms. */
+uint32_t disks_own_ms(const struct membership *m);
+/* The leader compares the members' disks. True if one is slow. */
+bool disks_update(struct membership *m);
+/* True if the member's disk is slow. */
+bool disks_is_slow(const struct membership *m, uint16_t slot);
+/* True if it is slow and chains wait for it, as with durability `disk`. */
+bool disks_delays_chains(const struct membership *m, uint16_t slot);
+/* Slot of the next member to isolate for its disk; STATE_NO_SLOT: none, or none that can be spared.
+ * `chosen`: the result of the last call. */
+uint16_t disks_next_isolated(struct membership *m, uint16_t chosen);
+/* True if all chains of that member keep min_members healthy members without it. STATE_NO_SLOT: if
+ * all chains have them now. Visits every chain. */
+bool chains_go_on_without(const struct membership *m, uint16_t slot);
+/* Number of other members that can hold chains: up, not isolated, drained or stopping, and without
+ * a disk that delays chains. */
+unsigned members_usable_without(const struct membership *m, uint16_t slot);
+/* True if this leader's own disk is so slow that another member has to lead. */
+bool disks_own_is_slow(const struct membership *m);
+
+/* ---- restarts.c ---- */
+
+/* Notes members that went down or came back; call before planning chains. Returns the slot of a
+ * member that has to wait for chains, or STATE_NO_SLOT. */
+uint16_t restarts_update(struct membership *m);
+/* True if the member is needed and must not wait for chains. `go_on`: chains_go_on_without(m,
+ * STATE_NO_SLOT). */
+bool restarts_is_needed(const struct membership *m, uint16_t slot, bool go_on);
+
+/* ---- digests.c ---- */
+
+/* Allocates the leader's records. */
+void digests_create(struct membership *m, struct arena *arena, uint32_t places);
+/* Call when this node becomes leader. */
+void digests_begin(struct membership *m);
+/* Begins, continues and ends comparisons of replicas. Returns when to call it again. */
+uint64_t digests_step(struct membership *m);
+/* Handles an operator's request to compare now, and answers it. */
+void digests_request(
+    struct membership *m, const struct operator_request *to, const struct wire_admin *admin);
+/* Notes the answer of the member with that id. */
+void digests_note(struct membership *m, uint32_t id, const struct wire_digest *answer);
+/* Notes that a full member reported its replica as differing. True if the chain can spare it. */
+bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot);
+/* True if the plan must not change the chain now: a member is being told that it differs. */
+bool digests_hold(const struct membership *m, uint32_t place);
+
+/* ---- digests_member.c ---- */
+
+/* Handles a DIGEST frame. `from` is NULL if this node leads and asks itself. */
+void digests_receive(
+    struct membership *m, const struct peer *from, const struct wire_digest *digest);
+
+/* ---- transfers.c ---- */
+
+/* The limits in force: an operator's, or the defaults. */
+struct transfer_limits {
+    uint32_t count, per_node;
+    uint64_t bandwidth; /* bytes a second of each node; WIRE_TRANSFERS_DEFAULT: any number */
+    bool paused;
+};
+struct transfer_limits transfers_limits(const struct membership *m);
+
+/* Tells the workers their bandwidth. Call before a ring is published. */
+void transfers_publish(struct membership *m);
+
+/* Joiners in the chains of all classes. */
+struct transfer_counts {
+    uint32_t running;
+    uint32_t
+        sourceless;   /* of these, without a full member that is up: they count against no limit */
+    uint32_t leaving; /* chains that a full member is leaving */
+    uint16_t receives[TORC_NODES_MAX]; /* by slot */
+    uint16_t sends[TORC_NODES_MAX];
+};
+void transfers_count(const struct state *state, struct transfer_counts *counts);
+
+static inline uint32_t transfers_active(const struct transfer_counts *counts)
+{
+    return counts->running - counts->sourceless;
+}
+
+/* TRANSFER_COUNT or TRANSFER_PER_NODE if a limit keeps one more transfer between these slots from
+ * beginning; else TRANSFER_MOVES. */
+enum transfer_why transfers_limit_reached(const struct membership *m,
+    const struct transfer_counts *counts, uint16_t source, uint16_t target);
+
+/* To change the order of a chain, a member leaves it and joins again. So a chain whose target has
+ * fewer replicas than its class keeps its order. */
+static inline bool transfers_may_reorder(
+    const struct ring_class *class, const struct plan_chain *target)
+{
+    return target->length >= class->replicas;
+}
+
+/* The leader: true if no chain changes, and its plan has no step that it can take, nor one that
+ * waits for a lower quota. */
+bool transfers_rest(const struct membership *m, const struct transfer_counts *counts);
+
+/* The member that `target` would copy from: the last other one that is up, or STATE_NO_SLOT. */
+uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t target);
+
+/* What one of its two nodes knows of a transfer that runs; as in struct shared_transfer. */
+struct transfer_side {
+    bool is_target;
+    enum transfer_why why;
+    uint32_t tries;
+    uint64_t bytes, copied, copy_ns;
+};
+/* False: the chain has no joiner, or this node is neither that nor its tail. */
+bool transfers_own(const struct membership *m, uint32_t place, struct transfer_side *side);
+
+/* A transfer that has not begun. */
+struct transfer_queued {
+    uint32_t place;
+    uint16_t source, target; /* slots; the source may be STATE_NO_SLOT */
+    bool follows;            /* another one of the same chain */
+    enum transfer_why why;
+};
+typedef void transfers_visit(void *context, const struct transfer_queued *transfer);
+/* The leader visits all of them. Takes time in proportion to the partitions. */
+void transfers_walk_queue(struct membership *m, transfers_visit *visit, void *context);
+
+/* ---- pace.c ---- */
+
+/* Bytes of keys and values that each vnode of a member holds on average, by its last report. */
+uint64_t pace_vnode_bytes(struct membership *m, uint16_t slot);
+/* Call after each change of chains, with what was known of them before. */
+void pace_update(struct membership *m);
+/* Notes that a joiner has caught up with a chain whose head is that member. */
+void pace_note_joined(struct membership *m, uint16_t head);
+/* True if enough was copied under this leader to know how fast nodes copy. */
+bool pace_is_measured(const struct membership *m);
+/* Bytes a second that a node copies: as measured, or else a guess. */
+uint64_t pace_bytes_s(const struct membership *m);
+/* Call when the plan has no transfer left. */
+void pace_note_rest(struct membership *m);
+/* Time in ms in which a node copies so many bytes. */
+uint64_t pace_ms(const struct membership *m, uint64_t bytes);
+
+/* ---- clock_vote.c ---- */
+
+/* Gives out no time until the members have voted on it. */
+void clock_vote_begin(struct membership *m);
+/* The same after a long step of this node's clock. A wait for clocks that agree goes on. */
+void clock_vote_repeat(struct membership *m);
+bool clock_vote_is_settled(const struct membership *m);
+void clock_vote_note(
+    struct membership *m, uint16_t slot, uint64_t incarnation, const struct wire_heartbeat *beat);
+/* Puts the time into a GRANT, or behind it. Returns how many bytes of *time are to be sent. */
+uint32_t clock_vote_grant(const struct membership *m, uint16_t slot, struct wire_grant *grant,
+    struct wire_grant_time *time);
+void clock_vote_step(struct membership *m);
+/* Proposes another offset of the time of day, if the last round asked for one. True if it did. */
+bool clock_vote_propose(struct membership *m);
+/* Appends " clock_ahead_ms=230" or " clock_behind_ms=230" if the member's time of day is that far
+ * from the median. */
+void clock_vote_tell(const struct membership *m, struct text *text, uint16_t slot);
 
 #endif

@@ -14,8 +14,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/leader/leader.h"
 
 /* By then a new leader knows which members are about to stop, and plans without them. */
 #define PLAN_HEARTBEATS 2u

@@ -14,7 +14,8 @@
  * heartbeat, and it ends with the member's incarnation.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 /* Heartbeats without progress, after which the member stops all the same; and where only chains are
  * left that somebody has to join first. */

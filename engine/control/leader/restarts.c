@@ -6,7 +6,7 @@
  * need it.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 #define RESTARTS_EARLY   3u  /* times restart_wait_ns: a shorter service ended early */
 #define RESTARTS_FORGETS 64u /* likewise: a longer one resets the count */

@@ -9,7 +9,8 @@
  * is back, or by the operator's word."
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 /* ---- a member that restarted ---- */
 

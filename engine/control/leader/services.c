@@ -7,7 +7,8 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 #include "engine/services/service.h"
 
 #define STORE_NAME "kv" /* every node has it */

@@ -5,7 +5,8 @@
  * the survivors has to answer a request that was sent after the departure was decided.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 #define CHECK_HEARTBEATS 4u /* after a pause of so many, a check is about another departure */
 

@@ -4,12 +4,11 @@
  * to its two nodes, which operators ask directly. So transfers cause no control traffic of their
  * own. Those that have not begun are known to the leader: they are what its plan has left to do.
  */
-#include "engine/control/leader/transfers.h"
+#include "engine/control/leader/leader.h"
 
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
 
 /* ---- limits ---- */
 

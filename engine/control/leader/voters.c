@@ -15,7 +15,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 #define VOTERS_BEHIND 64u /* entries that a learner may lack when it gets a vote */
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/peers/peers.h"
 
 struct torc_addr address_configured(
     const struct membership *m, uint32_t id, struct torc_addr otherwise)

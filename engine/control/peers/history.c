@@ -22,7 +22,7 @@
 #include <xxhash.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/peers/peers.h"
 
 /* Generations of new clusters are 1 to this. Higher bits are reserved for forced elections. */
 #define GENERATION_HASH_MAX ((1u << 21) - 1)

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/peers/peers.h"
 
 static bool heard_lately(const struct membership *m, uint64_t heard_ns)
 {

@@ -4,7 +4,8 @@
  * incarnation, and comes from the incarnation that the sender has proven (presence.c).
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 bool packet_send(struct membership *m, const struct peer *peer, enum wire_frame_type type,
     const void *frame, uint32_t bytes)

@@ -18,7 +18,9 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 
 #define PRESENT_LATER  50u /* intervals between questions to a member that is proven */
 #define PRESENT_OTHERS 16u /* non-voters that a node without a leader asks in each interval */

@@ -2,8 +2,8 @@
  *
  * Finds the faults that operators are to read about, and the node's state that follows from them.
  */
-#include "engine/control/internal.h"
-#include "engine/control/report/usage.h"
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 
 #define SILENT_NS    2000000000u /* without an answer: longer than an election takes */
 #define SILENT_NAMED 4u

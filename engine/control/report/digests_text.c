@@ -9,7 +9,7 @@
  *
  * A replica is listed as node:state:keys. Replicas with the same letter have the same digest.
  */
-#include "engine/control/internal.h"
+#include "engine/control/report/report.h"
 
 #define NAMED_NS  5000000000u /* how long a repair is among the facts: the host reads them late */
 #define NAMED_MAX 3u          /* findings among the facts at a time */

@@ -6,8 +6,9 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/report/report.h"
 
 #define PLAN_PATIENCE_NS 500000000u
 

@@ -6,7 +6,7 @@
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
+#include "engine/control/report/report.h"
 
 #define IMAGE_SHORT     1024u    /* bytes that come in one piece on every path */
 #define IMAGE_HOLD_NS   2000000u /* a long one stays the newest for so long, */

@@ -3,8 +3,9 @@
  * The plan of staged changes as text: one `name value` a line, like the status. Each transfer is a
  * replica that a node copies from the tail of the chain that it joins.
  */
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/report/report.h"
 
 /* What a member holds before and after the commit, and copies for it. */
 struct share {

@@ -6,8 +6,7 @@
  *                                                   those before; to one part in 16.
  *                                                   0:0: none
  */
-#include "engine/control/internal.h"
-#include "engine/control/report/usage.h"
+#include "engine/control/report/report.h"
 
 static void stats_line(struct text *text, const char *prefix, const char *name, uint64_t value)
 {

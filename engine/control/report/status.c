@@ -3,8 +3,9 @@
  * The text that `torc status` reads: one `name value` a line, like the counters.
  */
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
-#include "engine/control/report/usage.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 
 /* ---- members ---- */
 

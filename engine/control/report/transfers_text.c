@@ -4,8 +4,8 @@
  * those that run (`own.`). The leader adds all that run (`transfer.`), and counts those that have
  * not begun, by reason (`queue.`) and by node (`node.`).
  */
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/report/report.h"
 
 #define TEXT_COMMON_BYTES   2048u
 #define TEXT_MEMBER_BYTES   160u

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "engine/control/report/usage.h"
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 
 #include "engine/base/mutant.h"
-#include "engine/control/internal.h"
 
 /* So long after the last refusal the store counts as full. */
 #define REFUSED_LATELY_NS   60000000000u

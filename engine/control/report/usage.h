@@ -8,12 +8,7 @@
 #define REPORT_USAGE_H
 
 #include <stdbool.h>
-
-#include "engine/base/text.h"
-
-struct control;
-struct membership;
-struct wire_present;
+#include <stdint.h>
 
 /* X(name, what a person reads). In `torc stats` and `torc status`, as store.NAME. */
 #define CONTROL_STORE(X)                                                                           \
@@ -57,19 +52,5 @@ struct usage_totals {
     uint32_t full;   /* partitions that refuse writes for lack of memory */
     bool lacks_keys; /* `keys` means nothing: a member has not told its own */
 };
-
-/* The cluster's totals. The leader adds up what members said in PRESENT, and tells them the sum. So
- * they may be two seconds old. */
-struct usage_totals usage_totals_of_cluster(struct membership *m);
-/* The field `totals` of a PRESENT that this node sends, and what such a field says. */
-uint64_t usage_totals_told(struct membership *m);
-struct usage_totals usage_totals_read(const struct wire_present *present);
-
-/* All of it as lines of "store.NAME value", and "class.NUMBER.NAME value". */
-void control_store_write(const struct control *control, struct text *text);
-
-/* Updates this node's totals, and reports a fault if writes are refused as FULL. Call between
- * health_begin and health_news. */
-void control_store_judge(struct control *control);
 
 #endif

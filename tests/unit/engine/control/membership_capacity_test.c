@@ -3,6 +3,7 @@
  * Members with memory for keys and values: the quota of each partition follows it, and no member
  * ever gets more vnodes than it can hold under the quota.
  */
+#include "engine/control/leader/leader.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

@@ -2,6 +2,7 @@
  *
  * Rule 16. Of three members, the second is drained and the third is absent.
  */
+#include "engine/control/admin/admin.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "engine/control/leader/leader.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

@@ -3,6 +3,7 @@
  * Rule 15. The three first voters of five nodes lose their disks, and form a new cluster while they
  * cannot reach the other two. Then all meet again.
  */
+#include "engine/control/peers/peers.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

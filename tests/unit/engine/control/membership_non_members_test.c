@@ -3,6 +3,8 @@
  * Those who are no members, or not the ones that they say: refused, counted, named once, and
  * nobody is disturbed by them. And a member that is removed learns it, and shows nothing old.
  */
+#include "engine/control/peers/peers.h"
+#include "engine/control/report/report.h"
 #include "tests/harness/group.h"
 #include "tests/harness/membership_fixture.h"
 

@@ -2,6 +2,8 @@
  *
  * Plans of staged changes: what is done after a commit is what the operator saw, or nothing.
  */
+#include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

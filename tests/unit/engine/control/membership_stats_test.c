@@ -2,6 +2,7 @@
  *
  * Counters as text: all of them, whatever they say, in the room that was taken for them.
  */
+#include "engine/control/report/report.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_control_fixture.h"
 

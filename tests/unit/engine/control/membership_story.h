@@ -5,6 +5,7 @@
 #ifndef CONTROL_MEMBERSHIP_STORY_H
 #define CONTROL_MEMBERSHIP_STORY_H
 
+#include "engine/control/report/report.h"
 #include "tests/harness/membership_fixture.h"
 
 #define FAILOVER (SIM_LEASE + 50 * MS)

@@ -2,6 +2,7 @@
  *
  * Live control in a world of its own: stories.
  */
+#include "engine/control/peers/peers.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

@@ -2,6 +2,7 @@
  *
  * When a partition counts as full, and how all nodes learn the cluster's totals.
  */
+#include "engine/control/report/report.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 

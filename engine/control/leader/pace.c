@@ -5,8 +5,7 @@
  */
 #include <string.h>
 
-#include "engine/control/internal.h"
-#include "engine/control/leader/transfers.h"
+#include "engine/control/leader/leader.h"
 
 #define PACE_BYTES_S    50000000u    /* bytes a second that a new leader expects of each node */
 #define PACE_BYTES_MIN  1000000u     /* copied before what was seen counts */

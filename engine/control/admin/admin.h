@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Operators' commands, and the plan of staged changes.
+ */
+#ifndef ADMIN_ADMIN_H
+#define ADMIN_ADMIN_H
+
+#include "engine/control/internal.h"
+
+/* ---- admin.c ---- */
+
+/* Handles an operator's command. */
+void operator_receive(struct membership *m, const struct wire_view *view, struct torc_addr from);
+/* Answers a question with a status and a text of less than WIRE_ANSWER_TEXT bytes. */
+void operator_answer(
+    struct membership *m, const struct operator_request *to, uint16_t status, const char *words);
+/* Answers the operator whose command has that index. */
+void operator_applied(struct membership *m, uint64_t index);
+
+/* ---- bucket_request.c ---- */
+
+/* Prepares a request about a bucket for its command. True if it was answered, or has to be
+ * repeated. */
+bool bucket_request_answered(
+    struct membership *m, const struct operator_request *to, struct wire_admin *admin);
+
+/* ---- accounts.c ---- */
+
+/* True if a client has no account (id 0), or one with the admin right. Counts a refusal. */
+bool accounts_is_admin(struct membership *m, uint32_t id, struct torc_addr from);
+/* Returns the rows of the published ring that a client may see. There must be such a ring. */
+struct account_table accounts_seen_by(const struct control *control, uint32_t id);
+/* Checks a request with WIRE_VERB_ACCOUNT. True if it was refused. */
+bool accounts_request_answered(struct membership *m, const struct operator_request *from);
+
+/* ---- staged.c ---- */
+
+/* Allocates the leader's records. */
+void staged_create(struct membership *m, struct arena *arena, uint32_t partitions);
+/* Plans what a commit of the staged changes would do now: m->staged. */
+void staged_update(struct membership *m);
+enum staged_answer {
+    STAGED_PROPOSED,
+    STAGED_LATER,     /* another command is under way: ask again */
+    STAGED_COMMITTED, /* that plan was committed already */
+    STAGED_OTHER,     /* the plan is another one by now */
+    STAGED_FAULT,     /* m->staged.fault */
+};
+/* Proposes to commit the plan with that number, if it is still the current one. */
+enum staged_answer staged_commit(struct membership *m, uint32_t number, bool forces);
+/* True if some change is staged. */
+bool staged_any(const struct state *state);
+
+#endif

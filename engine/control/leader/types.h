@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the leader keeps beside the cluster state. A new leader begins without it.
+ */
+#ifndef LEADER_TYPES_H
+#define LEADER_TYPES_H
+
+#include "engine/cluster/isolation.h"
+#include "engine/cluster/lease.h"
+#include "engine/cluster/slow_disk.h"
+#include "engine/cluster/state.h"
+#include "engine/placement/plan.h"
+#include "engine/placement/quota_fit.h"
+#include "engine/wire/control.h"
+
+/* ---- members and chains ---- */
+
+/* A member's report about a chain, until it becomes a step. */
+struct chain_fact {
+    uint32_t partition; /* its place in the state */
+    uint16_t slot;      /* of the reporting member */
+    uint16_t what;      /* enum wire_fact_what */
+    uint64_t chain_epoch;
+    uint64_t noted_ns;
+};
+#define CHAIN_FACTS_MAX 256u
+
+/* What a member has reported of a chain that its disk kept over a restart. */
+struct recovered_chain {
+    uint64_t incarnation; /* of that member; 0: the entry is free */
+    uint64_t last;        /* number of its last entry */
+    uint16_t slot;
+    uint16_t worker;
+    uint8_t suspect; /* enum wire_kept_suspect */
+};
+
+/* Why a member is to leave chains. */
+enum departure { DEPARTURE_DOWN, DEPARTURE_RESTARTED, DEPARTURE_ISOLATED, DEPARTURES };
+
+/* When survivors_answered began to check a departure, and when it was called last. */
+struct survivors_check {
+    uint64_t since_ns, looked_ns;
+};
+
+/* Arrays by slot are [members_max]. */
+struct leader {
+    bool leading;
+    bool leases_awaited; /* `leases` has those that earlier leaders may have granted */
+    struct lease_book leases;
+    uint64_t since_ns;        /* when this node began to lead */
+    uint64_t handed_ns;       /* when it began to hand over; 0: it did not */
+    uint64_t pace_changes;    /* changes and answers when heartbeats were last paced */
+    uint64_t *down_since_ns;  /* by slot, as this leader saw it; 0: not down */
+    uint64_t *emptied_ns;     /* by slot: since when a drained member holds nothing */
+    bool emptied_looked;      /* this leader has filled in emptied_ns, */
+    uint64_t emptied_changes; /* the last time at this state.changes */
+    struct survivors_check survivors[DEPARTURES];
+    uint64_t parting_ns;    /* since when a voter is to go; 0: none is */
+    uint64_t *leaving;      /* by slot: the incarnation that is about to stop; 0: none */
+    bool *forced;           /* by slot: an operator lets its drain go on to one copy */
+    uint64_t leave_changes; /* state.changes for which their steps were made */
+    struct chain_fact fact[CHAIN_FACTS_MAX];
+    uint32_t facts;
+    uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
+    bool cleared_news; /* `cleared` has changed since it was checked */
+    struct recovered_chain *recovered; /* [places * state.stride]; NULL: this node has no logs */
+    bool recovered_news;               /* a halted chain has a new report */
+};
+
+/* Numbers that change with the members that may hold replicas, and their capacities. */
+struct plan_usable {
+    uint64_t members, capacities;
+};
+
+/* The leader's plan of chains (leader_chains.c). */
+struct chain_plan {
+    uint64_t planned_changes; /* state.changes that it was made for */
+    uint64_t target_members;  /* a number for the members that the target was made for */
+    struct plan_usable usable;
+    struct plan_usable shown;   /* of a committed target; `members` 0: there is none */
+    struct plan_member *member; /* by slot */
+    struct plan_chain *chain;   /* [partitions] */
+    struct plan_chain *target;  /* [partitions] */
+    struct worker_load *load;   /* [members_max * TORC_WORKERS_MAX] */
+    void *scratch;
+    struct plan_progress progress;
+};
+
+/* On a node that is about to stop, whether it leads or not. */
+struct leave {
+    uint64_t since_ns; /* when it last made progress; 0: never */
+    uint32_t rest;     /* what was left to do in the last step */
+    uint32_t left;     /* enum shared_left */
+};
+
+/* How fast replicas are copied. */
+struct pace {
+    uint64_t bytes;      /* that joiners had copied when they caught up */
+    uint64_t busy_ns;    /* time during which members had a joiner, added over all members */
+    uint64_t seen_ns;    /* when that was brought up to date */
+    uint32_t receiving;  /* members that have a joiner since then */
+    uint32_t done;       /* transfers that have ended since the plan had nothing to do, */
+    uint64_t done_bytes; /* and their estimated bytes */
+    struct state_transfers limits; /* under which this was measured */
+};
+
+/* ---- memory ---- */
+
+/* What one worker of a member holds by the cluster state, joins included. */
+struct worker_load {
+    uint32_t vnodes; /* of all classes */
+    uint32_t first;  /* of class 0 */
+    uint64_t blocks; /* that its vnodes of other classes may hold */
+};
+
+/* What follows from the memory of all members. The leader's. Quotas are in blocks. */
+struct capacity {
+    struct quota_fit_member
+        *member;     /* [members_max] memory for class 0; no workers: it gets no replicas */
+    uint32_t *share; /* [RING_CLASSES_MAX - 1][members_max] vnodes of class 1 and so on that each
+                        member may hold */
+    uint64_t news;   /* changes of the state and answers of peers when this was computed */
+    bool known;      /* every member that is up has reported its memory */
+    bool empties;    /* a drained member still has a replica, or a chain waits for memory */
+    bool complete;   /* no member is down, so none will bring more memory */
+    uint32_t usable; /* members that may hold replicas */
+    uint32_t fits;   /* the largest quota under which all replicas find memory */
+    uint32_t now;    /* the largest under which every worker can hold its vnodes */
+    uint32_t with_spare; /* the largest under which it can hold one vnode more */
+    uint32_t fullest;    /* blocks of the fullest vnode */
+    uint64_t lacks_ns;   /* since when the quota in force does not fit; 0: it does */
+    uint64_t asked_ns;   /* since when members are asked how full they are; 0: they are not */
+};
+
+/* ---- members that are up, but kept out of chains ---- */
+
+#define ISOLATION_LOOKS 8u /* checks of the data path within data_away_ns */
+
+/* Which members do not answer a member on the data path, by its last heartbeat. */
+struct silence {
+    uint64_t incarnation; /* of the reporting member */
+    uint32_t asked, mute; /* members that it sends to, and those of them that do not answer */
+    uint32_t disk_ms;     /* that a sync of its disk takes */
+    bool unlocked;        /* its disk has yet to record the level, so it adopts no ring */
+    uint32_t count;
+    struct wire_silent silent[WIRE_SILENT_MAX]; /* the longest silences, in falling order */
+};
+
+/* What the leader remembers of a member's isolations. */
+struct isolation_record {
+    uint64_t well_ns;     /* since when it is healthy again; 0: it is not */
+    uint64_t back_ns;     /* when it came back last */
+    uint64_t diskless_ns; /* since when it is isolated for its disk; 0: it is not */
+    uint32_t times;       /* isolations in a row, each soon after it came back */
+};
+
+/* What the leader remembers of how long a member stays up (restarts.c). */
+struct member_life {
+    uint32_t id;    /* of the member; 0: not seen yet */
+    uint32_t early; /* times in a row that it went down soon after it had got chains */
+    uint64_t incarnation;
+    uint64_t served_ns; /* since when it is a full member of a chain; 0: it is not, or was when
+                           this leader began */
+    uint64_t seen_ns;   /* when it was up last */
+    bool up;
+    bool serves; /* it is a full member of a chain */
+    bool fresh;  /* this leader saw it come up */
+    bool waits;  /* it has to stay up for a while before it gets chains */
+};
+
+/* The leader's. Arrays are [members_max], by slot. */
+struct isolation {
+    struct silence *report;
+    struct isolation_member *member; /* as of the last check */
+    struct isolation_record *record;
+    struct disks_member *disk;
+    struct member_life *life;
+    uint16_t next;    /* slot to isolate next, which gets no more leases; or STATE_NO_SLOT */
+    uint16_t back;    /* slot to take back; or STATE_NO_SLOT */
+    uint8_t why;      /* enum command_why, of `next` */
+    uint64_t changes; /* state.changes when `serves` was last updated */
+    uint64_t look_ns; /* the next check */
+    uint64_t last_ns; /* the last isolation, or when this node began to lead */
+};
+
+/* ---- comparisons of replicas ---- */
+
+#define DIGESTS_RUNNING      64u                      /* comparisons in the cluster at a time */
+#define DIGESTS_FINDINGS     16u                      /* that the status lists */
+#define DIGESTS_MEMBERS      (TORC_REPLICAS_MAX + 1u) /* full members of a chain */
+#define DIGESTS_STATUS_BYTES (1024u + DIGESTS_FINDINGS * 512u)
+
+/* X(outcome, its name in the status) */
+#define DIGEST_OUTCOMES(X)                                                                         \
+    X(EQUAL, equal)                                                                                \
+    X(REPAIRED, repaired)     /* a minority differed, and joins anew */                            \
+    X(UNDECIDED, no_majority) /* replicas differ, and an operator has to choose */                 \
+    X(NEEDED, needs_restart)  /* a minority differs, and min_members keeps it in the chain */      \
+    X(CHANGING, changing)     /* not compared: the chain changes, or has one member */             \
+    X(BUSY, busy)             /* not compared: a member gave up its digest, or did not answer */   \
+    X(OLDER, older_release)   /* never: it stays for programs that read the status */              \
+    X(NO_DIGEST, no_digest)   /* not compared: the service computes none */
+
+#define DIGEST_OUTCOME(outcome, name) DIGEST_##outcome,
+enum digest_outcome { DIGEST_NONE, DIGEST_OUTCOMES(DIGEST_OUTCOME) DIGEST_OUTCOME_COUNT };
+#undef DIGEST_OUTCOME
+
+/* Where an operator's request for a chain stands. */
+enum digest_request { DIGEST_UNASKED, DIGEST_ASKED, DIGEST_ASKED_RUNS };
+
+struct digest_chain {
+    uint64_t due_ns;  /* earliest time of the next attempt */
+    uint64_t epoch;   /* DIGEST_NEEDED: the chain epoch in which that holds */
+    uint64_t equal;   /* chain epoch in which the replicas were last found equal; 0: none */
+    uint32_t trusted; /* id of the member that is right by the operator's request; 0: none */
+    uint8_t tries;    /* attempts that are left; 0: no comparison is due */
+    uint8_t outcome;  /* enum digest_outcome, of the last comparison */
+    uint8_t request;  /* enum digest_request */
+    bool is_pinned;   /* a member is being told that it differs */
+};
+
+struct digest_member {
+    uint64_t number, sum, keys; /* as in its answer */
+    uint64_t heard_ns;          /* its last answer, or the beginning of the phase */
+    uint32_t id;
+    uint16_t slot, worker;
+    bool is_done; /* it has sent its digest; after the verdict: it does not have to be told */
+    bool differs;
+};
+
+enum digest_phase { DIGEST_SUMS, DIGEST_VERDICT };
+
+struct digest_comparison {
+    uint64_t id;    /* as DIGEST frames name it */
+    uint64_t epoch; /* of the chain */
+    uint64_t begun_ns, ask_ns;
+    uint32_t place;
+    uint32_t trusted; /* as in struct digest_chain */
+    uint8_t phase;    /* enum digest_phase */
+    uint8_t failed;   /* enum digest_outcome: why there will be no verdict; DIGEST_NONE */
+    uint8_t members;
+    bool is_kept; /* min_members keeps one of the replicas that differ in the chain */
+    struct digest_member member[DIGESTS_MEMBERS];
+};
+
+/* A chain whose replicas differed. */
+struct digest_finding {
+    uint64_t found_ns; /* 0: none */
+    uint32_t place;
+    uint8_t outcome; /* enum digest_outcome: REPAIRED, UNDECIDED or NEEDED */
+    uint8_t members;
+    struct digest_member member[DIGESTS_MEMBERS];
+};
+
+struct digests {
+    struct digest_chain *chain; /* [places] */
+    uint64_t *summing;          /* [members_max] by slot: bit of each worker in a comparison */
+    struct digest_comparison *running; /* [DIGESTS_RUNNING] the first `count` */
+    uint32_t count;
+    uint32_t next;                           /* place at which the search for due chains goes on */
+    uint32_t serial;                         /* of the newest comparison */
+    uint32_t tick_places;                    /* how many chains there were at `tick` */
+    uint64_t tick;                           /* of the schedule: with each, the next chain is due */
+    uint64_t look_ns;                        /* when to search for due chains */
+    uint32_t asked;                          /* chains that operators still wait for */
+    uint32_t answered[DIGEST_OUTCOME_COUNT]; /* the other chains of their requests, by outcome */
+    uint64_t compared, differed;             /* chains and replicas, since this node started */
+    struct digest_finding finding[DIGESTS_FINDINGS];
+    uint32_t findings; /* the first so many are in use */
+    /* As a member: the last replica of this node that differed. */
+    uint64_t own_ns; /* 0: none */
+    uint32_t own_place;
+};
+
+#endif

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What every node keeps of the others.
+ */
+#ifndef PEERS_TYPES_H
+#define PEERS_TYPES_H
+
+#include "engine/cluster/state.h"
+#include "engine/control/report/usage.h"
+#include "engine/raft/raft.h"
+#include "engine/wire/control.h"
+#include "engine/wire/wire.h"
+
+enum peer_fault {
+    PEER_FINE = 0,
+    PEER_OTHER_CLUSTER,
+    PEER_OTHER_CONFIG,
+    PEER_OTHER_NAME,
+    PEER_OTHER_ADDRESS,
+    PEER_SMALL_MTU,
+    PEER_NO_MEMBER, /* by this node's cluster state */
+    PEER_OTHER_VERSION,
+    PEER_OLDER_RELEASE,     /* it does not support the cluster's level */
+    PEER_OTHER_HISTORY,     /* its state is that of another cluster with the same name */
+    PEER_ISOLATED,          /* packets of data do not reach the member */
+    PEER_NO_DISK,           /* the member reports that it has failed */
+    PEER_SLOW_DISK,         /* the member is isolated for its disk */
+    PEER_STUCK_DISK,        /* it would be, but its chains cannot go on without it */
+    PEER_RESTARTS,          /* the member is isolated, since it went down again and again */
+    PEER_OTHER_INCARNATION, /* only counted: a member restarts */
+    PEER_FAULTS
+};
+
+/* Counters of refused messages: X(enum peer_fault, name, description in `torc stats`). */
+#define PEER_REFUSALS(X)                                                                           \
+    X(PEER_OTHER_CLUSTER, other_cluster, "messages refused: from nodes of another cluster")        \
+    X(PEER_OTHER_HISTORY, other_history,                                                           \
+        "messages refused: from nodes of another cluster with the same name")                      \
+    X(PEER_OTHER_CONFIG, other_config,                                                             \
+        "messages refused: from nodes with another cluster configuration")                         \
+    X(PEER_OTHER_NAME, other_name,                                                                 \
+        "messages refused: from nodes with a member's id but another name")                        \
+    X(PEER_OTHER_ADDRESS, other_address,                                                           \
+        "messages refused: from nodes with a member's id but another address")                     \
+    X(PEER_SMALL_MTU, small_mtu, "messages refused: from nodes whose MTU is below 1500")           \
+    X(PEER_NO_MEMBER, no_member, "messages refused: from nodes that are not members")              \
+    X(PEER_OTHER_VERSION, other_version,                                                           \
+        "messages refused: from or by nodes of another protocol version")                          \
+    X(PEER_OLDER_RELEASE, older_release,                                                           \
+        "messages refused: from or by nodes, for the cluster's level")                             \
+    X(PEER_OTHER_INCARNATION, other_life, "messages refused: from before a member restarted")
+
+/* A member's memory for keys and values, as it reports it. */
+struct member_memory {
+    uint32_t slots;      /* vnodes that each worker has memory for; 0: not reported */
+    uint32_t kv_blocks;  /* of each worker */
+    uint32_t kv_fullest; /* blocks that the fullest of its vnodes holds */
+    uint64_t kv_used;    /* blocks that all its vnodes hold */
+};
+
+/* Tells whether a member that restarted has had time to report what its disk kept
+ * (resume_chains.c). */
+struct peer_kept {
+    uint64_t incarnation; /* that the other fields are about */
+    uint64_t epoch;       /* when the first heartbeat of that incarnation came */
+    uint8_t heartbeats;   /* since the member adopted the ring of that epoch */
+};
+
+/* What a PRESENT says of the history that its sender's state belongs to (history.c). */
+struct peer_history {
+    bool is_given;   /* the sender's release fills in the other fields */
+    bool leads;      /* the sender is the leader */
+    bool lacks_disk; /* its state lacks this node's disk */
+    uint32_t generation;
+};
+
+struct peer {
+    uint32_t id;     /* 0: the entry is free */
+    uint8_t fault;   /* enum peer_fault */
+    bool is_suspect; /* peer_answered_since waits for an answer */
+    char name[COMMAND_NAME];
+    struct torc_addr address;
+    struct torc_addr other; /* a second address at which it may be (address_change.c) */
+    uint64_t nonce;         /* of the open request; grows with each answer */
+    uint64_t nonce_ns;      /* when that request was first sent; 0: not yet */
+    uint64_t proven_ns;     /* when the last request that it answered was sent */
+    uint64_t ask_at_ns;     /* when the next request is due */
+    uint64_t heard_ns;      /* the last packet of its incarnation */
+    uint64_t epoch;         /* of the ring that it has adopted, by its heartbeats */
+    uint64_t foreign_ns;    /* when it was last found to have another history; 0: it has none */
+    struct peer_kept kept;
+    /* From its last answer. */
+    uint64_t incarnation; /* 0: none is proven yet */
+    uint64_t disk;
+    struct peer_history history;
+    struct usage_totals totals;
+    uint16_t workers;
+    uint16_t lease; /* ms: the longest that it accepts */
+    uint16_t level; /* the highest that it supports */
+    bool state;     /* its disk holds state of a cluster */
+    struct member_memory memory;
+    uint64_t service[WIRE_SERVICES]; /* marks, as in a PRESENT */
+};
+
+#define PEER_INDEX 1024u
+
+struct peers {
+    struct peer *list;    /* [capacity] */
+    uint16_t *found;      /* [PEER_INDEX] by id: where in the list that peer was found last */
+    uint16_t *found_raft; /* [PEER_INDEX] likewise by its id in Raft */
+    uint16_t count;       /* 1 + the highest index in use */
+    uint16_t capacity;
+    uint16_t voters; /* so many of the configured members form the cluster */
+};
+
+/* A node that is no member, or has the id of another one. */
+struct non_member {
+    uint32_t id;   /* 0: the entry is free */
+    uint8_t fault; /* enum peer_fault */
+    struct torc_addr address;
+    uint64_t heard_ns;
+    char name[COMMAND_NAME]; /* "" if it uses another protocol version */
+};
+#define NON_MEMBERS_MAX 16u
+#define REFUSED_SHOWN_NS                                                                           \
+    10000000000u /* how long a refused node that is silent is still reported                       \
+                  */
+
+/* A member's refusal of this node. */
+struct refusal {
+    uint32_t by; /* the member's id; 0: none */
+    enum peer_fault why;
+    uint64_t heard_ns;
+};
+
+struct removed_member {
+    uint32_t id;
+    uint64_t epoch; /* at which it was removed */
+    char name[COMMAND_NAME];
+};
+#define REMOVED_MEMBERS_MAX 16u
+
+/* Nodes that are no members, and whether this node is one (non_members.c). */
+struct outside {
+    struct non_member non_member[NON_MEMBERS_MAX];
+    struct refusal refusal;
+    struct removed_member removed_member[REMOVED_MEMBERS_MAX]; /* the last ones */
+    uint32_t removed_next;
+    bool was_member; /* this node, after the last command */
+    uint64_t
+        removed_epoch; /* in which this node was removed, or learned that it is no member; or 0 */
+};
+
+#endif
