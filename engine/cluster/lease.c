@@ -6,6 +6,12 @@
 
 /* ---- the leader's book ---- */
 
+static struct lease_holder *holder_of(const struct lease_book *book, uint16_t slot)
+{
+    TORC_ASSERT(slot < book->slots);
+    return &book->holder[slot];
+}
+
 void lease_book_create(
     struct lease_book *book, struct arena *arena, const struct lease_config *config, uint16_t slots)
 {
@@ -42,8 +48,9 @@ void lease_book_lead(struct lease_book *book)
 
 void lease_book_inherit(struct lease_book *book, uint16_t slot, uint64_t length_ns)
 {
-    struct lease_holder *holder = &book->holder[slot];
+    struct lease_holder *holder = holder_of(book, slot);
     const uint64_t end_at = book->led_at + lease_span(&book->config, length_ns);
+    TORC_ASSERT(book->leading);
     if (end_at > holder->end_at && !MUTANT(lease_own_length))
         holder->end_at = end_at;
 }
@@ -56,7 +63,7 @@ void lease_book_follow(struct lease_book *book)
 void lease_book_request(
     struct lease_book *book, uint16_t slot, uint64_t incarnation, uint64_t serial, uint64_t round)
 {
-    struct lease_holder *holder = &book->holder[slot];
+    struct lease_holder *holder = holder_of(book, slot);
     if (!book->leading || serial == 0)
         return;
     bool open = holder->incarnation == incarnation && holder->serial != 0;
@@ -70,18 +77,18 @@ void lease_book_request(
 
 void lease_book_block(struct lease_book *book, uint16_t slot)
 {
-    book->holder[slot].blocked = true;
+    holder_of(book, slot)->blocked = true;
 }
 
 void lease_book_unblock(struct lease_book *book, uint16_t slot)
 {
-    book->holder[slot].blocked = false;
+    holder_of(book, slot)->blocked = false;
 }
 
 uint64_t lease_book_grant(
     struct lease_book *book, uint16_t slot, uint64_t confirmed, uint64_t incarnation)
 {
-    struct lease_holder *holder = &book->holder[slot];
+    struct lease_holder *holder = holder_of(book, slot);
     uint64_t serial = holder->serial;
     bool round = confirmed > holder->round || MUTANT(lease_without_round);
     bool blocked = holder->blocked && !MUTANT(lease_to_doomed);
@@ -98,12 +105,12 @@ uint64_t lease_book_grant(
 bool lease_book_ended(const struct lease_book *book, uint16_t slot)
 {
     return book->leading && book->at >= book->wait_at &&
-           (book->at >= book->holder[slot].end_at || MUTANT(lease_not_awaited));
+           (book->at >= holder_of(book, slot)->end_at || MUTANT(lease_not_awaited));
 }
 
 uint64_t lease_book_ends_ns(const struct lease_book *book, uint16_t slot)
 {
-    uint64_t end_at = book->holder[slot].end_at;
+    uint64_t end_at = holder_of(book, slot)->end_at;
     if (end_at < book->wait_at)
         end_at = book->wait_at;
     return book->now_ns + (end_at > book->at ? end_at - book->at : 0);

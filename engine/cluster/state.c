@@ -136,18 +136,8 @@ static void quota_apply(
 
 /* ---- apply ---- */
 
-void state_apply(
-    struct state *state, const void *command, size_t bytes, struct state_result *result)
+static void dispatch(struct state *state, const void *command, struct state_result *result)
 {
-    *result = (struct state_result){.status = TORC_STATUS_OK};
-    if (!command_sound(command, bytes)) {
-        state_refuse(result, TORC_STATUS_INVALID, "not a command");
-        return;
-    }
-    if (!state->formed && command_type(command) != COMMAND_FORM) {
-        state_refuse(result, TORC_STATUS_INVALID, "the cluster does not exist yet");
-        return;
-    }
     const struct command_clock *clock = command;
     switch ((enum command_type)command_type(command)) {
     case COMMAND_FORM:
@@ -215,9 +205,28 @@ void state_apply(
         state_apply_reason(state, command, result);
         break;
     }
+}
+
+void state_apply(
+    struct state *state, const void *command, size_t bytes, struct state_result *result)
+{
+    *result = (struct state_result){.status = TORC_STATUS_OK};
+    if (!command_sound(command, bytes)) {
+        state_refuse(result, TORC_STATUS_INVALID, "not a command");
+        return;
+    }
+    if (!state->formed && command_type(command) != COMMAND_FORM) {
+        state_refuse(result, TORC_STATUS_INVALID, "the cluster does not exist yet");
+        return;
+    }
+    const uint16_t level = state->level;
+    dispatch(state, command, result);
     state->epoch += result->ring;
     result->changed |= result->ring;
     state->changes += result->changed;
+    TORC_ASSERT(result->status == TORC_STATUS_OK || !result->changed);
+    TORC_ASSERT(state->level == level || (state->level > level && result->ring));
+    TORC_ASSERT(state->slots <= state->members_max && state->places <= state->places_max);
 }
 
 uint16_t state_slot(const struct state *state, uint32_t id)
@@ -252,15 +261,16 @@ uint16_t state_members_up(const struct state *state)
 
 /* ---- invariants ---- */
 
-static bool replicas_sound(const struct state *state, uint32_t partition)
+bool state_chain_is_sound(const struct state_chain *chain, const struct ring_replica *replica,
+    const struct ring_class *class, uint16_t slots, uint64_t epoch)
 {
-    const struct state_chain *chain = &state->chain[partition];
-    const struct ring_replica *replica = state_replicas(state, partition);
-    for (unsigned i = 0; i < chain->length + chain->joined; i++) {
-        if (replica[i].member >= state->slots)
-            return false;
-        const struct state_member *member = &state->member[replica[i].member];
-        if (member->state == STATE_FREE || replica[i].worker >= member->workers)
+    if (chain->length + chain->joined > class->replicas + 2 || chain->joined > 1 ||
+        chain->leaver > chain->length || chain->restarted >> chain->length != 0 ||
+        chain->epoch == 0 || chain->epoch > epoch || chain->begun > chain->epoch ||
+        (chain->length > 0 ? chain->begun == 0 : chain->joined != 0))
+        return false;
+    for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++) {
+        if (replica[i].member >= slots || replica[i].worker >= TORC_WORKERS_MAX)
             return false;
         for (unsigned j = 0; j < i; j++)
             if (replica[j].member == replica[i].member)
@@ -269,23 +279,23 @@ static bool replicas_sound(const struct state *state, uint32_t partition)
     return true;
 }
 
-static bool chain_sound(const struct state *state, uint32_t partition)
+/* What holds between two commands. */
+static bool chain_sound(const struct state *state, uint32_t place)
 {
-    const struct state_chain *chain = &state->chain[partition];
-    if (chain->length + chain->joined > state_class_of(state, partition)->replicas + 2 ||
-        chain->joined > 1 || chain->leaver > chain->length || chain->epoch > state->epoch ||
-        chain->epoch == 0 || chain->begun > chain->epoch ||
-        (chain->length > 0 && chain->begun == 0))
+    const struct state_chain *chain = &state->chain[place];
+    const struct ring_replica *replica = state_replicas(state, place);
+    const bool is_reset = (chain->flags & STATE_CHAIN_RESET) != 0;
+    if (!state_chain_is_sound(
+            chain, replica, state_class_of(state, place), state->slots, state->epoch) ||
+        (chain->restarted != 0 ? chain->joined != 0 : chain->length > 0 && is_reset) ||
+        (chain->leaver != 0 && chain->length < 2))
         return false;
-    if (chain->length == 0 && chain->joined != 0)
-        return false;
-    if (chain->length > 0 && (chain->flags & STATE_CHAIN_RESET) != 0 && chain->restarted == 0)
-        return false;
-    if (chain->restarted >> chain->length != 0 || (chain->restarted != 0 && chain->joined != 0))
-        return false;
-    if (chain->leaver != 0 && chain->length < 2)
-        return false;
-    return replicas_sound(state, partition);
+    for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++) {
+        const struct state_member *member = &state->member[replica[i].member];
+        if (member->state == STATE_FREE || replica[i].worker >= member->workers)
+            return false;
+    }
+    return true;
 }
 
 static bool members_sound(const struct state *state)

@@ -44,6 +44,7 @@ static void add(struct state *state, const struct account *wanted, struct state_
     while (table->slots <= id % ACCOUNTS_MAX)
         table->row[table->slots++] = (struct account){0};
     struct account *row = &table->row[id % ACCOUNTS_MAX];
+    TORC_ASSERT(row->id == 0);
     *row = *wanted;
     row->id = state->account_last = id;
     row->renewals = 0;

@@ -112,6 +112,7 @@ static void create(
         state_refuse(result, TORC_STATUS_FULL,
             "the cluster has its maximum number of buckets: remove one that is not needed");
     else {
+        TORC_ASSERT(bucket.id > state->bucket[state->buckets - 1].id);
         state->bucket[state->buckets++] = bucket;
         state->bucket_next += !MUTANT(bucket_id_again);
         result->ring = true;

@@ -24,8 +24,9 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
 {
     struct state_chain *chain = &state->chain[partition];
     TORC_ASSERT(chain->epoch <= state->epoch + 1);
-    TORC_ASSERT(chain->length + chain->joined <= state->stride);
     chain->epoch = state->epoch + 1;
+    TORC_ASSERT(state_chain_is_sound(chain, state_replicas(state, partition),
+        state_class_of(state, partition), state->slots, chain->epoch));
     result->ring = true;
 }
 
@@ -59,6 +60,7 @@ static void chain_drop(struct state *state, uint32_t partition)
 static void chain_lose(struct state *state, uint32_t partition)
 {
     struct state_chain *chain = &state->chain[partition];
+    TORC_ASSERT(chain->length > 0);
     chain->lost = state_replicas(state, partition)[0].member;
     chain_drop(state, partition);
     while (chain->length > 0)
@@ -81,6 +83,7 @@ static bool is_last(const struct state *state, uint32_t partition, uint16_t slot
 
 void state_strip(struct state *state, uint16_t slot, bool disk, struct state_result *result)
 {
+    TORC_ASSERT(slot < state->slots);
     for (uint32_t p = 0; p < state->places; p++) {
         struct state_chain *chain = &state->chain[p];
         const int position = state_position(state, p, slot);
@@ -148,6 +151,7 @@ static bool can_spare(const struct state *state, uint32_t partition, uint16_t sl
 
 void state_isolate(struct state *state, uint16_t slot, struct state_result *result)
 {
+    TORC_ASSERT(slot < state->slots && state_is_isolated(&state->member[slot]));
     for (uint32_t p = 0; p < state->places; p++) {
         const int position = state_position(state, p, slot);
         if (state_is_joiner(state, p, slot))

@@ -125,6 +125,7 @@ static void claim_class(struct state *state, const struct ring_class *class, con
     const uint16_t replicas = class->replicas < up ? class->replicas : up;
     const uint32_t partitions = class->partitions;
     uint16_t turned[TORC_NODES_MAX];
+    TORC_ASSERT(up > 0 && class->first + partitions <= state->places);
     for (uint16_t i = 0; i < up; i++)
         turned[i] = slot[(i + class->number) % up];
     ring_claim(state->claim, partitions, up, replicas, state->owner);
@@ -229,6 +230,7 @@ void state_apply_class(
             "another bucket got partitions at the same time: try again");
         return;
     }
+    TORC_ASSERT(state->classes < RING_CLASSES_MAX && class.first == state->places);
     state->class[state->classes++] = class;
     state->places += class.partitions;
     for (uint32_t p = class.first; p < state->places; p++)

@@ -413,13 +413,17 @@ static void read_member(struct state_member *member, const uint8_t *at)
     memcpy(member->name, record.name, sizeof member->name - 1);
 }
 
-static void read_chain(
-    struct state *state, const struct ring_class *class, uint32_t partition, const uint8_t *at)
+static struct state_chain read_chain(
+    const struct ring_class *class, const uint8_t *at, struct ring_replica *replicas)
 {
     struct image_chain record;
-    struct ring_replica *replicas = state_replicas(state, partition);
     memcpy(&record, at, sizeof record);
-    state->chain[partition] = (struct state_chain){.epoch = record.epoch,
+    for (unsigned i = 0; i < chain_capacity(class); i++) {
+        struct image_replica replica;
+        memcpy(&replica, at + sizeof record + i * sizeof replica, sizeof replica);
+        replicas[i] = (struct ring_replica){.member = replica.member, .worker = replica.worker};
+    }
+    return (struct state_chain){.epoch = record.epoch,
         .begun = record.begun,
         .length = record.length,
         .joined = record.joined,
@@ -427,12 +431,6 @@ static void read_chain(
         .flags = record.flags,
         .lost = record.lost,
         .restarted = record.restarted};
-    memset(replicas, 0, sizeof *replicas * state->stride);
-    for (unsigned i = 0; i < chain_capacity(class); i++) {
-        struct image_replica replica;
-        memcpy(&replica, at + sizeof record + i * sizeof replica, sizeof replica);
-        replicas[i] = (struct ring_replica){.member = replica.member, .worker = replica.worker};
-    }
 }
 
 /* Reads classes and buckets. Call after state_shape_set. */
@@ -476,34 +474,19 @@ static bool buckets_sound(const struct image *image)
     return true;
 }
 
-static bool chain_sound(
-    const struct image_head *head, const struct ring_class *class, const uint8_t *at)
-{
-    struct image_chain record;
-    memcpy(&record, at, sizeof record);
-    if (record.length + record.joined > (int)chain_capacity(class) || record.joined > 1 ||
-        record.leaver > record.length || record.epoch == 0 || record.epoch > head->epoch ||
-        record.begun > record.epoch || (record.length > 0 && record.begun == 0) ||
-        record.restarted >> record.length != 0)
-        return false;
-    for (unsigned i = 0; i < (unsigned)record.length + record.joined; i++) {
-        struct image_replica replica;
-        memcpy(&replica, at + sizeof record + i * sizeof replica, sizeof replica);
-        if (replica.member >= head->slots || replica.worker >= TORC_WORKERS_MAX)
-            return false;
-    }
-    return true;
-}
-
 /* True if all chains and buckets are valid. Changes nothing. */
 static bool records_sound(const struct image *image)
 {
     const uint8_t *at = image->chains;
     for (uint16_t i = 0; i < image->count; i++) {
         const struct ring_class *class = &image->class[i];
-        for (uint32_t p = 0; p < class->partitions; p++, at += chain_bytes(class))
-            if (!chain_sound(&image->head, class, at))
+        for (uint32_t p = 0; p < class->partitions; p++, at += chain_bytes(class)) {
+            struct ring_replica replicas[TORC_REPLICAS_MAX + 2];
+            const struct state_chain chain = read_chain(class, at, replicas);
+            if (!state_chain_is_sound(
+                    &chain, replicas, class, image->head.slots, image->head.epoch))
                 return false;
+        }
     }
     return buckets_sound(image);
 }
@@ -531,7 +514,8 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     const uint8_t *at = image.chains;
     for (uint32_t p = 0; p < state->places; p++) {
         const struct ring_class *class = state_class_of(state, p);
-        read_chain(state, class, p, at);
+        memset(state_replicas(state, p), 0, sizeof *state->replica * state->stride);
+        state->chain[p] = read_chain(class, at, state_replicas(state, p));
         at += chain_bytes(class);
     }
     return true;

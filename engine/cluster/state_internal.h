@@ -25,6 +25,10 @@ void state_refuse_member(struct state_result *result, uint16_t status,
 struct state_member *state_member_named(
     struct state *state, uint32_t id, struct state_result *result);
 
+/* What holds of a chain of that class at any time, in a state with that epoch and so many slots. */
+bool state_chain_is_sound(const struct state_chain *chain, const struct ring_replica *replica,
+    const struct ring_class *class, uint16_t slots, uint64_t epoch);
+
 /* Call when a command changes the chain's members: gives it the next epoch. */
 void state_touch(struct state *state, uint32_t place, struct state_result *result);
 

@@ -108,6 +108,7 @@ void state_apply_add(
     memcpy(state->member[slot].name, add->name, strlen(add->name) + 1); /* zeros stay behind it */
     if (slot >= state->slots)
         state->slots = (uint16_t)(slot + 1);
+    TORC_ASSERT(state_slot(state, add->id) == slot);
     result->ring = true;
 }
 
@@ -222,6 +223,7 @@ void state_apply_up(struct state *state, const struct command_up *up, struct sta
         member->why = COMMAND_WHY_DATA;
     }
     member->state = STATE_UP;
+    TORC_ASSERT(member->incarnation != 0 && !state_is_past(member, member->incarnation));
     result->ring = true;
     state_settle(state, result);
 }
@@ -342,6 +344,7 @@ void state_apply_remove(
                 state->chain[p].lost = STATE_NO_SLOT;
         while (state->slots > 0 && state->member[state->slots - 1].state == STATE_FREE)
             state->slots--;
+        TORC_ASSERT(state->slots > 0);
         result->ring = true;
     } else if (member->state == STATE_UP &&
                (has_successor(state, slot) || result->lost_count == 0)) {

@@ -67,13 +67,14 @@ struct ring *build_ring(struct membership *m, void *memory)
         .level = state->level,
         .accounts = state->accounts};
     const char *why = NULL;
+    TORC_ASSERT(state->claimed && state->epoch > m->ring.published);
     TORC_ASSERT(m->levels.locked >= state->level); /* U5 */
     for (uint16_t i = 0; i < state->slots; i++)
         m->ring.member[i] = ring_member_of(&state->member[i]);
     for (uint32_t p = 0; p < state->places; p++)
         m->ring.chain[p] = ring_chain_of(state, p);
     struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);
-    TORC_ASSERT(ring != NULL);
+    TORC_ASSERT(ring != NULL && ring->epoch == state->epoch && ring->partitions == state->places);
     m->counters.rings_skipped += state->epoch - m->ring.published - 1;
     m->ring.published = state->epoch;
     return ring;

@@ -142,6 +142,7 @@ static void look_at_shape(struct membership *m)
 
 static void apply(struct membership *m, uint64_t first, uint64_t count)
 {
+    TORC_ASSERT(count == 0 || first == m->consensus.applied + 1);
     for (uint64_t index = first; index < first + count; index++) {
         struct raft_entry entry = raft_entry(m->consensus.raft, index);
         if (entry.kind == RAFT_COMMAND)
@@ -280,6 +281,7 @@ bool consensus_propose(struct membership *m, const void *command)
     TORC_ASSERT(command_level(command) <= (raises ? level_own(m) : m->state.level)); /* U1 */
     if (m->consensus.inflight != 0 || !raft_may_lead(m->consensus.raft))
         return false;
+    TORC_ASSERT(m->leader.leading);
     return consensus_event(m, &event) == 0;
 }
 

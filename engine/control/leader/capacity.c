@@ -324,6 +324,7 @@ bool capacity_propose(struct membership *m, uint16_t class, uint32_t blocks)
 {
     const struct command_quota quota = {
         .head = command_head(COMMAND_QUOTA, 0), .class_number = class, .kv_blocks = blocks};
+    TORC_ASSERT(class < m->state.classes);
     m->capacity.asked_ns = 0;
     return consensus_propose(m, &quota);
 }

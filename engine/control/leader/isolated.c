@@ -213,6 +213,7 @@ static bool propose_isolate(struct membership *m, uint16_t slot, uint32_t on)
         .id = m->state.member[slot].id,
         .on = on,
         .incarnation = m->state.member[slot].incarnation};
+    TORC_ASSERT(slot < m->state.slots);
     m->isolation.next = m->isolation.back = STATE_NO_SLOT;
     if (!consensus_propose(m, &command))
         return false;

@@ -14,6 +14,7 @@
 
 void leader_begin(struct membership *m)
 {
+    TORC_ASSERT(!m->leader.leading && raft_role(m->consensus.raft) == RAFT_LEADER);
     lease_book_lead(&m->leader.leases);
     m->leader.leases_awaited = false;
     m->leader.pace_changes = 0;
@@ -77,6 +78,10 @@ static void grant(struct membership *m, uint16_t slot, uint64_t serial)
                  .length_ns = lease_length_granted(m, member)}};
     const uint32_t bytes =
         (uint32_t)sizeof out.grant + clock_vote_grant(m, slot, &out.grant, &out.time);
+    TORC_ASSERT(m->leader.leases_awaited && raft_may_lead(m->consensus.raft));
+    TORC_ASSERT(member->state == STATE_UP &&
+                m->leader.leases.holder[slot].incarnation == member->incarnation);
+    TORC_ASSERT(out.grant.length_ns <= m->leader.leases.config.length_ns);
     m->counters.grants_sent++;
     if (member->id == own_id(m)) {
         heartbeat_granted(m, &out.grant);
@@ -181,6 +186,7 @@ static bool propose_up(struct membership *m, uint16_t slot, const struct peer *p
         .incarnation = peer->incarnation,
         .disk = peer->disk};
     TORC_ASSERT(peer->level >= m->state.level); /* U7 */
+    TORC_ASSERT(up.incarnation != 0 && !state_is_past(&m->state.member[slot], up.incarnation));
     TORC_ASSERT(!history_is_foreign(m, peer));
     lease_book_block(&m->leader.leases, slot);
     return consensus_propose(m, &up);
@@ -279,6 +285,7 @@ static bool lead_down(struct membership *m)
         return false;
     command_start(command, COMMAND_DOWN, count);
     for (unsigned i = 0; i < count; i++) {
+        TORC_ASSERT(lease_book_ended(&m->leader.leases, slots[i]));
         down->member[i].id = m->state.member[slots[i]].id;
         down->member[i].incarnation = m->state.member[slots[i]].incarnation;
         lease_book_block(&m->leader.leases, slots[i]);
@@ -373,6 +380,7 @@ static void lead_propose(struct membership *m)
 
 uint64_t leader_step(struct membership *m)
 {
+    TORC_ASSERT(m->leader.leading);
     if (!raft_may_lead(m->consensus.raft))
         return UINT64_MAX;
     lease_length_await_others(m);

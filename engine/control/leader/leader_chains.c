@@ -71,6 +71,8 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
 void steps_add(struct steps *steps, uint8_t type, uint32_t partition, uint16_t slot, uint8_t worker)
 {
     const struct state *state = &steps->m->state;
+    TORC_ASSERT(partition < state->places && slot < state->slots);
+    TORC_ASSERT(state->chain[partition].epoch <= state->epoch);
     struct command_step step = {.type = type,
         .worker = worker,
         .partition = (uint16_t)partition,
@@ -336,6 +338,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
         .min_members = keeps ? class->replicas : copies_minimum(m, class)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MAX - steps->count, &progress);
+    TORC_ASSERT(count <= COMMAND_STEPS_MAX - steps->count);
     for (uint32_t i = 0; i < count; i++)
         add_step(steps, &step[i], class->first + step[i].partition);
     m->plan.progress.joining += progress.joining;
@@ -477,6 +480,7 @@ static bool steps_of_plan(struct membership *m)
 {
     struct transfer_counts counts;
     struct steps steps = {.m = m, .counts = &counts};
+    TORC_ASSERT(m->state.claimed && m->consensus.inflight == 0);
     look_at_chains(m);
     transfers_count(&m->state, &counts);
     pace_update(m);

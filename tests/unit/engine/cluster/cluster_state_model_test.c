@@ -186,11 +186,32 @@ static void bytes_that_are_no_command_change_nothing(void **unused)
     states_end(&states);
 }
 
+/* Commands assert what a chain is, so no image may bring another one in. */
+static void an_image_with_a_member_twice_in_a_chain_is_refused(void **unused)
+{
+    (void)unused;
+    struct states from, to;
+    states_serve(&from, 16, 3, 3, COMMAND_LOSS_WAIT);
+    states_begin(&to, PLACES, 4);
+    restore(&to, &from);
+    state_replicas(&from.state, 5)[2] = state_replicas(&from.state, 5)[0];
+    const size_t bytes = state_image_bytes(&from.state);
+    uint8_t *image = malloc(bytes);
+    assert_non_null(image);
+    state_image_write(&from.state, image);
+    assert_false(state_image_read(&to.state, image, bytes));
+    assert_true(state_sound(&to.state));
+    free(image);
+    states_end(&from);
+    states_end(&to);
+}
+
 TEST_GROUP(cluster_state_model)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(random_commands_keep_it_sound_and_alike),
         cmocka_unit_test(bytes_that_are_no_command_change_nothing),
+        cmocka_unit_test(an_image_with_a_member_twice_in_a_chain_is_refused),
     };
     return GROUP_RUN(tests);
 }
