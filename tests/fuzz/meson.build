@@ -12,7 +12,7 @@ fuzz_args = ['-fsanitize=fuzzer,address,undefined', '-fno-sanitize-recover=all']
 
 fuzz_wire = executable('fuzz-wire',
   files('wire_fuzz.c', '../../engine/wire/build.c', '../../engine/wire/crc.c',
-    '../../engine/wire/frames.c', '../../engine/wire/names.c', '../../engine/wire/open.c',
+    '../../engine/wire/frames.c', '../../engine/wire/operations.c', '../../engine/wire/names.c', '../../engine/wire/open.c',
     '../../engine/wire/operations.c',
     '../../engine/wire/refuse.c', '../../engine/wire/request.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: isal,
@@ -60,7 +60,7 @@ disk_corpus = custom_target('disk-corpus', output: 'disk-corpus.done',
   command: [executable('make-disk-corpus', files('disk_corpus.c'), dependencies: engine_dep),
     meson.current_build_dir(), '@OUTPUT@'])
 fuzz_disk_sources = files('../../engine/storage/batch.c', '../../engine/storage/scan.c',
-  '../../engine/storage/segment.c', '../../engine/wire/crc.c', '../../engine/wire/frames.c',
+  '../../engine/storage/segment.c', '../../engine/wire/crc.c', '../../engine/wire/frames.c', '../../engine/wire/operations.c',
   '../../engine/base/assert.c')
 fuzz_disk_scan = executable('fuzz-disk-scan', files('disk_scan_fuzz.c'), fuzz_disk_sources,
   include_directories: [include, root], dependencies: isal,
