@@ -180,7 +180,8 @@ static enum torc_disk_outcome sim_outcome(struct sim *sim, const struct torc_dis
 {
     if (!sim_sensible(sim, asked)) {
         sim->counters.misused++;
-        return TORC_DISK_FAILED;
+        /* As with files, the removal of a segment that is not there succeeds. */
+        return asked->what == TORC_DISK_DELETE ? TORC_DISK_OK : TORC_DISK_FAILED;
     }
     if (sim_planned(sim, asked)) {
         const enum torc_disk_outcome outcome = sim->plan.outcome;

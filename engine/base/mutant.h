@@ -422,6 +422,7 @@
     X(salvage_committed_only, "a backup of a stopped node lacks its uncommitted entries")          \
     X(salvage_without_quota, "a backup of a stopped node applies entries without their quota")     \
     X(former_believed, "an old log counts although what may be newer is damaged")                  \
+    X(failed_removal_forgotten, "later segments go while one that could not be removed stays")     \
     X(former_log_removed, "logs of former workers go before others have what is in them")          \
     X(suspect_unpinned, "segments go that a suspect vnode may need")                               \
     X(cleaned_for_nothing, "vnodes are written anew although there is nothing to win")             \

@@ -217,12 +217,23 @@ uint64_t journal_group_commit(struct journal *journal, uint64_t now_ns)
     return again_ns;
 }
 
+/* Removes the newest segment, which has no batch that counts. While another removal is under way,
+ * it stays in the list, so that it goes in its turn. */
+static void journal_drop_newest(struct journal *journal)
+{
+    const uint64_t segment = journal->segment[journal->segments - 1].segment;
+    const bool goes = journal->unremoved == 0 && disk_writer_remove(journal->writer, segment);
+    if (goes || segment > journal->started ||
+        journal->segments > JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT)
+        journal->segments--;
+}
+
 /* Notes a new segment. If the last one began with the same batch, none of its batches count. */
 static void journal_started(struct journal *journal, const struct torc_disk_request *start)
 {
     if (journal->segments > 0 &&
         journal->segment[journal->segments - 1].first_batch == start->batch)
-        (void)disk_writer_remove(journal->writer, journal->segment[--journal->segments].segment);
+        journal_drop_newest(journal);
     TORC_ASSERT(journal->segments < JOURNAL_SEGMENTS_MAX);
     if (journal->free_bytes != UINT64_MAX) /* an estimate, until the host measures again */
         journal->free_bytes -=
@@ -246,5 +257,15 @@ uint32_t journal_requests(struct journal *journal, struct torc_disk_request *req
 
 bool journal_complete(struct journal *journal, const struct torc_disk_completion *done)
 {
-    return disk_writer_complete(journal->writer, done);
+    if (!disk_writer_complete(journal->writer, done))
+        return false;
+    const bool failed = done->outcome != TORC_DISK_OK;
+    if (done->what == TORC_DISK_START && !failed)
+        journal->started = done->segment;
+    if (done->what == TORC_DISK_DELETE) {
+        journal->refusals = failed ? (journal->refusals + 1) % JOURNAL_REMOVE_TRIES : 0;
+        if (journal->refusals != 0 && !MUTANT(failed_removal_forgotten))
+            journal->unremoved = done->segment;
+    }
+    return true;
 }

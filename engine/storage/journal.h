@@ -120,6 +120,7 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes);
 #define JOURNAL_CONFIRM_NS      50000000u /* without entries, until an empty batch confirms the last */
 #define JOURNAL_SEGMENTS_LEFT   8u        /* of the maximum, reserved for snapshots */
 #define JOURNAL_RESERVE         2u        /* segments of a full disk that snapshots may use */
+#define JOURNAL_REMOVE_TRIES    100u      /* then a segment stays until the next start */
 #define JOURNAL_STUCK_LOOKS     20u       /* checks until clients get NO_SPACE */
 /*
  * After a sync that took longer than SLOW, an empty batch tests the disk while nothing is written:
@@ -195,6 +196,9 @@ struct journal {
     uint64_t largest;    /* size of the largest one */
     uint64_t fresh;      /* bytes of other records written; at start a high number */
     uint64_t free_bytes; /* free bytes of the disk for more segments; UINT64_MAX: enough */
+    uint64_t started;    /* the newest segment that the disk has made */
+    uint64_t unremoved;  /* a segment whose removal failed, and is to be tried again; 0: none */
+    uint32_t refusals;   /* of that removal */
     uint32_t stuck;      /* checks for which space was missing and no snapshot could free any */
     bool cleans;         /* a vnode gets a new snapshot so that segments can be removed */
     uint64_t renew;      /* vnodes with data in batches before this one get new snapshots */

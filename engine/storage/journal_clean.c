@@ -268,6 +268,12 @@ void journal_tidy(struct journal *journal)
     const bool goes =
         first + 1 < journal->segments && needed >= journal->segment[first + 1].first_batch;
     journal->stuck = goes || journal->cleans || !journal_short(journal) ? 0 : journal->stuck + 1;
+    /* No later segment goes first: recovery would take the hole between them for damage. */
+    if (journal->unremoved != 0) {
+        if (disk_writer_remove(journal->writer, journal->unremoved))
+            journal->unremoved = 0;
+        return;
+    }
     if (!goes || !disk_writer_remove(journal->writer, journal->segment[first].segment))
         return;
     journal->segments--;

@@ -121,7 +121,7 @@ bool disk_writer_probe(struct disk_writer *writer);
 
 /*
  * Removes a segment, which is not the newest one. One at a time: false while another is being
- * removed. A failure is counted and not tried again: recovery finds the segment.
+ * removed. A failure is counted; the caller may try again.
  */
 bool disk_writer_remove(struct disk_writer *writer, uint64_t segment);
 

@@ -185,6 +185,48 @@ static void logs_of_former_workers_go_once_others_have_it_all(void **state)
     world_destroy(world);
 }
 
+/* Segments that have been removed from the first worker's log. */
+static uint64_t segments_gone(struct world *world, unsigned id)
+{
+    struct torc_disk *disk = world_disk(world, id);
+    struct torc_disk_segment segment[64];
+    const int count = disk->ops->list(disk, TORC_DISK_STREAM_WORKER, segment, 64);
+    assert_in_range(count, 1, 64);
+    return segment[count - 1].segment - (uint64_t)count;
+}
+
+/* A segment that stayed would leave a hole behind it. That counts as a loss, which casts doubt on
+ * the logs of former workers: their chains would wait for an operator. */
+static void a_failed_removal_is_no_damage(void **state)
+{
+    (void)state;
+    struct hand hand[4];
+    struct world *world = durable_world(16, 3, 2, 4);
+    unsigned puts = 0;
+    durable_open(hand, world, 4);
+    for (unsigned id = 1; id <= 3; id++)
+        disk_sim_fail(
+            world_disk(world, id), TORC_DISK_STREAM_WORKER, TORC_DISK_DELETE, 0, TORC_DISK_FAILED);
+    for (unsigned id = 1; id <= 3; id++) {
+        for (; puts < 4 || segments_gone(world, id) < 2; puts++)
+            durable_put(&hand[puts % 4], puts % 4, puts / 4 % 50, puts);
+        assert_int_equal(disk_sim_counters(world_disk(world, id))->failed, 1);
+    }
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    for (unsigned id = 1; id <= 3; id++) {
+        world_workers(world, id, 1);
+        start_with_all_partitions(world, id, 4);
+        const struct shared *shared = (const struct shared *)world_node(world, id);
+        for (uint32_t p = 0; p < 4; p++)
+            assert_int_equal(shared->kept[p].suspect & WIRE_KEPT_DAMAGED, 0);
+    }
+    durable_whole(world);
+    for (unsigned i = puts - 200; i < puts; i++)
+        durable_is_there(&hand[i % 4], i % 4, i / 4 % 50, i);
+    world_destroy(world);
+}
+
 /* ---- who is waited for ---- */
 
 static void slow(struct world *world, unsigned id, uint64_t delay_ns)
@@ -391,6 +433,7 @@ TEST_GROUP(durable)
         cmocka_unit_test(snapshots_that_are_asked_for_free_old_segments),
         cmocka_unit_test(who_restarts_gets_only_what_it_lacks),
         cmocka_unit_test(logs_of_former_workers_go_once_others_have_it_all),
+        cmocka_unit_test(a_failed_removal_is_no_damage),
         cmocka_unit_test(an_answer_waits_for_every_disk),
         cmocka_unit_test(a_joiner_is_none_before_its_disk_has_it_all),
         cmocka_unit_test(what_was_dropped_does_not_come_back),
