@@ -259,16 +259,53 @@ bool capacity_is_known(struct membership *m)
     return !capacity_is_configured(m) || (capacity_update(m) && m->capacity.usable > 0);
 }
 
-bool capacity_takes_class(struct membership *m, const struct ring_class *class)
+/* True if another class fits once each worker has `more` slots. */
+static bool takes_class(struct membership *m, const struct ring_class *class, uint32_t more)
 {
-    if (!capacity_is_configured(m))
-        return true;
     struct quota_fit_member left[TORC_NODES_MAX];
     uint32_t share[TORC_NODES_MAX];
-    memcpy(left, m->capacity.member, sizeof left[0] * m->state.slots);
-    return (take_off(m, left, class, share) &&
-               quota_that_fits(m, left) >= quota_floor(m->capacity.fullest)) ||
-           MUTANT(class_without_memory);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        left[i] = m->capacity.member[i];
+        left[i].slots += more;
+    }
+    return take_off(m, left, class, share) &&
+           quota_that_fits(m, left) >= quota_floor(m->capacity.fullest);
+}
+
+/* The most slots that take_off takes for a class from all workers of a member. */
+static uint32_t slots_taken(const struct ring_class *class, uint32_t workers)
+{
+    const uint32_t each = class->partitions / workers + 1;
+    return workers * (each < class->partitions ? each : class->partitions);
+}
+
+const char *capacity_slots_fault(struct membership *m, const struct ring_class *class)
+{
+    uint32_t needed = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const uint32_t workers = m->state.member[i].workers;
+        if (workers == 0)
+            continue;
+        uint32_t slots = slots_taken(class, workers);
+        for (uint16_t c = 1; c < m->state.classes; c++)
+            slots += slots_taken(state_class(&m->state, c), workers);
+        needed = slots > needed ? slots : needed;
+    }
+    text_print(m->capacity.fault, sizeof m->capacity.fault,
+        "this bucket needs partitions of its own: set memory.partitions to %u on each node, and "
+        "restart them one after the other; or ask for fewer --partitions",
+        needed < TORC_PARTITIONS_MAX ? needed : TORC_PARTITIONS_MAX);
+    return m->capacity.fault;
+}
+
+const char *capacity_class_fault(struct membership *m, const struct ring_class *class)
+{
+    if (!capacity_is_configured(m) || takes_class(m, class, 0) || MUTANT(class_without_memory))
+        return NULL;
+    if (takes_class(m, class, 2 * TORC_PARTITIONS_MAX))
+        return capacity_slots_fault(m, class);
+    return "the nodes have too little memory for this bucket's partitions: raise memory.kv on each "
+           "node, or lower --memory";
 }
 
 int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t worker)

@@ -45,12 +45,9 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     if (*why == NULL)
         *why = services_fault(m, service);
     if (*why == NULL && wanted->durability == RING_DURABILITY_DISK && m->leader.recovered == NULL)
-        *why = "this node is not configured for buckets with partitions of their own: set "
-               "memory.partitions on each node";
-    if (*why == NULL && !capacity_takes_class(m, wanted))
-        *why = "this bucket needs partitions of its own: raise memory.partitions (0 by default) by "
-               "their number on each node, and restart it; if it is high enough, raise memory.kv "
-               "or lower --memory";
+        *why = capacity_slots_fault(m, wanted);
+    if (*why == NULL)
+        *why = capacity_class_fault(m, wanted);
     if (*why != NULL)
         return CLASS_REFUSED;
     struct command_class command = {.head = command_head(COMMAND_CLASS, 0),

@@ -154,10 +154,12 @@ uint32_t capacity_vnodes(struct membership *m, uint16_t slot, const struct ring_
     enum capacity_purpose what);
 /* True if every member that is up has reported its memory. A new leader waits for that. */
 bool capacity_is_known(struct membership *m);
-/* True if another class fits after lowering the quota of class 0 as far as possible. Only while
- * capacity_is_known. */
-bool capacity_takes_class(struct membership *m, const struct ring_class *class);
-/* The same if one of the classes were `other`, which has its number. */
+/* Why another class does not fit, even with the lowest quota of class 0, and what to do, for the
+ * operator; NULL: it fits. The text is valid until the next call. Only while capacity_is_known. */
+const char *capacity_class_fault(struct membership *m, const struct ring_class *class);
+/* Such a text for nodes that lack slots for the class. */
+const char *capacity_slots_fault(struct membership *m, const struct ring_class *class);
+/* True if all fits while one of the classes is `other`, which has its number. */
 bool capacity_takes_change(struct membership *m, const struct ring_class *other);
 /* Proposes that each vnode of the class may hold so many blocks. */
 bool capacity_propose(struct membership *m, uint16_t class, uint32_t blocks);

@@ -130,6 +130,7 @@ struct capacity {
     uint32_t fullest;    /* blocks of the fullest vnode */
     uint64_t lacks_ns;   /* since when the quota in force does not fit; 0: it does */
     uint64_t asked_ns;   /* since when members are asked how full they are; 0: they are not */
+    char fault[STATE_TEXT];
 };
 
 /* ---- members that are up, but kept out of chains ---- */

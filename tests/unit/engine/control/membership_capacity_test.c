@@ -200,7 +200,13 @@ static void a_class_needs_memory_on_the_members(void **state)
     struct membership *live = sim->node[sim_leader(sim)].control->membership;
     assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_REFUSED);
     assert_non_null(strstr(why, "raise memory.kv"));
+    assert_null(strstr(why, "memory.partitions"));
     wanted.kv_blocks = 1000;
+    for (uint16_t i = 0; i < live->state.slots; i++)
+        live->capacity.member[i].slots = 9; /* just enough for class 0 */
+    assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_REFUSED);
+    assert_non_null(strstr(why, "set memory.partitions to 4 "));
+    live->capacity.news = 0; /* it looks at the members again */
     assert_int_equal(class_choose(live, &wanted, "other", &number, &why), CLASS_REFUSED);
     assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_PENDING);
     assert_null(why);
