@@ -38,6 +38,8 @@ CASES = [
     ("port: 1\n", ["--bind", "127.0.0.1"], 2, "did you mean --listen?"),
     ("port: 1\n", ["--order=both"], 2, "--order both: expected connection or key"),
     ("port: 1\n", ["--port"], 2, "a value is missing after --port"),
+    ("port: 1\n", ["--order=\x1b[2J\n"], 2, r"--order \x1b[2J\n: expected"),
+    ("port: 1\n", ["--config", "/none/\x1b[2J\n"], 1, r"/none/\x1b[2J\n: cannot be read"),
     ("port: 1\n", ["7000"], 2, "unexpected argument 7000"),
 ]
 

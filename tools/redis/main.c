@@ -15,6 +15,7 @@
 
 #include "drivers/config/endpoint.h"
 #include "tools/common/notify.h"
+#include "tools/redis/say.h"
 #include "tools/redis/server.h"
 #include "tools/redis/settings.h"
 
@@ -59,7 +60,7 @@ static int take_signals(void)
 
 static int complain(const char *what)
 {
-    fprintf(stderr, "torc-redis: %s\n", what);
+    redis_say("%s", what);
     return EXIT_FAILURE;
 }
 
@@ -140,7 +141,7 @@ static void tell_ready(const struct redis_settings *settings)
         snprintf(tls, sizeof tls, " TLS port %u", (uint16_t)settings->tls_port);
     snprintf(line, sizeof line, "listens on %s%s%s; torc is at %s", settings->listen, plain, tls,
         settings->seed);
-    fprintf(stderr, "torc-redis: %s\n", line);
+    redis_say("%s", line);
     notify_open(&notify);
     notify_status(&notify, line);
     notify_send(&notify, "READY=1");

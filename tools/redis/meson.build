@@ -13,6 +13,6 @@ redis_door = static_library('torc_redis', redis_door_sources, c_args: '-D_GNU_SO
 redis_door_dep = declare_dependency(link_with: redis_door, include_directories: [include, root],
   dependencies: redis_deps)
 libssl = dependency('libssl')
-redis_server = static_library('torc_redis_server', files('listen.c', 'peer.c', 'server.c', 'tls.c'),
-  c_args: '-D_GNU_SOURCE', include_directories: [include, root], dependencies: libssl)
+redis_server = static_library('torc_redis_server', files('listen.c', 'peer.c', 'say.c', 'server.c', 'tls.c'),
+  c_args: '-D_GNU_SOURCE', include_directories: [include, root], link_with: host_text, dependencies: libssl)
 redis_server_dep = declare_dependency(link_with: redis_server, dependencies: [redis_door_dep, certificate_dep, libssl])

@@ -12,10 +12,10 @@
 #include "drivers/config/config_syntax.h"
 #include "drivers/config/config_value.h"
 #include "drivers/config/nearest.h"
-#include "drivers/config/printable.h"
 #include "tools/common/daemon.h"
 #include "tools/redis/command.h"
 #include "tools/redis/door.h"
+#include "tools/redis/say.h"
 
 #define FILE_BYTES_MAX 65536u
 
@@ -146,7 +146,7 @@ static bool read_file(const char *path, struct redis_settings *settings)
         fclose(file);
     free(text);
     if (!is_good)
-        fprintf(stderr, "torc-redis: %s\n", error);
+        redis_say("%s", error);
     return is_good;
 }
 
@@ -206,7 +206,7 @@ static void complete_verb(void)
 /* Applies the options that are settings. The command line has been parsed before without error. */
 static int set_from_options(struct cli_parser parser, struct redis_settings *settings)
 {
-    char expected[256], why[ENDPOINT_ERROR_BYTES], shown[256];
+    char expected[256], why[ENDPOINT_ERROR_BYTES];
     while (cli_next(&parser) == CLI_TOKEN_OPTION) {
         if (parser.row >= &rows[ROW_CONFIG])
             continue;
@@ -214,8 +214,7 @@ static int set_from_options(struct cli_parser parser, struct redis_settings *set
         if (config_value_set(field, parser.value, settings, why))
             continue;
         config_value_expected(field, expected, sizeof expected);
-        fprintf(stderr, "torc-redis: %s %s: expected %s\n", parser.row->name,
-            printable_line(parser.value, shown, sizeof shown), expected);
+        redis_say("%s %.255s: expected %s", parser.row->name, parser.value, expected);
         return DAEMON_USAGE;
     }
     return DAEMON_RUN;

@@ -4,6 +4,8 @@
 #include <openssl/err.h>
 #include <stdio.h>
 
+#include "tools/redis/say.h"
+
 /* Of TLS 1.2: only those with forward secrecy and authenticated encryption. */
 #define CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
 
@@ -103,9 +105,9 @@ SSL *tls_accept(struct tls *tls, int descriptor)
     char error[CERTIFICATE_ERROR_BYTES];
     if (certificate_changed(&tls->files)) {
         if (load(tls, error))
-            fprintf(stderr, "torc-redis: %s: read again\n", tls->files.chain);
+            redis_say("%s: read again", tls->files.chain);
         else
-            fprintf(stderr, "torc-redis: %s; the former certificate stays in use\n", error);
+            redis_say("%s; the former certificate stays in use", error);
     }
     SSL *session = SSL_new(tls->context);
     if (session == NULL || SSL_set_fd(session, descriptor) != 1) {
