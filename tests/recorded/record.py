@@ -210,7 +210,7 @@ RECORDINGS: dict[str, tuple[Callable[[Recording], None], int, int, int, int]] = 
     "one-node-full-store": (full_store, 1, 1, 2, 0),
     "one-node-torn-end": (torn_end, 1, 2, 4, 0),
     "three-nodes-killed": (killed_under_load, 3, 2, 4, 0),
-    "three-nodes-every-feature": (every_feature, 3, 1, 4, 8)}
+    "three-nodes-every-feature": (every_feature, 3, 1, 4, 4)}
 
 
 # ---- files ----

@@ -46,6 +46,18 @@ static bool share_history(const struct state *one, const struct state *other)
     return false;
 }
 
+/* True if the node may have run after this directory was last written, as it has if that is an
+ * old copy: the newest state has a start of the node that the directory's own state lacks. */
+static bool is_outdated(const struct state *newest, const struct stopped_node *node)
+{
+    const uint16_t slot = state_slot(newest, node->disk->identity.node);
+    if (slot == STATE_NO_SLOT || !node->state.formed)
+        return false;
+    const uint16_t own = state_slot(&node->state, node->disk->identity.node);
+    return own == STATE_NO_SLOT ||
+           node->state.member[own].incarnation != newest->member[slot].incarnation;
+}
+
 /* True if most voters' Raft logs were read. Then one of them has each committed command. */
 static bool has_majority(const struct directories *all, const struct stopped_node *newest)
 {
@@ -53,7 +65,7 @@ static bool has_majority(const struct directories *all, const struct stopped_nod
     for (uint32_t i = 0; i < newest->voters; i++) {
         bool found = false;
         for (uint32_t k = 0; k < all->nodes; k++)
-            found |= all->node[k].state.formed &&
+            found |= all->node[k].state.formed && !is_outdated(&newest->state, &all->node[k]) &&
                      state_raft_id(all->node[k].disk_id) == newest->voter[i];
         present += found;
     }
@@ -182,13 +194,13 @@ static bool is_member(const struct state *state, uint32_t place, const struct st
     const struct state_chain *chain = &state->chain[place];
     const uint16_t slot = state_slot(state, node->disk->identity.node);
     if (slot == STATE_NO_SLOT || state->member[slot].disk != node->disk_id ||
-        node->replica[place].log.begun != chain->begun)
+        node->replica[place].log.begun != chain->begun || is_outdated(state, node))
         return false;
     return chain->length != 0 ? state_position(state, place, slot) >= 0 : chain->lost == slot;
 }
 
 /* True if a member's replica has every acknowledged write. A log whose end was cut may lack the
- * last ones (rule 10), unless no member of the chain has more. */
+ * last ones (rule 10), unless no member of the chain has more, and none has lost its disk. */
 static bool is_current(
     const struct directories *all, uint32_t place, const struct stopped_node *node)
 {
@@ -204,7 +216,9 @@ static bool is_current(
         if (other->replica[place].exists && is_member(state, place, other) && position >= 0)
             present |= 1u << position;
     }
-    return suspect == 0 || present == (1u << state->chain[place].length) - 1;
+    const struct state_chain *chain = &state->chain[place];
+    return suspect == 0 ||
+           (present == (1u << chain->length) - 1 && (chain->flags & STATE_CHAIN_SHORT) == 0);
 }
 
 static bool is_older(const struct directories *all, uint32_t place, const struct stopped_node *one,

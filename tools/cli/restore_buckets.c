@@ -67,7 +67,8 @@ static int check_empty(const struct restore_buckets *buckets)
 /* ---- settings ---- */
 
 /* Returns the settings with which to create the bucket. Those that are 0 come from the cluster. */
-static struct torc_bucket_info settings_of(const struct backup_bucket *bucket)
+static struct torc_bucket_info settings_of(
+    const struct backup_summary *file, const struct backup_bucket *bucket)
 {
     struct torc_bucket_info wanted = {.part = (enum torc_part)bucket->part,
         .delimiter = (char)bucket->delimiter,
@@ -76,6 +77,9 @@ static struct torc_bucket_info settings_of(const struct backup_bucket *bucket)
         .eviction = (enum torc_eviction)(bucket->policy != 0 ? bucket->policy : bucket->eviction),
         .memory = bucket->memory};
     memcpy(wanted.name, bucket->name, sizeof wanted.name);
+    /* A file without `default` does not say how many partitions its cluster had. */
+    if (file->index[0] == 0 || bucket->partitions != file->bucket[file->index[0] - 1].partitions)
+        wanted.partitions = bucket->partitions;
     if ((bucket->differs & BACKUP_REPLICAS) != 0)
         wanted.replicas = bucket->replicas;
     if ((bucket->differs & BACKUP_HASH) != 0)
@@ -100,7 +104,7 @@ static uint32_t changed_fields(
 static void compare(const struct restore_buckets *buckets, const struct backup_bucket *bucket,
     const struct torc_bucket_info *has)
 {
-    const struct torc_bucket_info wanted = settings_of(bucket);
+    const struct torc_bucket_info wanted = settings_of(buckets->file, bucket);
     const uint32_t fields = changed_fields(&wanted, has);
     const struct {
         const char *option;
@@ -109,6 +113,8 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
         {"--read", (fields & TORC_BUCKET_READ) != 0}, {"--ttl", (fields & TORC_BUCKET_TTL) != 0},
         {"--evict", (fields & TORC_BUCKET_EVICTION) != 0},
         {"--memory", has->memory < wanted.memory && has->group != 0},
+        {"--partitions",
+            wanted.partitions != 0 && wanted.partitions != has->partitions && has->group != 0},
         {"--replicas", wanted.replicas != 0 && wanted.replicas != has->replicas},
         {"--durability", wanted.durability != 0 && wanted.durability != has->durability},
         {"--service", strcmp(bucket->service, has->service) != 0}};
@@ -152,15 +158,29 @@ static bool await(const struct restore_buckets *buckets, const struct torc_bucke
     return true;
 }
 
+/* Creates the bucket. If its own partitions do not fit, it gets as many as the cluster has. */
+static int request_any_partitions(const struct restore_buckets *buckets,
+    struct torc_bucket_info *wanted, struct torc_changed *result)
+{
+    const uint32_t own = wanted->partitions;
+    int code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
+    if (code == -TORC_EREFUSED && own > client_ring_table(buckets->client)->class[0].partitions) {
+        wanted->partitions = 0;
+        code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
+        wanted->partitions = own;
+    }
+    return code;
+}
+
 static bool create(const struct restore_buckets *buckets, struct torc_bucket_info *wanted,
     struct torc_bucket_info *has)
 {
     struct torc_changed result = {0};
-    int code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, &result);
+    int code = request_any_partitions(buckets, wanted, &result);
     if (code == -TORC_EREFUSED && wanted->memory != 0) {
         /* The cluster lacks that much memory, or the bucket would share it. The leader decides. */
         wanted->memory = 0;
-        code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, &result);
+        code = request_any_partitions(buckets, wanted, &result);
     }
     if (code != 0)
         return CLI_FAIL(buckets->cli, false,
@@ -201,7 +221,7 @@ int restore_buckets(struct restore_buckets *buckets)
     const int status = buckets->cli->overwrite ? CLI_DONE : check_empty(buckets);
     for (uint32_t i = 0; i < buckets->file->buckets && status == CLI_DONE; i++) {
         const struct backup_bucket *bucket = &buckets->file->bucket[i];
-        struct torc_bucket_info wanted = settings_of(bucket), has;
+        struct torc_bucket_info wanted = settings_of(buckets->file, bucket), has;
         if (!find(buckets, wanted.name, &has)
                 ? !create(buckets, &wanted, &has)
                 : has.id == 0 && !change_default(buckets, &wanted, &has))
