@@ -34,7 +34,8 @@ json_t *bucket_json(const struct torc_bucket_info *bucket)
     cli_set_text(json, "read", cli_level_names[bucket->read]);
     cli_set_number(json, "ttl_ms", bucket->ttl_ms);
     cli_set_number(json, "memory", bucket->memory);
-    cli_set_text(json, "evict", bucket_eviction_names[bucket->eviction]);
+    cli_set_text(json, "evict", bucket->eviction != TORC_EVICTION_NONE ? "oldest" : "none");
+    cli_set_text(json, "evict_policy", bucket_eviction_names[bucket->eviction]);
     json_object_set_new(json, "service", cli_json_text(bucket->service, strlen(bucket->service)));
     cli_set_number(json, "partitions", bucket->partitions);
     cli_set_number(json, "replicas", bucket->replicas);

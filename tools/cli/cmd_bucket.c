@@ -156,11 +156,31 @@ static int show(const struct cli *cli, struct torc_client *client, const char *n
 
 /* ---- create, change, remove ---- */
 
+/* In release 0.1, --evict oldest gave the policy expiring-first. A command from then must still
+ * work before the upgrade is finished, and where it creates an existing bucket again. */
+static int request(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb,
+    struct torc_changed *result)
+{
+    const uint32_t fields = verb == TORC_BUCKET_CHANGE ? given : 0;
+    int code = torc_client_bucket_change(client, verb, &wanted, fields, cli->timeout_ns, result);
+    const bool exists = verb == TORC_BUCKET_CREATE && result->status == TORC_STATUS_MISMATCH;
+    if (code != -TORC_EREFUSED || wanted.eviction != TORC_EVICTION_BY_AGE ||
+        (result->status != TORC_STATUS_UPGRADE && !exists))
+        return code;
+    wanted.eviction = TORC_EVICTION_EXPIRING_FIRST;
+    code = torc_client_bucket_change(client, verb, &wanted, fields, cli->timeout_ns, result);
+    if (code == 0)
+        cli_say(cli,
+            "bucket %s evicts keys with a time to live first; to evict by age alone, run %storc "
+            "bucket change %s --evict oldest",
+            wanted.name, exists ? "" : "torc upgrade finish, then ", wanted.name);
+    return code;
+}
+
 static int change(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb)
 {
     struct torc_changed result = {0};
-    const int code = torc_client_bucket_change(
-        client, verb, &wanted, verb == TORC_BUCKET_CHANGE ? given : 0, cli->timeout_ns, &result);
+    const int code = request(cli, client, verb, &result);
     if (cli->json && code != -TORC_EINVAL) {
         json_t *json = json_object();
         cli_set_text(json, "name", wanted.name);
@@ -256,8 +276,9 @@ const struct cli_verb cli_verbs_bucket[] = {
             {"name, id", "the bucket; an id is never used again"},
             {"group", "buckets with the same number share partitions and their memory; torc ring "
                       "calls it class"},
-            {"part, read, ttl_ms, memory, evict",
+            {"part, read, ttl_ms, memory, evict_policy",
                 "as --part, --read, --ttl, --memory and --evict; 0: no limit"},
+            {"evict", "oldest if the bucket evicts keys, by either policy; else none"},
             {"keys, used, limit, evicted",
                 "show: keys, their bytes, what they may use, and keys that were evicted, of all "
                 "buckets that share these partitions; replicas not counted"},
