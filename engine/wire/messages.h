@@ -178,8 +178,8 @@ enum wire_operation {
     WIRE_OP_END = 11,
     WIRE_OP_CLEAR = 12, /* written by the head: removes some keys of the request's bucket, which
                            goes. Argument: engine/replication/operations/removed_buckets.c */
-    /* the key-value store's; a service of your own numbers 16 to 127 itself */
     WIRE_OP_CLOCK = 13, /* written by the head: the argument is the offset of the time of day */
+    /* the key-value store's; a service of your own numbers 16 to 127 itself */
     WIRE_OP_PUT = 16,
     WIRE_OP_DELETE = 17, /* argument: the version that the key must have, 0: any */
     WIRE_OP_CAS = 18,    /* argument: expected version, 0: the key must not exist */
