@@ -22,10 +22,11 @@ struct cluster_time {
     int64_t day_offset_ms; /* the time of day minus the cluster time, from the cluster state */
 };
 
+/* In a cache line of its own, since control writes it so often. */
 struct shared_time {
     uint64_t serial;
     struct cluster_time time;
-};
+} __attribute__((aligned(64)));
 
 static inline bool cluster_time_is_sure(const struct cluster_time *time)
 {

@@ -156,7 +156,6 @@ struct shared {
     uint64_t stopping;           /* likewise: the node leaves its chains, and then stops */
     uint64_t left;               /* written by control: enum shared_left */
     struct shared_lease lease;   /* written by control */
-    struct shared_time time;     /* likewise */
     uint64_t renew;              /* written by control: grows when snapshots of all are wanted */
     uint64_t bandwidth;          /* likewise: of this node for transfers (shared/transfer.h) */
     /* [places] What was kept of partitions of class 0, by partition; then of others, in the order
@@ -167,6 +166,7 @@ struct shared {
     uint16_t kept_else; /* `suspect` of partitions without an entry: enum wire_kept_suspect */
     uint32_t workers;
     struct shared_worker *worker; /* [workers] */
+    struct shared_time time;      /* written by control */
     /* By slot, written by all workers: the time up to which an account has used its rate. */
     uint64_t account_used_ns[ACCOUNTS_MAX] __attribute__((aligned(64)));
 } __attribute__((aligned(64)));

@@ -79,13 +79,14 @@ static bool lies_in_mailbox(uintptr_t line, const struct mailbox *mailbox)
            lies_in(line, mailbox->slot, (mailbox->mask + 1) * sizeof *mailbox->slot);
 }
 
-/* Made to be shared: mailboxes and the lease. */
+/* Made to be shared: mailboxes, the lease and the time. */
 static bool is_meant(uintptr_t line)
 {
     for (unsigned i = 0; i < NODES; i++) {
         const struct shared *shared = &node[i]->engine->shared;
         if (lies_in_mailbox(line, &shared->from_control) ||
-            lies_in(line, &shared->lease, sizeof shared->lease))
+            lies_in(line, &shared->lease, sizeof shared->lease) ||
+            lies_in(line, &shared->time, sizeof shared->time))
             return true;
         for (unsigned k = 0; k < WORKERS; k++)
             if (lies_in_mailbox(line, &shared->worker[k].to_control))
