@@ -50,7 +50,7 @@ static int restore_refused(const struct restore *restore, int error)
         (void)snprintf(restore->error, restore->error_bytes,
             "data_dir: the log of worker %" PRIu32 " does not fit into one of %u workers: set "
             "workers back to %" PRIu32 " (and memory.kv, if it was higher). To add workers, drain "
-            "this node first",
+            "this node, stop it, and empty its data_dir",
             worker, (unsigned)restore->node->workers, restore_writers(restore));
         return error;
     }

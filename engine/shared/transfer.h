@@ -28,8 +28,7 @@
     X(CHAIN_WAITS, chain_waits, "the source waits for the other replicas of the partition")        \
     X(PROMOTION, promotion, "the copy is complete, and waits for the leader")                      \
     X(NO_ANSWER, no_answer, "packets between the two nodes are lost: check the network")           \
-    X(WRITES, writes,                                                                              \
-        "clients write faster than it catches up: raise the bandwidth, or cluster.window")         \
+    X(WRITES, writes, "clients write faster than it catches up: raise the bandwidth")              \
     /* of transfers that have not begun */                                                         \
     X(STOPPING, stopping, "a node that is stopping leaves its partitions first")                   \
     X(CHAIN_BUSY, chain_busy, "another change of the same partition comes first")                  \

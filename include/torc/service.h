@@ -495,10 +495,10 @@ struct torc_service_type {
     const char *name; /* letters, digits, . _ -; shorter than TORC_SERVICE_NAME_BYTES; not "kv" */
     /*
      * Raise it when the same commands would lead to another state or to other answers than before.
-     * Nodes with different revisions refuse each other: stop all of them before you start the first
-     * one with the new revision. Where durability is `disk`, nodes execute parts of their logs
-     * again at start, each another part: there an operation must go on doing what it did, and new
-     * behavior needs a new number.
+     * Nodes with different revisions never share a partition: stop all of them before you start the
+     * first one with the new revision. Where durability is `disk`, nodes execute parts of their
+     * logs again at start, each another part: there an operation must go on doing what it did, and
+     * new behavior needs a new number.
      */
     uint16_t revision;
     uint16_t reserved[3]; /* 0 */
