@@ -122,6 +122,7 @@
     X(kv_add_wraps, "a sum beyond 64 bits begins again at the other end")                          \
     /* time */                                                                                     \
     X(time_goes_back, "the entries of a head go back in time with its clock")                      \
+    X(one_round_suffices, "the time of day follows a round that mixes old and new clocks")         \
     X(slew_believed, "time that NTP adds to the steady clock counts as elapsed")                   \
     X(own_clock_believed, "a head goes by its own time of day")                                    \
     X(leader_clock_believed, "the leader's clock needs no confirmation after a long step")         \

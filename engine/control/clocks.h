@@ -44,6 +44,8 @@ struct clocks {
     uint64_t round, round_ns;    /* its number, and when it began */
     uint64_t wait_ns;            /* since when it waits for clocks that agree */
     uint64_t look_ns;            /* when to look whether it is over */
+    int64_t candidate_ms;        /* another offset, as one round found it */
+    uint64_t candidate_round;
     int64_t wanted_offset_ms;
     uint64_t settled_ns;
     enum clock_source source;

@@ -243,8 +243,18 @@ static void settle(struct membership *m)
 
 /* ---- the time of day ---- */
 
+/* A round in which clocks were set mixes old and new values, and a wrong clock between them can
+ * become its median. So two rounds in a row must have the same result. */
 static void follow_day(struct membership *m, int64_t offset_ms)
 {
+    struct clocks *clocks = &m->clocks;
+    const bool is_confirmed = clocks->candidate_round + 1 == clocks->round &&
+                              offset_ms - clocks->candidate_ms <= OFFSET_STEP_MS &&
+                              clocks->candidate_ms - offset_ms <= OFFSET_STEP_MS;
+    clocks->candidate_ms = offset_ms;
+    clocks->candidate_round = clocks->round;
+    if (!is_confirmed && !MUTANT(one_round_suffices))
+        return;
     if (m->state.level >= LEVEL_TIME_OFFSET && !MUTANT(time_follows_day)) {
         m->clocks.wanted_offset_ms = offset_ms;
         m->clocks.offset_is_wanted = true;
