@@ -138,7 +138,7 @@ static void note_queued(void *context, const struct transfer_queued *transfer)
 }
 
 /* True if a transfer waits, for memory for example, or a chain for a member that has its data, or
- * the leader for a member's report of what its disk kept. */
+ * the leader for a member's report of what its disk kept, or a drain for a second copy. */
 static bool is_held_up(struct membership *leader)
 {
     bool waits = capacity_quota_will_fall(leader);
@@ -148,6 +148,8 @@ static bool is_held_up(struct membership *leader)
         for (uint16_t c = 0; c < leader->state.classes && leader->state.member[i].state == STATE_UP;
              c++)
             waits |= !recovered_is_reported(leader, state_class(&leader->state, c)->first, i);
+    for (uint16_t i = 0; i < leader->state.slots; i++)
+        waits |= copies_hold(leader, i);
     transfers_walk_queue(leader, note_queued, &waits);
     return waits;
 }
