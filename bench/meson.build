@@ -96,7 +96,7 @@ if get_option('dpdk')
       suite: ['bench', 'guard'], timeout: 120)
     test('bench-flat', files('targets'),
       args: ['--build', meson.project_build_root(), '--quick', '--check', 'flat'],
-      depends: bench_chain, suite: ['bench', 'guard'], timeout: 240)
+      depends: bench_chain, suite: ['bench', 'guard', 'long'], timeout: 240)
   endif
 endif
 

@@ -4,7 +4,7 @@
 # or threads, and what measures time, is is_parallel: false. A second suite says where tools/test runs a test:
 #   lab      real processes in real time: under AddressSanitizer, one after the other
 #   timing   measures time, or wants the library as shipped: under gcc, alone
-#   long     benchmarks that take too long for every change: only with tools/test --all
+#   long     takes too long for every change: only with tools/test --all
 #   guard    counts instructions, alike on every machine: under gcc, beside others
 #   house    looks at the sources: once
 cmocka_as_is = dependency('cmocka')
@@ -64,8 +64,8 @@ endif
 test('sim-range', python, args: [sim_replay, 'range', torc_sim, '15'], suite: 'sim', timeout: 180)
 test('sim-disk', torc_sim, args: ['--disk', '--seeds', '8', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 test('sim-digests', torc_sim, args: ['--digests', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
-test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: 'sim', timeout: 300)
-test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.02'], suite: 'sim', timeout: 300)
+test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: ['sim', 'long'], timeout: 300)
+test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.02'], suite: ['sim', 'long'], timeout: 300)
 foreach name, options : {'memory': ['--seeds', '10'], 'disk': ['--seeds', '4', '--disk']}
   test('sim-upgrades-' + name, files('releases/judged'), args: [torc_sim, '--upgrades', '--minutes', '0.05'] + options,
     suite: 'sim', timeout: 600)

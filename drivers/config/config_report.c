@@ -70,7 +70,7 @@ yaml_mark_t config_locate(const struct config_report *report, const char *path)
         path += *path == '.';
     }
     const char *text = config_scalar(node);
-    return text != NULL && *text != 0 ? node->start_mark : mark;
+    return node != NULL && text != NULL && *text != 0 ? node->start_mark : mark;
 }
 
 static int write_line(const struct config_report *report, yaml_mark_t mark, const char *path,

@@ -41,9 +41,11 @@ lab_tests = {
   'client-scan': files('client_scan'),
   'client-bucket': files('client_bucket'),
 }
+# The matrix and shorter labs cover the main paths of these.
+long_labs = ['lab-socket', 'lab-members', 'lab-backup', 'lab-disk-trouble']
 foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
-    suite: ['cluster', 'lab'], timeout: 300)
+    suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []), timeout: 300)
 endforeach
 # Every combination of driver, protection and durability. The rows of DPDK are in tests/nic.
 lab_matrix = files('lab_matrix')
@@ -51,12 +53,12 @@ test('lab-matrix-socket', lab_matrix, args: 'socket', env: lab_env, depends: [to
   suite: ['cluster', 'lab'], timeout: 300)
 if get_option('bench')
   test('lab-bench', files('lab_bench'), env: lab_env,
-    depends: [torcd, torc, torc_check_history], suite: 'bench', is_parallel: false,
+    depends: [torcd, torc, torc_check_history], suite: ['bench', 'long'], is_parallel: false,
     timeout: 120)
 endif
 if get_option('b_sanitize') == 'none'
   test('lab-cache', files('lab_cache'), env: lab_env, depends: [torcd, torc],
-    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+    suite: ['cluster', 'plain', 'long'], is_parallel: false, timeout: 180)
   # These need time rather than a sanitizer, which has seen the same nodes above.
   test('lab-pause', files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'timing'], is_parallel: false, timeout: 180)

@@ -28,7 +28,7 @@ if get_option('dpdk')
     suite: 'nic', is_parallel: false, timeout: 240)
   test('nic-cards-igb', files('cards'), args: 'igb', env: {'TORC_BUILD': meson.project_build_root()},
     depends: [torcd, torc], suite: 'nic', is_parallel: false, timeout: 240)
-  test('lab-dpdk', files('lab_dpdk'), env: lab_env, depends: [torcd, torc], suite: 'nic',
+  test('lab-dpdk', files('lab_dpdk'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
     is_parallel: false, timeout: 180)
   test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 300)

@@ -25,8 +25,8 @@ struct frozen_partition {
     struct frozen_chunk *first; /* NULL: it has no keys, or they were counted */
 };
 
-#define FROZEN_PATIENCE_NS UINT64_C(30000000000) /* enough for a cluster to replace a failed node  \
-                                                  */
+/* Enough for a cluster to replace a failed node. */
+#define FROZEN_PATIENCE_NS UINT64_C(30000000000)
 
 struct frozen_scan {
     const struct cli *cli;
