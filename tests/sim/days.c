@@ -143,8 +143,10 @@ void days_follow(struct days *days, unsigned id)
     const bool is_new = m->clocks.settled_ns == membership_now(m);
     if (m->state.level < LEVEL_TIME_OFFSET || (is_new && could_not_know(days, m)))
         note_blind(days, days->seen_ns);
+    if (wrong_is_no_minority(days, &m->state))
+        days->outvoted_ns = now_ns + TOLD_NS;
     if (m->state.day_offset_ms != days->offset_ms && !is_new && !was_common(days, ahead_ms) &&
-        !wrong_is_no_minority(days, &m->state) && !days_were_blind(days, now_ns, now_ns) &&
+        now_ns >= days->outvoted_ns && !days_were_blind(days, now_ns, now_ns) &&
         days->broken[0] == 0)
         snprintf(days->broken, sizeof days->broken,
             "the cluster's time of day is %lld ms ahead, which no majority of clocks ever was",

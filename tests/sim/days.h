@@ -23,6 +23,8 @@ struct days {
 
     /* as the last settled leader had it */
     uint64_t seen_ns;
+    uint64_t
+        outvoted_ns; /* until then an offset may come from a wrong clock that was no minority */
     int64_t offset_ms;
     bool had_day; /* its time of day was that of the majority */
 

@@ -57,6 +57,13 @@ static uint64_t run_stuck(const struct run *run)
     return sum;
 }
 
+static bool run_mended(struct world *world, void *context)
+{
+    const struct run *run = context;
+    (void)world;
+    return admin_mended(run->admin);
+}
+
 static bool run_whole(struct world *world, void *context)
 {
     const struct run *run = context;
@@ -197,6 +204,10 @@ static void run_heal(struct run *run)
     }
     admin_mend(run->admin);
     upgrades_mend(run->upgrades);
+    if (run->plan.world.older != 0) { /* the operator's last command may still raise the level */
+        (void)world_run_until(run->world, run_mended, run, 30 * S);
+        upgrades_mend(run->upgrades);
+    }
     const bool serves = world_serving(run->world, 30 * S);
     const bool is_whole = serves && world_run_until(run->world, run_whole, run, 30 * S);
     /* Clients may have written more than there is memory for in all replicas. */
