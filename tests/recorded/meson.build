@@ -12,6 +12,8 @@ foreach recording : [
   'disk-format-2/disk-format-2-three-nodes-killed',
   '67958b8a/three-nodes-every-feature',
   '67958b8a/three-nodes-killed',
+  'level-1/three-nodes-every-feature',
+  'level-1/three-nodes-killed',
 ]
   test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
     meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc],
