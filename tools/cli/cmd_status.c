@@ -84,9 +84,11 @@ static enum health check(const struct status *status)
     const json_t *json = status->json;
     const long long up = members_up(status);
     const long long all = (long long)json_array_size(json_object_get(json, "members"));
-    const long long partitions = status_number(json, "cluster.partitions");
     const long long few = status_number(json, "chains.short");
     const long long waiting = status_number(json, "chains.waiting");
+    const long long first = status_number(json, "cluster.partitions");
+    const long long counted = status_number(json, "chains.full") + few + waiting;
+    const long long partitions = counted > first ? counted : first; /* of all classes */
     const long long full = full_partitions(json);
     const bool is_split = status_number(json, "cluster.foreign_nodes") > 0;
     char text[STATUS_TEXT_BYTES] = "";
