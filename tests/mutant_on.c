@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/base/mutant.h"
+#include "engine/base/mutant_list.h"
 
 #define NO_SUCH_MUTANT 99 /* the exit code that mutants_of_tests.py knows */
 
@@ -22,7 +22,7 @@ __attribute__((constructor)) static void mutant_from_environment(void)
         return;
     for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
         if (names[i] != NULL && strcmp(names[i], name) == 0) {
-            mutant_on = (enum mutant)i;
+            mutant_switch_on((enum mutant)i);
             return;
         }
     }

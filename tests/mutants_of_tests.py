@@ -4,7 +4,7 @@
 
 usage: mutants_of_tests.py HEADER LIST BUILD [NAME...] | --self-test
 
-HEADER is engine/base/mutant.h, whose RAFT_MUTANTS and TEST_MUTANTS these are. LIST has a line for each bug: its name,
+HEADER is engine/base/mutant.h; the lists beside it have RAFT_MUTANTS and TEST_MUTANTS. LIST has a line for each bug: its name,
 then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a test under tests/, FOLDER/GROUP all tests
 of a file; door:NAME is tests/redis/NAME_test.c,
 storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
@@ -33,7 +33,7 @@ PASSES, HANGS = "", "does not end"
 
 
 def named_in(header: str) -> list[str]:
-    text = Path(header).read_text(encoding="utf-8")
+    text = "".join(path.read_text(encoding="utf-8") for path in Path(header).parent.glob("mutant_list*.h"))
     names = []
     for group in ("RAFT_MUTANTS", "TEST_MUTANTS"):
         part = text[text.index(f"#define {group}"):]

@@ -54,7 +54,7 @@ def broken_links(root: pathlib.Path) -> Iterator[str]:
 
 def broken_rules(root: pathlib.Path) -> Iterator[str]:
     concepts = (root / "docs/internals/rules.md").read_text()
-    planted = set(re.findall(r"X\((\w+),", (root / "engine/base/mutant.h").read_text()))
+    planted = set(re.findall(r"X\((\w+),", "".join(p.read_text() for p in root.glob("engine/base/mutant*.h"))))
     rows = re.findall(r"^\| \[(\d+)\. [^|]*\|([^|]*)\|([^|]*)\|$", concepts, re.M)
     for number, files, bugs in rows:
         for name in re.findall(r"`([^`]+)`", files):

@@ -38,7 +38,7 @@ int mutants_all(const char *name, uint64_t search, uint64_t length_ns)
 #include <unistd.h>
 
 #include "engine/base/assert.h"
-#include "engine/base/mutant.h"
+#include "engine/base/mutant_list.h"
 #include "tests/sim/mutants_recorded.h"
 #include "tests/sim/run.h"
 
@@ -61,8 +61,9 @@ static enum mutant mutant_named(const char *name)
 
 bool mutants_choose(const char *name)
 {
-    mutant_on = mutant_named(name);
-    return mutant_on != MUTANT_NONE;
+    const enum mutant mutant = mutant_named(name);
+    mutant_switch_on(mutant);
+    return mutant != MUTANT_NONE;
 }
 
 int mutants_list(void)
@@ -102,7 +103,7 @@ static void hunt_limit(void)
 _Noreturn static void hunt_run(enum mutant mutant)
 {
     struct run_options options = {.plan.minutes_ns = hunt->length_ns};
-    mutant_on = mutant;
+    mutant_switch_on(mutant);
     base_assert_handler_set(hunt_assert);
     if (freopen("/dev/null", "w", stderr) == NULL)
         _exit(1);

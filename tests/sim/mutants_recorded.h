@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_MUTANTS_RECORDED_H
 #define TESTS_SIM_MUTANTS_RECORDED_H
 
-#include "engine/base/mutant.h"
+#include "engine/base/mutant_list.h"
 
 static const uint32_t recorded[MUTANT_COUNT] = {
     [MUTANT_number_skipped] = 8,

@@ -22,7 +22,7 @@
 
 #include <torc/error.h>
 
-#include "engine/base/mutant.h"
+#include "engine/base/mutant_list.h"
 #include "tests/harness/group.h"
 #include "tests/harness/raft_disk.h"
 #include "tests/harness/raft_sim.h"
@@ -213,7 +213,7 @@ static uint64_t seen_by(enum mutant mutant, uint64_t seeds)
     promise(NULL, seed != MAP_FAILED, "no memory");
     const pid_t child = fork();
     if (child == 0) {
-        mutant_on = mutant;
+        mutant_switch_on(mutant);
         setitimer(ITIMER_PROF, &limit, NULL);
         fclose(stderr);
         for (*seed = 1; *seed <= seeds; ++*seed)
