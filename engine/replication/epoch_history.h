@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 
+#include "engine/wire/join_messages.h"
 #include "engine/wire/messages.h"
 
 struct epoch_history {

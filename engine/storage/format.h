@@ -17,6 +17,7 @@
 
 #include <torc/disk.h>
 
+#include "engine/wire/join_messages.h"
 #include "engine/wire/messages.h"
 
 #define DISK_VERSION       2u

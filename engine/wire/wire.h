@@ -21,6 +21,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/wire/info.h"
+#include "engine/wire/join_messages.h"
 #include "engine/wire/messages.h"
 
 /*
