@@ -13,12 +13,13 @@
 #ifndef WIRE_LEVEL_H
 #define WIRE_LEVEL_H
 
-#define LEVEL_MAX 1u
+#define LEVEL_MAX 2u
 
 /* X(name, the level that allows it, what operators read) */
 #define LEVEL_FEATURES(X)                                                                          \
     X(EVICTION_POLICY, 1, "eviction policies")                                                     \
-    X(TIME_OFFSET, 1, "expiry that survives a wrong clock")
+    X(TIME_OFFSET, 1, "expiry that survives a wrong clock")                                        \
+    X(SETTINGS, 2, "settings that change in place")
 
 enum level_feature {
 #define LEVEL_FEATURE(name, level, text) LEVEL_##name = (level),
