@@ -194,6 +194,7 @@ bool train_read(
         train->next = view->payload;
         train->left = view->payload_bytes;
         train->from = view->from;
+        train->ecn = view->ecn;
         return true;
     }
     if (now_ns >= train->until_ns)
@@ -226,7 +227,8 @@ uint32_t train_take(struct train *train, struct torc_rx *rx, uint32_t max)
             train->left = 0; /* damaged: where the next one begins is not known */
             break;
         }
-        rx[taken++] = (struct torc_rx){.data = train->next, .bytes = length, .from = train->from};
+        rx[taken++] = (struct torc_rx){
+            .data = train->next, .bytes = length, .from = train->from, .ecn = train->ecn};
         train->next += length;
         train->left -= length;
     }

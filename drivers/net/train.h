@@ -37,6 +37,7 @@ struct train {
     const uint8_t *next; /* the first packet not handed out yet */
     uint32_t left;       /* bytes from there to the train's end */
     struct torc_addr from;
+    uint8_t ecn;
     uint8_t data[TRAIN_PAYLOAD_AT + 65536u];
 };
 

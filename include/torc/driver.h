@@ -14,11 +14,20 @@
 extern "C" {
 #endif
 
+/* The two ECN bits of an IP header (RFC 3168). A driver sends all packets with TORC_ECN_CAPABLE. */
+enum torc_ecn {
+    TORC_ECN_NONE = 0,
+    TORC_ECN_CAPABLE = 2,   /* ECT(0) */
+    TORC_ECN_CONGESTED = 3, /* CE: a switch has marked the packet instead of dropping it */
+};
+#define TORC_ECN_MASK 3u
+
 /* A received UDP payload. The driver owns it; it is valid until the step returns. */
 struct torc_rx {
     const uint8_t *data; /* aligned to 2 bytes at least */
     uint32_t bytes;
     struct torc_addr from;
+    uint8_t ecn; /* enum torc_ecn; TORC_ECN_NONE if the driver cannot tell */
 };
 
 /*

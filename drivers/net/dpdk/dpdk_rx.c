@@ -81,6 +81,7 @@ static inline void rx_give(struct torc_rx *rx, const struct frame_view *view)
     rx->data = view->payload;
     rx->bytes = view->payload_bytes;
     rx->from = view->from;
+    rx->ecn = view->ecn;
 }
 
 /*

@@ -30,6 +30,7 @@ static enum frame_kind parse_udp(const struct frame_self *self, const struct par
         !frame_udp_ok(ip->header, udp, bytes, self->accept_partial))
         return FRAME_BAD_CHECKSUM;
     view->from.port = frame_load16(udp);
+    view->ecn = ip->header[1] & TORC_ECN_MASK;
     view->payload = udp + FRAME_UDP_BYTES;
     view->payload_bytes = bytes - FRAME_UDP_BYTES;
     return FRAME_UDP;

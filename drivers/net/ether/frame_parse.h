@@ -7,6 +7,8 @@
 #ifndef ETHER_FRAME_PARSE_H
 #define ETHER_FRAME_PARSE_H
 
+#include <torc/driver.h>
+
 #include "drivers/net/ether/frame_checksum.h"
 
 enum frame_kind {
@@ -27,6 +29,7 @@ struct frame_view {
     struct torc_addr from;
     uint64_t from_mac;
     uint16_t to_port;
+    uint8_t ecn;        /* UDP: enum torc_ecn */
     uint32_t ip_bytes;  /* ECHO: of the IPv4 header; */
     uint32_t all_bytes; /* ECHO: the IPv4 packet's length, without what pads the frame */
 };
@@ -119,6 +122,7 @@ static inline bool frame_udp_fast(const struct frame_self *self, const uint8_t *
     view->from.port = __builtin_bswap16((uint16_t)(word2 >> 32));
     view->from_mac = frame_load_raw64(data + FRAME_MAC_BYTES) & FRAME_MAC_MASK;
     view->to_port = to_port;
+    view->ecn = (uint8_t)(word0 >> 8) & TORC_ECN_MASK;
     return true;
 }
 

@@ -34,6 +34,12 @@ union socket_cut {
     uint8_t bytes[CMSG_SPACE(sizeof(int))];
 };
 
+/* The control messages of a received message: that length, and the type of service. */
+union socket_facts {
+    struct cmsghdr head; /* aligns it */
+    uint8_t bytes[2 * CMSG_SPACE(sizeof(int))];
+};
+
 struct socket_queue {
     unsigned first;              /* this queue serves ports first, first + queues, ... */
     unsigned turn;               /* port number to read first next time: none starves another */
@@ -43,7 +49,7 @@ struct socket_queue {
     struct mmsghdr rx_message[SOCKET_BATCH];
     struct iovec rx_iov[SOCKET_BATCH];
     struct sockaddr_in rx_from[SOCKET_BATCH];
-    union socket_cut rx_cut[SOCKET_BATCH];
+    union socket_facts rx_facts[SOCKET_BATCH];
     uint32_t rx_count, rx_next; /* messages that were read; the one to hand out next, */
     uint32_t rx_offset;         /* from this byte on */
     struct mmsghdr tx_message[SOCKET_BATCH];
@@ -74,26 +80,30 @@ static struct socket_net *socket_of(struct torc_net *net)
 
 /* ---- receiving ---- */
 
-/* How long each packet of a message is, but for the last: the kernel may put a peer's into one. */
-static uint32_t message_cut(const struct socket_queue *queue, uint32_t number)
+/* Returns how long each packet of a message is, but for the last: the kernel may put a peer's into
+ * one. Sets *ecn, which they share. */
+static uint32_t message_facts(struct mmsghdr *message, uint8_t *ecn)
 {
-    const struct mmsghdr *message = &queue->rx_message[number];
-    const struct cmsghdr *head = &queue->rx_cut[number].head;
-    int each;
-    if (message->msg_hdr.msg_controllen == 0 || head->cmsg_level != SOL_UDP ||
-        head->cmsg_type != UDP_GRO)
-        return message->msg_len;
-    memcpy(&each, CMSG_DATA(head), sizeof each);
+    struct msghdr *header = &message->msg_hdr;
+    int each = 0;
+    *ecn = TORC_ECN_NONE;
+    for (struct cmsghdr *at = CMSG_FIRSTHDR(header); at != NULL; at = CMSG_NXTHDR(header, at)) {
+        if (at->cmsg_level == SOL_UDP && at->cmsg_type == UDP_GRO)
+            memcpy(&each, CMSG_DATA(at), sizeof each);
+        else if (at->cmsg_level == IPPROTO_IP && at->cmsg_type == IP_TOS)
+            *ecn = *CMSG_DATA(at) & TORC_ECN_MASK;
+    }
     return each > 0 ? (uint32_t)each : message->msg_len;
 }
 
 /* Hands out the packets of a message from queue->rx_offset on, leaving out what is too long. */
 static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uint32_t max)
 {
-    const struct mmsghdr *message = &queue->rx_message[queue->rx_next];
+    struct mmsghdr *message = &queue->rx_message[queue->rx_next];
     const struct sockaddr_in *from = &queue->rx_from[queue->rx_next];
     const uint8_t *data = queue->rx_iov[queue->rx_next].iov_base;
-    const uint32_t each = message_cut(queue, queue->rx_next);
+    uint8_t ecn;
+    const uint32_t each = message_facts(message, &ecn);
     uint32_t taken = 0;
     if (each > SOCKET_RX_BYTES || (message->msg_hdr.msg_flags & MSG_TRUNC) != 0) {
         COUNT_ADD(queue->stats.rx_malformed, 1);
@@ -103,7 +113,8 @@ static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uin
         const uint32_t rest = message->msg_len - queue->rx_offset;
         rx[taken] = (struct torc_rx){.data = data + queue->rx_offset,
             .bytes = rest < each ? rest : each,
-            .from = {.ip = ntohl(from->sin_addr.s_addr), .port = ntohs(from->sin_port)}};
+            .from = {.ip = ntohl(from->sin_addr.s_addr), .port = ntohs(from->sin_port)},
+            .ecn = ecn};
         queue->rx_offset += rx[taken].bytes;
     }
     if (queue->rx_offset >= message->msg_len) {
@@ -117,9 +128,9 @@ static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uin
 static void read_messages(struct socket_net *net, struct socket_queue *queue, uint32_t max)
 {
     const unsigned start = queue->turn;
+    for (uint32_t i = 0; i < queue->rx_count; i++) /* the kernel has shortened these */
+        queue->rx_message[i].msg_hdr.msg_controllen = sizeof queue->rx_facts[i];
     queue->rx_next = queue->rx_count = 0;
-    for (uint32_t i = 0; i < max && net->gathers; i++)
-        queue->rx_message[i].msg_hdr.msg_controllen = sizeof queue->rx_cut[i];
     do {
         int got = recvmmsg(net->fd[queue->turn], &queue->rx_message[queue->rx_count],
             max - queue->rx_count, MSG_DONTWAIT, NULL);
@@ -388,7 +399,8 @@ static void queue_init(struct socket_net *net, unsigned number)
         struct msghdr *tx = &queue->tx_message[i].msg_hdr;
         queue->rx_iov[i].iov_base = queue->rx_data + (size_t)i * net->rx_stride;
         queue->rx_iov[i].iov_len = net->rx_stride;
-        rx->msg_control = net->gathers ? &queue->rx_cut[i] : NULL;
+        rx->msg_control = &queue->rx_facts[i];
+        rx->msg_controllen = sizeof queue->rx_facts[i];
         queue->tx_to[i].sin_family = AF_INET;
         rx->msg_name = &queue->rx_from[i];
         tx->msg_name = &queue->tx_to[i];
@@ -485,7 +497,7 @@ static int open_port(struct socket_net *net, unsigned number, uint32_t receive_b
         .sin_port = htons((uint16_t)(net->address.port + number))};
     socklen_t in_bytes = sizeof in;
     int discover = IP_PMTUDISC_DO; /* never a fragment */
-    int gathers = 1, actual = 0;
+    int on = 1, capable = TORC_ECN_CAPABLE, actual = 0;
     socklen_t actual_bytes = sizeof actual;
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     net->fd[number] = fd;
@@ -493,8 +505,10 @@ static int open_port(struct socket_net *net, unsigned number, uint32_t receive_b
         return errno;
     set_buffers(fd, receive_bytes);
     setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover, sizeof discover);
+    setsockopt(fd, IPPROTO_IP, IP_TOS, &capable, sizeof capable);
+    setsockopt(fd, IPPROTO_IP, IP_RECVTOS, &on, sizeof on);
     if (net->gathers) /* a kernel without UDP_GRO delivers single packets */
-        setsockopt(fd, SOL_UDP, UDP_GRO, &gathers, sizeof gathers);
+        setsockopt(fd, SOL_UDP, UDP_GRO, &on, sizeof on);
     if (bind(fd, (const struct sockaddr *)&in, sizeof in) != 0 ||
         getsockname(fd, (struct sockaddr *)&in, &in_bytes) != 0 ||
         getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &actual, &actual_bytes) != 0)

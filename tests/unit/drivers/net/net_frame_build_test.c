@@ -80,7 +80,7 @@ static void golden_bytes_of_a_datagram(void **state)
     /* clang-format off */
     static const uint8_t golden[] = {
         0x02, 0, 0, 0, 0, 0x02, 0x02, 0, 0, 0, 0, 0x01, 0x08, 0x00,                  /* Ethernet */
-        0x45, 0, 0, 32, 0, 0, 0x40, 0, 64, 17, 0x26, 0xcb, 10, 0, 0, 1, 10, 0, 0, 2, /* IPv4 */
+        0x45, 2, 0, 32, 0, 0, 0x40, 0, 64, 17, 0x26, 0xc9, 10, 0, 0, 1, 10, 0, 0, 2, /* IPv4 */
         0x1b, 0x59, 0x23, 0x28, 0, 12, 0, 0, 't', 'o', 'r', 'c',                     /* UDP */
     };
     /* clang-format on */

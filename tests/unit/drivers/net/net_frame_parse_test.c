@@ -38,6 +38,7 @@ static enum frame_kind verdict(const uint8_t *data, size_t bytes)
         assert_int_equal(fast.from.ip, view.from.ip);
         assert_int_equal(fast.from.port, view.from.port);
         assert_int_equal(fast.to_port, view.to_port);
+        assert_int_equal(fast.ecn, view.ecn);
         assert_true(fast.from_mac == view.from_mac);
     } else if (kind == FRAME_UDP) {
         assert_int_not_equal(data[self.l2_bytes], 0x45); /* options are all it leaves to others */
@@ -69,6 +70,15 @@ static void padding_behind_the_packet_is_not_payload(void **state)
     (void)state;
     assert_int_equal(verdict(buffer, 60), FRAME_UDP);
     assert_int_equal(view.payload_bytes, 4);
+}
+
+static void a_congestion_mark_is_reported_without_the_traffic_class(void **state)
+{
+    (void)state;
+    ip[1] = 0xb8 | TORC_ECN_CONGESTED;
+    mend_ip();
+    assert_int_equal(verdict(buffer, sizeof frames_udp), FRAME_UDP);
+    assert_int_equal(view.ecn, TORC_ECN_CONGESTED);
 }
 
 static void options_are_skipped(void **state)
@@ -339,6 +349,7 @@ TEST_GROUP(net_frame_parse)
     const struct CMUnitTest tests[] = {
         T(a_datagram_for_us_is_seen_as_it_is),
         T(padding_behind_the_packet_is_not_payload),
+        T(a_congestion_mark_is_reported_without_the_traffic_class),
         T(options_are_skipped),
         T(no_udp_checksum_is_a_good_one),
         T(a_changed_byte_is_noticed),

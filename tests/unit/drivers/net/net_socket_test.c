@@ -85,6 +85,25 @@ static void test_a_packet_arrives_with_its_sender(void **state)
     b->ops->close(b);
 }
 
+static void test_packets_are_ecn_capable_and_a_mark_is_reported(void **state)
+{
+    (void)state;
+    struct torc_net *a = open_one();
+    struct torc_net *b = open_one();
+    struct torc_rx rx[TORC_RX_BURST];
+    const int marked = TORC_ECN_CONGESTED;
+    send_text(a, torc_socket_port(b, 0), "hello", 1);
+    assert_int_equal(receive(b, 0, rx), 1);
+    assert_int_equal(rx[0].ecn, TORC_ECN_CAPABLE);
+    const int fd = torc_socket_descriptor(a, 0);
+    assert_int_equal(setsockopt(fd, IPPROTO_IP, IP_TOS, &marked, sizeof marked), 0);
+    send_text(a, torc_socket_port(b, 0), "hello", 1);
+    assert_int_equal(receive(b, 0, rx), 1);
+    assert_int_equal(rx[0].ecn, TORC_ECN_CONGESTED);
+    a->ops->close(a);
+    b->ops->close(b);
+}
+
 static void test_a_wait_ends_when_its_waker_says_so(void **state)
 {
     (void)state;
@@ -436,6 +455,7 @@ TEST_GROUP(net_socket)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_packet_arrives_with_its_sender),
+        cmocka_unit_test(test_packets_are_ecn_capable_and_a_mark_is_reported),
         cmocka_unit_test(test_a_wait_ends_when_its_waker_says_so),
         cmocka_unit_test(test_a_burst_longer_than_a_batch_arrives_whole),
         cmocka_unit_test(test_unsent_buffers_stay_and_sent_ones_are_replaced),
