@@ -67,6 +67,8 @@ test('sim-digests', torc_sim, args: ['--digests', '--seeds', '6', '--minutes', '
 test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: ['sim', 'long'], timeout: 300)
 test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.02'], suite: ['sim', 'long'], timeout: 300)
 foreach name, options : {'memory': ['--seeds', '10'], 'disk': ['--seeds', '4', '--disk']}
+  test('sim-settings-' + name, torc_sim, args: ['--settings', '--minutes', '0.02', '--seed', '1000001', '--seeds', '6'] + (name == 'disk' ? ['--disk'] : []),
+       suite: 'sim', timeout: 300)
   test('sim-upgrades-' + name, files('releases/judged'), args: [torc_sim, '--upgrades', '--minutes', '0.05'] + options,
     suite: 'sim', timeout: 600)
 endforeach

@@ -161,10 +161,43 @@ static bool has_names(const struct torc_bucket_info *wanted)
            memchr(wanted->service, 0, sizeof wanted->service) != NULL;
 }
 
+#define SETTINGS_FIELDS                                                                            \
+    (TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY | TORC_BUCKET_LOSS_WAIT |                       \
+        TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED)
+
+static bool settings_are_valid(const struct torc_bucket_info *wanted, uint32_t fields)
+{
+    const uint32_t both = TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY;
+    return (fields & SETTINGS_FIELDS) == 0 ||
+           ((fields & ~(uint32_t)SETTINGS_FIELDS) == 0 && (fields & both) != both &&
+               ((fields & TORC_BUCKET_REPLICAS) == 0 ||
+                   (wanted->replicas >= 1 && wanted->replicas <= TORC_REPLICAS_MAX)) &&
+               ((fields & TORC_BUCKET_DURABILITY) == 0 ||
+                   wanted->durability == TORC_DURABILITY_MEMORY ||
+                   wanted->durability == TORC_DURABILITY_DISK));
+}
+
+static struct wire_admin settings_question(const struct torc_bucket_info *wanted, uint32_t fields)
+{
+    struct wire_admin question = {.verb = WIRE_VERB_SETTINGS};
+    struct wire_settings settings = {.shared = (fields & TORC_BUCKET_SHARED) != 0};
+    if ((fields & TORC_BUCKET_REPLICAS) != 0)
+        settings.replicas = (uint8_t)wanted->replicas;
+    if ((fields & TORC_BUCKET_DURABILITY) != 0)
+        settings.durability = wanted->durability == TORC_DURABILITY_DISK ? 2 : 1;
+    if ((fields & (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY)) != 0)
+        settings.on_loss = (fields & TORC_BUCKET_LOSS_EMPTY) != 0 ? 2 : 1;
+    memcpy(question.name, wanted->name, strlen(wanted->name));
+    memcpy(question.bucket, &settings, sizeof settings);
+    return question;
+}
+
 static struct wire_admin question_of(const struct torc_client *client, enum torc_bucket_verb verb,
     const struct torc_bucket_info *wanted, uint32_t fields)
 {
     struct ring_image_class class = {0};
+    if (verb == TORC_BUCKET_CHANGE && (fields & SETTINGS_FIELDS) != 0)
+        return settings_question(wanted, fields);
     if (verb == TORC_BUCKET_CREATE)
         class = class_of(wanted, client_ring_table(client));
     const bool by_age = wanted->eviction == TORC_EVICTION_BY_AGE;
@@ -183,18 +216,25 @@ static struct wire_admin question_of(const struct torc_client *client, enum torc
     return question;
 }
 
+static const char *level_fault(const struct wire_admin *question, uint16_t level)
+{
+    struct ring_bucket bucket;
+    if (question->verb == WIRE_VERB_SETTINGS)
+        return level < LEVEL_SETTINGS ? torc_status_text(TORC_STATUS_UPGRADE) : NULL;
+    memcpy(&bucket, question->bucket, sizeof bucket);
+    return ring_bucket_level_fault(&bucket, level);
+}
+
 /* True, with the reason in *result, if the cluster's level is too low for the bucket. A leader of
  * an older release would call the question malformed, perhaps after making partitions for it. */
 static bool is_above_level(struct torc_client *client, const struct wire_admin *question,
     uint64_t timeout_ns, struct torc_changed *result)
 {
-    struct ring_bucket bucket;
-    memcpy(&bucket, question->bucket, sizeof bucket);
     const uint64_t until =
         client_deadline(timeout_ns < BUCKET_LOOK_NS ? timeout_ns : BUCKET_LOOK_NS);
     const char *fault;
     do /* the level may have risen since the client fetched its ring */
-        fault = ring_bucket_level_fault(&bucket, client_ring_table(client)->level);
+        fault = level_fault(question, client_ring_table(client)->level);
     while (fault != NULL && client_ring_look(client, until));
     if (fault == NULL)
         return false;
@@ -208,7 +248,7 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
     struct torc_changed *result)
 {
     struct torc_ring_info info;
-    if (!has_names(wanted) || result == NULL)
+    if (!has_names(wanted) || !settings_are_valid(wanted, fields) || result == NULL)
         return -TORC_EINVAL;
     const int status = torc_client_ring(client, timeout_ns, &info);
     if (status != 0)
@@ -223,7 +263,8 @@ int torc_client_bucket_submit(struct torc_client *client, enum torc_bucket_verb 
     const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
     torc_changed_callback callback, void *context)
 {
-    if (client == NULL || !has_names(wanted) || callback == NULL)
+    if (client == NULL || !has_names(wanted) || !settings_are_valid(wanted, fields) ||
+        callback == NULL)
         return -TORC_EINVAL;
     if (client_ring_table(client) == NULL)
         return -TORC_EAGAIN;

@@ -66,6 +66,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
     memset(node, 0, sizeof *node);
     node->self = (uint32_t)config->node;
     node->config_hash = config->config_hash;
+    node->fixed_hash = config->fixed_hash;
     node->log_bytes = config->log_bytes;
     node->join_percent = (uint16_t)config->join_percent;
     node->ring = (struct ring_spec){

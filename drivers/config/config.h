@@ -107,7 +107,8 @@ struct host_config {
     /* Derived. */
     const struct net_driver *driver;
     uint64_t cluster_id;  /* of the cluster's name; never 0 */
-    uint64_t config_hash; /* of all that must be alike on every node */
+    uint64_t config_hash; /* of all that must be equal on the nodes that form a cluster */
+    uint32_t fixed_hash;  /* of the part of it that cannot change in place; never 0 */
     uint32_t kv_blocks;   /* first quota of one vnode */
     uint32_t kv_vnodes;   /* of this node that memory.kv is enough for under it */
     uint32_t slots;       /* for vnodes, of each worker */

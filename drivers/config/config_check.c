@@ -256,6 +256,13 @@ static uint64_t hash_of(const struct host_cluster *cluster)
     return XXH3_64bits(text, (size_t)bytes);
 }
 
+/* Returns the hash of the settings that cannot change in place. */
+static uint32_t fixed_hash_of(struct host_cluster cluster)
+{
+    cluster.partitions = cluster.replicas = cluster.durability = cluster.on_loss = 0;
+    return (uint32_t)hash_of(&cluster) | 1u;
+}
+
 int config_check(struct host_config *config, const struct config_report *report)
 {
     default_lease(config);
@@ -273,6 +280,7 @@ int config_check(struct host_config *config, const struct config_report *report)
     if (result != 0)
         return result;
     config->config_hash = hash_of(&config->cluster);
+    config->fixed_hash = fixed_hash_of(config->cluster);
     config->cluster_id = XXH3_64bits(config->cluster.name, strlen(config->cluster.name));
     if (config->cluster_id == 0)
         config->cluster_id = 1;

@@ -95,6 +95,8 @@ void host_services_config(const struct torc_node *node, struct node_config *conf
         return;
     const int bytes = snprintf(text, sizeof text, "service %s %u", type->name, type->revision);
     config->config_hash = XXH3_64bits_withSeed(text, (size_t)bytes, config->config_hash);
+    config->fixed_hash =
+        (uint32_t)XXH3_64bits_withSeed(text, (size_t)bytes, config->fixed_hash) | 1u;
 }
 
 int torc_node_add_service(struct torc_node *node, const struct torc_service_type *type, char *error)

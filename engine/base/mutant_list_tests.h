@@ -317,6 +317,22 @@
     X(buckets_share_keys, "the same key in two buckets is one")                                    \
     X(bucket_id_again, "a new bucket gets the id of one that was there")                           \
     X(answer_uncut, "a retry is told less of a service's answer than the first attempt")           \
+    X(target_keeps_replicas, "the plan does not notice another number of replicas")                \
+    X(replicas_fall_early,                                                                         \
+        "a class loses a replica while a chain has a joiner or a member too many")                 \
+    X(replicas_without_memory, "a class gets more replicas than the nodes have memory for")        \
+    X(settings_while_waiting, "settings change while a partition waits for a log")                 \
+    X(settings_of_others,                                                                          \
+        "a change of one bucket silently changes those that share its partitions")                 \
+    X(disk_without_logs, "a class moves to disk although a member keeps no logs")                  \
+    X(logs_count_unawaited, "chains restart from logs that commits have not waited for")           \
+    X(first_snapshots_awaited,                                                                     \
+        "writes wait for the first snapshots of a class that moves to disk")                       \
+    X(prepared_unsynced, "a member reports a stage as prepared before its disk has synced")        \
+    X(logged_behind_base, "a log counts that lacks entries which were committed in memory")        \
+    X(stage_unprepared, "the leader begins the next stage before all members have prepared")       \
+    X(snapshot_skips_unwritten, "a snapshot begins behind entries that are not written yet")       \
+    X(forms_with_other_settings, "nodes whose replicas or durability differ form a cluster")       \
     X(misfit_taken, "a node serves a cluster that was created with another configuration")         \
     X(former_quota_lost, "a log of a former release is replayed with less than it was written")    \
     X(salvage_committed_only, "a backup of a stopped node lacks its uncommitted entries")          \

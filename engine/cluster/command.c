@@ -27,6 +27,7 @@ static const struct layout {
         COMMAND_MOVE_MAX},
     [COMMAND_TUNE] = {.bytes = sizeof(struct command_tune)},
     [COMMAND_CLASS] = {.bytes = sizeof(struct command_class)},
+    [COMMAND_SETTINGS] = {.bytes = sizeof(struct command_settings)},
     [COMMAND_BUCKET] = {.bytes = sizeof(struct command_bucket)},
     [COMMAND_ACCOUNT] = {.bytes = sizeof(struct command_account)},
     [COMMAND_PLAN] = {.bytes = sizeof(struct command_member)},
@@ -84,6 +85,14 @@ static bool bucket_sound(const struct command_bucket *command)
            is_zero(command->bucket.reserved, sizeof command->bucket.reserved);
 }
 
+static bool settings_sound(const struct command_settings *command)
+{
+    return command->what >= COMMAND_SETTINGS_BEGIN && command->what <= COMMAND_SETTINGS_SHRINK &&
+           command->replicas <= TORC_REPLICAS_MAX &&
+           command->durability <= COMMAND_DURABILITY_DISK &&
+           command->on_loss <= COMMAND_LOSS_EMPTY && command->reserved == 0;
+}
+
 bool command_sound(const void *bytes, size_t count)
 {
     const struct command_head *head = bytes;
@@ -105,6 +114,8 @@ bool command_sound(const void *bytes, size_t count)
         return add->staged <= 1 && name_sound(add->name);
     case COMMAND_CLASS:
         return is_zero(class->reserved, sizeof class->reserved) && name_sound(class->service);
+    case COMMAND_SETTINGS:
+        return settings_sound(bytes);
     case COMMAND_BUCKET:
         return bucket_sound(bytes);
     case COMMAND_ACCOUNT:
@@ -150,6 +161,8 @@ uint16_t command_level(const void *command)
         return head->count > COMMAND_CLAIM_SPREADS ? head->count - COMMAND_CLAIM_SPREADS : 0;
     case COMMAND_BUCKET:
         return ring_bucket_level(&((const struct command_bucket *)command)->bucket);
+    case COMMAND_SETTINGS:
+        return LEVEL_SETTINGS;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
     case COMMAND_CLOCK:

@@ -45,8 +45,9 @@ enum command_type {
     COMMAND_TRANSFERS = 18, /* limits on transfers */
     COMMAND_LEVEL = 19,     /* the cluster's level rises */
     /* Reserved: 20, a log that begins behind a number. */
-    COMMAND_QUOTA = 21, /* how much a vnode may hold */
-    COMMAND_CLOCK = 24, /* the time of day has another offset from the cluster time */
+    COMMAND_QUOTA = 21,    /* how much a vnode may hold */
+    COMMAND_CLOCK = 24,    /* the time of day has another offset from the cluster time */
+    COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
 };
 
 struct COMMAND_PACKED command_head {
@@ -226,6 +227,24 @@ struct COMMAND_PACKED command_class {
     char service[COMMAND_NAME]; /* its name, with a terminating 0 */
 };
 static_assert(sizeof(struct command_class) == 64, "class");
+
+enum command_settings_step {
+    COMMAND_SETTINGS_BEGIN = 1,   /* from an operator: the settings that the class is to get */
+    COMMAND_SETTINGS_ADVANCE = 2, /* the members have prepared for the next stage */
+    COMMAND_SETTINGS_SHRINK = 3,  /* one replica less */
+};
+enum command_durability { COMMAND_DURABILITY_MEMORY = 1, COMMAND_DURABILITY_DISK = 2 };
+struct COMMAND_PACKED command_settings {
+    struct command_head head;
+    uint16_t class_number;
+    uint8_t what;       /* enum command_settings_step */
+    uint8_t replicas;   /* BEGIN; 0, as in the next two: the setting stays */
+    uint8_t durability; /* enum command_durability */
+    uint8_t on_loss;    /* enum command_on_loss */
+    uint16_t reserved;
+    uint64_t epoch; /* ADVANCE: the state's settings_epoch that the members have prepared for */
+};
+static_assert(sizeof(struct command_settings) == 24, "settings");
 
 struct COMMAND_PACKED command_quota {
     struct command_head head;

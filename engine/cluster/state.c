@@ -113,7 +113,8 @@ static void form_apply(
 static void tune_apply(
     struct state *state, const struct command_tune *tune, struct state_result *result)
 {
-    if (tune->min_members < 1 || tune->min_members > state->class[0].replicas) {
+    if (tune->min_members < 1 ||
+        tune->min_members > state_settings_aim(&state->class[0], NULL).replicas) {
         state_refuse(
             result, TORC_STATUS_INVALID, "min_members must be from 1 to the number of replicas");
         return;
@@ -188,6 +189,9 @@ static void dispatch(struct state *state, const void *command, struct state_resu
         break;
     case COMMAND_QUOTA:
         quota_apply(state, command, result);
+        break;
+    case COMMAND_SETTINGS:
+        state_apply_settings(state, command, result);
         break;
     case COMMAND_BUCKET:
         state_apply_bucket(state, command, result);

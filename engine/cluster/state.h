@@ -8,6 +8,7 @@
  *   state.c          apply; form                 state_chains.c   steps of chains, and chains whose
  *   state_image.c    snapshots, digest                            members come and go
  *   state_classes.c  classes, and their first chains
+ *   state_settings.c replicas, durability and on_loss that change
  *   state_accounts.c accounts
  *   state_plan.c     changes of members that are staged, and committed together
  *   state_transfers.c  limits on transfers
@@ -106,7 +107,8 @@ struct state {
     uint16_t bucket_next; /* id of the next one that is made */
     uint32_t committed;   /* number of the plan that was committed last; 0: none was */
     struct state_transfers transfers;
-    int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
+    uint64_t settings_epoch; /* in which a class last entered a stage (rule 17); 0: none has */
+    int64_t day_offset_ms;   /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
     uint16_t account_last;         /* id of the account that was added last */
     uint16_t *owner;               /* [places_max] scratch of the claim */
@@ -148,6 +150,25 @@ uint16_t state_min_members(const struct state *state);
  * class. RING_NO_PLACE: there is no such partition. */
 uint32_t state_name_of(const struct state *state, uint32_t place);
 uint32_t state_place_of(const struct state *state, uint32_t name);
+
+/* ---- settings that change ---- */
+
+struct state_settings {
+    uint8_t replicas;
+    bool on_disk; /* durability is disk */
+    bool empties; /* on_loss is empty */
+};
+/* The settings that the class has once its change has ended, and after `command` unless that is
+ * NULL. */
+struct state_settings state_settings_aim(
+    const struct ring_class *class, const struct command_settings *command);
+/* Why the class cannot get these settings now, for the operator; NULL: it can. */
+const char *state_settings_fault(
+    const struct state *state, const struct ring_class *class, struct state_settings aim);
+/* True if a member serves each chain of the class. */
+bool state_class_serves(const struct state *state, const struct ring_class *class);
+/* True if no chain of the class has a joiner, or a member too many. */
+bool state_class_may_shrink(const struct state *state, const struct ring_class *class);
 
 /* ---- commands ---- */
 

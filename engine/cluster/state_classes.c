@@ -179,6 +179,7 @@ static struct ring_class class_of(const struct state *state, const struct comman
     class.min_members = command->min_members;
     class.kv_blocks = class.kv_first = command->kv_blocks;
     class.first = state->places;
+    class.stage = class.replicas_wanted = 0;
     memcpy(class.service, command->service, sizeof class.service);
     return class;
 }
@@ -191,6 +192,7 @@ const char *state_class_fault(const struct state *state, const struct ring_class
     shaped.hash = class->hash;
     shaped.durability = class->durability;
     shaped.on_loss = class->on_loss;
+    shaped.stage = shaped.replicas_wanted = 0;
     const char *fault = ring_class_fault(&shaped);
     if (fault != NULL)
         return fault;

@@ -38,7 +38,8 @@ struct COMMAND_PACKED image_head {
     struct command_form form; /* the shape, and what the first class began with */
     /* Only in version 4. */
     uint8_t has_accounts;
-    uint8_t unused[63];
+    uint8_t unused[55];
+    uint64_t settings_epoch;
 };
 
 struct COMMAND_PACKED image_class {
@@ -56,7 +57,8 @@ struct COMMAND_PACKED image_class {
     int64_t day_offset_ms;            /* of the first class; else 0 */
     char service[32];
     /* Only in version 4. */
-    uint8_t unused[32];
+    uint8_t unused[30];
+    uint8_t stage, replicas_wanted;
 };
 static_assert(sizeof(struct image_class) == 128, "image class");
 

@@ -97,10 +97,14 @@ static bool classes_open(const struct state *state, struct image *image)
             .on_loss = record.on_loss,
             .durability = record.durability,
             .min_members = record.min_members,
+            .stage = record.stage,
+            .replicas_wanted = record.replicas_wanted,
             .kv_blocks = (uint32_t)record.kv_blocks,
             .kv_first = (uint32_t)record.kv_first,
             .first = (uint32_t)places};
         memcpy(image->class[i].service, record.service, sizeof record.service);
+        if (!ring_class_change_is_sound(&image->class[i]))
+            return false;
         places += record.partitions;
         if (i == 0)
             image->first = record;
@@ -205,6 +209,8 @@ static void read_rows(struct state *state, const struct image *image)
 {
     struct ring_class *first = &state->class[0];
     first->kv_blocks = image->class[0].kv_blocks;
+    first->stage = image->class[0].stage;
+    first->replicas_wanted = image->class[0].replicas_wanted;
     for (uint16_t i = 1; i < image->count; i++) {
         struct ring_class class = image->class[i];
         class.session_window = first->session_window;
@@ -276,6 +282,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->slots = head->slots;
     state->epoch = head->epoch;
     state->changes = head->changes;
+    state->settings_epoch = head->settings_epoch;
     for (uint16_t i = 0; i < state->slots; i++)
         read_member(&state->member[i], image.members + i * image.sizes.member, image.sizes);
     const uint8_t *at = image.chains;

@@ -51,6 +51,8 @@ void state_apply_drain(
     struct state *state, const struct command_member *drain, struct state_result *result);
 void state_apply_move(
     struct state *state, const struct command_move *move, struct state_result *result);
+void state_apply_settings(
+    struct state *state, const struct command_settings *command, struct state_result *result);
 void state_apply_bucket(
     struct state *state, const struct command_bucket *command, struct state_result *result);
 void state_apply_isolate(

@@ -135,7 +135,8 @@ static void look_at_shape(struct membership *m)
     if (!m->state.formed && m->counters.commands > 0)
         memcpy(m->consensus.misfit, larger, sizeof larger);
     else if (!m->state.formed ||
-             (fixed_config_fits(m, &m->state.class[0]) && fixed_config_service_fits(m)))
+             (fixed_config_fits(m, &m->state.class[0]) && fixed_config_service_fits(m) &&
+                 (!own_incarnation_is_up(m) || fixed_config_logs_fit(m, &m->state.class[0]))))
         return;
     consensus_fail(m, FAULT_CONFIG);
 }

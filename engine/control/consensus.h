@@ -95,6 +95,10 @@ uint32_t consensus_leader_id(struct membership *m);
 bool fixed_config_fits(struct membership *m, const struct ring_class *class);
 /* The same for the service that keeps the keys. */
 bool fixed_config_service_fits(struct membership *m);
+/* The same for its logs, which it needs if class 0 is on disk. */
+bool fixed_config_logs_fit(struct membership *m, const struct ring_class *class);
+/* True if the configuration of the PRESENT's sender goes together with this node's. */
+bool fixed_config_is_shared(const struct membership *m, const struct wire_present *present);
 
 /* ---- heartbeat.c ---- */
 

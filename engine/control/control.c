@@ -18,7 +18,7 @@ static struct ring_spec control_largest(const struct control_config *config)
     spec.buckets = RING_BUCKETS_MAX;
     spec.accounts.slots = ACCOUNTS_MAX;
     spec.partitions = control_places(config);
-    spec.replicas = control_replicas(config);
+    spec.replicas = TORC_REPLICAS_MAX;
     return spec;
 }
 

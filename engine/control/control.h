@@ -73,6 +73,7 @@ struct control_config {
     uint32_t self;
     uint64_t incarnation;
     uint64_t config_hash;
+    uint32_t fixed_hash;
     uint32_t packet_bytes;
     uint32_t credits;
     uint64_t present_interval_ns;
@@ -86,14 +87,10 @@ struct control_config {
         struct ring *ring, void (*release)(struct ring *ring, void *context), void *context);
 };
 
-/* Partitions of all classes, and replicas of each, that there is memory for. */
+/* Partitions of all classes that there is memory for. */
 static inline uint32_t control_places(const struct control_config *config)
 {
     return config->places > config->spec.partitions ? config->places : config->spec.partitions;
-}
-static inline uint16_t control_replicas(const struct control_config *config)
-{
-    return config->places > config->spec.partitions ? TORC_REPLICAS_MAX : config->spec.replicas;
 }
 
 /* A ring's memory and whether it can be built in again. */

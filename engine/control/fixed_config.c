@@ -37,15 +37,12 @@ bool fixed_config_fits(struct membership *m, const struct ring_class *class)
 {
     static const char *const hashes[3] = {
         "another", [TORC_HASH_XXH3] = "xxh3", [TORC_HASH_SHA1] = "sha1"};
-    static const char *const durabilities[3] = {
-        [RING_DURABILITY_MEMORY] = "memory", [RING_DURABILITY_DISK] = "disk", "another"};
     const struct ring_spec *spec = &m->control->config.spec;
     const struct shape_key keys[] = {
         {"partitions", spec->partitions, class->partitions, NULL},
         {"hash", spec->hash, class->hash, hashes},
         {"sessions", spec->class.sessions, class->sessions, NULL},
         {"session_window", spec->class.session_window, class->session_window, NULL},
-        {"durability", spec->class.durability, class->durability, durabilities},
     };
     char configured[DIGITS_BYTES], formed[DIGITS_BYTES];
     for (size_t i = 0; i < sizeof keys / sizeof *keys && m->consensus.misfit[0] == 0; i++)
@@ -53,6 +50,26 @@ bool fixed_config_fits(struct membership *m, const struct ring_class *class)
             misfit(m, keys[i].key, value_text(&keys[i], keys[i].configured, configured),
                 value_text(&keys[i], keys[i].formed, formed));
     return m->consensus.misfit[0] == 0;
+}
+
+bool fixed_config_logs_fit(struct membership *m, const struct ring_class *class)
+{
+    if (ring_class_writes_logs(class) && m->leader.recovered == NULL &&
+        m->consensus.misfit[0] == 0 && !MUTANT(misfit_taken))
+        text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+            "cluster.durability is memory, but the cluster keeps its data on disk: set it to disk "
+            "in this node's configuration; torc bucket change alters the cluster's setting");
+    return m->consensus.misfit[0] == 0;
+}
+
+/* Nodes that form a cluster must agree in everything, since any of them may be its first leader. */
+bool fixed_config_is_shared(const struct membership *m, const struct wire_present *present)
+{
+    const struct control_config *config = &m->control->config;
+    const bool exists = m->consensus.has_state || (present->flags & WIRE_PRESENT_STATE) != 0 ||
+                        MUTANT(forms_with_other_settings);
+    return present->config_hash == config->config_hash ||
+           (exists && config->fixed_hash != 0 && present->fixed_hash == config->fixed_hash);
 }
 
 bool fixed_config_service_fits(struct membership *m)
@@ -86,6 +103,19 @@ static bool form_kept(struct membership *m, struct command_form *form)
     return false;
 }
 
+/* True if the log changes settings. The command that formed the cluster is then outdated. */
+static bool settings_kept(const struct membership *m)
+{
+    struct raft *raft = m->consensus.restored;
+    for (uint64_t index = raft_first(raft); index <= raft_last(raft); index++) {
+        const struct raft_entry entry = raft_entry(raft, index);
+        if (entry.kind == RAFT_COMMAND && command_sound(entry.data, entry.bytes) &&
+            command_type(entry.data) == COMMAND_SETTINGS)
+            return true;
+    }
+    return false;
+}
+
 const char *membership_config_fault(struct membership *m, uint32_t *kv_blocks)
 {
     struct command_form form;
@@ -95,5 +125,7 @@ const char *membership_config_fault(struct membership *m, uint32_t *kv_blocks)
         return NULL;
     state_shape_set(&kept, &form);
     *kv_blocks = form.kv_blocks;
-    return fixed_config_fits(m, &kept.class[0]) ? NULL : m->consensus.misfit;
+    const bool fits = fixed_config_fits(m, &kept.class[0]) &&
+                      (settings_kept(m) || fixed_config_logs_fit(m, &kept.class[0]));
+    return fits ? NULL : m->consensus.misfit;
 }

@@ -150,6 +150,9 @@ static void report(struct membership *m, const struct peer *leader)
     struct reporting reporting = {.m = m, .leader = leader};
     if (leave_is_wanted(m))
         reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_STOPPING});
+    if (settings_are_prepared(m))
+        reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_PREPARED,
+                                      .chain_epoch = m->state.settings_epoch});
     for (uint32_t w = 0; w < m->control->shared->workers; w++) {
         const struct shared_worker *worker = &m->control->shared->worker[w];
         for (uint32_t i = 0; i < worker->report_count; i++)
@@ -218,7 +221,8 @@ uint64_t heartbeat_step(struct membership *m)
     if (due)
         heartbeat_send(m, leader);
     bool kept = kept_is_due(m, m->leader.leading ? NULL : leader);
-    if ((moved || (due && (m->heartbeat.reports_open || kept || leave_is_wanted(m)))) &&
+    if ((moved || (due && (m->heartbeat.reports_open || kept || leave_is_wanted(m) ||
+                              settings_are_prepared(m)))) &&
         m->state.formed)
         report(m, m->leader.leading ? NULL : leader);
     return m->heartbeat.due_ns;

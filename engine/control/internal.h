@@ -49,12 +49,21 @@ static inline bool peer_is_heard(const struct membership *m, const struct peer *
     return peer->incarnation != 0 && membership_now(m) - peer->heard_ns <= m->config.suspect_ns;
 }
 
+/* True if the state has this run of the node as up. So it is no past state that a node passes while
+ * it replays Raft's log. */
+static inline bool own_incarnation_is_up(const struct membership *m)
+{
+    const struct state_member *self = state_member(&m->state, own_id(m));
+    return self != NULL && self->state == STATE_UP &&
+           self->incarnation == m->control->config.incarnation;
+}
+
 /* True if chains may need what members have on their disks: some class is on disk. */
 static inline bool logs_count(const struct membership *m)
 {
     bool any = false;
     for (uint16_t i = 0; i < m->state.classes && !any; i++)
-        any = m->state.class[i].durability == RING_DURABILITY_DISK;
+        any = ring_class_writes_logs(&m->state.class[i]);
     return any && m->leader.recovered != NULL;
 }
 

@@ -15,7 +15,7 @@
 #define DEFAULT_JOINS        64u
 #define DEFAULT_JOINS_MEMBER 16u
 
-#define STATUS_COMMON_BYTES (12288u + DIGESTS_STATUS_BYTES)
+#define STATUS_COMMON_BYTES (13312u + DIGESTS_STATUS_BYTES)
 #define STATUS_MEMBER_BYTES 400u
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
@@ -69,13 +69,14 @@ static void take(struct membership *m, struct arena *arena)
         .drift_ppm = config->drift_ppm,
         .stride_ns = config->heartbeat_ns};
     const uint32_t places = control_places(&control->config);
-    const uint16_t replicas = control_replicas(&control->config);
+    const uint16_t replicas = TORC_REPLICAS_MAX;
     const uint16_t members = config->members_max;
     state_create(&m->state, arena, places, replicas, members);
     lease_book_create(&m->leader.leases, arena, &lease, members);
     m->peers.capacity = (uint16_t)(members + spec->members);
     m->leader.down_since_ns = ARENA_ARRAY(arena, uint64_t, members);
     m->leader.emptied_ns = ARENA_ARRAY(arena, uint64_t, members);
+    m->leader.prepared = ARENA_ARRAY(arena, uint64_t, members);
     m->leader.forced = ARENA_ARRAY(arena, bool, members);
     m->leader.leaving = ARENA_ARRAY(arena, uint64_t, members);
     m->peers.list = ARENA_ARRAY(arena, struct peer, m->peers.capacity);

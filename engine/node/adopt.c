@@ -232,8 +232,9 @@ static void adopt_change(struct worker *worker, const struct ring *ring, uint32_
         .position = position,
         .length = ring->chain_length[place],
         .joined = ring->joined[place],
-        .leased = class->on_loss == RING_ON_LOSS_EMPTY,
-        .disk = class->durability == RING_DURABILITY_DISK,
+        .leased = ring_class_is_leased(class),
+        .disk = ring_class_writes_logs(class),
+        .unawaited = class->stage == RING_STAGE_LOGS_WRITTEN && !MUTANT(first_snapshots_awaited),
         .link = {CHAIN_NO_LINK, CHAIN_NO_LINK}};
     uint32_t tail_link = CHAIN_NO_LINK;
 

@@ -130,6 +130,7 @@ static struct control_config node_control_config(const struct node_config *confi
         .self = config->self,
         .incarnation = config->incarnation,
         .config_hash = config->config_hash,
+        .fixed_hash = config->fixed_hash,
         .packet_bytes = config->packet_bytes,
         .credits = config->receive_packets / 2,
         .present_interval_ns = config->present_interval_ns,

@@ -281,6 +281,8 @@ static void worker_share_disk(struct worker *worker)
         journal_latency(journal, worker->vnodes.chains.now_ns) / 1000000, __ATOMIC_RELAXED);
     __atomic_store_n(&side->elsewhere, journal->elsewhere, __ATOMIC_RELAXED);
     journal->free_bytes = __atomic_load_n(&side->disk_free_bytes, __ATOMIC_RELAXED) - 1;
+    if (vnode_disk_check_change(&worker->vnodes))
+        __atomic_store_n(&side->logged, worker->epoch, __ATOMIC_RELEASE);
 
     const uint64_t wanted = __atomic_load_n(&worker->shared->renew, __ATOMIC_RELAXED);
     if (worker->renewing != wanted) {

@@ -126,6 +126,7 @@ struct chain_cold {
     uint64_t own_durable;      /* entries up to it are synced on this member; 0: not known yet */
     uint64_t upstream_durable; /* the same for all earlier members, in this epoch */
     bool durable;              /* this disk has a complete copy, so `own_durable` is valid */
+    bool unawaited;            /* commits do not wait for the disks yet (rule 17) */
     bool unwritten;            /* listed in set.unwritten */
     bool durable_due;          /* listed at its link: a DURABLE frame is due */
     uint32_t unwritten_next, durable_due_next;
@@ -203,7 +204,8 @@ struct chain_place {
     uint64_t begun;
     uint8_t position, length, joined; /* position == length: the joiner */
     bool leased;                      /* commits only under a lease */
-    bool disk;                        /* commits only what all members have synced */
+    bool disk;                        /* writes a log, and commits only what all have synced, */
+    bool unawaited;                   /* unless this is set (rule 17) */
     uint32_t link[2];
 };
 

@@ -85,6 +85,7 @@ void chain_init(struct chain_set *set, uint32_t vnode, uint16_t class, uint16_t 
         .log = chain->log};
     chain_set_position(chain, 0, 1, 1);
     cold->history.count = 0;
+    cold->unawaited = false;
     cold->fragments_sent = 0;
     cold->scan_awaited = CHAIN_NOTHING_AWAITED;
 }
@@ -144,6 +145,7 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     chain->link[CHAIN_DOWN] = place->link[CHAIN_DOWN];
     chain->sent = chain->committed;
     cold->begun = place->begun;
+    cold->unawaited = place->unawaited;
     cold->base = log_last(set->log, vnode);
     if ((chain->special & CHAIN_UNSYNCED) != 0) {
         chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);

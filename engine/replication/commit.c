@@ -14,7 +14,8 @@ static uint64_t chain_may_commit(const struct chain_set *set, uint32_t vnode)
     const struct chain *chain = &set->chain[vnode];
     const struct chain_cold *cold = &set->cold[vnode];
     uint64_t last = log_last(set->log, vnode);
-    if ((chain->special & CHAIN_DISK) != 0 && chain_durable_index(set, vnode) < last)
+    if ((chain->special & CHAIN_DISK) != 0 && !cold->unawaited &&
+        chain_durable_index(set, vnode) < last)
         last = chain_durable_index(set, vnode);
     if ((!chain_is_open(chain) && !MUTANT(gate_open)) ||
         ((chain->special & CHAIN_LEASED) != 0 && !set->lease))

@@ -4,7 +4,8 @@ engine_sources += files('apply.c', 'apply_alone.c', 'chain_change.c', 'commit.c'
   'read_index.c', 'reassembly.c', 'reorder.c', 'snapshot.c', 'vnode_change.c')
 engine_sources += files('join/join_log.c', 'join/join_pace.c', 'join/join_source.c', 'join/join_state.c',
   'join/joiner.c')
-engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journal/durable.c',
+engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journal/durability_change.c', 'journal/durable.c',
+ 
   'journal/journal_replay.c', 'journal/journal_snapshot.c', 'journal/journal_write.c')
 engine_sources += files('operations/backup_versions.c',
   'operations/clock.c', 'operations/digest.c', 'operations/expiry.c',

@@ -217,7 +217,7 @@ static void read_without_lease(struct vnode_set *set, uint32_t vnode,
     const struct chain *chain = &set->chains.chain[vnode];
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
     if (set->ring != NULL && chain_is_head(chain) && frame->flags == WIRE_READ_LINEARIZABLE &&
-        vnode_class(set, vnode)->on_loss != RING_ON_LOSS_EMPTY) {
+        !ring_class_is_leased(vnode_class(set, vnode))) {
         read_on_its_way(set, vnode, request, client);
         return;
     }

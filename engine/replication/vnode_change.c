@@ -53,8 +53,7 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
     if (!vnode_limits_set(set, vnode, 0))
         return VNODE_NONE;
     /* Before there is a ring, vnodes come only from the journal. */
-    const bool is_on_disk =
-        set->ring == NULL || set->ring->class[class].durability == RING_DURABILITY_DISK;
+    const bool is_on_disk = set->ring == NULL || ring_class_writes_logs(&set->ring->class[class]);
     set->free_first = state->join_next;
     *state = (struct vnode){.join_next = VNODE_NONE,
         .use = VNODE_IN_CHAIN,
@@ -108,9 +107,7 @@ static uint8_t vnode_refusals(
         refuses |= CHAIN_REFUSES_TOO_FEW;
     if (place->leased)
         refuses |= CHAIN_REFUSES_UNLEASED;
-    /* Recovery must replay entries under the quota with which they were written. */
-    if (set->vnode[vnode].durable && set->limits[vnode] == 0 &&
-        set->chains.chain[vnode].class != 0 && set->service->ops->limit != NULL)
+    if (vnode_disk_lacks_quota(set, vnode))
         refuses |= CHAIN_REFUSES_NO_QUOTA;
     return refuses;
 }
@@ -124,6 +121,7 @@ void vnode_change(
     if (place->position != place->length)
         vnode_join_end(set, vnode);
     state->use = VNODE_IN_CHAIN; /* or was kept on disk until now */
+    vnode_disk_follow(set, vnode, place);
     chain_change(&set->chains, vnode, place);
     chain->refuses = vnode_refusals(set, vnode, place);
     state->gave_up = 0;

@@ -57,6 +57,15 @@ enum ring_chain_flag {
 enum ring_on_loss { RING_ON_LOSS_WAIT = 0, RING_ON_LOSS_EMPTY = 1 };
 enum ring_durability { RING_DURABILITY_MEMORY = 0, RING_DURABILITY_DISK = 1 };
 
+/* How far a class has come on its way to durability disk, or to on_loss empty (rule 17). Until the
+ * end, it has durability memory and on_loss wait. */
+enum ring_stage {
+    RING_STAGE_NONE = 0,
+    RING_STAGE_LOGS_WRITTEN = 1, /* members write logs, but commits do not wait for them */
+    RING_STAGE_LOGS_AWAITED = 2, /* commits wait, but no chain restarts from a log */
+    RING_STAGE_LEASED = 3,       /* writes need the lease, but no chain begins empty */
+};
+
 struct ring_member {
     uint32_t id;      /* from 1, as operators know it; 0: unused, or on the wire a client */
     uint16_t workers; /* worker i listens on address.port + i */
@@ -90,11 +99,37 @@ struct ring_class {
     uint8_t replicas;         /* N, 1..TORC_REPLICAS_MAX */
     bool evicts;              /* its buckets do; ring_build and ring_build_chains set it */
     uint8_t order;            /* enum ring_eviction_order, of its buckets; likewise */
+    uint8_t stage;            /* enum ring_stage; clients have 0 */
+    uint8_t replicas_wanted;  /* N falls to this; 0: it stays */
     uint32_t partitions;      /* Q, 1..TORC_PARTITIONS_MAX */
     uint32_t first;           /* place of partition 0; ring_build and ring_build_chains set it */
     uint32_t step[6];         /* likewise: floor(2^160 / Q), most significant word first */
     char service[32];         /* name of its service; "": the key-value store, "kv" */
 };
+
+static inline bool ring_class_is_moving_to_disk(const struct ring_class *class)
+{
+    return class->stage == RING_STAGE_LOGS_WRITTEN || class->stage == RING_STAGE_LOGS_AWAITED;
+}
+
+static inline bool ring_class_writes_logs(const struct ring_class *class)
+{
+    return class->durability == RING_DURABILITY_DISK || ring_class_is_moving_to_disk(class);
+}
+
+/* True if writes and linearizable reads need the lease. */
+static inline bool ring_class_is_leased(const struct ring_class *class)
+{
+    return class->on_loss == RING_ON_LOSS_EMPTY || class->stage == RING_STAGE_LEASED;
+}
+
+static inline bool ring_class_change_is_sound(const struct ring_class *class)
+{
+    const bool is_plain =
+        class->durability == RING_DURABILITY_MEMORY && class->on_loss == RING_ON_LOSS_WAIT;
+    return class->replicas_wanted < class->replicas && class->stage <= RING_STAGE_LEASED &&
+           (class->stage == RING_STAGE_NONE || is_plain);
+}
 
 /*
  * A head never ends a session that was used within this time, or within session_idle_ms if that is

@@ -23,6 +23,7 @@ enum wire_present_flag {
     WIRE_PRESENT_GENERATION = 256, /* the sender fills in `generation` and the next flag */
     WIRE_PRESENT_UNKNOWN_DISK =
         512,                      /* in an answer: the sender's state lacks the requester's disk */
+    WIRE_PRESENT_LOGS = 0x1000,   /* the sender keeps logs of partitions on its disk */
     WIRE_PRESENT_ALWAYS = 0x8c80, /* four bits that release 0.1 requires of its peers */
 };
 #define WIRE_SERVICES 14u
@@ -53,7 +54,7 @@ struct WIRE_PACKED wire_present {
      * bits, the service's revision in the upper 16; 0 behind the last. */
     uint64_t service[14];
     uint32_t generation; /* of the sender's Raft term, with WIRE_PRESENT_STATE */
-    uint32_t reserved_too;
+    uint32_t fixed_hash; /* of the settings that never change in a cluster; 0: not given */
     /* Keys in the lower 48 bits, full partitions in the upper 16: of the partitions whose tail is
      * on the sender; from a leader, of all. Keys with all bits set: not known. */
     uint64_t totals;
@@ -121,6 +122,8 @@ enum wire_fact_what {
     WIRE_FACT_DIVIDED = 5,   /* reserved, and refused: the sender divided the vnode */
     WIRE_FACT_CLEARED = 6,   /* from the head: a removed bucket has no keys left */
     WIRE_FACT_DIFFERS = 7,   /* from a full member: its replica differs, and is to leave */
+    WIRE_FACT_PREPARED =
+        12, /* the sender obeys the stage of settings that began in `chain_epoch` */
 };
 /* Why a recovered log may lack acknowledged entries: bits of wire_fact.doubt. */
 enum wire_kept_suspect {
@@ -190,10 +193,11 @@ enum wire_verb {
     WIRE_VERB_PLAN_COMMIT = 10, /* `first`: the number of the plan that the operator saw */
     WIRE_VERB_PLAN_CLEAR = 11,
     WIRE_VERB_TRANSFER_LIMITS = 12, /* `bucket` holds a struct wire_transfer_limits */
-    WIRE_VERB_COMPARE = 15, /* the replicas of partitions first..last, now; `id`: the member whose
-                               replicas count as right; 0: the majority's */
-    WIRE_VERB_ACCOUNT = 16, /* `first`: enum wire_account_verb; a struct account follows */
-    WIRE_VERB_UPGRADE = 17, /* raises the level to the highest that all members support */
+    WIRE_VERB_COMPARE = 15,  /* the replicas of partitions first..last, now; `id`: the member whose
+                                replicas count as right; 0: the majority's */
+    WIRE_VERB_ACCOUNT = 16,  /* `first`: enum wire_account_verb; a struct account follows */
+    WIRE_VERB_UPGRADE = 17,  /* raises the level to the highest that all members support */
+    WIRE_VERB_SETTINGS = 24, /* of the bucket `name`; `bucket` holds a struct wire_settings */
 };
 enum wire_admin_flag {
     WIRE_ADMIN_FORCE = 1, /* REMOVE, DRAIN, PLAN_COMMIT: even if one copy is left */
@@ -211,6 +215,15 @@ enum wire_bucket_field {
     WIRE_BUCKET_MEMORY = 4,
     WIRE_BUCKET_EVICTION = 8,
 };
+
+/* New settings of a bucket's partitions. 0: the setting stays. */
+struct WIRE_PACKED wire_settings {
+    uint8_t replicas;
+    uint8_t durability; /* 1: memory, 2: disk */
+    uint8_t on_loss;    /* 1: wait, 2: empty */
+    uint8_t shared;     /* 1: other buckets on these partitions may change, too */
+};
+static_assert(sizeof(struct wire_settings) == 4, "settings");
 
 enum wire_transfer_field {
     WIRE_TRANSFERS_COUNT = 1,

@@ -4,7 +4,7 @@ cluster_groups = [
   'accounts', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict',
   'evict_order', 'isolated', 'join',
   'kept', 'large', 'level', 'liar', 'limits', 'live', 'loss', 'member', 'mtu', 'order', 'plan', 'protect', 'questions', 'restored', 'salvage', 'service', 'services',
-  'session', 'settle', 'size', 'stop', 'storm', 'time', 'transfers',
+  'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'transfers',
 ]
 cluster_sources = []
 foreach name : cluster_groups

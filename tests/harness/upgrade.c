@@ -43,18 +43,23 @@ static bool take_answer(struct world *world, void *answer)
     return false;
 }
 
-struct wire_answer upgrade_ask(struct world *world)
+struct wire_answer operator_ask(struct world *world, const struct wire_admin *request)
 {
     struct wire_answer answer = {0};
     while (take_answer(world, &answer)) /* to an earlier request */
         continue;
     for (unsigned tries = 0; tries < 50; tries++) {
-        tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_UPGRADE});
+        tale_operate(world, request);
         if (world_run_until(world, take_answer, &answer, 20 * TALE_MS))
             return answer;
     }
     fail_msg("no leader answers");
     return answer;
+}
+
+struct wire_answer upgrade_ask(struct world *world)
+{
+    return operator_ask(world, &(struct wire_admin){.verb = WIRE_VERB_UPGRADE});
 }
 
 enum torc_status upgrade_finish(struct world *world)

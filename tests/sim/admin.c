@@ -9,6 +9,7 @@
 #include "engine/client/client.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/planner.h"
+#include "tests/sim/settings.h"
 
 #define ADMIN_DEADLINE_NS 400000000u /* of a word */
 #define ADMIN_LOOK_NS     10000000u  /* between two looks at what is to be mended */
@@ -22,6 +23,7 @@ struct admin {
     struct prng prng;
     struct prng sizes;      /* of buckets: drawn apart */
     struct prng orders;     /* likewise: of eviction */
+    struct prng settings;   /* likewise: of classes */
     struct prng levels;     /* likewise: when to finish an upgrade */
     struct wire_admin word; /* the one that is under way, or was last */
     uint64_t next_ns;       /* of the next word */
@@ -39,6 +41,8 @@ static const char *verb_name(uint32_t verb)
 {
     static const char *const names[] = {
         "?", "add", "remove", "drain", "reset", "transfer", "bucket"};
+    if (verb == WIRE_VERB_SETTINGS)
+        return "settings";
     if (verb == WIRE_VERB_UPGRADE)
         return "upgrade";
     return names[verb < 7 ? verb : 0];
@@ -227,7 +231,8 @@ bool admin_is_crowded(const struct admin *admin)
 bool admin_mended(const struct admin *admin)
 {
     struct wire_admin word;
-    return !word_members(admin, &word) && !word_bucket(admin, &word);
+    return settings_rest(fate_state(admin->fate)) && !word_members(admin, &word) &&
+           !word_bucket(admin, &word);
 }
 
 /* ---- saying them ---- */
@@ -295,7 +300,8 @@ static void speak(struct admin *admin, uint64_t now_ns)
     if (again) {
         admin->repeats--;
     } else {
-        if (!due && !word_resize(admin, &admin->word))
+        if (!due && !word_resize(admin, &admin->word) &&
+            !settings_word(admin->plan, fate_state(admin->fate), &admin->settings, &admin->word))
             admin->word = word_any(admin);
         draw_order(admin);
         admin->repeats = !due && prng_below(&admin->prng, 3) == 0;
@@ -329,6 +335,7 @@ struct admin *admin_create(struct world *world, const struct plan *plan, const s
         .prng = {plan->seed ^ 0x09e7a702ull},
         .sizes = {plan->seed ^ 0x517e5ull},
         .orders = {plan->seed ^ 0x01de57ull},
+        .settings = {plan->seed ^ 0x5e771ull},
         .levels = {plan->seed ^ 0xf1215ull},
         .story = story,
         .context = context};

@@ -7,6 +7,7 @@
 #include "engine/replication/log.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/digests.h"
+#include "tests/sim/settings.h"
 #include "tests/sim/upgrades.h"
 
 #define PLAN_LARGE_BYTES_S 4000000ull /* of large values, so that no world takes for ever */
@@ -297,6 +298,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     sim_digests_draw(&plan, options->digests);
     const bool is_fresh = seed >= PLAN_FRESH_SEEDS && !options->uniform;
     plan.orders = is_fresh;
+    settings_draw(&plan, options->settings, is_fresh && !is_rough(seed, options));
     upgrades_draw(&plan, options->upgrades, is_fresh);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;

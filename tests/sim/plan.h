@@ -33,6 +33,8 @@ struct plan {
     uint64_t calls_per_s;         /* of all clients, of virtual time */
     unsigned reads, deletes, cas; /* of 100; the rest are puts */
     bool resizes;                 /* the operator changes buckets that evict */
+    bool settings;                /* the operator changes replicas and on_loss, */
+    bool moves_to_disk;           /* and durability */
     bool orders;                  /* the operator chooses between both orders of eviction */
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
@@ -80,6 +82,7 @@ struct plan_options {
     int protect;    /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
     bool scans;     /* a client more, which scans all the time */
     bool upgrades;  /* nodes run two releases, whatever the seed draws */
+    bool settings;  /* settings change, whatever the seed draws */
     bool digests;   /* replicas are compared, whatever the seed draws */
     bool plans;     /* an operator more, who plans changes and limits transfers */
     bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */

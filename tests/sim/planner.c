@@ -62,7 +62,7 @@ static uint64_t members_number(const struct state *state)
 {
     uint64_t sum = state->places;
     for (uint16_t i = 0; i < state->classes; i++)
-        sum = sum * 1000003 + state_class(state, i)->kv_blocks;
+        sum = (sum * 1000003 + state_class(state, i)->kv_blocks) * 31 + state->class[i].replicas;
     for (uint16_t i = 0; i < state->slots; i++) {
         const struct state_member *member = &state->member[i];
         if (member->state != STATE_FREE && (member->flags & STATE_LEAVING) == 0)

@@ -402,8 +402,7 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
     }
     if (inside_log_used(node, worker) > inside_log_capacity(node, worker))
         broken(rules, id, 0, "the log stream uses more memory than it has");
-    if (set->disk == NULL && set->ring != NULL &&
-        set->ring->class[0].on_loss != RING_ON_LOSS_EMPTY &&
+    if (set->disk == NULL && set->ring != NULL && !ring_class_is_leased(&set->ring->class[0]) &&
         rules->steps++ % RULES_QUOTAS_EVERY == 0)
         check_quotas(rules, id, worker);
     if (state_over_credit(node, worker))

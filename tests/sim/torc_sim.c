@@ -48,6 +48,7 @@ static void usage(FILE *out)
           "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
           "                10000 on, many worlds have these two anyway\n"
           "  --uniform     no world has them anyway: older seed files have it\n"
+          "  --settings    an operator changes replicas, durability and on_loss\n"
           "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
           "                10000 on, a quarter of the worlds have that anyway\n"
           "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
@@ -177,6 +178,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --digests");
     if (options->run.plan.plans)
         printf(" --plans");
+    if (options->run.plan.settings)
+        printf(" --settings");
     if (options->run.plan.upgrades)
         printf(" --upgrades");
     if (options->run.plan.unequal)
@@ -260,6 +263,7 @@ enum {
     OPTION_SCANS,
     OPTION_DIGESTS,
     OPTION_PLANS,
+    OPTION_SETTINGS,
     OPTION_UPGRADES,
     OPTION_UNEQUAL,
     OPTION_TRAINS,
@@ -338,6 +342,9 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_DIGESTS:
         options->run.plan.digests = true;
         return 0;
+    case OPTION_SETTINGS:
+        options->run.plan.settings = true;
+        return 0;
     case OPTION_UPGRADES:
         options->run.plan.upgrades = true;
         return 0;
@@ -394,9 +401,9 @@ int main(int argc, char **argv)
         {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
         {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
         {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
-        {"upgrades", 0, NULL, OPTION_UPGRADES}, {"unequal", 0, NULL, OPTION_UNEQUAL},
-        {"trains", 0, NULL, OPTION_TRAINS}, {"uniform", 0, NULL, OPTION_UNIFORM},
-        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"settings", 0, NULL, OPTION_SETTINGS}, {"upgrades", 0, NULL, OPTION_UPGRADES},
+        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
+        {"uniform", 0, NULL, OPTION_UNIFORM}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

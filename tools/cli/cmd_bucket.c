@@ -76,9 +76,9 @@ static const char *parse_service(struct cli *cli, const char *value)
         return parse_##name(cli, value);                                                           \
     }
 
-SETTING(replicas, 0)
+SETTING(replicas, TORC_BUCKET_REPLICAS)
 SETTING(hash, 0)
-SETTING(durability, 0)
+SETTING(durability, TORC_BUCKET_DURABILITY)
 SETTING(service, 0)
 SETTING(partitions, 0)
 SETTING(part, 0)
@@ -87,13 +87,43 @@ SETTING(ttl, TORC_BUCKET_TTL)
 SETTING(evict, TORC_BUCKET_EVICTION)
 SETTING(memory, TORC_BUCKET_MEMORY)
 
+#define CHANGE_ONLY   (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED)
+#define OF_PARTITIONS (CHANGE_ONLY | TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY)
+
+static const char *take_on_loss(struct cli *cli, const char *value)
+{
+    (void)cli;
+    if (strcmp(value, "wait") != 0 && strcmp(value, "empty") != 0)
+        return "must be wait or empty";
+    given &= ~(uint32_t)(TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY);
+    given |= *value == 'w' ? TORC_BUCKET_LOSS_WAIT : TORC_BUCKET_LOSS_EMPTY;
+    last_option = "--on-loss";
+    return NULL;
+}
+
+static const char *take_shared(struct cli *cli, const char *value)
+{
+    (void)cli, (void)value;
+    given |= TORC_BUCKET_SHARED;
+    last_option = "--shared";
+    return NULL;
+}
+
 static const struct cli_row rows[] = {
-    {"--replicas", "N", "create: replicas of each key (the cluster's setting)", 0, take_replicas},
+    {"--replicas", "N", "replicas of each key (the cluster's setting)", 0, take_replicas},
     {"--hash", "xxh3|sha1", "create: the hash function for its keys (the cluster's setting)", 0,
         take_hash},
     {"--durability", "memory|disk",
-        "create: whether writes are on disk before they are answered (the cluster's setting)", 0,
+        "whether writes are on disk before they are answered (the cluster's setting)", 0,
         take_durability},
+    {"--on-loss", "wait|empty",
+        "change: whether a partition whose replicas all lost their data waits for an operator, or "
+        "begins empty",
+        0, take_on_loss},
+    {"--shared", NULL,
+        "change: lets --replicas, --durability and --on-loss apply to all buckets that share the "
+        "partitions",
+        0, take_shared},
     {"--service", "NAME",
         "create: the service that runs commands on its keys; kv is the key-value store (the "
         "cluster's setting)",
@@ -191,6 +221,8 @@ static int change(const struct cli *cli, struct torc_client *client, enum torc_b
     if (code == 0) {
         if (!cli->json && result.text[0] != 0)
             printf("%s\n", result.text);
+        if (!cli->json && verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0)
+            puts("the change has begun; torc status shows it until it has ended");
         return CLI_DONE;
     }
     if (code == -TORC_ETIMEDOUT)
@@ -218,11 +250,15 @@ static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
         fault = "a bucket's name must have 1 to 31 characters";
     else if (*verb == TORC_BUCKET_CHANGE && fixed_option != NULL)
         return CLI_FAIL(cli, CLI_USAGE,
-            "%s cannot change: create another bucket. Only --read, --ttl, --evict and --memory can "
-            "change",
-            fixed_option);
-    else if (*verb == TORC_BUCKET_CHANGE && given == 0)
-        fault = "nothing to change: add --read, --ttl, --evict or --memory";
+            "%s cannot change: create another bucket, and copy the keys", fixed_option);
+    else if (*verb == TORC_BUCKET_CHANGE && (given & ~(uint32_t)TORC_BUCKET_SHARED) == 0)
+        fault = "nothing to change: torc help bucket lists the options";
+    else if (*verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0 &&
+             (given & ~(uint32_t)OF_PARTITIONS) != 0)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "--replicas, --durability and --on-loss need a command without other settings");
+    else if (*verb == TORC_BUCKET_CREATE && (given & CHANGE_ONLY) != 0)
+        return CLI_FAIL(cli, CLI_USAGE, "--on-loss and --shared are only for torc bucket change");
     if (fault == NULL) {
         memcpy(wanted.name, cli->argument[1], strlen(cli->argument[1]));
         return CLI_DONE;
@@ -268,7 +304,7 @@ const struct cli_verb cli_verbs_bucket[] = {
             "created with --memory.",
         .words = CLI_ITEMS({"list", "shows all buckets"}, {"show", "shows one, and how full it is"},
             {"create", "makes a bucket; the options marked \"create:\" cannot change later"},
-            {"change", "changes --read, --ttl, --memory or --evict. Buckets that share memory must "
+            {"change", "changes a bucket while it is in use. Buckets that share memory must "
                        "all evict keys, or none: so create a cache with --evict from the start. A "
                        "change between oldest and expiring-first applies to all of them"},
             {"remove", "removes a bucket with all its keys; its name can be used again"}),
@@ -286,6 +322,7 @@ const struct cli_verb cli_verbs_bucket[] = {
             {"status, text", "create, change, remove: OK or why not, and an explanation"}),
         .examples = CLI_ITEMS({"bucket create sessions --read local", "makes a bucket"},
             {"bucket create cache --evict oldest --memory 4GiB", "makes a cache"},
+            {"bucket change default --durability disk", "moves the default bucket to disk"},
             {"put user1 on --bucket sessions", "stores a value in it"},
             {"bucket create pages --service visits",
                 "makes a bucket whose keys your service visits handles"}),

@@ -402,9 +402,28 @@ static void print_warnings(const struct status *status)
         printf("warning: %lld partition%s full, and writes are refused: raise memory.kv, add a "
                "node, or delete keys\n",
             full, full == 1 ? " is" : "s are");
+    if (json_object_get(json, "node.unapplied") != NULL)
+        printf("warning: a setting of the configuration is not in force: run torc bucket change "
+               "default %s, or edit the files\n",
+            status_text(json, "node.unapplied"));
     if (strcmp(protect, "none") == 0 || strcmp(protect, "offer") == 0)
         puts("warning: unsigned packets are accepted, so whoever reaches the nodes can read and "
              "change all data: torc help key");
+}
+
+static void print_changes(const json_t *json)
+{
+    size_t i;
+    const json_t *row;
+    json_array_foreach(json_object_get(json, "changes"), i, row)
+    {
+        printf("\nbucket %s is changing to %lld replicas, durability %s, on_loss %s",
+            status_text(row, "name"), status_number(row, "replicas"),
+            status_text(row, "durability"), status_text(row, "on_loss"));
+        if (status_number(row, "awaits") != 0)
+            printf("; it waits for node %lld", status_number(row, "awaits"));
+        putchar('\n');
+    }
 }
 
 void status_print(const struct status *status)
@@ -449,6 +468,7 @@ void status_print(const struct status *status)
     if (json_array_size(json_object_get(json, "chains")) > 0)
         putchar('\n');
     print_chains(json);
+    print_changes(json);
     if (json_object_get(json, "cluster.level_ready") != NULL)
         puts("\nall nodes run the new release: torc upgrade finish turns its features on");
     if (json_object_get(json, "cluster.transfers") != NULL)

@@ -56,6 +56,7 @@ union admin_command {
     struct command_member member;
     struct command_reset reset;
     struct command_bucket bucket;
+    struct command_settings settings;
     struct command_transfers transfers;
     struct command_account account;
 };
@@ -357,7 +358,10 @@ static void lead_admin(
         return;
     if (admin->verb == WIRE_VERB_ACCOUNT && accounts_request_answered(m, from))
         return;
-    const union admin_command command = command_of(m, admin, asked + 1);
+    union admin_command command = command_of(m, admin, asked + 1);
+    if (admin->verb == WIRE_VERB_SETTINGS &&
+        settings_request_answered(m, from, admin, &command.settings))
+        return;
     if (!command_sound(&command, command.head.bytes)) {
         operator_answer(m, from, TORC_STATUS_INVALID,
             "the request is malformed, or from another release: use a torc of the cluster's "

@@ -24,6 +24,13 @@ void operator_applied(struct membership *m, uint64_t index);
 bool bucket_request_answered(
     struct membership *m, const struct operator_request *to, struct wire_admin *admin);
 
+/* ---- settings_request.c ---- */
+
+/* Makes the command of a request with WIRE_VERB_SETTINGS. True if the request was refused, or is to
+ * come again. */
+bool settings_request_answered(struct membership *m, const struct operator_request *to,
+    const struct wire_admin *admin, struct command_settings *command);
+
 /* ---- accounts.c ---- */
 
 /* True if a client has no account (id 0), or one with the admin right. Counts a refusal. */

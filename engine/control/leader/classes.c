@@ -22,7 +22,8 @@ static bool suits(const struct membership *m, const struct ring_class *class,
     const struct ring_class *wanted, const char *service)
 {
     const struct ring_bucket *has = state_bucket_in(&m->state, class->number, NULL);
-    if (!class_is_such(m, class->number, wanted, service))
+    if (!class_is_such(m, class->number, wanted, service) ||
+        (class->stage | class->replicas_wanted) != 0)
         return false;
     if (wanted->evicts)
         return has == NULL && class->number != 0;

@@ -150,7 +150,8 @@ static bool propose_form(struct membership *m)
 static bool lead_tune(struct membership *m)
 {
     const uint8_t wanted = min_members_of(&m->control->config.spec.class);
-    if (m->state.class[0].min_members == wanted || wanted > m->state.class[0].replicas)
+    if (m->state.class[0].min_members == wanted ||
+        wanted > state_settings_aim(&m->state.class[0], NULL).replicas)
         return false;
     const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
     return consensus_propose(m, &tune);
@@ -370,7 +371,7 @@ static void lead_propose(struct membership *m)
     if (lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) || lead_up(m) ||
         lead_claim(m))
         return;
-    if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m)))
+    if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m) || settings_propose(m)))
         return;
     if (m->state.claimed && (leader_plan_chains(m) || capacity_propose_quota(m) || lead_remove(m) ||
                                 buckets_propose_forget(m)))

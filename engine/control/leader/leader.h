@@ -196,6 +196,20 @@ bool services_suffice(struct membership *m, uint16_t slot, const struct ring_cla
  * lacks none. */
 const char *services_lacked(struct membership *m, uint16_t slot);
 
+/* ---- settings.c ---- */
+
+/* True if a class is in a stage, and this node has prepared for the next one. */
+bool settings_are_prepared(const struct membership *m);
+void settings_note_prepared(struct membership *m, uint32_t id, uint64_t epoch);
+/* A full member of the class that has not reported this; NULL: all have. */
+const struct state_member *settings_awaited(
+    const struct membership *m, const struct ring_class *class);
+/* Proposes the next step of a change, if one is due. */
+bool settings_propose(struct membership *m);
+/* What stands against a change, for the operator; NULL: nothing. Needs capacity_is_known. */
+const char *settings_fault(
+    struct membership *m, const struct ring_class *class, const struct command_settings *command);
+
 /* ---- classes.c ---- */
 
 enum class_answer {

@@ -41,6 +41,10 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
         recovered_note(m, id, given);
         return;
     }
+    if (given->what == WIRE_FACT_PREPARED) {
+        settings_note_prepared(m, id, given->chain_epoch);
+        return;
+    }
     if (given->what == WIRE_FACT_STOPPING) {
         leave_note(m, id);
         return;
@@ -170,6 +174,10 @@ static uint64_t look_at_members(
             continue;
         usable.members = mix(usable.members + lacks, (uint64_t)member->id << 16 | out->rack);
         usable.capacities = mix(usable.capacities, out->capacity);
+    }
+    for (uint16_t i = 0; i < m->state.classes && !MUTANT(target_keeps_replicas); i++) {
+        sum = mix(sum, m->state.class[i].replicas);
+        usable.members = mix(usable.members, m->state.class[i].replicas);
     }
     m->plan.usable = usable;
     return sum;

@@ -57,6 +57,7 @@ struct leader {
     struct survivors_check survivors[DEPARTURES];
     uint64_t parting_ns;    /* since when a voter is to go; 0: none is */
     uint64_t *leaving;      /* by slot: the incarnation that is about to stop; 0: none */
+    uint64_t *prepared;     /* by slot: the newest settings_epoch that it has prepared for */
     bool *forced;           /* by slot: an operator lets its drain go on to one copy */
     uint64_t leave_changes; /* state.changes for which their steps were made */
     struct chain_fact fact[CHAIN_FACTS_MAX];

@@ -111,7 +111,7 @@ void non_member_receive(struct membership *m, const struct wire_view *view, stru
     enum peer_fault fault = PEER_FINE;
     if (present->cluster != m->control->cluster)
         fault = PEER_OTHER_CLUSTER;
-    else if (present->config_hash != m->control->config.config_hash)
+    else if (!fixed_config_is_shared(m, present))
         fault = PEER_OTHER_CONFIG;
     else if (is_foreign && !MUTANT(foreign_dismisses))
         fault = PEER_OTHER_HISTORY;

@@ -147,6 +147,7 @@ static bool present_send(struct membership *m, const struct peer *peer, struct t
         capacity_is_configured(m) ? capacity_own(m) : (struct member_memory){0};
     struct wire_present present = {.cluster = control->cluster,
         .config_hash = control->config.config_hash,
+        .fixed_hash = control->config.fixed_hash,
         .disk = m->config.disk,
         .nonce = asks ? nonce_of(m, peer) : 0,
         .echo = answered != NULL ? answered->nonce : 0,
@@ -166,6 +167,7 @@ static bool present_send(struct membership *m, const struct peer *peer, struct t
     present.flags =
         (uint16_t)(WIRE_PRESENT_ALWAYS | (m->consensus.has_state ? WIRE_PRESENT_STATE : 0) |
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
+                   (m->leader.recovered != NULL ? WIRE_PRESENT_LOGS : 0) |
                    (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
     history_tell(m, answered, &present);
     for (uint32_t i = 0; i < WIRE_SERVICES; i++)
@@ -289,7 +291,7 @@ static enum peer_fault fault_of(const struct membership *m, const struct peer *p
 {
     if (present->cluster != m->control->cluster)
         return PEER_OTHER_CLUSTER;
-    if (present->config_hash != m->control->config.config_hash)
+    if (!fixed_config_is_shared(m, present))
         return PEER_OTHER_CONFIG;
     if (memcmp(present->name, peer->name, sizeof present->name) != 0)
         return PEER_OTHER_NAME;
@@ -336,6 +338,7 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->lease = present->lease;
     peer->level = present->level;
     peer->state = (present->flags & WIRE_PRESENT_STATE) != 0;
+    peer->logs = (present->flags & WIRE_PRESENT_LOGS) != 0;
     peer->memory = (struct member_memory){.slots = present->slots,
         .kv_blocks = present->kv_blocks,
         .kv_fullest = present->kv_fullest,
@@ -386,7 +389,7 @@ static struct peer *newcomer(
         m->consensus.raft != NULL && (raft_leader(m->consensus.raft) == 0 ||
                                          m->heartbeat.lease.until_ns <= m->heartbeat.lease.now_ns);
     if (!away || present->cluster != m->control->cluster || view->header.sender == 0 ||
-        view->header.sender == own_id(m) || present->config_hash != m->control->config.config_hash)
+        view->header.sender == own_id(m) || !fixed_config_is_shared(m, present))
         return NULL;
     return peer_add(m, view->header.sender, from, present->name);
 }

@@ -98,6 +98,7 @@ struct peer {
     uint16_t lease; /* ms: the longest that it accepts */
     uint16_t level; /* the highest that it supports */
     bool state;     /* its disk holds state of a cluster */
+    bool logs;      /* it keeps logs of partitions */
     struct member_memory memory;
     uint64_t service[WIRE_SERVICES]; /* marks, as in a PRESENT */
 };

@@ -360,6 +360,7 @@ void diagnosis_update(struct membership *m)
     report_isolated(m);
     report_non_members(m);
     digests_name(m);
+    settings_diagnose(m);
     if (m->control->link != TORC_LINK_UP)
         health_report(facts,
             m->control->link == TORC_LINK_MTU_SMALL

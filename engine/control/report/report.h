@@ -8,6 +8,13 @@
 
 #include "engine/control/internal.h"
 
+/* ---- settings_text.c ---- */
+
+/* Adds the status lines about settings. */
+void settings_tell(struct membership *m, struct text *text);
+/* Reports a setting of this node's configuration that is not in force. */
+void settings_diagnose(struct membership *m);
+
 /* ---- info.c, stats.c, ring_image.c ---- */
 
 /* Answers an INFO. */

@@ -357,6 +357,7 @@ static void status_lines(struct membership *m, struct text *text)
     text_format(text, "cluster.on_loss %s\n",
         state->class[0].on_loss == RING_ON_LOSS_EMPTY ? "empty" : "wait");
     text_add_line(text, "cluster.min_members ", state->class[0].min_members);
+    settings_tell(m, text);
     if (state_transfers_paused(state))
         text_add(text, "cluster.transfers paused\n");
     levels_tell(m, text);

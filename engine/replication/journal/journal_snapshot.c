@@ -28,6 +28,8 @@
 static bool save_lacks(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
+    if (set->chains.cold[vnode].unawaited && vnode_disk_lacks_quota(set, vnode))
+        return false; /* it may have keys already */
     return state->durable && !set->disk->vnode[vnode].has_snapshot &&
            state->join == VNODE_JOIN_NONE &&
            (state->use == VNODE_IN_CHAIN ||
@@ -79,11 +81,17 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     struct vnode_disk *disk = set->disk;
     struct vnode_on_disk *on_disk = &disk->vnode[vnode];
     struct chain_cold *cold = &set->chains.cold[vnode];
+    /* Until the new snapshot is whole, recovery needs all entries behind the old one. They can be
+     * applied before they are written only while commits do not wait for the disk (rule 17). */
+    if (on_disk->has_snapshot && cold->written < set->chains.chain[vnode].applied &&
+        !MUTANT(snapshot_skips_unwritten) && !vnode_disk_entries(set, vnode))
+        return false;
     if (on_disk->whole != 0 || journal_free_bytes(disk->journal) < SAVE_PIECE_BYTES)
         return false;
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_DISK);
     if (frozen == NULL)
         return false;
+    TORC_ASSERT(!on_disk->has_snapshot || cold->written >= frozen->number);
     if (!on_disk->has_snapshot) {
         const bool is_added = vnode_disk_note(set, vnode, JOURNAL_ANEW, 0);
 

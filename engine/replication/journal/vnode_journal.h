@@ -7,6 +7,7 @@
  *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
  *                       ones hold segments
  *   disk_full.c         heads that wait for a disk to have space again
+ *   durability_change.c vnodes that begin or stop writing
  *   journal_replay.c    at start
  *
  * Context: the worker that owns the vnodes; during recovery, the thread that starts the node.
@@ -61,6 +62,7 @@ struct vnode_disk {
     uint64_t oldest_ns;       /* when to look for the vnode that needs the oldest segment */
     uint64_t places_ns;       /* when to write PLACES */
     uint64_t placed;          /* journal.records at the last PLACES */
+    bool has_ended_logs;      /* a vnode in a chain may need a LEFT, since it stopped writing */
 };
 
 /* NULL when the arena only counts. */
@@ -74,8 +76,22 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns);
 /* True if each complete vnode has a synced snapshot that is as new as journal_renew demands. */
 bool vnode_disk_renewed(const struct vnode_set *set);
 
+/* Call now and then. True if a class is moving to disk, and each of its full members here has
+ * synced what it held when its chain changed. */
+bool vnode_disk_check_change(struct vnode_set *set);
+
+/* True if the vnode's log has no quota yet. Recovery must replay entries under the quota with which
+ * they were written, and knows only the first one of class 0. */
+static inline bool vnode_disk_lacks_quota(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].durable && set->limits[vnode] == 0 &&
+           set->chains.chain[vnode].class != 0 && set->service->ops->limit != NULL;
+}
+
 /* ---- what happens to a vnode; all do nothing where durability is memory ---- */
 
+/* Its chain changes: it begins or stops writing, as `place` says. */
+void vnode_disk_follow(struct vnode_set *set, uint32_t vnode, const struct chain_place *place);
 /* The vnode is a full member, or a complete joiner: schedules a snapshot if it has none. */
 void vnode_disk_wants(struct vnode_set *set, uint32_t vnode);
 /* Its log was cut to `number`. */

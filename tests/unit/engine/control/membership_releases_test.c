@@ -66,8 +66,8 @@ static void a_member_with_another_configuration_than_its_clusters_is_refused(voi
     other.hash = TORC_HASH_XXH3 + TORC_HASH_SHA1 - same.hash;
     assert_non_null(strstr(restart_with(sim, other), "cluster was created with "));
     other = same;
-    other.class.durability = !same.class.durability;
-    assert_non_null(strstr(restart_with(sim, other), "cluster.durability is "));
+    other.class.durability = RING_DURABILITY_DISK; /* it prepares for a change */
+    assert_string_equal(restart_with(sim, other), "");
     other = same;
     other.class.kv_blocks *= 2; /* nodes may differ in that */
     assert_string_equal(restart_with(sim, other), "");

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What an operator's program asks of a cluster: its status, the counters of its nodes, and changes
+ * of members. torc/client.h includes this header, and its rules on threads and timeouts apply.
+ */
+#ifndef TORC_ADMIN_H
+#define TORC_ADMIN_H
+
+#include <torc/error.h>
+#include <torc/ring.h>
+#include <torc/types.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct torc_client;
+
+/* ---- statistics ---- */
+
+/*
+ * Writes a node's counters as lines "name value", with a final 0, and returns their length.
+ * -TORC_ENOTFOUND: no such node; -TORC_ETIMEDOUT; -TORC_ETOOBIG: the text is longer than `bytes`;
+ * -TORC_EREFUSED; -TORC_EPERM: the client's account lacks the admin right.
+ */
+int torc_client_stats(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);
+
+/*
+ * Asks a node to write a snapshot of each partition to disk, so that it can remove old parts of its
+ * logs. Sets *number. The snapshots are complete when the node's counter "node.snapshots_done" has
+ * reached this number. -TORC_EREFUSED: the node keeps no data on disk (durability: memory).
+ */
+int torc_client_snapshot(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, uint64_t *number);
+
+/*
+ * Writes the state of the cluster as node `node` knows it; 0: any node. The leader knows most. The
+ * text has lines such as "cluster.leader 1", "chains.short 3", "member.2 name=n2 state=up ..." and
+ * "chain.7 has=2 of=3 why=joining member=3". Returns as torc_client_stats does.
+ */
+int torc_client_status(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);
+
+/*
+ * Writes the plan of the staged changes as node `node` knows it; only the leader has one. The text
+ * has lines such as "plan.number 3735928559", "stage.4 name=n4 what=add",
+ * "node.4 before=0 after=96 in_bytes=1048576" and "transfer.7 from=1 to=4 bytes=10922 ms=12".
+ * Returns as torc_client_stats does.
+ */
+int torc_client_plan(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);
+
+/* ---- changes ---- */
+
+enum torc_verb {
+    TORC_MEMBER_ADD = 1,      /* node, name, address, workers; rack, capacity */
+    TORC_MEMBER_REMOVE = 2,   /* node: once it holds no replica any more */
+    TORC_MEMBER_DRAIN = 3,    /* node: it is to hold no replica; off: it may again */
+    TORC_PARTITION_RESET = 4, /* first to last: those without any member left start empty */
+    TORC_LEADER_TRANSFER = 5, /* node; 0: whoever is best */
+    /* Staged changes: none takes effect before the commit. See torc_client_plan. */
+    TORC_PLAN_ADD = 7,     /* as TORC_MEMBER_ADD */
+    TORC_PLAN_DRAIN = 8,   /* as TORC_MEMBER_DRAIN */
+    TORC_PLAN_REMOVE = 9,  /* as TORC_MEMBER_REMOVE */
+    TORC_PLAN_COMMIT = 10, /* first: the plan's number. Refused if the plan is another one by now */
+    TORC_PLAN_CLEAR = 11,  /* nothing is staged any more */
+    /*
+     * first to last: their replicas are compared now; torc_client_status of the leader has the
+     * outcome. node: the member whose replicas count as right; 0: those of the majority.
+     */
+    TORC_PARTITION_COMPARE = 15,
+    /* Raises the level for good. Refused while a member is down, or runs an older release. */
+    TORC_UPGRADE_FINISH = 17,
+};
+
+enum torc_change_flag {
+    /* While a member is down, TORC_MEMBER_REMOVE, TORC_MEMBER_DRAIN and TORC_PLAN_COMMIT are
+     * refused with MISMATCH if they would leave partitions with one copy. This flag accepts that.
+     */
+    TORC_CHANGE_FORCE = 1,
+};
+
+struct torc_change {
+    enum torc_verb verb;
+    uint32_t node;
+    bool off;
+    uint32_t first, last;
+    struct torc_addr address;
+    uint16_t workers, rack;
+    uint32_t capacity;    /* replicas that the member can hold; 0: as configured */
+    const char *name;     /* shorter than TORC_MEMBER_NAME_BYTES; NULL: the member's last name */
+    uint64_t flags;       /* enum torc_change_flag, or 0 */
+    uint64_t reserved[3]; /* 0 */
+};
+
+#define TORC_LOST_MAX 16u
+struct torc_changed {
+    enum torc_status status;
+    uint32_t lost_count; /* partitions that the change would lose, or has lost; `lost` has the first
+                            ones */
+    uint32_t lost[TORC_LOST_MAX];
+    char text[208]; /* the reason for a refusal and what to do, or what happens next, or "" */
+};
+
+/*
+ * Asks the cluster's leader for a change and waits until it is decided. A repeated request does
+ * what is left to do. -TORC_EREFUSED, -TORC_ENOTFOUND: the result's text has the reason;
+ * -TORC_ETIMEDOUT: no leader answered in time, and the change may still happen.
+ */
+int torc_client_change(struct torc_client *client, const struct torc_change *change,
+    uint64_t timeout_ns, struct torc_changed *result);
+
+#ifdef __cplusplus
+}
+#endif
+#endif
