@@ -32,8 +32,9 @@ struct client_call_slot {
         uint32_t left;       /* in that slot, which is kept until all have come */
         uint32_t partitions; /* of a scan's bucket */
     };
-    uint64_t cursor; /* of a scan */
-    bool frozen;     /* likewise */
+    uint64_t cursor;   /* of a scan */
+    bool frozen;       /* likewise */
+    uint64_t timed_ns; /* when a frozen scan asked for a short piece; 0: it is another call */
 };
 #define CLIENT_NO_SLOT UINT32_MAX
 
@@ -82,6 +83,7 @@ struct torc_client {
     bool inside;     /* a callback runs */
     uint16_t bucket; /* of calls that name none */
     uint64_t wake_ns;
+    uint64_t piece_ns; /* how long the last short piece of a frozen scan took */
     /* Where the client has a key file or an account. */
     struct seal_policy policy;
     struct seal_policy next_policy; /* of the file, if that has another account now; else all 0 */

@@ -16,6 +16,7 @@
 #define SCAN_INSIDE    1u  /* stands for a place in cursors of frozen scans */
 #define SCAN_AGAIN_MAX 16u /* times that torc_scan begins one partition anew */
 #define SCAN_AGAIN_NS  UINT64_C(20000000)
+#define SCAN_READ_NS   500000u /* a frozen scan's piece has one read for so much of a round trip */
 
 static_assert(TORC_OPERATION_SCAN == WIRE_OP_SCAN, "the operation is that on the wire");
 static_assert(TORC_SCAN_PARTITION == TORC_SCAN_PLACES, "a partition's places");
@@ -77,6 +78,8 @@ static void ended(void *context, const struct client_result *result)
         piece.result.outcome = TORC_REFUSED;
         piece.result.status = TORC_STATUS_NO_SERVICE;
     }
+    if (slot->frozen && slot->timed_ns != 0 && result->outcome == TORC_DONE && result->retries == 0)
+        client->piece_ns = client_now_ns() - slot->timed_ns;
     client_give_slot(slot);
     client->ended++;
     const bool inside = client->inside;
@@ -107,6 +110,9 @@ static void ask_frozen(struct torc_client *client, const struct torc_scan *scan,
         .snapshot = scan->moment.snapshot};
     if (scan->count || scan->records)
         question.wanted = scan->count ? TORC_SCAN_COUNT : TORC_SCAN_RECORDS;
+    const uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
+    question.reads = (uint8_t)(reads < TORC_SCAN_READS_MAX ? reads : TORC_SCAN_READS_MAX);
+    slot->timed_ns = reads > 1 ? 0 : client_now_ns();
     memcpy(&question.from, scan->moment.at, sizeof question.from);
     call->key = memcpy(client->copy[slot - client->slots], &question, sizeof question);
     call->key_bytes = sizeof question;

@@ -29,6 +29,8 @@
     X(links_lost_packets, "packets that were lost between nodes")                                  \
     X(links_timeouts, "retransmission timeouts")                                                   \
     X(links_no_credit, "times a node had to wait until another one could receive more")            \
+    X(links_congested, "times a node slowed down since packets to another were lost or marked")    \
+    X(rx_marked, "packets that a switch marked as congested (ECN)")                                \
     X(parked, "writes that arrived out of order and were kept")                                    \
     X(busy_window, "refused BUSY: too many writes of one partition in progress (cluster.window)")  \
     X(busy_log, "refused BUSY: the log's memory is full (memory.log)")                             \

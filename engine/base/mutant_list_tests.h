@@ -100,6 +100,26 @@
     X(writes_sent_on_twice, "a head that has stopped serving answers its open writes again")       \
     X(withheld_in_silence, "a worker that withholds a packet sends no acknowledgement")            \
     X(whole_credit_after_timeout, "each timeout sends a whole credit of packets again")            \
+    X(credit_for_all_peers, "peers that are no neighbours in any chain get a share of the credit") \
+    X(window_never_shrinks, "loss and marks leave a congestion window as it is")                   \
+    X(window_never_grows, "a congestion window stays as small as it once was")                     \
+    X(silence_shrinks_window, "each timeout of a silent peer shrinks the window")                  \
+    X(each_loss_shrinks_window, "the losses of one round trip shrink a link's window each")        \
+    X(late_counts_as_lost, "packets that were only late shrink a link's window for good")          \
+    X(link_ignores_marks, "a link does not slow down for ECN marks")                               \
+    X(client_ignores_marks, "a client does not slow down for ECN marks")                           \
+    X(client_ignores_loss, "a client does not slow down for timeouts")                             \
+    X(fetch_ignores_loss, "a joiner requests as many pieces after a loss as before")               \
+    X(fetches_take_no_turns, "each fetch of a worker has the whole share of time")                 \
+    X(long_fetch_below_level, "a joiner requests more pieces than an older tail sends")            \
+    X(round_trip_ignored, "joins, SYNC and read index requests assume a short path")               \
+    X(returns_only_if_near, "a member that was down stays down if its round trip is long")         \
+    X(long_pieces_unlimited, "a client keeps a worker busy with long pieces of a scan")            \
+    X(commits_never_wait, "each step sends its commit indexes in a packet of their own")           \
+    X(commits_fill_window, "commit indexes wait while the head's window fills")                    \
+    X(commits_hold_credit, "commit indexes wait while the predecessor has no credit")              \
+    X(opening_waits_for_commit, "the head learns late that a session is open")                     \
+    X(reads_wait_for_commits, "commit indexes wait although reads need them")                      \
     X(credit_for_absent_members, "a worker keeps credit for members that might be added")          \
     X(fetch_kept_without_memory, "a joiner keeps its fetch after it lost its share of memory")     \
     X(joiners_block_others, "a joiner waits for memory that it has")                               \

@@ -36,10 +36,11 @@ struct client_config {
     uint32_t session_window;   /* power of 2, at most CLIENT_SESSION_MAX; the ring may say less */
     uint32_t large;            /* values that fit no packet, under way at once; at least 1 */
     uint32_t packet_window;    /* packets in flight to one core, at most CLIENT_WINDOW_MAX */
-    uint32_t packet_requests;  /* at most so many in one packet; 0: as many as fit */
-    uint32_t part_window;      /* fragments of one large value in flight, at most 64 */
-    uint32_t packet_bytes;     /* largest UDP payload to send */
-    uint64_t rto_initial_ns;   /* before any round trip was measured */
+    uint32_t first_window; /* the same before any has arrived; the congestion window then grows */
+    uint32_t packet_requests; /* at most so many in one packet; 0: as many as fit */
+    uint32_t part_window;     /* fragments of one large value in flight, at most 64 */
+    uint32_t packet_bytes;    /* largest UDP payload to send */
+    uint64_t rto_initial_ns;  /* before any round trip was measured */
     uint64_t rto_min_ns;
     uint64_t rto_max_ns;     /* bound of the exponential backoff */
     uint64_t fetch_retry_ns; /* before the next seed is asked for the ring */
@@ -236,6 +237,7 @@ int client_core_info(struct client_core *core, uint16_t member, enum wire_info_k
     X(sessions_unknown, "sessions that a node no longer knew")                                     \
     X(sessions_renewed, "idle sessions replaced before a node ended them")                         \
     X(window_closed, "times a packet waited because too many to the same worker were in flight")   \
+    X(congested, "times the client slowed down since packets were lost, late or marked")           \
     X(no_buffer, "times a packet waited for a send buffer")                                        \
     X(reads_head, "reads sent to heads, retries included")                                         \
     X(reads_middle, "... to members in between")                                                   \

@@ -245,6 +245,29 @@ static inline struct client_destination *client_destination_of(
     return &core->destinations[request->destination];
 }
 
+/* True if the destination's window takes no further packet of a kind, of which `own` are in flight.
+ * Requests and fragments may each use half of the congestion window, so that neither starves. */
+static inline bool client_window_is_full(
+    const struct client_core *core, struct client_destination *destination, uint32_t own)
+{
+    const uint32_t in_flight =
+        (uint32_t)__builtin_popcountll(destination->busy) + destination->fragments;
+    if (TORC_LIKELY(in_flight < destination->congestion.window))
+        return false;
+    congestion_full(&destination->congestion);
+    return 2 * own >= destination->congestion.window || in_flight >= core->config.packet_window;
+}
+
+/* ---- congestion.c ---- */
+
+/* Shrinks the destination's window for a loss or a mark, and then ignores those for `lasts_ns`. */
+void client_congested(
+    struct client_core *core, struct client_destination *destination, uint64_t lasts_ns);
+/* The packet that is being read, from that worker of core->answering, has an ECN mark. */
+void client_marked(struct client_core *core, uint16_t worker);
+/* That member reports a mark on a request for this partition. */
+void client_mark_echoed(struct client_core *core, uint32_t partition);
+
 /* ---- core.c ---- */
 
 void client_push(
@@ -423,6 +446,9 @@ void client_large_progress(struct client_core *core, struct client_large *large)
 /* Begins a packet for fragments, or for their READs. NULL: there is no send buffer. */
 struct torc_tx *client_large_packet(
     struct client_core *core, const struct client_large *large, struct wire_builder *builder);
+/* For a request that is due. True, with a new timer, if it is a large value that could not time
+ * out: its next fragment still waits for the window. */
+bool client_large_awaits_window(struct client_core *core, struct client_request *request);
 void client_large_timeout(struct client_core *core, struct client_request *request);
 void client_pump(struct client_core *core);
 void client_put_fragments_start(struct client_core *core, struct client_large *large);

@@ -22,6 +22,7 @@ void client_config_defaults(struct client_config *config)
     DEFAULT(config->session_window, CLIENT_SESSION_MAX);
     DEFAULT(config->large, 8);
     DEFAULT(config->packet_window, CLIENT_WINDOW_MAX);
+    DEFAULT(config->first_window, 16);
     DEFAULT(config->packet_requests, UINT16_MAX);
     DEFAULT(config->part_window, 32);
     DEFAULT(config->packet_bytes, WIRE_PACKET_BYTES);
@@ -46,7 +47,8 @@ static bool config_is_sound(const struct client_config *config)
            within(config->session_window, 1, CLIENT_SESSION_MAX) &&
            (config->session_window & (config->session_window - 1)) == 0 &&
            within(config->large, 1, 1024) && within(config->packet_window, 1, CLIENT_WINDOW_MAX) &&
-           within(config->packet_requests, 1, UINT16_MAX) && within(config->part_window, 1, 64) &&
+           config->first_window > 0 && within(config->packet_requests, 1, UINT16_MAX) &&
+           within(config->part_window, 1, 64) &&
            within(config->packet_bytes, WIRE_PACKET_BYTES, UINT16_MAX) &&
            within(config->rto_min_ns, 1, config->rto_max_ns) && config->rto_initial_ns > 0 &&
            config->fetch_retry_ns > 0 && config->ring_poll_ns > 0;

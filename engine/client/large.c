@@ -10,6 +10,10 @@
 
 #include "engine/client/core.h"
 
+/* The lowest bits of a fragment's sent_us. */
+#define SENT       1u
+#define SENT_AGAIN 2u
+
 bool client_large_take(struct client_core *core, struct client_request *request)
 {
     if (core->large_active == core->config.large)
@@ -79,23 +83,36 @@ void client_large_halt(struct client_core *core, struct client_large *large)
     large->active = false;
 }
 
+static uint32_t micro(uint64_t ns)
+{
+    return (uint32_t)(ns >> 10);
+}
+
+/* A fragment that was sent once, and arrived in time, shows that the timeout is long enough. */
+static void arrived_in_flight(
+    struct client_core *core, struct client_large *large, uint32_t sent_us)
+{
+    struct client_destination *destination = destination_of(core, large);
+    struct client_path *path = &destination->path[client_is_read(&core->requests[large->request])];
+    lands(core, large, 1);
+    congestion_arrived(&destination->congestion, 1, core->config.packet_window);
+    if (TORC_UNLIKELY(path->backoff != 0) && (sent_us & SENT_AGAIN) == 0 &&
+        (micro(core->now_ns) | SENT) - sent_us < micro(path->rto_ns))
+        path->backoff = 0;
+}
+
 void client_large_fragment_arrived(
     struct client_core *core, struct client_large *large, uint32_t fragment)
 {
     if (large->state[fragment] == CLIENT_FRAGMENT_ARRIVED)
         return;
     if (large->state[fragment] == CLIENT_FRAGMENT_IN_FLIGHT)
-        lands(core, large, 1);
+        arrived_in_flight(core, large, large->sent_us[fragment]);
     large->state[fragment] = CLIENT_FRAGMENT_ARRIVED;
     large->arrived++;
     while (large->base < large->fragments && large->state[large->base] == CLIENT_FRAGMENT_ARRIVED)
         large->base++;
     large->pump = true;
-}
-
-static uint32_t micro(uint64_t ns)
-{
-    return (uint32_t)(ns >> 10);
 }
 
 static uint32_t window_end(const struct client_core *core, const struct client_large *large)
@@ -107,7 +124,7 @@ static uint32_t window_end(const struct client_core *core, const struct client_l
 void client_large_want_again(
     struct client_core *core, struct client_large *large, uint32_t end, uint64_t age_ns)
 {
-    const uint32_t now = micro(core->now_ns);
+    const uint32_t now = micro(core->now_ns) | SENT | SENT_AGAIN;
     const uint32_t limit = window_end(core, large);
     for (uint32_t i = large->base; i < limit && i < end; i++) {
         if (large->state[i] != CLIENT_FRAGMENT_IN_FLIGHT || now - large->sent_us[i] < micro(age_ns))
@@ -120,10 +137,8 @@ void client_large_want_again(
 
 uint32_t client_large_next(struct client_core *core, struct client_large *large, uint32_t from)
 {
-    const struct client_destination *destination = destination_of(core, large);
-    const uint32_t in_flight =
-        (uint32_t)__builtin_popcountll(destination->busy) + destination->fragments;
-    if (in_flight >= core->config.packet_window)
+    struct client_destination *destination = destination_of(core, large);
+    if (client_window_is_full(core, destination, destination->fragments))
         return CLIENT_NONE;
     const uint32_t end = large->probing ? 1 : window_end(core, large);
     for (uint32_t i = from > large->base ? from : large->base; i < end; i++)
@@ -152,7 +167,8 @@ void client_large_fragment_sent(
     large->state[fragment] = CLIENT_FRAGMENT_IN_FLIGHT;
     core->counters.tx_parts++;
     core->counters.retried_parts += large->sent_us[fragment] != 0;
-    large->sent_us[fragment] = micro(core->now_ns) | 1;
+    large->sent_us[fragment] = (micro(core->now_ns) & ~SENT_AGAIN) | SENT |
+                               (large->sent_us[fragment] != 0 ? SENT_AGAIN : 0);
     large->in_flight++;
     destination_of(core, large)->fragments++;
 }
@@ -176,6 +192,19 @@ void client_large_progress(struct client_core *core, struct client_large *large)
     request->tries = 0;
     if (request->state == CLIENT_SENT)
         request->due_ns = core->now_ns + client_rto(core, request);
+}
+
+bool client_large_awaits_window(struct client_core *core, struct client_request *request)
+{
+    if (request->large == CLIENT_NO_LARGE || request->opening)
+        return false;
+    struct client_large *large = &core->large[request->large];
+    if (!large->active || large->in_flight != 0 || large->base == large->fragments || large->fewer)
+        return false;
+    large->pump = true;
+    request->due_ns = core->now_ns + client_rto(core, request);
+    client_arm(core, request);
+    return true;
 }
 
 /* After a timeout, all fragments in flight count as lost. */

@@ -176,6 +176,9 @@ void client_fragment_ack(
     large->fewer = large->arrived == arrived && ack->fragments < large->base;
     if (!large->fewer)
         client_large_progress(core, large);
+    const uint32_t in_flight = large->in_flight;
     if (highest > REORDERED)
         client_large_want_again(core, large, highest - REORDERED, destination->path[0].srtt_ns);
+    if (large->in_flight < in_flight)
+        client_congested(core, destination, destination->path[0].rto_ns);
 }

@@ -49,7 +49,8 @@ static __attribute__((noinline)) void prefetch_answered(
     }
 }
 
-static void replies(struct client_core *core, const struct wire_view *view)
+static void replies(
+    struct client_core *core, const struct wire_view *view, const struct torc_rx *rx)
 {
     if (core->ring == NULL) {
         core->counters.drop_unasked++;
@@ -57,6 +58,8 @@ static void replies(struct client_core *core, const struct wire_view *view)
     }
     if (!sender_is_current(core, &view->header))
         return;
+    if (TORC_UNLIKELY(rx->ecn == TORC_ECN_CONGESTED))
+        client_marked(core, view->header.sender_worker);
     if (core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
         prefetch_answered(core, view);
     const uint8_t *cursor = view->frames;
@@ -89,7 +92,7 @@ void client_receive(struct client_core *core, const struct torc_rx *rx)
     }
     switch ((enum wire_packet_type)view.header.type) {
     case WIRE_REPLY:
-        replies(core, &view);
+        replies(core, &view, rx);
         break;
     case WIRE_CHUNK:
         client_chunk(core, &view.header, (const struct wire_chunk *)view.frames);

@@ -13,6 +13,8 @@
  * round trips differ so much. Here the variation counts for at most two round trips. So the client
  * notices a node that fails after a slow answer while its calls can still go elsewhere in time.
  *
+ * On a long and steady path the variation goes to 0, so the timeout has an eighth more.
+ *
  * Writes and reads have separate timeouts: a write that waits for disks takes a hundred times as
  * long.
  */
@@ -105,7 +107,8 @@ static void measure(struct client_core *core, struct client_path *path, uint64_t
         path->srtt_ns += rtt_ns / 8 - srtt / 8;
     }
     const uint64_t max_ns = 2 * path->srtt_ns;
-    uint64_t rto = path->srtt_ns + (4 * path->rttvar_ns < max_ns ? 4 * path->rttvar_ns : max_ns);
+    uint64_t rto = path->srtt_ns + path->srtt_ns / 8 +
+                   (4 * path->rttvar_ns < max_ns ? 4 * path->rttvar_ns : max_ns);
     if (rto < core->config.rto_min_ns)
         rto = core->config.rto_min_ns;
     if (rto > core->config.rto_max_ns)
@@ -123,8 +126,11 @@ void client_answered(struct client_core *core, struct client_request *request)
     const bool heard = !read || destination->member == core->answering;
     if (heard)
         client_heard(core, destination);
-    if (client_packet_release(core, request) && request->tries == 0 && heard)
-        measure(core, &destination->path[read], core->now_ns - request->sent_ns);
+    if (client_packet_release(core, request) && heard) {
+        congestion_arrived(&destination->congestion, 1, core->config.packet_window);
+        if (request->tries == 0)
+            measure(core, &destination->path[read], core->now_ns - request->sent_ns);
+    }
     request->tries = 0;
 }
 
@@ -170,6 +176,9 @@ static void timed_out(struct client_core *core, struct client_request *request)
     core->silent += !was && client_is_silent(destination);
     if (client_is_silent(destination))
         client_ring_want(core);
+    /* Before the first measurement, a timeout may only mean that the path is long. */
+    if (path_of(core, request)->srtt_ns != 0 && !MUTANT(client_ignores_loss))
+        client_congested(core, destination, path_of(core, request)->rto_ns);
     back_off(core, request);
     if (request->tries == MTU_TRIES && core->sent_long)
         client_mtu_suspect(core, core->ring->member[destination->member].address);
@@ -223,6 +232,8 @@ static void fire(struct client_core *core, struct client_request *request)
     }
     const bool sent = request->state == CLIENT_SENT;
     TORC_ASSERT(sent || request->state == CLIENT_DELAYED);
+    if (sent && client_large_awaits_window(core, request))
+        return;
     if (sent)
         timed_out(core, request);
     if (request->settles && client_settle_leaves_slot(core, request))

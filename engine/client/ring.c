@@ -161,6 +161,7 @@ static void reset_sessions(struct client_core *core, const struct ring *ring)
 static void add_member(struct client_core *core, const struct ring *ring, uint16_t index)
 {
     const struct ring_member *member = &ring->member[index];
+    const uint32_t first = core->config.first_window, max = core->config.packet_window;
     core->member_destination[index] = core->destinations_used;
     for (uint16_t worker = 0; worker < member->workers; worker++) {
         struct client_destination *destination = &core->destinations[core->destinations_used++];
@@ -175,6 +176,7 @@ static void add_member(struct client_core *core, const struct ring *ring, uint16
             .incarnation = member->incarnation,
             .member = index,
             .worker = worker,
+            .congestion = congestion_begin(max < first ? max : first, max),
             .path = {{.rto_ns = core->config.rto_initial_ns},
                 {.rto_ns = core->config.rto_initial_ns}},
         };
@@ -183,7 +185,7 @@ static void add_member(struct client_core *core, const struct ring *ring, uint16
     }
 }
 
-/* Keeps the measured round trips of each worker, and whether it is silent. */
+/* Keeps the measured round trips and the window of each worker, and whether it is silent. */
 static void remember_paths(struct client_core *core, const struct ring *old, const struct ring *new)
 {
     for (uint16_t i = 0; i < new->members; i++) {
@@ -199,6 +201,7 @@ static void remember_paths(struct client_core *core, const struct ring *old, con
             if (!client_same_core(from, to))
                 continue;
             memcpy(to->path, from->path, sizeof to->path);
+            to->congestion = from->congestion;
             to->timeouts = from->timeouts;
             core->silent += client_is_silent(to);
         }

@@ -39,9 +39,8 @@ void client_destination_ready(struct client_core *core, struct client_destinatio
 /* Begins a packet if the window and the buffers allow it. */
 static bool open_packet(struct client_core *core, struct client_destination *destination)
 {
-    const uint32_t in_flight =
-        (uint32_t)__builtin_popcountll(destination->busy) + destination->fragments;
-    if (in_flight >= core->config.packet_window) {
+    if (client_window_is_full(
+            core, destination, (uint32_t)__builtin_popcountll(destination->busy))) {
         core->counters.window_closed++;
         return false;
     }

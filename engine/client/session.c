@@ -243,7 +243,10 @@ __attribute__((noinline)) void client_session_opened(
 {
     struct client_session *session = &core->sessions[partition];
     if (session->state != CLIENT_SESSION_OPENING || reply->version != session->nonce) {
-        core->counters.drop_unasked++;
+        if (reply->status == TORC_STATUS_BUSY && (reply->version | reply->delay_us) == 0)
+            client_mark_echoed(core, partition);
+        else
+            core->counters.drop_unasked++;
         return;
     }
     if (session->carrier != CLIENT_NONE)

@@ -8,6 +8,7 @@
 
 #include "engine/client/client.h"
 #include "engine/client/wheel.h"
+#include "engine/link/congestion.h"
 #include "engine/wire/wire.h"
 
 enum client_state {
@@ -114,12 +115,14 @@ struct client_destination {
     uint64_t busy;        /* bit i: a packet of slot i is in flight */
     struct client_list pending;
     struct wire_builder builder;
-    struct torc_tx *tx;         /* the packet being filled, or NULL */
-    uint32_t fragments;         /* of large values in flight */
-    uint8_t slot;               /* of the packet being filled */
-    bool ready;                 /* on core->ready_destination */
-    bool opened;                /* on core->open_destination */
-    struct client_path path[2]; /* of writes, which wait for a chain and its disks; of reads */
+    struct torc_tx *tx;           /* the packet being filled, or NULL */
+    uint32_t fragments;           /* of large values in flight */
+    uint8_t slot;                 /* of the packet being filled */
+    bool ready;                   /* on core->ready_destination */
+    bool opened;                  /* on core->open_destination */
+    struct congestion congestion; /* limits `busy` and `fragments` together */
+    uint64_t shrunk_until_ns;     /* it does not shrink again before */
+    struct client_path path[2];   /* of writes, which wait for a chain and its disks; of reads */
     uint32_t stamp[CLIENT_WINDOW_MAX]; /* of the packet of each slot; 0: none is in flight */
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct client_destination) == 512, "found without a multiplication");

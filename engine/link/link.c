@@ -42,6 +42,7 @@ void link_init(struct link *link, uint16_t member, uint16_t peer_worker, struct 
         .resend = resend,
         .next_number = 1,
         .oldest = 1,
+        .congestion = congestion_begin(LINK_WINDOW, LINK_WINDOW),
         .rto_ns = LINK_RTO_FIRST_NS,
         .next = UINT32_MAX};
     link->credit = link->credit_now = credit < LINK_WINDOW ? credit : LINK_WINDOW;
@@ -69,6 +70,7 @@ bool link_may_send(const struct link *link)
         link->in_flight >= link->credit_after_timeout && !MUTANT(whole_credit_after_timeout))
         return false;
     return !link->dead && link->in_flight < link->credit_now + MUTANT(link_credit_ignored) &&
+           link->in_flight < link->congestion.window &&
            link_sent_at(link, link->next_number)->number == 0 &&
            link->frames_put - link->frames_taken <= LINK_FRAMES - LINK_PACKET_FRAMES &&
            link->unresolved <= LINK_FRAMES - LINK_PACKET_FRAMES;
@@ -88,11 +90,12 @@ static void link_add_ack(struct link *link, struct wire_builder *builder, uint64
     ack->largest = link->received_largest;
     ack->bitmap[0] = link->received_bitmap[0];
     ack->bitmap[1] = link->received_bitmap[1];
-    ack->credit = link->credit;
+    ack->credit = TORC_UNLIKELY(link->is_marked) ? WIRE_CREDIT_MARKED : link->credit;
     ack->delay_us = (uint32_t)((now_ns - link->largest_at_ns) / 1000);
     ack->reserved = 0;
     link->ack_since_ns = 0;
     link->ack_count = 0;
+    link->is_marked = false;
 }
 
 void link_packet_start(struct link *link, struct wire_builder *builder, void *buffer,
@@ -124,6 +127,66 @@ void link_packet_sent(struct link *link, uint64_t now_ns)
     if (link->rto_at_ns == 0)
         link->rto_at_ns = now_ns + link_timeout_ns(link);
 }
+
+void link_datagram_sent(struct link *link, uint64_t now_ns)
+{
+    /* An acknowledgement has the delay of its highest packet only, so the last of a step counts. */
+    if (link->timed_number == 0 || link->timed_ns == now_ns) {
+        link->timed_number = link->next_number;
+        link->timed_ns = now_ns;
+    }
+    link_packet_sent(link, now_ns);
+}
+
+/* ---- congestion ---- */
+
+/* Shrinks the window for a packet that was lost or marked, once per round trip. True if it did. */
+static bool link_congested(
+    struct link *link, uint64_t number, uint32_t in_flight, struct counters *counters)
+{
+    if ((number < link->shrunk_before && !MUTANT(each_loss_shrinks_window)) ||
+        !congestion_shrink(&link->congestion, in_flight, LINK_CONGESTION_MIN))
+        return false;
+    link->shrunk_before = link->next_number;
+    COUNT(counters->links_congested);
+    return true;
+}
+
+static void link_congested_by_loss(
+    struct link *link, uint64_t number, uint32_t in_flight, struct counters *counters)
+{
+    const struct congestion before = link->congestion;
+    if (link_congested(link, number, in_flight, counters)) {
+        link->undone = before;
+        link->doubted_first = link->doubted_last = number;
+    } else if (number < link->shrunk_before) {
+        link->doubted_last = number;
+    }
+}
+
+static bool link_ack_has(const struct wire_link_ack *ack, uint64_t number)
+{
+    const uint64_t behind = ack->largest - 1 - number;
+    return number == ack->largest || (number < ack->largest && behind < WIRE_LINK_ACK_BITS &&
+                                         (ack->bitmap[behind >> 6] >> (behind & 63) & 1) != 0);
+}
+
+/* Restores the window if the packets that shrank it were only late: their receiver paused, or the
+ * network reordered them. */
+static __attribute__((noinline)) void link_review_losses(
+    struct link *link, const struct wire_link_ack *ack)
+{
+    while (link->doubted_first <= link->doubted_last && link_ack_has(ack, link->doubted_first))
+        link->doubted_first++;
+    if (link->doubted_first > link->doubted_last && !MUTANT(late_counts_as_lost)) {
+        link->congestion = link->undone;
+        link->doubted_first = link->shrunk_before = 0;
+    } else if (link->doubted_first + WIRE_LINK_ACK_BITS < ack->largest) {
+        link->doubted_first = 0;
+    }
+}
+
+/* ---- packets that arrived or were lost ---- */
 
 /* Ends a packet in flight, which arrived or is lost. The places of its frames are free once all
  * older packets have ended. */
@@ -158,9 +221,12 @@ static void link_queue_resend(struct link *link, const struct link_frame *frame)
     link->resend[place & (LINK_FRAMES - 1)] = *frame;
 }
 
-/* Declares a packet lost: its frames are to be sent again, in a packet with a new number. */
-static void link_lose(struct link *link, struct link_sent *sent, struct counters *counters)
+/* Declares a packet lost, one of `in_flight`. Its frames are to be sent again, in a packet with a
+ * new number. */
+static void link_lose(
+    struct link *link, struct link_sent *sent, uint32_t in_flight, struct counters *counters)
 {
+    link_congested_by_loss(link, sent->number, in_flight, counters);
     for (uint32_t i = MUTANT(loss_forgets); i < sent->frames; i++)
         link_queue_resend(link, &link->frames[(sent->frames_at + i) & (LINK_FRAMES - 1)]);
     COUNT(counters->links_lost_packets);
@@ -180,7 +246,46 @@ void link_resend_untake(struct link *link)
     link->resend_taken -= !MUTANT(resend_forgets);
 }
 
-/* RFC 6298, with the peer's acknowledgement delay taken off. */
+/* Returns the round trip of the acknowledgement's highest packet, without the peer's delay. */
+static uint64_t link_round_trip_ns(
+    const struct wire_link_ack *ack, uint64_t sent_ns, uint64_t now_ns)
+{
+    const uint64_t rtt_ns = now_ns - sent_ns, delay_ns = (uint64_t)ack->delay_us * 1000;
+    return rtt_ns > delay_ns ? rtt_ns - delay_ns : rtt_ns;
+}
+
+static void link_measure_path(struct link *link, uint64_t rtt_ns, uint64_t now_ns)
+{
+    if (TORC_UNLIKELY(now_ns - link->path_since_ns >= LINK_PATH_NS || link->path_ns == 0)) {
+        link->path_ns = link->path_ns == 0 ? rtt_ns : link->path_next_ns;
+        link->path_next_ns = UINT64_MAX;
+        link->path_since_ns = now_ns;
+    }
+    if (TORC_LIKELY(rtt_ns >= link->path_next_ns))
+        return;
+    link->path_next_ns = rtt_ns;
+    if (rtt_ns < link->path_ns)
+        link->path_ns = rtt_ns;
+}
+
+/* A datagram's acknowledgement may have waited for a peer that paused, so it sets no timeout but
+ * the first one. */
+static __attribute__((noinline)) void link_measure_datagram(
+    struct link *link, const struct wire_link_ack *ack, uint64_t now_ns)
+{
+    if (ack->largest < link->timed_number)
+        return;
+    const uint64_t rtt_ns = link_round_trip_ns(ack, link->timed_ns, now_ns);
+    if (ack->largest == link->timed_number && rtt_ns < LINK_RTO_MAX_NS) {
+        link_measure_path(link, rtt_ns, now_ns);
+        const uint64_t first_ns = link_patience_ns(link, LINK_RTO_FIRST_NS);
+        if (link->srtt_ns == 0)
+            link->rto_ns = first_ns < LINK_RTO_MAX_NS ? first_ns : LINK_RTO_MAX_NS;
+    }
+    link->timed_number = 0;
+}
+
+/* RFC 6298. */
 static void link_measure(struct link *link, uint64_t rtt_ns)
 {
     if (link->srtt_ns == 0) {
@@ -245,11 +350,11 @@ static void link_raise_credit_after_timeout(struct link *link, const struct wire
 }
 
 /* Declares the packets lost that are LINK_REORDER or more below one that has arrived. */
-static void link_lose_overtaken(struct link *link, struct counters *counters)
+static void link_lose_overtaken(struct link *link, uint32_t in_flight, struct counters *counters)
 {
     link_advance_oldest(link);
     while (link->in_flight > 0 && link->oldest + LINK_REORDER <= link->largest_acked) {
-        link_lose(link, link_sent_at(link, link->oldest), counters);
+        link_lose(link, link_sent_at(link, link->oldest), in_flight, counters);
         link_advance_oldest(link);
     }
 }
@@ -265,29 +370,38 @@ void link_acknowledged(
     uint32_t in_flight = link->in_flight;
     struct link_sent *largest = link_sent_at(link, ack->largest);
     if (largest->number == ack->largest) {
-        uint64_t rtt = now_ns - largest->sent_ns;
-        uint64_t delay = (uint64_t)ack->delay_us * 1000;
-        link_measure(link, rtt > delay ? rtt - delay : rtt);
+        const uint64_t rtt_ns = link_round_trip_ns(ack, largest->sent_ns, now_ns);
+        link_measure(link, rtt_ns);
+        link_measure_path(link, rtt_ns, now_ns);
         link_settle(link, largest);
     }
     link_arrived_bitmap(link, ack->largest, ack->bitmap[0]);
     if (ack->largest > 64)
         link_arrived_bitmap(link, ack->largest - 64, ack->bitmap[1]);
     const bool any_arrived = link->in_flight < in_flight;
-    if (any_arrived)
+    if (any_arrived) {
         link->backoff = link->credit_after_timeout = 0;
-    else
+        congestion_arrived(&link->congestion, in_flight - link->in_flight, LINK_WINDOW);
+    } else {
         link_raise_credit_after_timeout(link, ack);
+    }
+    if (TORC_UNLIKELY(link->timed_number != 0))
+        link_measure_datagram(link, ack, now_ns);
+    if (TORC_UNLIKELY(link->doubted_first != 0))
+        link_review_losses(link, ack);
     if (ack->largest > link->largest_acked)
         link->largest_acked = ack->largest;
-    if (newest) /* never 0: with nothing in flight, no acknowledgement could raise it again */
-        link->credit_now = ack->credit == 0            ? 1
-                           : ack->credit < LINK_WINDOW ? (uint32_t)ack->credit
-                                                       : LINK_WINDOW;
+    if (TORC_UNLIKELY(ack->credit == WIRE_CREDIT_MARKED)) {
+        link->doubted_first = 0; /* whatever arrives yet, the path is congested */
+        if (!MUTANT(link_ignores_marks))
+            (void)link_congested(link, ack->largest, in_flight, counters);
+    } else if (newest) {
+        link->credit_now = ack->credit < LINK_WINDOW ? (uint32_t)ack->credit : LINK_WINDOW;
+    }
     /* A peer that withholds every packet still counts the numbers of lone acknowledgements. Only
      * the timer repeats its packets, since the timer backs off. */
     if (any_arrived || MUTANT(repeated_ack_finds_loss))
-        link_lose_overtaken(link, counters);
+        link_lose_overtaken(link, in_flight, counters);
     link_restart_timer(link);
 }
 
@@ -298,6 +412,7 @@ void link_timer(struct link *link, uint64_t now_ns, struct counters *counters)
     COUNT(counters->links_timeouts);
     link->backoff++;
     link->credit_after_timeout = LINK_CREDIT_AFTER_TIMEOUT;
+    const uint32_t in_flight = link->in_flight;
     uint64_t end = link->next_number;
     for (uint64_t number = link->oldest; number < end; number++) {
         struct link_sent *sent = link_sent_at(link, number);
@@ -306,7 +421,7 @@ void link_timer(struct link *link, uint64_t now_ns, struct counters *counters)
         if (MUTANT(timeout_forgets))
             link_settle(link, sent);
         else
-            link_lose(link, sent, counters);
+            link_lose(link, sent, in_flight, counters);
     }
     link_restart_timer(link);
 }
@@ -377,6 +492,13 @@ void link_received(struct link *link, uint64_t number, bool eliciting, uint64_t 
     if (link->ack_since_ns == 0)
         link->ack_since_ns = now_ns;
     link->ack_count++;
+}
+
+void link_marked(struct link *link)
+{
+    link->is_marked = true;
+    link->marks++;
+    link->ack_count = LINK_ACK_EVERY;
 }
 
 void link_withheld(struct link *link, uint64_t now_ns)

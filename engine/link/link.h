@@ -11,6 +11,10 @@
  * or when it is older than the retransmission timeout. The first is checked whenever a packet in
  * flight is acknowledged. RTT estimation after RFC 6298.
  *
+ * Packets in flight are limited twice: by the peer's credit, for its receive buffers, and by a
+ * congestion window, for the switches on the way. If all packets that counted as lost arrive after
+ * all, the window gets its former size back.
+ *
  * A peer refuses frames for which it has no memory, and the frames that free its memory may come on
  * the same link. So frames have ranks, and none waits for one of a higher rank. Lost frames are
  * sent again by rank, and each rank finds space where the next higher one finds none.
@@ -24,6 +28,8 @@
 
 #include "engine/base/arena.h"
 #include "engine/base/counters.h"
+#include "engine/base/mutant.h"
+#include "engine/link/congestion.h"
 #include "engine/wire/wire.h"
 
 #define LINK_WINDOW               256u /* packets in flight at most; a power of 2 */
@@ -32,7 +38,9 @@
 #define LINK_RANKS                (TORC_REPLICAS_MAX + 2u)
 #define LINK_DURABLE_DUE          0x80000000u /* in pending_ranks, beside the ranks */
 #define LINK_REORDER              3u
-#define LINK_CREDIT_AFTER_TIMEOUT 4u /* packets in flight right after a timeout */
+#define LINK_CREDIT_AFTER_TIMEOUT 4u                  /* packets in flight right after a timeout */
+#define LINK_CONGESTION_MIN       (LINK_REORDER + 1u) /* so that a loss shows without a timeout */
+#define LINK_PATH_NS              2000000000u /* path_ns is the minimum of one to two such periods */
 #define LINK_RTO_FIRST_NS         10000000u
 #define LINK_RTO_MIN_NS           1000000u
 #define LINK_RTO_MAX_NS           200000000u
@@ -68,9 +76,10 @@ struct link {
     /* the peer */
     uint16_t member; /* of the peer, in the ring */
     uint16_t peer_worker;
-    bool dead;     /* the peer is lost: send nothing */
-    bool queued;   /* the owner's: is in its list of links with work */
-    uint32_t next; /* the owner's list */
+    bool dead;         /* the peer is lost: send nothing */
+    bool queued;       /* the owner's: is in its list of links with work */
+    bool is_neighbour; /* the owner's: leads to a predecessor or a successor */
+    uint32_t next;     /* the owner's list */
     struct torc_addr address;
 
     /* the packet that is being filled; tx NULL: there is none, and `packet` has no room */
@@ -84,8 +93,9 @@ struct link {
     uint32_t in_flight;            /* packets */
     uint32_t credit_now;           /* packets that may be in flight, by the peer's last LINK_ACK */
     uint32_t credit_after_timeout; /* a lower limit while the peer may have a backlog; 0: none */
-    uint32_t building;             /* frames noted of the packet being built */
-    uint32_t backoff;              /* timeouts in a row */
+    struct congestion congestion;
+    uint32_t building; /* frames noted of the packet being built */
+    uint32_t backoff;  /* timeouts in a row */
     uint64_t srtt_ns, rttvar_ns, rto_ns;
     uint64_t rto_at_ns;        /* when the oldest packet in flight times out; 0: none in flight */
     struct link_sent *sent;    /* [LINK_WINDOW] by number */
@@ -102,12 +112,27 @@ struct link {
     uint64_t ack_since_ns; /* arrival of the first unacknowledged packet; 0: none */
     uint32_t ack_count;
     uint32_t credit; /* packets that the peer may have in flight to us */
+    bool is_marked;  /* a packet had an ECN mark, and no acknowledgement has said so yet */
+    uint32_t marks;  /* all such packets */
 
     /* where pending vnodes wait to be sent to this peer: the owner's lists, by rank */
     uint32_t pending_first[LINK_RANKS];
     uint32_t *pending_end[LINK_RANKS]; /* where the next one is written: behind the last */
     uint32_t pending_ranks;            /* bit r: the list of rank r is not empty */
     uint32_t durable_due_first;        /* vnodes with a DURABLE due; valid with LINK_DURABLE_DUE */
+    uint32_t frames_since; /* the owner's: frames received since it last sent commit indexes */
+    uint64_t commits_ns;   /* the owner's: commit indexes get no packet of their own before */
+
+    /* the last time that the congestion window shrank */
+    uint64_t shrunk_before; /* the loss of an earlier packet than this does not shrink it again */
+    uint64_t doubted_first, doubted_last; /* packets that counted as lost then; first 0: none */
+    struct congestion undone;             /* the window if they all arrive */
+
+    /* the round trip without any queue */
+    uint64_t path_ns;      /* the shortest recent one; 0: none was measured */
+    uint64_t path_next_ns; /* the shortest one since path_since_ns */
+    uint64_t path_since_ns;
+    uint64_t timed_number, timed_ns; /* a datagram that measures it; number 0: none */
 };
 
 /* `links` links, cut from the arena; NULL when it only counts. Each must then be link_init'ed. */
@@ -165,6 +190,22 @@ static inline bool link_packet_takes(const struct link *link, uint32_t bytes)
 /* The packet is sealed and goes out. */
 void link_packet_sent(struct link *link, uint64_t now_ns);
 
+/* The same for a datagram: the peer acknowledges it, but the link does not repeat it. */
+void link_datagram_sent(struct link *link, uint64_t now_ns);
+
+/* Returns how long to wait for the answer to a datagram: `min_ns`, or longer on a long path. */
+static inline uint64_t link_patience_ns(const struct link *link, uint64_t min_ns)
+{
+    return 2 * link->path_ns > min_ns && !MUTANT(round_trip_ignored) ? 2 * link->path_ns : min_ns;
+}
+
+/* Call it when frames have to wait, since link_may_send is false. */
+static inline void link_blocked(struct link *link)
+{
+    if (link->in_flight >= link->congestion.window)
+        congestion_full(&link->congestion);
+}
+
 /* The rank of the next lost frame; LINK_RANKS: none. */
 static inline uint32_t link_resend_rank(const struct link *link)
 {
@@ -205,6 +246,10 @@ void link_received(struct link *link, uint64_t number, bool eliciting, uint64_t 
 /* Notes that a packet came whose frames were not all taken. The last acknowledgement is then
  * repeated, so the sender knows that this worker does not pause. */
 void link_withheld(struct link *link, uint64_t now_ns);
+
+/* Call it after link_received for an eliciting packet with an ECN mark. An acknowledgement is then
+ * due at once, and reports the mark. */
+void link_marked(struct link *link);
 
 /* Nothing in flight, nothing to send again. */
 static inline bool link_idle(const struct link *link)

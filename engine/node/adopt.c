@@ -13,8 +13,7 @@
 #include "engine/replication/send/datagram.h"
 #include "engine/services/table.h"
 
-#define ADOPT_CREDIT_MIN 4u  /* packets */
-#define ADOPT_GLANCE     64u /* chains that are compared at once: most rings change few */
+#define ADOPT_GLANCE 64u /* chains that are compared at once: most rings change few */
 
 /* Returns this worker's position in the chain, joiner included; the number of positions if it has
  * none. */
@@ -168,25 +167,9 @@ static void links_renew(struct worker *worker, uint16_t member, uint64_t used)
     }
 }
 
-/* Returns the credit of a link: an even share for each worker in the ring. This node's own shares
- * are the reserve for a member that is being added. */
-static uint32_t adopt_credit(const struct worker *worker, const struct ring *ring)
-{
-    uint32_t links = 0;
-    for (uint16_t i = 0; i < ring->members; i++)
-        links += ring->member[i].workers;
-    if (links > worker->links_max || MUTANT(credit_for_absent_members))
-        links = worker->links_max;
-    const uint32_t credit = worker->link_packets / (links > 0 ? links : 1);
-    return credit < ADOPT_CREDIT_MIN ? ADOPT_CREDIT_MIN
-           : credit < LINK_WINDOW    ? credit
-                                     : LINK_WINDOW;
-}
-
 static void adopt_members(struct worker *worker, const struct ring *ring)
 {
     struct chain_set *chains = &worker->vnodes.chains;
-    worker->credit = adopt_credit(worker, ring);
     uint64_t used = numbers_used(worker);
     for (uint16_t i = 0; i < worker->members; i++) {
         uint64_t incarnation = i < ring->members ? ring->member[i].incarnation : 0;
@@ -199,7 +182,6 @@ static void adopt_members(struct worker *worker, const struct ring *ring)
         struct link *link = &chains->link[i];
         const bool has_peer = is_peer(worker, ring, link->member, link->peer_worker);
         const bool dead = link->dead;
-        link->credit = worker->credit; /* the next LINK_ACK tells the peer */
         link->dead = !has_peer || !ring_member_serves(ring->member[link->member].state);
         if (dead && !link->dead)
             chain_activate(chains, i); /* its packets in flight have to time out now */
@@ -429,8 +411,11 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
             ring->leaver[p] == worker->vnodes.chains.chain[vnode].position + 1)
             vnode_give_up(&worker->vnodes, vnode);
     }
+    const bool is_first = worker->revision == 0;
     worker->revision = ring->revision;
     worker->epoch = ring->epoch;
+    if (is_first)
+        worker_share_credit(worker);
 }
 
 /* ---- reports ---- */
@@ -530,6 +515,7 @@ void worker_adopt_begin(struct worker *worker)
     size_t peers = (size_t)worker->members * worker->workers_max;
     memset(worker->link_by_peer, 0xff, sizeof *worker->link_by_peer * peers);
     memset(set->by_place, 0xff, sizeof *set->by_place * set->places);
+    worker->credit = WORKER_CREDIT_MIN;
     vnode_slots_init(set, worker->vnodes_max);
     for (uint32_t i = 0; i < worker->vnodes_max; i++)
         worker->report[i].place = SHARED_NO_PLACE;

@@ -235,7 +235,8 @@ static void receive_answer_epochs(
 }
 
 /* A packet of a peer's worker. Only when all of its frames were taken is it noted as received. */
-static void receive_data(struct worker *worker, const struct wire_view *view)
+static void receive_data(
+    struct worker *worker, const struct wire_view *view, const struct torc_rx *rx)
 {
     struct counters *counters = &worker->side->counters;
     struct chain_set *chains = &worker->vnodes.chains;
@@ -280,10 +281,16 @@ static void receive_data(struct worker *worker, const struct wire_view *view)
             withheld |= receive_chain_frame(worker, number, frame) == CHAIN_WITHHELD;
         }
     }
+    link->frames_since += view->header.frames;
     if (!withheld || MUTANT(withheld_acknowledged))
         link_received(link, view->header.number, eliciting, chains->now_ns);
     else
         link_withheld(link, chains->now_ns);
+    if (TORC_UNLIKELY(rx->ecn == TORC_ECN_CONGESTED)) {
+        COUNT(counters->rx_marked);
+        if (eliciting && !withheld)
+            link_marked(link);
+    }
     if (TORC_UNLIKELY(counters->drop_old_epoch != old_epochs))
         receive_answer_epochs(worker, number, view);
     chain_activate(chains, number);
@@ -323,15 +330,31 @@ static inline bool receive_is_ready(
     return true;
 }
 
-/* A packet of a client with an account. */
-static __attribute__((noinline)) void receive_account_request(
+/* Tells a client that its packet had an ECN mark, by a BUSY that answers no request. */
+static __attribute__((noinline)) void receive_marked_request(
     struct worker *worker, const struct wire_view *view, struct torc_addr from)
 {
+    const struct wire_frame *first = (const struct wire_frame *)view->frames;
+    const struct vnode_caller caller = {.address = from,
+        .class = first->class,
+        .partition = first->partition,
+        .session = wire_no_session(view->header.sender)};
+    COUNT(worker->side->counters.rx_marked);
+    vnode_reply(&worker->vnodes, &caller, TORC_STATUS_BUSY, 0, 0);
+}
+
+/* A packet of a client with an account. */
+static __attribute__((noinline)) void receive_account_request(
+    struct worker *worker, const struct wire_view *view, const struct torc_rx *rx)
+{
+    const struct torc_addr from = rx->from;
     const struct vnode_client client = {from, view->header.sender_incarnation};
     const struct account *account = accounts_sender(worker, view, from);
     struct accounts_scan scan;
     if (account == NULL || !receive_is_ready(worker, view, from))
         return;
+    if (rx->ecn == TORC_ECN_CONGESTED)
+        receive_marked_request(worker, view, from);
     const uint8_t *cursor = view->frames;
     const struct wire_frame *frame;
     while ((frame = wire_next(view, &cursor)) != NULL)
@@ -341,15 +364,18 @@ static __attribute__((noinline)) void receive_account_request(
 
 /* A packet of a client. */
 static void receive_request(
-    struct worker *worker, const struct wire_view *view, struct torc_addr from)
+    struct worker *worker, const struct wire_view *view, const struct torc_rx *rx)
 {
+    const struct torc_addr from = rx->from;
     const struct vnode_client client = {from, view->header.sender_incarnation};
     if (TORC_UNLIKELY(view->header.sender != 0)) {
-        receive_account_request(worker, view, from);
+        receive_account_request(worker, view, rx);
         return;
     }
     if (!receive_is_ready(worker, view, from))
         return;
+    if (TORC_UNLIKELY(rx->ecn == TORC_ECN_CONGESTED))
+        receive_marked_request(worker, view, from);
     const uint8_t *cursor = view->frames;
     const struct wire_frame *frame;
     while ((frame = wire_next(view, &cursor)) != NULL)
@@ -383,9 +409,9 @@ static void receive_packet(
         if (view->header.receiver_worker != worker->number)
             COUNT(worker->side->counters.drop_misdirected);
         else if (view->header.type == WIRE_DATA)
-            receive_data(worker, view);
+            receive_data(worker, view, rx);
         else
-            receive_request(worker, view, rx->from);
+            receive_request(worker, view, rx);
         break;
     case WIRE_HELLO:
         COUNT(worker->side->counters.drop_retired);

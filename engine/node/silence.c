@@ -52,6 +52,7 @@ void worker_check_silence(struct worker *worker)
     if (worker->ring == NULL || chains->now_ns < worker->silence_ns)
         return;
     worker->silence_ns = chains->now_ns + worker->silence_every_ns;
+    worker_report_round_trip(worker);
     memset(worker->silent, 0, sizeof *worker->silent * worker->members);
     for (uint32_t i = 0; i < chains->links; i++) {
         const struct link *link = &chains->link[i];

@@ -124,6 +124,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, 1 + WORKER_WAITS);
     w->vnodes.waits = WORKER_WAITS;
     w->vnodes.early = ARENA_ARRAY(arena, struct vnode_early, VNODE_FETCHES * VNODE_FETCH_PIECES);
+    w->vnodes.long_piece = ARENA_ARRAY(arena, struct vnode_long_piece, 1);
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
     size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
@@ -310,6 +311,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker->next_scan_ns = now_ns + worker_scan_pause_ns(&worker->vnodes);
     worker_read_bandwidth(worker);
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
+    worker_share_credit(worker);
     worker_check_silence(worker);
     worker_digests(worker);
     if (worker->vnodes.disk != NULL)

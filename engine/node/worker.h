@@ -6,6 +6,7 @@
  *   accounts.c what an account may ask for
  *   worker.c   the loop itself
  *   adopt.c    a new ring: vnodes that come, change and go, links to peers
+ *   credit.c   the credit of links, and their longest round trip
  *   timed.c    how long things take
  *   silence.c  which peers do not answer on the data path
  *   digests.c  comparisons of replicas, between control and the worker
@@ -25,6 +26,7 @@
 /* With a full disk, all vnodes are scanned within this time. */
 #define WORKER_FULL_ROUND_NS 200000000u
 #define WORKER_NO_LINK       UINT32_MAX
+#define WORKER_CREDIT_MIN    4u /* packets */
 #define WORKER_CHAIN_LINKS   3u /* that a chain names: predecessor, successor, tail */
 
 /* The entry whose way to its commit is timed. */
@@ -63,6 +65,7 @@ struct worker {
     uint32_t links_max;
     uint32_t link_packets;    /* receive descriptors that all links share */
     uint32_t credit;          /* of a link */
+    uint64_t credit_changes;  /* of ring and chains, when `credit` was computed */
     bool keeps_unneeded;      /* may have recovered vnodes whose chains serve without it */
     uint64_t *seen_epoch;     /* [places] chain epoch of the ring that was adopted; 0: none */
     uint32_t *link_by_peer;   /* [members * workers_max] link, or WORKER_NO_LINK */
@@ -118,6 +121,10 @@ void worker_adopt_again(struct worker *worker);
 /* Returns the link to a peer's worker, and begins it if necessary. WORKER_NO_LINK: there is no such
  * peer, or no free link. */
 uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worker);
+
+/* credit.c: now and then. The first reads every vnode if a chain has changed. */
+void worker_share_credit(struct worker *worker);
+void worker_report_round_trip(struct worker *worker);
 
 /* transfers.c: now and then, and before a ring is adopted. */
 void worker_read_bandwidth(struct worker *worker);

@@ -119,6 +119,8 @@ static __attribute__((noinline)) void vnode_apply_own(
         TORC_ASSERT(wire_operation_is_reserved(request->operation)); /* each row has a case */
         answer.status = TORC_STATUS_NO_SERVICE;
     }
+    if (!MUTANT(opening_waits_for_commit)) /* the head refuses writes until it has the session */
+        chain_hurry(&set->chains, &set->chains.chain[vnode]);
     tail_answer(set, &set->chains.chain[vnode], entry, &session, &answer);
 }
 

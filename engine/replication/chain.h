@@ -157,11 +157,12 @@ struct chain_set {
     uint64_t now_ns;  /* of this step */
     struct torc_burst *burst; /* of this step; NULL: nothing is sent before the step's end */
     const struct chain_outlet *outlet;
-    bool lease;         /* a lease is in force in this step */
-    uint32_t unwritten; /* first vnode with entries for the disk */
-    uint32_t timed;     /* first vnode that repeats SYNC */
-    uint64_t timed_ns;  /* when to repeat SYNC; UINT64_MAX: never */
-    uint64_t sync_ns;   /* pause between two repetitions */
+    bool lease;               /* a lease is in force in this step */
+    uint32_t unwritten;       /* first vnode with entries for the disk */
+    uint32_t timed;           /* first vnode that repeats SYNC */
+    uint64_t timed_ns;        /* when to repeat SYNC; UINT64_MAX: never */
+    uint64_t sync_ns;         /* pause between two repetitions */
+    uint64_t prompt_until_ns; /* until then no commit index waits: chain_hurry_all */
 };
 
 static inline bool chain_is_head(const struct chain *chain)
@@ -336,6 +337,27 @@ void chain_scan_fragments(struct chain_set *set);
 
 /* Notes that the chain has something to send in this direction at the end of the loop. */
 void chain_pend(struct chain_set *set, uint32_t vnode, enum chain_direction direction);
+
+/*
+ * No client waits for a commit index, since the tail answers. So a link that has just sent a packet
+ * keeps commit indexes for its next one, for up to CHAIN_COMMITS_NS. Call chain_hurry after a
+ * commit that the earlier members need at once.
+ */
+#define CHAIN_COMMITS_NS LINK_ACK_DELAY_NS
+static inline void chain_hurry(struct chain_set *set, const struct chain *chain)
+{
+    if (chain->link[CHAIN_UP] != CHAIN_NO_LINK)
+        set->link[chain->link[CHAIN_UP]].commits_ns = 0;
+}
+
+/* The same for all chains, and for a while. Call it for a read that had to ask the tail: with
+ * earlier commit indexes, fewer reads have to. */
+#define CHAIN_PROMPT_NS 10000000u
+static inline void chain_hurry_all(struct chain_set *set)
+{
+    if (!MUTANT(reads_wait_for_commits))
+        set->prompt_until_ns = set->now_ns + CHAIN_PROMPT_NS;
+}
 
 /* Takes the chain off the lists of pending vnodes. */
 void chain_unpend(struct chain_set *set, uint32_t vnode);

@@ -187,7 +187,10 @@ void chain_timers(struct chain_set *set)
             continue;
         }
         chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
-        set->timed_ns = set->now_ns + set->sync_ns;
+        /* Twice per round trip is enough, since the successor may only be late with the ring. */
+        const struct link *link = &set->link[set->chain[vnode].link[CHAIN_DOWN]];
+        const uint64_t due_ns = set->now_ns + link_patience_ns(link, 4 * set->sync_ns) / 4;
+        set->timed_ns = due_ns < set->timed_ns ? due_ns : set->timed_ns;
         place = &cold->timed_next;
     }
 }

@@ -57,7 +57,8 @@ static void waits_send(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
     struct vnode_datagram datagram;
-    state->read_ns = set->chains.now_ns + VNODE_READ_WAIT_NS;
+    state->read_ns =
+        set->chains.now_ns + vnode_patience_ns(set, state->tail_link, VNODE_READ_WAIT_NS);
     struct wire_read_index_request *ask = vnode_datagram_start(
         set, vnode, state->tail_link, WIRE_FRAME_READ_INDEX_REQUEST, sizeof *ask, &datagram);
     if (ask == NULL)
@@ -101,6 +102,7 @@ bool vnode_wait(
     memcpy(wait->request, request, request->length);
     waits_put(set, vnode, number);
     waits_ask_next(set, vnode);
+    chain_hurry_all(&set->chains);
     return true;
 }
 
@@ -148,6 +150,7 @@ enum chain_result vnode_read_index_request(
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
+    chain_hurry_all(&set->chains);
     struct wire_read_index_reply *reply = vnode_datagram_start(
         set, vnode, from, WIRE_FRAME_READ_INDEX_REPLY, sizeof *reply, &datagram);
     if (reply == NULL)

@@ -101,6 +101,11 @@ struct vnode_frozen {
     bool delta;      /* of the service's state, only changes since the joiner's state are read */
     bool ended;      /* its last piece was sent */
     uint32_t pieces; /* sent to a joiner */
+    /* What is left of the joiner's last request. */
+    uint16_t owed;      /* pieces */
+    uint16_t owed_part; /* of the next one, as is the cursor */
+    struct torc_cursor owed_cursor;
+    uint64_t owed_ns, owed_gap_ns; /* when the next one is due; the pause between two */
     /* The request with which a scan began it. */
     uint64_t scan_life, scan_number;
     uint16_t scan_account;
@@ -109,9 +114,10 @@ struct vnode_frozen {
 #define VNODE_FROZEN_IDLE_NS 2000000000u /* until a snapshot that is not read ends */
 
 /* A snapshot that a joiner fetches. */
-#define VNODE_FETCHES       4u /* of a worker at once */
-#define VNODE_FETCH_PIECES  16u
-#define VNODE_FETCH_WAIT_NS 5000000u
+#define VNODE_FETCHES          4u   /* of a worker at once */
+#define VNODE_FETCH_PIECES     16u  /* that a tail sends in one loop */
+#define VNODE_FETCH_PIECES_MAX 256u /* of one request, from LEVEL_LONG_FETCHES on */
+#define VNODE_FETCH_WAIT_NS    5000000u
 struct vnode_fetch {
     uint32_t vnode;    /* VNODE_NONE: free */
     uint32_t expected; /* pieces of the last request that have not arrived */
@@ -122,7 +128,9 @@ struct vnode_fetch {
     struct epoch_history since_history; /* epoch history of that state */
     struct wire_epoch_start mixed; /* target of an earlier delta that broke off; first 0: none */
     uint64_t asked_ns;
-    uint64_t wait_ns; /* timeout of the request */
+    uint64_t wait_ns;             /* timeout of the request, on a short path */
+    struct congestion congestion; /* limits the pieces of a request */
+    uint32_t asked, marks;        /* pieces of the last request; link.marks when it was sent */
     struct epoch_history history;
     uint64_t bytes, begun_ns; /* received of this snapshot, and since when */
     uint16_t part;            /* of the next piece, as is the cursor */
@@ -135,6 +143,16 @@ struct vnode_early {
     uint8_t frame[sizeof(struct wire_snapshot_piece) + WIRE_SNAPSHOT_BYTES_MAX];
 };
 #define VNODE_FETCH_GAP_NS 500000u /* until a piece that others overtook is requested again */
+
+/* A piece of a frozen scan that is made of several reads, and fetched like a large value. */
+#define VNODE_SCAN_READ_BYTES 1344u
+struct vnode_long_piece {
+    uint64_t snapshot; /* 0: there is none */
+    struct torc_cursor from;
+    uint64_t next_ns; /* before then, the next one is made of one read */
+    uint32_t bytes;
+    uint8_t data[TORC_SCAN_READS_MAX * VNODE_SCAN_READ_BYTES];
+};
 
 /* The newest digest of a replica, for a comparison (digest.c). A worker has one at a time. */
 struct vnode_digest {
@@ -187,8 +205,10 @@ struct vnode_set {
     struct vnode_frozen frozen[VNODE_FROZEN];
     struct vnode_fetch fetch[VNODE_FETCHES];
     struct vnode_early *early; /* [VNODE_FETCHES * VNODE_FETCH_PIECES] */
+    struct vnode_long_piece *long_piece;
     uint32_t join_percent;
-    uint64_t join_bandwidth;              /* of this node (shared/transfer.h) */
+    uint64_t join_turn_ns;   /* the fetches have used up their share of time until then */
+    uint64_t join_bandwidth; /* of this node (shared/transfer.h) */
     uint64_t join_served, join_served_ns; /* requests and entries so far, and when that grew */
     uint64_t join_paid_ns; /* what was fetched has used up the bandwidth until then */
     void (*report)(

@@ -127,12 +127,14 @@ static inline bool join_is_limited(const struct vnode_set *set)
     return set->join_bandwidth != TRANSFER_BANDWIDTH_ANY &&
            set->join_bandwidth != TRANSFER_BANDWIDTH_NONE;
 }
-/* Number of pieces to request at once. */
-uint16_t join_pace_pieces(struct vnode_set *set, const struct vnode_fetch *fetch);
+/* Returns the number of pieces for the request that is sent now. */
+uint16_t join_pace_pieces(struct vnode_set *set, struct vnode_fetch *fetch);
+/* Makes the next requests smaller, since a piece of the last one was lost or marked. */
+void join_pace_congested(struct vnode_fetch *fetch);
 /* Counts a piece of so many bytes against the bandwidth. */
 void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes);
 /* Returns when to send the first request, or the next one after all pieces have come. */
-uint64_t join_pace_next_ns(const struct vnode_set *set, const struct vnode_fetch *fetch);
+uint64_t join_pace_next_ns(struct vnode_set *set, const struct vnode_fetch *fetch);
 
 /* Returns the vnode's snapshot of that kind; NULL: it has none, or one that is thawing. */
 struct vnode_frozen *vnode_frozen_of(
@@ -205,6 +207,8 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
 /* Returns the number up to which the log may be released. */
 uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode);
 void vnode_frozen_tidy(struct vnode_set *set);
+/* Sends the pieces of long requests that are due. Call it after vnode_join_timers. */
+void vnode_feed_timer(struct vnode_set *set);
 /* At the tail: makes a joiner that fell behind begin again; reports one that caught up. */
 void vnode_joiner_look(struct vnode_set *set, uint32_t vnode);
 /* The same, and repeats frames that may have been lost. Call it now and then. */

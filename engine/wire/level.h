@@ -19,6 +19,7 @@
 #define LEVEL_FEATURES(X)                                                                          \
     X(EVICTION_POLICY, 1, "eviction policies")                                                     \
     X(TIME_OFFSET, 1, "expiry that survives a wrong clock")                                        \
+    X(LONG_FETCHES, 2, "fast joins over long round trips")                                         \
     X(SETTINGS, 2, "settings that change in place")
 
 enum level_feature {

@@ -308,11 +308,13 @@ static_assert(sizeof(struct wire_hello) == 72, "hello");
 
 /* Acknowledges packets of a link: `largest`, and bit i of `bitmap` for largest - 1 - i. */
 #define WIRE_LINK_ACK_BITS 128u
+#define WIRE_CREDIT_MARKED 0u /* a packet came with an ECN mark; the credit stays as it was */
 struct WIRE_PACKED wire_link_ack {
     struct wire_frame frame; /* epoch: 0 */
     uint64_t largest;
     uint64_t bitmap[2];
-    uint64_t credit;   /* packets that may be in flight to the sender of this; 0 counts as 1 */
+    uint64_t
+        credit; /* packets that may be in flight to the sender of this, or WIRE_CREDIT_MARKED */
     uint32_t delay_us; /* since `largest` arrived */
     uint32_t reserved;
 };

@@ -458,10 +458,13 @@ struct torc_scan_head {
 struct torc_scan_frozen {
     uint8_t wanted;      /* enum torc_scan_wanted */
     uint8_t all_buckets; /* 1: keys of all buckets that the vnode has; 0: of the command's */
-    uint8_t reserved[6]; /* 0 */
+    uint8_t reads;       /* the engine's: it joins up to so many answers into one; 0 counts as 1 */
+    uint8_t reserved[5]; /* 0 */
     uint64_t snapshot;   /* by which the engine knows it; 0: it begins */
     struct torc_cursor from;
 };
+
+#define TORC_SCAN_READS_MAX 64u
 
 struct torc_scan_frozen_head {
     struct torc_cursor next; /* position after this answer, as of frozen_read */

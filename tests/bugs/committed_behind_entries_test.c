@@ -79,6 +79,7 @@ static void a_lost_commit_number_goes_before_entries_that_were_lost_before_it(vo
         (void)fixture_create(&fixture, 0, 1000);
     fixture.set.link[LINK_DOWN].credit_now = 9;
     (void)fixture_flush(&fixture);
+    fixture.set.now_ns += CHAIN_COMMITS_NS;
     tail_appends(&fixture, 1);
     assert_int_equal(fixture_flush(&fixture), 1);
     fixture.set.link[LINK_DOWN].credit_now = 2;

@@ -42,8 +42,10 @@ static void a_peer_that_pauses_gets_few_packets_beyond_its_credit(void **unused)
     assert_int_equal(counters.links_timeouts, 3);
     assert_int_equal(packets, CREDIT + 3 * LINK_CREDIT_AFTER_TIMEOUT);
 
-    const struct wire_link_ack ack = {
-        .largest = link.next_number - 1, .bitmap = {UINT64_MAX}, .credit = CREDIT};
+    struct wire_link_ack ack = {
+        .largest = TORC_RX_BURST, .bitmap = {UINT64_MAX, UINT64_MAX}, .credit = CREDIT};
+    link_acknowledged(&link, &ack, now_ns, &counters);
+    ack.largest = link.next_number - 1;
     link_acknowledged(&link, &ack, now_ns, &counters);
     assert_int_equal(send_all(&link, now_ns), CREDIT);
 }
@@ -59,10 +61,14 @@ static void a_peer_that_works_off_its_queue_gets_a_packet_for_each_that_it_read(
     assert_int_equal(send_all(&link, now_ns), LINK_CREDIT_AFTER_TIMEOUT);
 
     struct wire_link_ack ack = {.bitmap = {UINT64_MAX, UINT64_MAX}, .credit = CREDIT};
-    for (ack.largest = TORC_RX_BURST; ack.largest <= CREDIT; ack.largest += TORC_RX_BURST) {
-        link_acknowledged(&link, &ack, now_ns, &counters);
-        assert_int_equal(send_all(&link, now_ns), TORC_RX_BURST);
-    }
+    ack.largest = TORC_RX_BURST;
+    link_acknowledged(&link, &ack, now_ns, &counters);
+    assert_int_equal(send_all(&link, now_ns), TORC_RX_BURST);
+    ack.largest = CREDIT; /* no packet was lost, so the congestion window is as before */
+    link_acknowledged(&link, &ack, now_ns, &counters);
+    assert_int_equal(send_all(&link, now_ns), CREDIT - TORC_RX_BURST - LINK_CREDIT_AFTER_TIMEOUT);
+    ack.largest += TORC_RX_BURST;
+    link_acknowledged(&link, &ack, now_ns, &counters);
     ack.largest = link.next_number - 1;
     link_acknowledged(&link, &ack, now_ns, &counters);
     assert_int_equal(send_all(&link, now_ns), CREDIT);

@@ -124,7 +124,8 @@ static void a_full_store_says_full_alike_everywhere_and_stays_healthy(void **sta
     hand_key(world, 0, 10, key);
     struct hand_reply reply = hand_do(&hand, 0, WIRE_OP_PUT, key, "v", 0);
     assert_int_equal(reply.status, TORC_STATUS_FULL);
-    /* an answer like any other: the first that a retry gets */
+    /* an answer like any other: the first that a retry gets, once the head knows of the commit */
+    world_run(world, MS);
     hand_send(&hand, 0, 0, WIRE_OP_PUT, hand.number, key, "v", 0);
     assert_int_equal(hand_wait(&hand, hand.number, MS).status, TORC_STATUS_FULL);
     /* what is there can be read, changed and deleted; other partitions have room of their own */

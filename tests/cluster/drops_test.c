@@ -182,6 +182,24 @@ static struct world *reach_links_no_credit(unsigned *id)
     return world;
 }
 
+static struct world *reach_links_congested(unsigned *id)
+{
+    (void)id;
+    struct world *world = tale_world(&(struct world_config){.nodes = 3,
+        .partitions = 3,
+        .port_mbit = 1000,
+        .port_buffer_bytes = 1 << 20,
+        .port_mark_bytes = 3000});
+    char key[16];
+    struct hand hand = tale_hand(world, 0, key);
+    struct parts parts = parts_put(&hand, 0, key, 30000, 1);
+    assert_true(parts_persist(&parts, 100 * MS));
+    parts_free(&parts);
+    return world;
+}
+
+SAME_AS(rx_marked, links_congested)
+
 static struct world *reach_tx_short(unsigned *id)
 {
     (void)id;

@@ -285,7 +285,8 @@ static void any_packet_of_many_puts(void **state)
         hand.awaited = 1;
         for (uint64_t number = 1; number <= 12; number++) {
             hand_send(&hand, 0, 0, WIRE_OP_PUT, number, key, "v", 0);
-            world_run(world, 7000);
+            /* each commit index in a packet of its own */
+            world_run(world, loss.type == WIRE_FRAME_FORWARD ? 7000 : 250000);
         }
         world_run(world, 50 * MS);
         assert_int_equal(loss.count, 0);

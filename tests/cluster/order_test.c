@@ -146,7 +146,7 @@ static void commit_numbers_out_of_order_never_go_back(void **state)
     hand.awaited = 1;
     for (uint64_t number = 1; number <= 2; number++) {
         hand_send(&hand, 0, 0, WIRE_OP_PUT, number, key, "v", 0);
-        world_run(world, 20000);
+        world_run(world, 250000); /* each commit index in a packet of its own */
     }
     assert_int_equal(WORLD_COUNTER(world, 1, entries_applied), 3);
     tale_deliver(world, &kept);

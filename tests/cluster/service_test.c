@@ -124,6 +124,7 @@ static void commands_do_what_the_service_says(void **state)
     assert_true(second.version > first.version);
     assert_int_equal(number_of(&first), 7);
     assert_int_equal(number_of(&second), -12);
+    world_run(world, MS); /* until the head knows of the commit */
     hand_send(&hand, 0, 0, ADD, hand.number, key, NULL, (uint64_t)-19); /* again */
     const struct hand_reply again = hand_wait(&hand, hand.number, 100 * MS);
     assert_int_equal(number_of(&again), -12);

@@ -281,6 +281,10 @@ static void client_create(struct load *load, struct client *client, unsigned num
     } else {
         snprintf(client->prefix, sizeof client->prefix, "c%u-", number);
         plan.shares = (struct load_shares){.gets = 40, .puts = 40, .deletes = 10, .cas = 10};
+        if (config->only_puts) {
+            plan.shares = (struct load_shares){.puts = 100};
+            plan.sizes.min = config->value_bytes;
+        }
         plan.window = config->in_flight;
         plan.calls = config->operations;
         core.seeds = 1;

@@ -26,6 +26,7 @@ struct load_config {
     unsigned in_flight;  /* at most, of each client */
     unsigned large;      /* of 1000 puts: up to large_bytes */
     uint32_t large_bytes;
+    bool only_puts;   /* of value_bytes each */
     unsigned classes; /* clients have their keys in these in turn; 0: in the first */
     /* steady */
     uint64_t every_ns; /* between two calls; 0: the load is checked */

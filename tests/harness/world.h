@@ -44,6 +44,10 @@ struct world_config {
     unsigned trains; /* of 1000: all that is sent from one host to another at one moment is lost */
     unsigned straggle; /* of 1000: come up to straggle_ns later */
     uint64_t straggle_ns;
+    /* The switch's port to each host, until world_faults: as struct net_sim_port. */
+    uint32_t port_mbit, port_buffer_bytes, port_mark_bytes;
+    uint64_t far_hosts;  /* bit of each host at a second site (world_cut has their numbers), */
+    uint64_t far_ns;     /* to and from which packets take so much longer */
     uint32_t client_mtu; /* of the paths between clients and nodes, which drop what is longer; 0: as
                             between nodes */
     struct ring_class class; /* 0 fields: small defaults */
@@ -217,6 +221,7 @@ struct world_heard {
     struct torc_addr other;
     const void *packet;
     uint32_t bytes;
+    bool is_marked; /* it came with an ECN mark */
 };
 /* Called for each such packet: those of a step, then what the step sends. NULL: not. */
 void world_overhear(struct world *world,

@@ -138,7 +138,10 @@ struct net_sim_faults world_net_faults(const struct world_config *config)
         .straggle = of_65536(config->straggle),
         .delay_ns = config->delay_ns,
         .jitter_ns = config->jitter_ns,
-        .straggle_ns = config->straggle_ns};
+        .straggle_ns = config->straggle_ns,
+        .port = {config->port_mbit, config->port_buffer_bytes, config->port_mark_bytes},
+        .far_hosts = config->far_hosts,
+        .far_ns = config->far_ns};
 }
 
 void world_faults(struct world *world, unsigned loss, unsigned duplication, unsigned corruption,
@@ -149,6 +152,7 @@ void world_faults(struct world *world, unsigned loss, unsigned duplication, unsi
     world->config.corruption = corruption;
     world->config.trains = 0;
     world->config.straggle = 0;
+    world->config.port_mbit = 0;
     world->config.jitter_ns = jitter_ns;
     struct net_sim_faults faults = world_net_faults(&world->config);
     net_sim_faults(world->net, &faults);
@@ -230,7 +234,7 @@ void world_due(struct world *world, unsigned id)
 }
 
 static void end_hear(const struct world *world, const struct world_end *end, bool sent,
-    struct torc_addr other, const void *packet, uint32_t bytes)
+    struct torc_addr other, const void *packet, uint32_t bytes, uint8_t ecn)
 {
     if (world->hear == NULL || end->node == NULL)
         return;
@@ -244,14 +248,15 @@ static void end_hear(const struct world *world, const struct world_end *end, boo
         wire_seal(&builder, WORLD_CLUSTER);
         packet = copy;
     }
-    struct world_heard heard = {end->id, end->worker, sent, other, packet, bytes};
+    struct world_heard heard = {
+        end->id, end->worker, sent, other, packet, bytes, ecn == TORC_ECN_CONGESTED};
     world->hear(world->hear_context, &heard);
 }
 
 /* Whoever listens, or changes what nodes send, does so here. */
 static void end_tell(struct world *world, const struct world_end *end, struct torc_tx *tx)
 {
-    end_hear(world, end, true, tx->to, tx->data, tx->bytes);
+    end_hear(world, end, true, tx->to, tx->data, tx->bytes, TORC_ECN_CAPABLE);
     if (world->rewrite != NULL && end->node != NULL)
         tx->bytes = world->rewrite(world->rewrite_context, tx->data, tx->bytes);
 }
@@ -289,8 +294,10 @@ static void end_step(struct world *world, struct world_end *end)
     const bool is_observed = world->hear != NULL || world->rewrite != NULL;
     for (unsigned i = 0; i < count; i++) {
         const struct net_sim_packet *packet = end->inbox[i];
-        rx[i] =
-            (struct torc_rx){.data = packet->data, .bytes = packet->bytes, .from = packet->from};
+        rx[i] = (struct torc_rx){.data = packet->data,
+            .bytes = packet->bytes,
+            .from = packet->from,
+            .ecn = packet->is_marked ? TORC_ECN_CONGESTED : TORC_ECN_CAPABLE};
     }
     struct torc_burst burst = {
         .rx = rx, .tx = world->tx, .rx_count = count, .tx_count = WORLD_TX, .wake_ns = UINT64_MAX};
@@ -298,7 +305,8 @@ static void end_step(struct world *world, struct world_end *end)
     if (world->seals != NULL)
         world_seals_receive(world->seals, end, &burst);
     for (unsigned i = 0; is_observed && i < burst.rx_count; i++)
-        end_hear(world, end, false, burst.rx[i].from, burst.rx[i].data, burst.rx[i].bytes);
+        end_hear(world, end, false, burst.rx[i].from, burst.rx[i].data, burst.rx[i].bytes,
+            burst.rx[i].ecn);
     const uint64_t wake_ns = end_call(world, end, &burst), now_ns = world->now_ns;
     for (unsigned i = 0; is_observed && i < burst.tx_used; i++)
         end_tell(world, end, &world->tx[i]);

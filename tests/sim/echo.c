@@ -199,6 +199,11 @@ static void echo_take(struct echo *echo, const struct world_heard *heard)
         echo_take_data(echo, heard, &view);
         break;
     case WIRE_REQUEST:
+        if (heard->is_marked) /* by a REPLY without number and session */
+            (void)echo_asked(echo, heard,
+                &(struct asked_name){.from = heard->other,
+                    .partition = partition_of((const struct wire_frame *)view.frames),
+                    .epoch = wire_no_session(view.header.sender).epoch});
         while ((frame = wire_next(&view, &cursor)) != NULL)
             echo_take_request(echo, heard, frame);
         break;

@@ -2,6 +2,7 @@
 #include "tests/sim/plan.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "engine/base/prng.h"
 #include "engine/replication/log.h"
@@ -286,6 +287,35 @@ static void draw_hardware(struct plan *plan, const struct plan_options *options)
         draw_unequal(&prng, plan, options);
 }
 
+/*
+ * One world in five has a switch with short queues, which marks packets in half of them. Of the
+ * worlds whose timers allow a round trip of 1 ms or more, half have two sites, up to 100 ms apart.
+ * Drawn apart, like the onlookers.
+ */
+static void draw_topology(struct plan *plan, const struct plan_options *options)
+{
+    struct prng prng = {plan->seed ^ 0x5317c4ull};
+    struct world_config *world = &plan->world;
+    const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS && !options->uniform;
+    const bool is_narrow = (prng_below(&prng, 5) == 0 && is_fresh) || options->topology;
+    const bool is_far = (prng_below(&prng, 2) == 0 && is_fresh) || options->topology;
+    plan->long_pieces = is_far;
+    if (is_narrow && !plan->careful) {
+        world->port_mbit = 50u << prng_below(&prng, 5);
+        world->port_buffer_bytes = 4096u << prng_below(&prng, 5);
+        world->port_mark_bytes = prng_below(&prng, 2) * world->port_buffer_bytes / 4;
+    }
+    /* The longest round trip for which torc status does not warn. */
+    const uint64_t longest_ns = 2 * world->heartbeat_ns < world->lease_ns / 10
+                                    ? 2 * world->heartbeat_ns
+                                    : world->lease_ns / 10;
+    if (!is_far || longest_ns < MS)
+        return;
+    world->far_ns =
+        draw(&prng, 1, longest_ns < 100 * MS ? (uint32_t)(longest_ns / MS) : 100) * MS / 2;
+    world->far_hosts = prng_next(&prng);
+}
+
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
 {
     if (options->benchmark)
@@ -294,6 +324,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     draw_onlookers(&plan, options);
     draw_paths(&plan);
     draw_hardware(&plan, options);
+    draw_topology(&plan, options);
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
     const bool is_fresh = seed >= PLAN_FRESH_SEEDS && !options->uniform;
@@ -334,4 +365,11 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->client_mtu > 0 ? ", clients behind a tunnel" : "", w->trains > 0 ? ", lost trains" : "",
         w->cuts_trains ? ", cut trains" : "", plan->scans ? ", scans" : "",
         plan->planner_every_ns > 0 ? ", plans" : "");
+    size_t used = strlen(text);
+    if (w->port_mbit > 0)
+        snprintf(text + used, bytes - used, ", ports of %u Mbit/s and %u bytes%s", w->port_mbit,
+            w->port_buffer_bytes, w->port_mark_bytes > 0 ? " with ECN" : "");
+    used = strlen(text);
+    if (w->far_ns > 0)
+        snprintf(text + used, bytes - used, ", round trips of %llu ms", 2 * w->far_ns / MS);
 }

@@ -38,8 +38,9 @@ struct plan {
     bool orders;                  /* the operator chooses between both orders of eviction */
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
-    bool scans;    /* a client more, which scans all the time */
-    unsigned ends; /* of 100 puts: the key ends within ends_ms */
+    bool scans;       /* a client more, which scans all the time */
+    bool long_pieces; /* its frozen scans ask for several reads at once */
+    unsigned ends;    /* of 100 puts: the key ends within ends_ms */
     uint32_t ends_ms;
     uint32_t value_bytes; /* most of a small value */
     unsigned large;       /* of 1000 written values */
@@ -87,7 +88,8 @@ struct plan_options {
     bool plans;     /* an operator more, who plans changes and limits transfers */
     bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */
     bool trains;    /* packets travel as trains, likewise */
-    bool uniform;   /* neither is drawn: the worlds of older seed files */
+    bool topology;  /* short queues and long round trips, where the world allows them */
+    bool uniform;   /* none of the three is drawn: the worlds of older seed files */
     bool benchmark; /* three nodes, 1,000 calls a second, no faults */
 };
 

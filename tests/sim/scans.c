@@ -270,6 +270,8 @@ static void ask(struct scans *scans)
         .done = done,
         .context = scans};
     if (scans->is_frozen) {
+        if (scans->plan->long_pieces)
+            scans->frozen.question.reads = (uint8_t)(2 + prng_below(&scans->prng, 7));
         call.key = &scans->frozen.question;
         call.key_bytes = sizeof scans->frozen.question;
         call.argument = 0;

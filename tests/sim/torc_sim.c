@@ -32,7 +32,8 @@ static void usage(FILE *out)
     fputs("usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
           "                [--digests] [--plans] [--unequal] [--trains] [--uniform] [--trace] "
           "[--json]\n"
-          "                [--protect HOW] [--mutant NAME|all|list [--search]] [--benchmark]\n"
+          "                [--topology] [--protect HOW] [--mutant NAME|all|list [--search]] "
+          "[--benchmark]\n"
           "\n"
           "  --seed N      the world to run; the same seed is the same world everywhere\n"
           "  --seeds K     run K worlds, from seed N on (default 1)\n"
@@ -47,7 +48,8 @@ static void usage(FILE *out)
           "  --unequal     nodes differ in workers and memory, and change when they restart\n"
           "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
           "                10000 on, many worlds have these two anyway\n"
-          "  --uniform     no world has them anyway: older seed files have it\n"
+          "  --topology    a switch with short queues, and two sites, where the timers allow it\n"
+          "  --uniform     no world has these three anyway: older seed files have it\n"
           "  --settings    an operator changes replicas, durability and on_loss\n"
           "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
           "                10000 on, a quarter of the worlds have that anyway\n"
@@ -186,6 +188,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --unequal");
     if (options->run.plan.trains)
         printf(" --trains");
+    if (options->run.plan.topology)
+        printf(" --topology");
     if (options->run.plan.uniform)
         printf(" --uniform");
     if (options->protect != NULL)
@@ -267,6 +271,7 @@ enum {
     OPTION_UPGRADES,
     OPTION_UNEQUAL,
     OPTION_TRAINS,
+    OPTION_TOPOLOGY,
     OPTION_UNIFORM,
     OPTION_PROTECT,
     OPTION_HELP
@@ -354,6 +359,9 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_TRAINS:
         options->run.plan.trains = true;
         return 0;
+    case OPTION_TOPOLOGY:
+        options->run.plan.topology = true;
+        return 0;
     case OPTION_UNIFORM:
         options->run.plan.uniform = true;
         return 0;
@@ -403,7 +411,8 @@ int main(int argc, char **argv)
         {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
         {"settings", 0, NULL, OPTION_SETTINGS}, {"upgrades", 0, NULL, OPTION_UPGRADES},
         {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
-        {"uniform", 0, NULL, OPTION_UNIFORM}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"topology", 0, NULL, OPTION_TOPOLOGY}, {"uniform", 0, NULL, OPTION_UNIFORM},
+        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

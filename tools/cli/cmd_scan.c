@@ -10,6 +10,7 @@
 
 #include "drivers/client/client_host.h"
 #include "tools/cli/scan.h"
+#include "tools/cli/scan_ahead.h"
 
 struct walk {
     struct cli *cli;
@@ -18,11 +19,8 @@ struct walk {
     uint64_t done;              /* keys printed, counted or deleted */
     uint64_t failed;            /* calls for single keys that did not succeed */
     struct torc_result failure; /* of the last of them */
-
-    /* The piece under way; its keys are in `bytes`, since they are used after its callback. */
-    struct torc_scanned piece;
-    bool came;
-    uint8_t bytes[TORC_VALUE_BYTES_MAX];
+    struct scan_ahead *ahead;
+    struct torc_scanned piece; /* the last one that `ahead` gave */
 };
 
 /* A call for one key of a piece. */
@@ -30,17 +28,6 @@ struct key_call {
     struct walk *walk;
     struct torc_scanned_key key;
 };
-
-static void take_piece(void *context, const struct torc_scanned *piece)
-{
-    struct walk *walk = context;
-    walk->piece = *piece;
-    walk->came = true;
-    if (piece->result.value == NULL)
-        return;
-    memcpy(walk->bytes, piece->result.value, piece->result.value_bytes);
-    walk->piece.result.value = walk->bytes;
-}
 
 /* ---- what is done with a key ---- */
 
@@ -139,14 +126,14 @@ static int say_failure(const struct walk *walk, const struct torc_result *result
 static int walk_on(struct walk *walk)
 {
     struct torc_scanned_key key = {0};
-    walk->came = false;
-    const int code = torc_client_scan(walk->client, &walk->scan, take_piece, walk);
+    const int code =
+        walk->ahead != NULL ? scan_ahead_next(walk->ahead, &walk->piece) : -TORC_ENOMEM;
+    if (code == -TORC_ENOMEM)
+        return CLI_FAIL(walk->cli, CLI_NO, "out of memory");
     if (code == -TORC_EINVAL)
         return CLI_FAIL(walk->cli, CLI_USAGE,
             "--from %" PRIu64 ": this bucket has no such cursor; begin without it",
             walk->scan.cursor);
-    while (code == 0 && !walk->came)
-        torc_client_poll(walk->client, walk->cli->timeout_ns);
     if (code != 0 || walk->piece.result.outcome != TORC_DONE)
         return say_failure(walk, &walk->piece.result);
     if (walk->scan.count)
@@ -199,6 +186,9 @@ static int run_scan(struct cli *cli)
             .level = (enum torc_read_level)cli->level,
             .count = cli->variant == SCAN_COUNT,
             .timeout_ns = cli->timeout_ns};
+        /* With --max, what is read ahead would be printed beyond it. */
+        walk->ahead =
+            scan_ahead_create(client, &walk->scan, cli->keys_max == 0 ? SCAN_AHEAD_MAX : 1);
         do
             status = walk_on(walk);
         while (status == CLI_DONE && walk->scan.cursor != 0 &&
@@ -207,6 +197,8 @@ static int run_scan(struct cli *cli)
             scan_print_end(cli, walk->done, walk->scan.cursor);
     }
     torc_client_close(client);
+    if (walk != NULL)
+        scan_ahead_destroy(walk->ahead);
     free(walk);
     return status;
 }

@@ -226,6 +226,8 @@ const struct cli_verb cli_verbs_status[] = {
                       "fullest_partition, full_partitions, refused (writes refused as FULL); "
                       "complete: true if all "
                       "members answered; null: unknown"},
+            {"longest_round_trip", "between two members, without time in queues: us, from, to"},
+            {"round_trip.*", "the longest one of the node that answered, and its timers"},
             {"buckets", "the first 16: bucket, name, class, partitions, replicas"},
             {"silent", "nodes that do not answer; only if there is no leader"}),
         .examples = CLI_ITEMS({"status --seed 10.0.0.1,10.0.0.2", "asks one of the two nodes"},

@@ -171,6 +171,19 @@ static void add_store(json_t *sum, json_t *store)
     copy_field(sum, "fullest_partition", store, "fullest_partition");
 }
 
+/* Keeps the node's longest round trip in the status, unless another node has a longer one. */
+static void note_round_trip(json_t *status, json_t *node, uint32_t id)
+{
+    if (status_number(node, "round_trip.us") <=
+        status_number(json_object_get(status, "longest_round_trip"), "us"))
+        return;
+    json_t *longest = json_object();
+    copy_field(longest, "us", node, "round_trip.us");
+    json_object_set_new(longest, "from", cli_json_u64(id));
+    copy_field(longest, "to", node, "round_trip.to");
+    json_object_set_new(status, "longest_round_trip", longest);
+}
+
 void status_ask_stores(const struct status *status, struct torc_client *client, uint64_t timeout_ns)
 {
     const uint64_t until_ns = cli_now_ns() + timeout_ns;
@@ -195,6 +208,7 @@ void status_ask_stores(const struct status *status, struct torc_client *client, 
             add_store(sum, own);
             json_decref(own);
         }
+        note_round_trip(status->json, node, id);
         any |= known;
         complete &= known;
         json_decref(node);

@@ -390,6 +390,22 @@ static void print_stores(const json_t *status)
     }
 }
 
+static void print_round_trip(const json_t *status)
+{
+    const json_t *longest = json_object_get(status, "longest_round_trip");
+    const long long us = status_number(longest, "us");
+    const long long heartbeat_us = status_number(status, "round_trip.heartbeat_us");
+    const long long lease_us = status_number(status, "round_trip.lease_us");
+    if (us == 0)
+        return;
+    printf("\nlongest round trip: %.2f ms, between nodes %lld and %lld\n", (double)us / 1e3,
+        status_number(longest, "from"), status_number(longest, "to"));
+    if (lease_us != 0 && (2 * heartbeat_us < us || lease_us < 10 * us))
+        printf("warning: members may be taken for failed at this round trip: set cluster.heartbeat "
+               "to at least %lld ms, and cluster.lease to at least %lld ms\n",
+            (us / 2 + 999) / 1000, (10 * us + 999) / 1000);
+}
+
 /* What the first line does not show, and nobody should overlook. */
 static void print_warnings(const struct status *status)
 {
@@ -464,6 +480,7 @@ void status_print(const struct status *status)
     putchar('\n');
     status_print_members(status);
     print_stores(json);
+    print_round_trip(json);
     status_print_comparisons(json);
     if (json_array_size(json_object_get(json, "chains")) > 0)
         putchar('\n');

@@ -6,7 +6,8 @@
 
 #include "engine/base/prng.h"
 
-#define SIM_CHUNK 256u /* packets allocated at once */
+#define SIM_FRAME_BYTES 66u  /* of a packet on the wire, beside its payload */
+#define SIM_CHUNK       256u /* packets allocated at once */
 
 struct sim_chunk {
     struct sim_chunk *next;
@@ -29,8 +30,9 @@ struct net_sim {
     size_t count, capacity;
     struct net_sim_packet *free;
     struct sim_chunk *chunks;
-    unsigned fresh;                  /* of the first chunk: never used, nor touched */
-    uint64_t cut[NET_SIM_HOSTS_MAX]; /* by sender: bit i: nothing reaches host i */
+    unsigned fresh;                           /* of the first chunk: never used, nor touched */
+    uint64_t cut[NET_SIM_HOSTS_MAX];          /* by sender: bit i: nothing reaches host i */
+    uint64_t port_free_ns[NET_SIM_HOSTS_MAX]; /* when the host's port has sent its queue */
 };
 
 uint64_t net_sim_random(struct net_sim *net, uint64_t limit)
@@ -69,7 +71,7 @@ void net_sim_faults(struct net_sim *net, const struct net_sim_faults *faults)
 {
     net->faults = *faults;
     net->fair = (faults->loss | faults->trains | faults->duplication | faults->corruption |
-                    faults->straggle | faults->jitter_ns) == 0;
+                    faults->straggle | faults->jitter_ns | faults->port.mbit | faults->far_ns) == 0;
 }
 
 void net_sim_cut(struct net_sim *net, unsigned from_host, unsigned to_host, bool cut)
@@ -169,12 +171,37 @@ static struct net_sim_packet *heap_take(struct net_sim *net)
 
 /* ---- sending and receiving ---- */
 
+/* How a packet passes the port to its host. */
+struct sim_passage {
+    uint64_t left_ns; /* when it has left the port */
+    bool is_dropped, is_marked;
+};
+
+static struct sim_passage sim_pass_port(
+    struct net_sim *net, uint64_t now_ns, unsigned to_host, uint32_t bytes)
+{
+    const struct net_sim_port *port = &net->faults.port;
+    uint64_t *free_ns = &net->port_free_ns[to_host];
+    if (port->mbit == 0)
+        return (struct sim_passage){.left_ns = now_ns};
+    const uint64_t from_ns = *free_ns > now_ns ? *free_ns : now_ns;
+    const uint64_t queued_bytes = (from_ns - now_ns) * port->mbit / 8000;
+    if (queued_bytes + bytes + SIM_FRAME_BYTES > port->buffer_bytes) {
+        net->counters.overflowed++;
+        return (struct sim_passage){.left_ns = now_ns, .is_dropped = true};
+    }
+    const bool is_marked = port->mark_bytes != 0 && queued_bytes > port->mark_bytes;
+    net->counters.marked += is_marked;
+    *free_ns = from_ns + (uint64_t)(bytes + SIM_FRAME_BYTES) * 8000 / port->mbit;
+    return (struct sim_passage){.left_ns = *free_ns, .is_marked = is_marked};
+}
+
 /* One copy, with its own delay and its own damage. */
-static void sim_send_copy(struct net_sim *net, uint64_t now_ns, struct torc_addr from,
+static void sim_send_copy(struct net_sim *net, struct sim_passage passage, struct torc_addr from,
     struct torc_addr to, const void *data, uint32_t bytes)
 {
     const struct net_sim_faults *faults = &net->faults;
-    uint64_t at_ns = now_ns + faults->delay_ns;
+    uint64_t at_ns = passage.left_ns + faults->delay_ns;
     if (faults->jitter_ns > 0)
         at_ns += net_sim_random(net, faults->jitter_ns);
     if (sim_chance(net, faults->straggle))
@@ -183,6 +210,7 @@ static void sim_send_copy(struct net_sim *net, uint64_t now_ns, struct torc_addr
     packet->from = from;
     packet->to = to;
     packet->bytes = bytes;
+    packet->is_marked = passage.is_marked;
     memcpy(packet->data, data, bytes);
     heap_put(net, at_ns, packet);
     if (!sim_chance(net, faults->corruption))
@@ -225,11 +253,17 @@ bool net_sim_send(struct net_sim *net, uint64_t now_ns, unsigned from_host, unsi
             sim_chance(net, net->faults.loss);
     net->counters.partitioned += cut;
     net->counters.lost += *lost && !cut;
+    struct sim_passage passage = {.left_ns = now_ns};
     if (!*lost)
-        sim_send_copy(net, now_ns, from, to, data, bytes);
+        passage = sim_pass_port(net, now_ns, to_host, bytes);
+    *lost |= passage.is_dropped;
+    if (((net->faults.far_hosts >> from_host ^ net->faults.far_hosts >> to_host) & 1) != 0)
+        passage.left_ns += net->faults.far_ns;
+    if (!*lost)
+        sim_send_copy(net, passage, from, to, data, bytes);
     if (!cut && sim_chance(net, net->faults.duplication)) {
         net->counters.duplicated++;
-        sim_send_copy(net, now_ns, from, to, data, bytes);
+        sim_send_copy(net, passage, from, to, data, bytes);
     }
     return true;
 }
@@ -241,6 +275,7 @@ bool net_sim_post(struct net_sim *net, uint64_t now_ns, unsigned from_host, unsi
         packet->bytes - 1 >= NET_SIM_PACKET_BYTES)
         return false;
     sim_count(net, packet->bytes);
+    packet->is_marked = false;
     heap_put(net, now_ns + net->faults.delay_ns, packet);
     return true;
 }

@@ -15,6 +15,13 @@
 #define NET_SIM_PACKET_BYTES 1472u
 #define NET_SIM_HOSTS_MAX    64u /* numbered by the caller: nodes and clients */
 
+/* The port of a switch that leads to a host. It sends one packet after the other. */
+struct net_sim_port {
+    uint32_t mbit;         /* per second; 0: it takes no time, and has no queue */
+    uint32_t buffer_bytes; /* a packet that would make the queue longer is dropped */
+    uint32_t mark_bytes;   /* one that finds a longer queue gets an ECN mark; 0: none does */
+};
+
 /* Probabilities are of 65536. */
 struct net_sim_faults {
     uint32_t loss;
@@ -25,17 +32,22 @@ struct net_sim_faults {
     uint64_t delay_ns;   /* every packet */
     uint64_t jitter_ns;  /* and up to so much more: reorders without bound */
     uint64_t straggle_ns;
+    struct net_sim_port port; /* of each host */
+    uint64_t far_hosts;       /* bit i: host i is at another site, */
+    uint64_t far_ns;          /* which a packet takes so much longer to reach or to leave */
 };
 
 struct net_sim_packet {
     struct net_sim_packet *next; /* while free */
     struct torc_addr from, to;
     uint32_t bytes;
+    bool is_marked; /* by a port */
     uint8_t data[NET_SIM_PACKET_BYTES] __attribute__((aligned(8)));
 };
 
 struct net_sim_counters {
     uint64_t sent, delivered, lost, duplicated, corrupted, partitioned, largest_bytes;
+    uint64_t overflowed, marked; /* by ports */
 };
 
 struct net_sim;

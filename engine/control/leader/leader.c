@@ -221,7 +221,7 @@ static bool others_go_first(struct membership *m, uint16_t slot)
 static bool has_returned(struct membership *m, uint16_t slot)
 {
     const uint64_t down_ns = m->leader.down_since_ns[slot];
-    const uint64_t lately_ns = membership_now(m) - m->control->config.present_interval_ns;
+    const uint64_t lately_ns = membership_now(m) - peer_patience_ns(m);
     struct peer *peer = peer_find(m, m->state.member[slot].id);
     return peer == NULL || (down_ns != 0 && peer_answered_since(m, peer,
                                                 down_ns > lately_ns ? down_ns : lately_ns));

@@ -29,6 +29,8 @@ struct peer *peer_add(
 void peers_update(struct membership *m);
 /* Handles a PRESENT: a request, or an answer. */
 void presence_receive(struct membership *m, const struct wire_view *view, struct torc_addr from);
+/* Returns how long the answer to a request may take. A round trip may be two heartbeats long. */
+uint64_t peer_patience_ns(const struct membership *m);
 /* True if the peer answered, under its current incarnation, a request sent after `at_ns`. If not,
  * asks it now; call again later. */
 bool peer_answered_since(struct membership *m, struct peer *peer, uint64_t at_ns);

@@ -246,11 +246,18 @@ static void ask(struct membership *m, struct peer *peer)
         peer->nonce_ns = membership_now(m);
 }
 
+uint64_t peer_patience_ns(const struct membership *m)
+{
+    const uint64_t interval_ns = m->control->config.present_interval_ns;
+    const uint64_t round_trip_ns = MUTANT(returns_only_if_near) ? 0 : 3 * m->config.heartbeat_ns;
+    return round_trip_ns > interval_ns ? round_trip_ns : interval_ns;
+}
+
 bool peer_answered_since(struct membership *m, struct peer *peer, uint64_t at_ns)
 {
     if (peer->proven_ns != 0 && peer->proven_ns >= at_ns)
         return true;
-    const uint64_t patience_ns = m->control->config.present_interval_ns;
+    const uint64_t patience_ns = peer_patience_ns(m);
     const bool old = peer->nonce_ns < at_ns && membership_now(m) - peer->nonce_ns >= patience_ns;
     if (peer->nonce_ns == 0 || old) {
         peer->nonce += peer->nonce_ns != 0; /* its answer may have been under way for long */

@@ -336,6 +336,24 @@ static void status_contents(struct membership *m, struct text *text)
     text_add_line(text, "cluster.buckets ", buckets);
 }
 
+/* The longest round trip from a worker of this node to another member, and the timers that have to
+ * allow for it. */
+static void status_round_trip(const struct membership *m, struct text *text)
+{
+    const struct shared *shared = m->control->shared;
+    uint64_t longest = 0;
+    for (uint32_t i = 0; i < shared->workers; i++) {
+        const uint64_t word = __atomic_load_n(&shared->worker[i].round_trip, __ATOMIC_RELAXED);
+        longest = word > longest ? word : longest;
+    }
+    if (longest == 0)
+        return;
+    text_add_line(text, "round_trip.us ", longest >> 32);
+    text_add_line(text, "round_trip.to ", (uint32_t)longest);
+    text_add_line(text, "round_trip.heartbeat_us ", m->config.heartbeat_ns / 1000);
+    text_add_line(text, "round_trip.lease_us ", m->config.lease_ns / 1000);
+}
+
 static void status_lines(struct membership *m, struct text *text)
 {
     const struct state *state = &m->state;
@@ -372,6 +390,7 @@ static void status_lines(struct membership *m, struct text *text)
         text_add_line(text, "plan.leaves ", m->plan.progress.leaves);
         text_add_line(text, "plan.rotations ", m->plan.progress.rotations);
     }
+    status_round_trip(m, text);
     status_contents(m, text);
     control_store_write(m->control, text);
     status_counters(m, text);

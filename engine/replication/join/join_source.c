@@ -16,7 +16,7 @@
 #define SNAPSHOT_THAW_BUDGET 256u
 #define SNAPSHOT_TX_KEPT     8u  /* send buffers that pieces leave to others */
 #define SNAPSHOT_LONG        64u /* pieces: a shorter snapshot is sent again, without a delta */
-#define SNAPSHOT_LAST_NS     (4 * VNODE_FETCH_WAIT_NS) /* to request the last piece again */
+#define SNAPSHOT_LAST_TRIES  4u  /* timeouts in which a joiner may request the last piece again */
 static_assert(WIRE_SNAPSHOT_BYTES_MAX >= TORC_FROZEN_BYTES_MIN, "a piece fits a packet");
 
 /* ---- frozen vnodes ---- */
@@ -347,13 +347,43 @@ static bool piece_send(
     return piece->part != WIRE_SNAPSHOT_END;
 }
 
+/* Sends the pieces that are owed and due, but no more than one loop should take. */
+static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
+{
+    const struct torc_burst *burst = set->outbox.burst;
+    const uint64_t now_ns = set->chains.now_ns;
+    uint8_t bytes[WIRE_SNAPSHOT_BYTES_MAX];
+    struct vnode_piece piece = {.part = frozen->owed_part,
+        .cursor = frozen->owed_cursor,
+        .out = bytes,
+        .capacity = sizeof bytes};
+    for (uint32_t i = 0; i < VNODE_FETCH_PIECES && frozen->owed > 0 && frozen->owed_ns <= now_ns &&
+                         burst->tx_used + SNAPSHOT_TX_KEPT <= burst->tx_count;
+         i++) {
+        int result = vnode_piece_read(set, frozen, &piece);
+        if (result == -TORC_ENOMEM && !set->chains.cold[frozen->vnode].counted)
+            join_cancel(set, frozen->vnode); /* more changed meanwhile than a snapshot can keep */
+        frozen->owed = result == 0 && piece_send(set, frozen, &piece) ? frozen->owed - 1 : 0;
+        frozen->owed_ns += frozen->owed_gap_ns;
+        frozen->touched_ns = now_ns;
+    }
+    frozen->owed_part = piece.part;
+    frozen->owed_cursor = piece.cursor;
+    if (frozen->owed > 0 && frozen->owed_ns < set->join_ns)
+        set->join_ns = frozen->owed_ns;
+}
+
+void vnode_feed_timer(struct vnode_set *set)
+{
+    for (struct vnode_frozen *at = set->frozen; at < set->frozen + VNODE_FROZEN; at++)
+        if (at->id != 0 && !at->thawing && at->owed > 0)
+            pieces_send(set, at);
+}
+
 enum chain_result vnode_snapshot_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_ask *ask)
 {
-    const struct torc_burst *burst = set->outbox.burst;
     const struct chain *chain = &set->chains.chain[vnode];
-    uint8_t bytes[WIRE_SNAPSHOT_BYTES_MAX];
-    struct vnode_piece piece = {.part = ask->part, .out = bytes, .capacity = sizeof bytes};
     if ((chain->special & CHAIN_JOINED) == 0 || chain->link[CHAIN_DOWN] != from) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
@@ -368,18 +398,15 @@ enum chain_result vnode_snapshot_ask(
         join_cancel(set, vnode);
         return CHAIN_TAKEN;
     }
-    memcpy(&piece.cursor, ask->cursor, sizeof piece.cursor);
-    frozen->touched_ns = set->chains.now_ns;
-    vnode_piece_passed(set, frozen, piece.part, &piece.cursor);
-    for (uint32_t i = 0; i < ask->pieces && i < VNODE_FETCH_PIECES; i++) {
-        if (burst->tx_used + SNAPSHOT_TX_KEPT > burst->tx_count)
-            return CHAIN_TAKEN;
-        int result = vnode_piece_read(set, frozen, &piece);
-        if (result == -TORC_ENOMEM && !set->chains.cold[vnode].counted)
-            join_cancel(set, vnode); /* more changed meanwhile than a snapshot can keep */
-        if (result != 0 || !piece_send(set, frozen, &piece))
-            return CHAIN_TAKEN;
-    }
+    memcpy(&frozen->owed_cursor, ask->cursor, sizeof frozen->owed_cursor);
+    frozen->owed_part = ask->part;
+    frozen->owed = ask->pieces < VNODE_FETCH_PIECES_MAX ? ask->pieces : VNODE_FETCH_PIECES_MAX;
+    frozen->owed_ns = frozen->touched_ns = set->chains.now_ns;
+    /* A long request is spread over a quarter of the round trip, for switches and for clients. */
+    frozen->owed_gap_ns =
+        frozen->owed > VNODE_FETCH_PIECES ? set->chains.link[from].path_ns / 4 / frozen->owed : 0;
+    vnode_piece_passed(set, frozen, frozen->owed_part, &frozen->owed_cursor);
+    pieces_send(set, frozen);
     return CHAIN_TAKEN;
 }
 
@@ -434,8 +461,11 @@ void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
     const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
     /* With `disk`, a joiner acknowledges only after it has written the snapshot. Do not wait for
      * that. */
-    const bool is_read = frozen != NULL && frozen->ended &&
-                         set->chains.now_ns - frozen->touched_ns > SNAPSHOT_LAST_NS;
+    const uint64_t last_ns =
+        SNAPSHOT_LAST_TRIES *
+        vnode_patience_ns(set, set->chains.chain[vnode].link[CHAIN_DOWN], VNODE_FETCH_WAIT_NS);
+    const bool is_read =
+        frozen != NULL && frozen->ended && set->chains.now_ns - frozen->touched_ns > last_ns;
     if (is_read && !cold->agreed && !MUTANT(snapshot_awaits_disk))
         vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     else if (frozen != NULL && !cold->counted && snapshot_blocks_disk(set, vnode))

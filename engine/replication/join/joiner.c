@@ -57,6 +57,13 @@ static void join_at(struct vnode_set *set, uint32_t vnode, uint64_t ns)
         set->join_ns = ns;
 }
 
+/* Sets the timeout of a request to the tail that is sent now: `min_ns`, or more on a long path. */
+static void join_await(struct vnode_set *set, uint32_t vnode, uint64_t min_ns)
+{
+    const uint32_t link = set->chains.chain[vnode].link[CHAIN_UP];
+    join_at(set, vnode, set->chains.now_ns + vnode_patience_ns(set, link, min_ns));
+}
+
 static void join_unlist(struct vnode_set *set, uint32_t vnode)
 {
     uint32_t *place = &set->join_first;
@@ -211,7 +218,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     }
     if (join_pauses(set, vnode))
         return;
-    join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
+    join_await(set, vnode, JOIN_ASK_NS);
     const bool has_memory = vnode_limits_admit(set, vnode);
     cold->blocked_by = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
     if (!has_memory && !MUTANT(fetch_held_for_memory)) {
@@ -270,6 +277,7 @@ static void join_begin_fetch(
         .number = agreed->number,
         .mixed = fetch->mixed,
         .wait_ns = VNODE_FETCH_WAIT_NS,
+        .congestion = congestion_begin(VNODE_FETCH_PIECES, VNODE_FETCH_PIECES_MAX),
         .begun_ns = set->chains.now_ns,
         .part = WIRE_SNAPSHOT_HISTORY};
     if (agreed->verdict == WIRE_JOIN_DELTA) {
@@ -354,7 +362,11 @@ static void early_keep(
         return; /* it will be requested again */
     early[i].used = 1;
     memcpy(early[i].frame, piece, sizeof *piece + piece->bytes);
-    join_at(set, fetch->vnode, set->chains.now_ns + VNODE_FETCH_GAP_NS);
+    /* Within a round trip of the last request, this piece may still answer the one before. */
+    const uint32_t link = set->chains.chain[fetch->vnode].link[CHAIN_UP];
+    const uint64_t answered_ns = fetch->asked_ns + vnode_patience_ns(set, link, 0) * 3 / 4;
+    const uint64_t gap_ns = set->chains.now_ns + VNODE_FETCH_GAP_NS;
+    join_at(set, fetch->vnode, gap_ns > answered_ns ? gap_ns : answered_ns);
 }
 
 /* Returns the next piece if it has been kept, else NULL. */
@@ -385,7 +397,7 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
     }
     struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
         set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
-    join_at(set, vnode, set->chains.now_ns + fetch->wait_ns);
+    join_await(set, vnode, fetch->wait_ns);
     for (uint32_t i = 0; i < VNODE_FETCH_PIECES; i++)
         early_of(set, fetch)[i].used = 0;
     if (ask == NULL)
@@ -442,7 +454,8 @@ static bool fetch_take(
     fetch->part = piece->next_part;
     memcpy(fetch->cursor, piece->next, sizeof fetch->cursor);
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
-    join_at(set, vnode, set->chains.now_ns + VNODE_FETCH_WAIT_NS);
+    join_await(set, vnode, VNODE_FETCH_WAIT_NS);
+    congestion_arrived(&fetch->congestion, 1, VNODE_FETCH_PIECES_MAX);
     if (fetch->part == WIRE_SNAPSHOT_END) {
         chain_join_whole(&set->chains, vnode, &fetch->history);
         COUNT(*(fetch->since != 0 ? &set->counters->joins_by_delta
@@ -479,6 +492,8 @@ static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     TORC_ASSERT(fetch != NULL);
+    if (fetch->asked_ns != 0)
+        join_pace_congested(fetch);
     if (fetch->asked_ns != 0 && join_is_limited(set) && set->join_paid_ns > set->chains.now_ns) {
         fetch->asked_ns = 0; /* a repetition keeps to the bandwidth, too */
         join_at(set, vnode, set->join_paid_ns);

@@ -10,6 +10,9 @@
  *     | snapshot 7, from next -------> |  frees the old values before `next`
  *     | <-- snapshot 7, keys, end ---- |  thaws soon
  *
+ * Each piece takes a round trip. So a distant client asks for long pieces: the tail joins several
+ * reads of the service in a buffer, and the client fetches that like a large value.
+ *
  * A worker has one such snapshot at a time. It ends if its client stops asking, if the chain
  * changes, and if the node needs the vnode, or the memory, for a joiner or for its disk.
  */
@@ -17,10 +20,12 @@
 
 #include "engine/base/mutant.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/fragments.h"
 
-#define SCAN_ENDED_NS UINT64_C(50000000)  /* to repeat the request for the last piece */
+#define SCAN_ENDED_NS UINT64_C(500000000) /* to repeat the request for the last piece */
 #define SCAN_SLOW_NS  UINT64_C(500000000) /* without a request, until others get the slot */
 #define SCAN_ID_BITS  24u                 /* of a snapshot's id; the rest is the chain epoch */
+#define SCAN_READ_NS  100000u /* long pieces make at most one read in this time, on average */
 
 /* Returns the snapshot for a scan's first request, also if this is a repetition. NULL: the worker
  * has no free slot now. */
@@ -106,6 +111,84 @@ static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     return answer.status == TORC_STATUS_OK;
 }
 
+/* Makes the long piece that begins at asked.from. Returns the status of the service's reads. */
+static uint16_t long_piece_make(struct vnode_set *set, const struct vnode_frozen *frozen,
+    const struct wire_request *request, struct torc_scan_frozen asked)
+{
+    struct vnode_long_piece *piece = set->long_piece;
+    const struct torc_cursor from = asked.from;
+    const bool is_early = set->chains.now_ns < piece->next_ns && !MUTANT(long_pieces_unlimited);
+    const uint32_t wanted = asked.reads < TORC_SCAN_READS_MAX ? asked.reads : TORC_SCAN_READS_MAX;
+    struct torc_command command = vnode_command(request, 0, 0, frozen->time_ms);
+    vnode_clock_convert(set, &frozen->time_base, &command);
+    command.key = (const uint8_t *)&asked;
+    command.argument = 0;
+    struct torc_scan_frozen_head all = {0}, one;
+    uint32_t bytes = sizeof all, reads = 0;
+    do {
+        uint8_t out[VNODE_SCAN_READ_BYTES];
+        struct torc_answer answer = {0};
+        set->service->ops->read(set->service, frozen->vnode, &command, out, sizeof out, &answer);
+        if (answer.status != TORC_STATUS_OK)
+            return answer.status;
+        TORC_ASSERT(answer.bytes >= sizeof one && answer.bytes <= sizeof out);
+        piece->snapshot = 0;
+        memcpy(&one, out, sizeof one);
+        memcpy(piece->data + bytes, out + sizeof one, answer.bytes - sizeof one);
+        bytes += answer.bytes - (uint32_t)sizeof one;
+        one.keys += all.keys;
+        all = one;
+        asked.from = one.next;
+    } while (++reads < wanted && all.ended == 0 && !is_early);
+    memcpy(piece->data, &all, sizeof all);
+    piece->snapshot = frozen->id;
+    piece->from = from;
+    piece->bytes = bytes;
+    if (!is_early)
+        piece->next_ns = set->chains.now_ns + (uint64_t)reads * SCAN_READ_NS;
+    return TORC_STATUS_OK;
+}
+
+/* As scan_answer, with the bytes of a long piece from the request's offset on. */
+static bool long_piece_answer(struct vnode_set *set, struct vnode_frozen *frozen,
+    const struct vnode_caller *caller, const struct wire_request *request,
+    const struct torc_scan_frozen *asked)
+{
+    const struct vnode_long_piece *piece = set->long_piece;
+    const uint32_t offset = (uint32_t)request->argument;
+    uint16_t status = TORC_STATUS_OK;
+    if (piece->snapshot != frozen->id ||
+        memcmp(&piece->from, &asked->from, sizeof piece->from) != 0)
+        status = offset == 0 ? long_piece_make(set, frozen, request, *asked) : TORC_STATUS_CHANGED;
+    if (status == TORC_STATUS_OK && offset >= piece->bytes)
+        status = TORC_STATUS_CHANGED;
+    if (status != TORC_STATUS_OK) {
+        vnode_reply(set, caller, status, frozen->id, 0);
+        if (status != TORC_STATUS_INVALID && status != TORC_STATUS_CHANGED)
+            vnode_frozen_give(set, frozen);
+        return false;
+    }
+    const uint32_t bytes = fragment_length(piece->bytes, wire_read_value_max(request), offset);
+    struct wire_builder *builder = outbox_open(
+        &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + bytes));
+    if (builder == NULL)
+        return false;
+    struct wire_reply *reply =
+        vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, bytes);
+    reply->status = TORC_STATUS_OK;
+    reply->version = frozen->id;
+    reply->total = piece->bytes;
+    reply->offset = offset;
+    reply->bytes = (uint16_t)bytes;
+    memcpy(reply + 1, piece->data + offset, bytes);
+    COUNT(set->counters->reads);
+    COUNT(set->counters->client_replies);
+    struct torc_scan_frozen_head head;
+    memcpy(&head, piece->data, sizeof head);
+    frozen->ended |= head.ended != 0 && offset + bytes == piece->bytes;
+    return true;
+}
+
 void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
     const struct wire_request *request, struct vnode_client client)
 {
@@ -129,7 +212,10 @@ void vnode_frozen_scan(struct vnode_set *set, uint32_t vnode, const struct wire_
     if (frozen->scan_account == 0 || MUTANT(account_holds_frozen_scan))
         frozen->touched_ns = set->chains.now_ns;
     (void)set->service->ops->frozen_done(set->service, vnode, &asked.from);
-    if (scan_answer(set, frozen, &caller, request) && moves_on) {
+    const bool is_long = asked.reads > 1 && asked.snapshot != 0;
+    const bool answered = is_long ? long_piece_answer(set, frozen, &caller, request, &asked)
+                                  : scan_answer(set, frozen, &caller, request);
+    if (answered && moves_on) {
         frozen->touched_ns = set->chains.now_ns;
         frozen->scan_from = asked.from;
     }

@@ -40,6 +40,6 @@ void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram)
 {
     datagram->tx->bytes = wire_seal(&datagram->builder, set->chains.outlet->cluster);
     datagram->tx->to = datagram->link->address;
-    link_packet_sent(datagram->link, set->chains.now_ns);
+    link_datagram_sent(datagram->link, set->chains.now_ns);
     COUNT(set->counters->tx_packets);
 }

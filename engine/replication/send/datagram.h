@@ -26,4 +26,12 @@ void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
 
 void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram);
 
+/* Returns how long to wait for the answer to a datagram on that link, which may be CHAIN_NO_LINK:
+ * `min_ns`, or longer on a long path. */
+static inline uint64_t vnode_patience_ns(
+    const struct vnode_set *set, uint32_t link, uint64_t min_ns)
+{
+    return link == CHAIN_NO_LINK ? min_ns : link_patience_ns(&set->chains.link[link], min_ns);
+}
+
 #endif

@@ -20,6 +20,8 @@ __attribute__((noinline)) void chain_pend(
     struct chain_set *set, uint32_t vnode, enum chain_direction direction)
 {
     chain_list(set, &set->chain[vnode], direction);
+    if (direction == CHAIN_UP)
+        chain_hurry(set, &set->chain[vnode]);
 }
 
 /* Takes one item out of its link's list. Call it before the vnode's position changes. */

@@ -2,7 +2,7 @@
  *
  * At the end of its loop, a worker fills packets peer by peer: first the acknowledgement, then
  * rank by rank the lost frames and the new ones. A packet has frames of many vnodes. It is filled
- * to the MTU or until nothing is left, and is never held back.
+ * to the MTU or until nothing is left. Only a packet of commit indexes alone is ever held back.
  *
  * Rank 0 has commit indexes, and the others have entries by their steps to the tail. If the peer
  * lacks memory, commit indexes free some, and it has reserved some for entries that are nearer
@@ -232,6 +232,8 @@ static void chain_send_packet(struct chain_set *set, struct link *link)
     chain_fill_packet(&packet);
     if (TORC_LIKELY(link->packet.frames != 0)) {
         chain_end_packet(set, link);
+        link->commits_ns = set->now_ns + CHAIN_COMMITS_NS;
+        link->frames_since = 0;
         return;
     }
     /*
@@ -241,25 +243,44 @@ static void chain_send_packet(struct chain_set *set, struct link *link)
     set->burst->tx_used--;
 }
 
-static void chain_flush_link(struct chain_set *set, struct link *link)
+/*
+ * True if only commit indexes are pending, and they may wait for the link's next packet. They do
+ * not wait until the peer runs out of credit, or until uncommitted entries fill a vnode's window.
+ */
+static bool chain_commits_wait(const struct chain_set *set, const struct link *link)
+{
+    return link->pending_ranks == 1 && set->now_ns < link->commits_ns &&
+           (link->frames_since < set->log->mask / 8 || MUTANT(commits_fill_window)) &&
+           (2 * link->ack_count < link->credit || MUTANT(commits_hold_credit)) &&
+           set->now_ns >= set->prompt_until_ns && !link_resend_any(link) &&
+           !link_ack_due(link, set->now_ns) && !MUTANT(commits_never_wait);
+}
+
+/* Returns when commit indexes that wait are due; UINT64_MAX: none waits. */
+static uint64_t chain_flush_link(struct chain_set *set, struct link *link)
 {
     const struct torc_burst *burst = set->burst;
     if (link->tx != NULL)
         chain_send_packet(set, link);
     link_timer(link, set->now_ns, set->counters);
+    if (chain_commits_wait(set, link))
+        return link->commits_ns;
     while (chain_link_ready(link) && link_may_send(link)) {
         if (burst->tx_used == burst->tx_count) {
             COUNT(set->counters->tx_short);
-            return;
+            return UINT64_MAX;
         }
         chain_send_packet(set, link);
     }
-    if (chain_link_wants(link) && !link->dead)
+    if (chain_link_wants(link) && !link->dead) {
         COUNT(set->counters->links_no_credit);
+        link_blocked(link);
+    }
     if (link_ack_due(link, set->now_ns) && burst->tx_used < burst->tx_count) {
         chain_begin_packet(set, link); /* with the acknowledgement alone */
         chain_end_packet(set, link);
     }
+    return UINT64_MAX;
 }
 
 void chain_flush(struct chain_set *set)
@@ -269,8 +290,9 @@ void chain_flush(struct chain_set *set)
     uint32_t *place = &set->active;
     while (number != CHAIN_NO_LINK) {
         struct link *link = &set->link[number];
-        chain_flush_link(set, link);
+        const uint64_t commits_ns = chain_flush_link(set, link);
         uint64_t wake = link_wake(link);
+        wake = commits_ns < wake ? commits_ns : wake;
         if (burst->tx_used == burst->tx_count && chain_link_wants(link))
             wake = set->now_ns;
         if (wake < burst->wake_ns)

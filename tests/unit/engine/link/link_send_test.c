@@ -57,9 +57,9 @@ static void the_peers_newest_word_sets_the_credit(void **state)
     ack = (struct wire_link_ack){.largest = 2, .credit = 50}; /* overtaken on its way */
     link_acknowledged(fixture.link, &ack, fixture.now_ns, &fixture.counters);
     assert_int_equal(fixture.link->credit_now, 7);
-    ack = (struct wire_link_ack){.largest = 4, .credit = 0}; /* never none: nothing would move */
+    ack = (struct wire_link_ack){.largest = 4, .credit = WIRE_CREDIT_MARKED};
     link_acknowledged(fixture.link, &ack, fixture.now_ns, &fixture.counters);
-    assert_int_equal(fixture.link->credit_now, 1);
+    assert_int_equal(fixture.link->credit_now, 7);
     ack = (struct wire_link_ack){.largest = 4, .credit = UINT64_MAX};
     link_acknowledged(fixture.link, &ack, fixture.now_ns, &fixture.counters);
     assert_int_equal(fixture.link->credit_now, LINK_WINDOW);

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/link/congestion.h"
+
+#include "engine/base/mutant.h"
+
+#define CONGESTION_ONE    65536u /* a packet, as `fraction` counts */
+#define CONGESTION_FASTER 16u    /* packets above the threshold that add one more per round trip */
+
+static uint32_t at_most(uint32_t value, uint32_t max)
+{
+    return value < max ? value : max;
+}
+
+static uint32_t at_least(uint32_t value, uint32_t min)
+{
+    return value > min ? value : min;
+}
+
+void congestion_grow(struct congestion *congestion, uint32_t packets, uint32_t max)
+{
+    const uint32_t window = congestion->window;
+    if (MUTANT(window_never_grows))
+        return;
+    packets = at_most(packets, congestion->counting);
+    if (window < congestion->threshold) {
+        congestion->window = (uint16_t)at_most(window + packets, congestion->threshold);
+        congestion->counting = (uint16_t)(congestion->counting - packets);
+        congestion->fraction = 1; /* something has arrived */
+        return;
+    }
+    const uint32_t per_round =
+        CONGESTION_ONE + (window - congestion->threshold) * (CONGESTION_ONE / CONGESTION_FASTER);
+    const uint32_t sum =
+        congestion->fraction + packets * (per_round / at_least(window, CONGESTION_SMALL));
+    congestion->window = (uint16_t)at_most(window + sum / CONGESTION_ONE, max);
+    congestion->fraction = (uint16_t)(sum % CONGESTION_ONE | 1);
+    if (congestion->window >= at_most(CONGESTION_SMALL, max))
+        congestion->counting = (uint16_t)(congestion->counting - packets);
+}
+
+bool congestion_shrink(struct congestion *congestion, uint32_t used, uint32_t min)
+{
+    const bool has_just_shrunk = congestion->window == congestion->threshold &&
+                                 congestion->fraction == 0 && congestion->counting != 0;
+    if ((has_just_shrunk && !MUTANT(silence_shrinks_window)) || MUTANT(window_never_shrinks))
+        return false;
+    const uint32_t from = at_most(congestion->window, at_least(used, CONGESTION_SMALL));
+    const uint16_t window = (uint16_t)at_least(from * 7 / 10, at_most(min, congestion->window));
+    TORC_ASSERT(window > 0 && window <= congestion->window);
+    *congestion = (struct congestion){.window = window, .threshold = window, .counting = window};
+    return true;
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A congestion window: how many packets a sender may have in flight so that the switches on its
+ * path keep up. Links, clients and joiners each have one, beside their limits for the receiver.
+ *
+ * A loss or an ECN mark shrinks the window to 70 %, once per round trip. Then it grows by one
+ * packet per round trip, and faster the further it is above the size that it shrank to. A new
+ * window doubles per round trip until it first shrinks. Only a window that was full grows beyond
+ * CONGESTION_SMALL, so an idle sender saves up no burst, and most senders never compute anything.
+ */
+#ifndef LINK_CONGESTION_H
+#define LINK_CONGESTION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "engine/base/assert.h"
+
+/* A smaller window grows by one packet per so many arrivals, and not per round trip. Otherwise many
+ * senders with small windows would lose a large share of their packets. */
+#define CONGESTION_SMALL 32u
+
+struct congestion {
+    uint16_t window;    /* packets */
+    uint16_t fraction;  /* of a further packet, in 1/65,536 */
+    uint16_t threshold; /* packets; a smaller window grows by one per arrival */
+    uint16_t counting;  /* so many further arrivals let the window grow */
+};
+
+/* Returns a window of `first` packets that doubles up to `max`. */
+static inline struct congestion congestion_begin(uint32_t first, uint32_t max)
+{
+    return (struct congestion){.window = (uint16_t)first, .threshold = (uint16_t)max};
+}
+
+/* Call it when a packet has to wait for the window. */
+static inline void congestion_full(struct congestion *congestion)
+{
+    congestion->counting = congestion->window;
+}
+
+/* The slow path of congestion_arrived. */
+void congestion_grow(struct congestion *congestion, uint32_t packets, uint32_t max);
+
+/* Call it for packets that are known to have arrived. The window grows to `max` at most. */
+static inline void congestion_arrived(struct congestion *congestion, uint32_t packets, uint32_t max)
+{
+    if (TORC_UNLIKELY(congestion->counting != 0))
+        congestion_grow(congestion, packets, max);
+}
+
+/*
+ * Shrinks the window, to `min` at least. `used` is how many packets the sender had in flight.
+ * Returns false, and changes nothing, if no packet has arrived since the window last shrank: a peer
+ * that is silent says nothing about the path.
+ */
+bool congestion_shrink(struct congestion *congestion, uint32_t used, uint32_t min);
+
+#endif

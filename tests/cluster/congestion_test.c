@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Clients, links and joiners behind a switch whose ports are slow and have short queues.
+ */
+#include "drivers/net/sim/sim.h"
+#include "engine/node/internal.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+#include "tests/harness/load.h"
+
+#define MS      TALE_MS
+#define CLIENTS 8u
+
+struct outcome {
+    uint64_t ns;
+    uint64_t dropped; /* of 1000 packets */
+    uint64_t marked;
+};
+
+static struct world *behind_switch(uint32_t buffer_bytes, uint32_t mark_bytes)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 3,
+        .partitions = 16,
+        .claim = TORC_CLAIM_SPREAD,
+        .heartbeat_ns = 50 * MS,
+        .lease_ns = 1000 * MS,
+        .receive_packets = 1024,
+        .log_bytes = 32 << 20,
+        .class = {.window = 256, .session_window = 64, .sessions = 16, .kv_blocks = 8192},
+        .port_mbit = 50,
+        .port_buffer_bytes = buffer_bytes,
+        .port_mark_bytes = mark_bytes});
+    assert_true(world_serving(world, 20000 * MS));
+    world_run(world, 200 * MS);
+    return world;
+}
+
+/* Eight clients have 256 puts of 1,000 bytes in flight each. All of them must succeed. */
+static struct outcome write_through(uint32_t buffer_bytes, uint32_t mark_bytes)
+{
+    struct world *world = behind_switch(buffer_bytes, mark_bytes);
+    const uint64_t begun_ns = world_now_ns(world);
+    struct load *load = load_create(world, &(struct load_config){.clients = CLIENTS,
+                                               .keys = 500,
+                                               .value_bytes = 1000,
+                                               .only_puts = true,
+                                               .operations = 2500,
+                                               .in_flight = 256,
+                                               .deadline_ns = 5000 * MS});
+    assert_true(load_run(load, 60000 * MS));
+    const struct net_sim_counters *net = net_sim_counters(world_net(world));
+    const struct outcome outcome = {
+        world_now_ns(world) - begun_ns, 1000 * net->overflowed / net->sent, net->marked};
+    uint64_t longest_ns = 0;
+    size_t count;
+    const struct load_record *record = load_records(load, &count);
+    for (size_t i = 0; i < count; i++)
+        if (record[i].end_ns - record[i].start_ns > longest_ns)
+            longest_ns = record[i].end_ns - record[i].start_ns;
+    print_message("buffer %u, marks from %u: %llu ms, the longest call %llu ms, %llu of 1000 "
+                  "packets dropped\n",
+        buffer_bytes, mark_bytes, outcome.ns / MS, longest_ns / MS,
+        (unsigned long long)outcome.dropped);
+    assert_int_equal(load_counts(load).done, CLIENTS * 2500);
+    load_destroy(load);
+    world_destroy(world);
+    return outcome;
+}
+
+static void short_queues_drop_little_and_keep_the_rate(void **state)
+{
+    (void)state;
+    const struct outcome roomy = write_through(8 << 20, 0);
+    const struct outcome tight = write_through(64 << 10, 0);
+    assert_int_equal(roomy.dropped, 0);
+    assert_in_range(tight.dropped, 1, 19);
+    assert_true(tight.ns * 7 <= roomy.ns * 10);
+}
+
+static void marks_keep_the_queues_short(void **state)
+{
+    (void)state;
+    const struct outcome marking = write_through(256 << 10, 48 << 10);
+    assert_true(marking.marked > 0);
+    assert_int_equal(marking.dropped, 0);
+    assert_true(marking.ns < 6000 * MS); /* the ports alone need 4 s */
+}
+
+static void clients_and_links_slow_down_for_marks_alone(void **state)
+{
+    (void)state;
+    struct world *world = behind_switch(8 << 20, 3000);
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 500,
+                                               .value_bytes = 1000,
+                                               .only_puts = true,
+                                               .operations = 1000,
+                                               .in_flight = 256,
+                                               .deadline_ns = 5000 * MS});
+    assert_true(load_run(load, 60000 * MS));
+    const struct client_counters *client = load_client_counters(load, 0);
+    print_message("congested %llu, timeouts %llu\n", (unsigned long long)client->congested,
+        (unsigned long long)client->timeouts);
+    assert_true(client->congested > client->timeouts + 10);
+    assert_true(WORLD_COUNTER(world, 1, rx_marked) > 0);
+    assert_true(
+        WORLD_COUNTER(world, 1, links_congested) > WORLD_COUNTER(world, 1, links_lost_packets));
+    load_destroy(load);
+    world_destroy(world);
+}
+
+static bool is_whole(struct world *world, void *context)
+{
+    (void)context;
+    return world_whole(world);
+}
+
+static void a_joiner_requests_what_its_port_can_queue(void **state)
+{
+    (void)state;
+    struct world *world = world_create(&(struct world_config){
+        .seed = 1, .nodes = 3, .partitions = 1, .class = {.window = 256, .kv_blocks = 40000}});
+    durable_whole(world);
+    struct load *load = load_create(
+        world, &(struct load_config){
+                   .keys = 3000, .value_bytes = 1000, .every_ns = MS, .deadline_ns = 2000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 3000);
+    world_kill(world, 2);
+    world_run(world, 300 * MS);
+    net_sim_faults(world_net(world),
+        &(struct net_sim_faults){.delay_ns = 5000, .port = {.mbit = 1000, .buffer_bytes = 12000}});
+    world_start(world, 2);
+    assert_true(world_run_until(world, is_whole, NULL, 30000 * MS));
+    const uint64_t dropped = net_sim_counters(world_net(world))->overflowed;
+    print_message("%llu pieces dropped\n", (unsigned long long)dropped);
+    assert_in_range(dropped, 1, 100); /* of 2,500 */
+    load_destroy(load);
+    world_destroy(world);
+}
+
+/* Nine nodes of three workers have blocks of partitions, so a worker has few neighbours. */
+static void neighbours_share_a_workers_credit(void **state)
+{
+    (void)state;
+    struct world *world = world_create(&(struct world_config){
+        .seed = 1, .nodes = 9, .workers = 3, .partitions = 27, .receive_packets = 240});
+    durable_whole(world);
+    world_run(world, 20 * MS);
+    for (unsigned id = 1; id <= 9; id++) {
+        const struct worker *worker = world_node(world, id)->worker[0];
+        const struct chain_set *chains = &worker->vnodes.chains;
+        uint64_t neighbours = 0;
+        for (uint32_t i = 0; i < worker->vnodes_max; i++)
+            for (unsigned to = 0; to < 2 && worker->vnodes.vnode[i].use == VNODE_IN_CHAIN; to++)
+                if (chains->chain[i].link[to] != CHAIN_NO_LINK)
+                    neighbours |= UINT64_C(1) << chains->chain[i].link[to];
+        assert_in_range(__builtin_popcountll(neighbours), 1, 6);
+        assert_int_equal(chains->link[0].credit, 120 / (__builtin_popcountll(neighbours) + 1));
+    }
+    world_destroy(world);
+}
+
+TEST_GROUP(congestion)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(short_queues_drop_little_and_keep_the_rate),
+        cmocka_unit_test(marks_keep_the_queues_short),
+        cmocka_unit_test(clients_and_links_slow_down_for_marks_alone),
+        cmocka_unit_test(a_joiner_requests_what_its_port_can_queue),
+        cmocka_unit_test(neighbours_share_a_workers_credit),
+    };
+    return GROUP_RUN(tests);
+}
