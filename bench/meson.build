@@ -36,6 +36,21 @@ bench_control = executable('bench-control', files('control.c', 'control_cluster.
 test('bench-control', bench_control, args: ['--nodes', '20', '--partitions', '64'], suite: 'bench',
   is_parallel: false, timeout: 60)
 
+# Guards of what a put costs beside instructions. The counts are the same on every machine, and these
+# limits are a twentieth above them. Sanitizers would add system calls, and cannot be traced.
+if get_option('b_sanitize') == 'none'
+  bench_scale = executable('bench-scale', files('scale.c', 'lockstep.c'), c_args: '-D_GNU_SOURCE',
+    include_directories: [include, root], dependencies: engine_dep)
+  test('bench-scale', bench_scale, args: ['--max', '3.4'], suite: ['bench', 'guard'], timeout: 120)
+  bench_syscalls = executable('bench-syscalls', files('syscalls.c', 'lockstep.c'), c_args: '-D_GNU_SOURCE',
+    include_directories: [include, root], dependencies: [host_dep, libtorc_dep, threads])
+  foreach guard : [['1', '14.0', '4.35'], ['16', '1.72', '1.51']]
+    test('bench-syscalls-' + guard[0], bench_syscalls,
+      args: ['--window', guard[0], '--max-calls', guard[1], '--max-packets', guard[2]],
+      suite: ['bench', 'guard'], timeout: 120)
+  endforeach
+endif
+
 # DPDK's own flags name an old -march: ours, given again behind them, wins.
 if get_option('dpdk')
   bench_callgrind = cc.has_header('valgrind/callgrind.h') ? ['-DBENCH_HAVE_CALLGRIND'] : []

@@ -9,11 +9,14 @@ from typing import Any
 
 PROGRAMS = ["tools/torc", "tools/torcd", "tools/torc-redis", "bench/bench-chain", "bench/bench-cluster",
             "bench/bench-control", "bench/bench-disk", "bench/bench-micro", "bench/bench-syncs",
+            "bench/bench-scale", "bench/bench-syscalls",
             "bench/peer-redis-wait", "bench/slow_sync.so"]
 PEERS = ["udp", "disk", "door", "redis", "etcd", "memcached"]
 BATCHES = [1, 8]
 VALUES = [64, 1024]
 SLOW_SYNC_US = 500
+SCALE_PUTS = [1, 4, 16]
+WINDOWS = [1, 16, 256]
 CONTROL_COLUMNS = ["seconds", "packets", "mb", "sent", "sent_mb", "received", "received_mb", "others", "lost",
                    "leader_ms", "longest_ms"]
 
@@ -76,6 +79,11 @@ def parts(quick: bool) -> dict[str, Part]:
         found[f"recovery-{value}"] = script(
             f"bench/restart --value {value} {size(f'--mib {mib}', '--mib 16 --rounds 1')}")
     found["join"] = script(f"bench/join {size('--keys 200000 --joins 2', '--keys 5000 --joins 1')}")
+    for puts in SCALE_PUTS:
+        found[f"scale-{puts}"] = Part(
+            f"build/bench/bench-scale --puts {puts}{size('', ' --nodes 4 --workers 2 --partitions 64')}")
+    for window in WINDOWS:
+        found[f"syscalls-{window}"] = Part(f"build/bench/bench-syscalls --window {window}")
     found["plan"] = Part("build/bench/bench-micro --benchmark_filter=^plan/",
                          f"--benchmark_format=json --benchmark_min_time={size('0.2', '0.001')}", micro_ms)
     found["control"] = Part(

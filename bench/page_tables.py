@@ -5,7 +5,7 @@ import math
 from collections.abc import Callable
 from typing import Any
 
-from page_parts import BATCHES, PEERS, SLOW_SYNC_US, VALUES, Part
+from page_parts import BATCHES, PEERS, SCALE_PUTS, SLOW_SYNC_US, VALUES, WINDOWS, Part
 from peer.table import number
 
 # The parts of bench/instructions, grouped by how their names begin. All others count as "other".
@@ -148,6 +148,21 @@ def join(run: Run) -> str:
             f"({run.commands('join')}).")
 
 
+def scale(run: Run) -> str:
+    kinds = ["packets", "requests", "entries", "others", "replies"]
+    rows = [[str(puts), *(f"{run[f'scale-{puts}'][kind]:.2f}" for kind in kinds),
+             f"{run[f'scale-{puts}']['bytes']:,.0f}"] for puts in SCALE_PUTS]
+    heads = ["Puts per worker and step", "packets per put", *kinds[1:], "bytes on the wire"]
+    return f"{table(heads, rows)}\n\nCommand: {run.commands(f'scale-{SCALE_PUTS[0]}')}."
+
+
+def syscalls(run: Run) -> str:
+    rows = [[str(window), *(f"{run[f'syscalls-{window}'][kind]:.2f}" for kind in ("calls", "packets"))]
+            for window in WINDOWS]
+    heads = ["Puts in flight", "system calls per put", "packets per put"]
+    return f"{table(heads, rows)}\n\nCommand: {run.commands(f'syscalls-{WINDOWS[0]}')}."
+
+
 def plan(run: Run) -> str:
     rows = [[f"{replicas} replicas", *(f"{run['plan'][f'plan/{event}/replicas:{replicas}']:.0f}" for event in PLANS)]
             for replicas in (3, 8)]
@@ -168,6 +183,6 @@ def control(run: Run) -> str:
 
 DOCUMENTS: dict[str, dict[str, Callable[[Run], str]]] = {
     "docs/reference/performance.md": {block.__name__: block for block in (
-        machine, peers, put, instructions, engine, cores, disk, recovery, join, plan, control)},
+        machine, peers, put, instructions, engine, cores, disk, recovery, join, scale, syscalls, plan, control)},
     "README.md": {"headline": headline},
 }

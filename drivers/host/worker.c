@@ -138,22 +138,25 @@ static void idle(struct host_worker *worker, bool busy)
     ring_online();
 }
 
+void host_worker_turn(struct host_worker *worker)
+{
+    const bool busy = worker->steer == NULL ? loop_direct(worker)
+                      : worker->queue       ? loop_shared(worker)
+                                            : loop_guest(worker);
+    ring_quiescent();
+    idle(worker, busy);
+}
+
 static void *worker_main(void *argument)
 {
     struct host_worker *worker = argument;
-    bool (*loop)(struct host_worker *) = worker->steer == NULL ? loop_direct
-                                         : worker->queue       ? loop_shared
-                                                               : loop_guest;
     if (worker->provider->thread_start != NULL)
         worker->provider->thread_start();
     void *crash_stack = host_crash_enter();
     ring_reader_register();
     worker->burst.now_ns = host_now_ns();
-    while (!__atomic_load_n(&worker->stop, __ATOMIC_RELAXED)) {
-        bool busy = loop(worker);
-        ring_quiescent();
-        idle(worker, busy);
-    }
+    while (!__atomic_load_n(&worker->stop, __ATOMIC_RELAXED))
+        host_worker_turn(worker);
     ring_reader_unregister();
     host_crash_leave(crash_stack);
     if (worker->provider->thread_stop != NULL)

@@ -47,6 +47,9 @@ struct host_worker {
     pthread_t thread;
 } __attribute__((aligned(64)));
 
+/* One loop, and the sleep after it. The calling thread must be a registered reader of rings. */
+void host_worker_turn(struct host_worker *worker);
+
 /* Starts the thread, which runs until `stop` is set. 0 or an errno. */
 int host_worker_start(struct host_worker *worker);
 
