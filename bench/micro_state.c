@@ -43,10 +43,11 @@ static void micro_log(struct gbench *bench, int64_t entry_bytes)
 static void micro_session(struct gbench *bench, int64_t sessions)
 {
     struct arena counting = micro_counting();
-    session_create(&counting, STATE_VNODES, (uint32_t)sessions, STATE_WINDOW);
+    const struct session_shape shape = {
+        STATE_VNODES, (uint32_t)sessions, (uint32_t)sessions, STATE_WINDOW};
+    session_create(&counting, shape);
     struct arena arena = micro_arena(&counting);
-    struct session_table *table =
-        session_create(&arena, STATE_VNODES, (uint32_t)sessions, STATE_WINDOW);
+    struct session_table *table = session_create(&arena, shape);
     struct wire_session id[STATE_VNODES];
     for (uint32_t v = 0; v < STATE_VNODES; v++)
         for (int64_t s = 0; s < sessions; s++)

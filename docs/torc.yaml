@@ -21,9 +21,9 @@ cluster:                      # the same on all nodes, with members in the same 
   hash: xxh3                  # default; or sha1: the hash that assigns keys to partitions
   claim: spread               # default; blocks: each node gets neighbouring partitions
   window: 256                 # default; writes of one partition in progress; a power of two
-  sessions: 64                # default; clients that may write to one partition at the same time
+  sessions: 64                # default; clients that may each have several writes to one partition in progress
   session_window: 64          # default; writes of one client to one partition in progress; a power of two
-  session_idle: 60s           # default; a client that is idle for this long loses its session; after 2 s if another client needs one
+  session_idle: 60s           # default; a client that is idle for this long loses its session
   durability: memory          # default; disk: a write is answered when all replicas have synced it
   membership: live            # default; static: no members will be added, so each node reserves memory only for its share
   voters: 3                   # 1, 3, 5 or 7: how many members elect the leader; default: 1, 3 or 5, by the number of members
@@ -47,8 +47,10 @@ memory:
   kv: 64MiB                   # default; for keys and values of this node; may differ between nodes. `torc check`
                               # shows what the node needs altogether
   log: 16MiB                  # default; for each worker: writes that are still in progress
+  sessions: 32MiB             # for clients that write, beyond cluster.sessions; default: enough for 2,700 in each
+                              # partition, but at most 128MiB
   partitions: 0               # default; partitions that this node can hold of buckets with other replicas, hash,
-                              # durability or service than the cluster's, or that evict; each costs about 90 KiB.
+                              # durability or service than the cluster's, or that evict; each costs about 500 KiB.
                               # With a data_dir the node then writes logs, as the section disk says
 
 disk:                         # used with durability: disk

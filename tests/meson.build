@@ -69,6 +69,8 @@ test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.0
 foreach name, options : {'memory': ['--seeds', '10'], 'disk': ['--seeds', '4', '--disk']}
   test('sim-settings-' + name, torc_sim, args: ['--settings', '--minutes', '0.02', '--seed', '1000001', '--seeds', '6'] + (name == 'disk' ? ['--disk'] : []),
        suite: 'sim', timeout: 300)
+  test('sim-crowds-' + name, torc_sim, args: ['--crowds', '--skew', '--minutes', '0.02', '--seed', '1000001', '--seeds', '6'] + (name == 'disk' ? ['--disk'] : []),
+       suite: 'sim', timeout: 300)
   test('sim-upgrades-' + name, files('releases/judged'), args: [torc_sim, '--upgrades', '--minutes', '0.05'] + options,
     suite: 'sim', timeout: 600)
 endforeach

@@ -89,7 +89,7 @@ local structs = {
     raft = { bytes = 24, {16, 4, "from"}, {20, 4, "to"} },
     present = { bytes = 264, {16, 8, "cluster"}, {24, 8, "config_hash"}, {32, 8, "disk"},
         {40, 8, "nonce"}, {48, 8, "echo"}, {56, 8, "epoch"}, {64, 4, "leader"}, {68, 2, "flags"},
-        {70, 2, "lease"}, {72, 2, "workers"}, {74, 2, "packet_bytes"}, {76, 2, "credits"},
+        {70, 2, "lease"}, {72, 2, "workers"}, {74, 2, "packet_bytes"}, {76, 2, "sessions"},
         {78, 2, "version_max"}, {80, 32, "name"}, {112, 4, "slots"}, {116, 4, "kv_blocks"},
         {120, 4, "kv_fullest"}, {124, 2, "level"}, {128, 8, "kv_used"}, {136, 112, "service"},
         {248, 4, "generation"}, {256, 8, "totals"} },

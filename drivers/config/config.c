@@ -101,6 +101,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
     node->kv_vnodes = config_worker_vnodes(config->kv_vnodes, workers);
     node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
         .slots = config->slots,
+        .sessions = config->sessions,
         .kv_blocks = ((config->kv_vnodes + workers - 1) / workers + 1) * config->kv_blocks,
         .heartbeat_ns = cluster->heartbeat_ns,
         .lease_ns = cluster->lease_ns,

@@ -94,6 +94,7 @@ struct host_config {
     struct host_tls tls;
     uint64_t kv_bytes;        /* of the whole node */
     uint64_t log_bytes;       /* of one worker */
+    uint64_t sessions_bytes;  /* for sessions beyond cluster.sessions; 0: the default */
     uint64_t more_partitions; /* of other classes than the first, that this node may hold */
     struct host_disk disk;
     char driver_name[HOST_DRIVER_NAME_BYTES];
@@ -112,6 +113,7 @@ struct host_config {
     uint32_t kv_blocks;   /* first quota of one vnode */
     uint32_t kv_vnodes;   /* of this node that memory.kv is enough for under it */
     uint32_t slots;       /* for vnodes, of each worker */
+    uint16_t sessions;    /* that each vnode has memory for */
 };
 
 /* True if the node writes logs of partitions. Buckets with durability `disk` may be created in any

@@ -10,6 +10,7 @@
 #include "engine/kv/kv.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/replication/log.h"
+#include "engine/replication/session/session.h"
 
 #define PATH_BYTES             64u
 #define HOST_DISK_SEGMENTS_MIN 8u
@@ -20,6 +21,9 @@
 #define HOST_HEARTBEAT_MAX_NS  1000000000u
 #define HOST_VNODES_SPARE      4u
 #define HOST_MEMBERS_FEW       10u
+#define SESSION_PLACES_DEFAULT 4096u /* for 2,700 sessions */
+#define SESSION_PLACES_MAX     65536u
+#define SESSION_BYTES_DEFAULT  (UINT64_C(128) << 20)
 #define KV_BLOCKS_MIN          128u              /* of a vnode; less is a mistake in the unit */
 #define KV_BLOCKS_MAX          (UINT32_MAX - 2u) /* of a worker: its store numbers them by 32 bits */
 
@@ -201,6 +205,35 @@ static void derive_slots(struct host_config *config)
     config->slots = config_worker_vnodes(vnodes, config->member[config->self].workers);
 }
 
+/* Returns the bytes that this node needs for so many sessions in each vnode. */
+static uint64_t session_bytes(const struct host_config *config, uint32_t sessions)
+{
+    struct arena counting = {0};
+    (void)session_create(&counting, (struct session_shape){.vnodes = config->slots,
+                                        .sessions = sessions + SESSION_OPENS_MAX,
+                                        .windows = (uint32_t)config->cluster.sessions,
+                                        .window = (uint32_t)config->cluster.session_window});
+    return (uint64_t)counting.used * config->member[config->self].workers;
+}
+
+/* Sets the sessions of a vnode: those of the largest table that memory.sessions pays for. */
+static void derive_sessions(struct host_config *config)
+{
+    const bool is_set = config->sessions_bytes != 0;
+    const uint32_t least = (uint32_t)config->cluster.sessions;
+    const uint64_t bytes =
+        session_bytes(config, least) + (is_set ? config->sessions_bytes : SESSION_BYTES_DEFAULT);
+    config->sessions = (uint16_t)least;
+    for (uint32_t places = is_set ? SESSION_PLACES_MAX : SESSION_PLACES_DEFAULT;
+         session_fitting(places) > least + SESSION_OPENS_MAX; places /= 2) {
+        const uint32_t sessions = session_fitting(places) - SESSION_OPENS_MAX;
+        if (session_bytes(config, sessions) <= bytes) {
+            config->sessions = (uint16_t)sessions;
+            return;
+        }
+    }
+}
+
 /*
  * The quota with which a cluster begins: memory.kv for all partitions, and one that moves. It does
  * not depend on who the members are, so that members with the same memory.kv have their keys in the
@@ -289,5 +322,6 @@ int config_check(struct host_config *config, const struct config_report *report)
         config->cluster.durability == RING_DURABILITY_MEMORY)
         config->data_dir[0] = 0;
     derive_slots(config);
+    derive_sessions(config);
     return derive_quota(config, report);
 }

@@ -84,6 +84,7 @@ static const struct config_field member_fields[] = {
 static const struct config_field memory_fields[] = {
     {"kv", AT(kv_bytes), CONFIG_SIZE, MIB, 16 * TIB, NULL, "64MiB"},
     {"log", AT(log_bytes), CONFIG_SIZE, MIB, TIB, NULL, "16MiB"},
+    {"sessions", AT(sessions_bytes), CONFIG_SIZE, MIB, TIB, NULL, ""},
     {"partitions", AT(more_partitions), CONFIG_NUMBER, 0, TORC_PARTITIONS_MAX, NULL, "0"},
     {0},
 };

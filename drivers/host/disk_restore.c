@@ -56,8 +56,9 @@ static int restore_refused(const struct restore *restore, int error)
     }
     const char *what =
         error == -TORC_ECONFIG  ? disk_head_text(report->fault.head)
-        : error == -TORC_ENOMEM ? "holds more than fits into memory: set memory.kv back to its "
-                                  "former value, and memory.log to twice its former value"
+        : error == -TORC_ENOMEM ? "holds more than fits into memory: set memory.kv and "
+                                  "memory.sessions back to their former values, and memory.log to "
+                                  "twice its former value"
         : report->partition > 0
             ? partitions
             : "contains records that this release does not know: use the release that wrote them";

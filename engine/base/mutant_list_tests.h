@@ -15,6 +15,20 @@
     X(busy_silent, "a node that has no room says nothing")                                         \
     X(reply_incarnation_unchecked, "clients believe answers of nodes' former lives")               \
     X(resent_in_new_session, "what was sent in a lost session is sent again in the next")          \
+    /* sessions that grow */                                                                       \
+    X(appended_without_window, "a head appends a request for whose answer it has no window")       \
+    X(window_taken_in_use, "a session loses its window while its client awaits several answers")   \
+    X(window_kept_for_log, "a head defers an entry for a window that other members lend")          \
+    X(window_loses_result, "a session that gets or loses a window forgets its last result")        \
+    X(window_loses_mark, "a session that gets a window takes a deferred request for appended")     \
+    X(deferred_stays_in_flight, "a head drops the repetitions of a request that was deferred")     \
+    X(large_write_keeps_header, "a large write asks for a window after it has become the oldest")  \
+    X(sessions_by_memory, "each member opens as many sessions as it has memory for")               \
+    X(up_before_sessions, "a member is up although it lacks memory for the limit of sessions")     \
+    X(sessions_never_shrink, "a head keeps more sessions than a member has memory for")            \
+    X(joiner_gets_any_sessions, "a tail feeds a joiner that lacks memory for its sessions")        \
+    X(session_ended_early, "a session that its client may still use ends for another client")      \
+    X(full_sessions_awaited, "a client beyond the limit of sessions waits until its deadline")     \
     /* what writes answer */                                                                       \
     X(result_forgotten, "a repeated request is answered without its result")                       \
     X(kv_delete_blind, "a key is deleted whatever its version is")                                 \

@@ -452,6 +452,8 @@ bool client_large_awaits_window(struct client_core *core, struct client_request 
 void client_large_timeout(struct client_core *core, struct client_request *request);
 void client_pump(struct client_core *core);
 void client_put_fragments_start(struct client_core *core, struct client_large *large);
+/* Writes the header again. After BUSY, the client may await fewer answers and need no window. */
+void client_put_fragments_sign(struct client_core *core, struct client_large *large);
 void client_put_fragments_pump(struct client_core *core, struct client_large *large);
 void client_put_fragments_probe(struct client_core *core, struct client_large *large);
 /* The fragments under way are longer than packets may be now: all go out again, shorter. */

@@ -6,7 +6,7 @@
  *   request   header | expiry, if it has one | key | value ......................
  *   fragments     |  0   |  1  |  2  | ...  large->fragment_bytes each, the last one shorter
  *
- * The request is signed once, so the fragments of all retries fit together. If the head has all
+ * Retries differ at most in the header, so their fragments fit together. If the head has all
  * fragments and no answer comes, or if it has no buffer, only the first fragment is sent until the
  * head reports what it has. It may have answered already, or have dropped the fragments.
  */
@@ -44,7 +44,7 @@ static uint32_t fragment_bytes(const struct client_core *core)
     return capacity < WIRE_FRAGMENT_BYTES ? capacity : WIRE_FRAGMENT_BYTES;
 }
 
-void client_put_fragments_start(struct client_core *core, struct client_large *large)
+void client_put_fragments_sign(struct client_core *core, struct client_large *large)
 {
     const struct client_request *request = &core->requests[large->request];
     client_wire_write(
@@ -56,6 +56,11 @@ void client_put_fragments_start(struct client_core *core, struct client_large *l
     for (unsigned i = 1; i < SPANS; i++)
         crc = wire_crc(crc, span[i].at, span[i].bytes);
     large->header.crc = crc;
+}
+
+void client_put_fragments_start(struct client_core *core, struct client_large *large)
+{
+    client_put_fragments_sign(core, large);
     large->total = large->header.length;
     large->probing = false;
     large->fragment_bytes = fragment_bytes(core);

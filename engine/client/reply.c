@@ -54,6 +54,9 @@ static void later(
     request->hint = (uint8_t)reply->status;
     if (request->large != CLIENT_NO_LARGE && core->large[request->large].active) {
         struct client_large *large = &core->large[request->large];
+        if (!client_is_read(request) && large->header.awaited_behind != 0 &&
+            !MUTANT(large_write_keeps_header))
+            client_put_fragments_sign(core, large);
         client_large_want_again(core, large, large->fragments, 0);
     }
     client_delay(core, request, (uint64_t)reply->delay_us * 1000);

@@ -226,7 +226,10 @@ static void not_opened(
     const enum client_advice advice = client_advice_on(reply->status);
     if (reply->status == TORC_STATUS_SESSIONS_FULL)
         session->full_ns = core->now_ns;
-    if (advice == CLIENT_GIVE_UP) {
+    const bool is_final = reply->status == TORC_STATUS_SESSIONS_FULL &&
+                          reply->delay_us >= WIRE_SESSIONS_FINAL_US &&
+                          !MUTANT(full_sessions_awaited);
+    if (advice == CLIENT_GIVE_UP || is_final) {
         refuse_all(core, session, (enum torc_status)reply->status);
         return;
     }

@@ -35,6 +35,9 @@ static const struct layout {
     [COMMAND_LEVEL] = {.bytes = sizeof(struct command_raise)},
     [COMMAND_CLOCK] = {.bytes = sizeof(struct command_clock)},
     [COMMAND_QUOTA] = {.bytes = sizeof(struct command_quota)},
+    [COMMAND_QUOTAS] = {sizeof(struct command_quotas), sizeof(struct command_own_quota), 1,
+        COMMAND_QUOTAS_MAX},
+    [COMMAND_SESSIONS] = {.bytes = sizeof(struct command_sessions)},
 };
 
 struct command_head command_head(enum command_type type, unsigned count)
@@ -93,6 +96,19 @@ static bool settings_sound(const struct command_settings *command)
            command->on_loss <= COMMAND_LOSS_EMPTY && command->reserved == 0;
 }
 
+static bool quotas_sound(const struct command_quotas *command)
+{
+    bool sound = true;
+    for (size_t i = 0; i < command->head.count; i++)
+        sound &= command->chain[i].capped <= 1;
+    return sound;
+}
+
+static bool sessions_sound(const struct command_sessions *command)
+{
+    return is_zero(command->reserved, sizeof command->reserved);
+}
+
 bool command_sound(const void *bytes, size_t count)
 {
     const struct command_head *head = bytes;
@@ -131,6 +147,10 @@ bool command_sound(const void *bytes, size_t count)
                2 * (uint64_t)WIRE_TRANSFERS_RESUME;
     case COMMAND_CLOCK:
         return wire_day_offset_is_sane(((const struct command_clock *)bytes)->day_offset_ms);
+    case COMMAND_QUOTAS:
+        return quotas_sound(bytes);
+    case COMMAND_SESSIONS:
+        return sessions_sound(bytes);
     case COMMAND_ISOLATE:
         return ((const struct command_isolate *)bytes)->on <= 1;
     case COMMAND_REASON:
@@ -167,6 +187,9 @@ uint16_t command_level(const void *command)
         return ((const struct command_raise *)command)->level;
     case COMMAND_CLOCK:
         return LEVEL_TIME_OFFSET;
+    case COMMAND_QUOTAS:
+    case COMMAND_SESSIONS:
+        return LEVEL_OWN_QUOTAS;
     default:
         return 0;
     }

@@ -47,6 +47,8 @@ enum command_type {
     /* Reserved: 20, a log that begins behind a number. */
     COMMAND_QUOTA = 21,    /* how much a vnode may hold */
     COMMAND_CLOCK = 24,    /* the time of day has another offset from the cluster time */
+    COMMAND_QUOTAS = 28,   /* chains get quotas of their own, or that of their class again */
+    COMMAND_SESSIONS = 29, /* how many sessions a vnode may have */
     COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
 };
 
@@ -252,6 +254,28 @@ struct COMMAND_PACKED command_quota {
     uint32_t kv_blocks; /* that each vnode of the class may hold; not 0 */
 };
 static_assert(sizeof(struct command_quota) == 16, "quota");
+
+struct COMMAND_PACKED command_own_quota {
+    uint32_t partition; /* class << 16, and its number */
+    uint32_t kv_blocks; /* 0: the quota of its class */
+    uint8_t capped;     /* 1: STATE_CHAIN_CAPPED; else 0 */
+};
+#define COMMAND_QUOTAS_MAX 100u
+struct COMMAND_PACKED command_quotas {
+    struct command_head head; /* its count: of chains */
+    struct command_own_quota chain[];
+};
+static_assert(
+    sizeof(struct command_quotas) + COMMAND_QUOTAS_MAX * sizeof(struct command_own_quota) <=
+        COMMAND_BYTES,
+    "quotas");
+
+struct COMMAND_PACKED command_sessions {
+    struct command_head head;
+    uint16_t sessions_max;
+    uint8_t reserved[6];
+};
+static_assert(sizeof(struct command_sessions) == 16, "sessions");
 
 struct COMMAND_PACKED command_transfers {
     struct command_head head;

@@ -123,18 +123,6 @@ static void tune_apply(
     state->class[0].min_members = tune->min_members;
 }
 
-static void quota_apply(
-    struct state *state, const struct command_quota *quota, struct state_result *result)
-{
-    if (quota->class_number >= state->classes || quota->kv_blocks == 0) {
-        state_refuse(result, TORC_STATUS_INVALID, "no class has that number, or the quota is 0");
-        return;
-    }
-    struct ring_class *class = &state->class[quota->class_number];
-    result->ring = class->kv_blocks != quota->kv_blocks;
-    class->kv_blocks = quota->kv_blocks;
-}
-
 /* ---- apply ---- */
 
 static void dispatch(struct state *state, const void *command, struct state_result *result)
@@ -188,7 +176,13 @@ static void dispatch(struct state *state, const void *command, struct state_resu
         state_apply_class(state, command, result);
         break;
     case COMMAND_QUOTA:
-        quota_apply(state, command, result);
+        state_apply_quota(state, command, result);
+        break;
+    case COMMAND_QUOTAS:
+        state_apply_quotas(state, command, result);
+        break;
+    case COMMAND_SESSIONS:
+        state_apply_sessions(state, command, result);
         break;
     case COMMAND_SETTINGS:
         state_apply_settings(state, command, result);

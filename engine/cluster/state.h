@@ -13,6 +13,7 @@
  *   state_plan.c     changes of members that are staged, and committed together
  *   state_transfers.c  limits on transfers
  *   state_level.c    the level
+ *   state_quotas.c   quotas of classes and chains, and the limit of sessions
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
@@ -62,6 +63,9 @@ struct state_member {
 #define STATE_CHAIN_RESET 1u /* lost data is given up, by an operator or by on_loss */
 #define STATE_CHAIN_SHORT                                                                          \
     2u /* a full member came back without its disk while all others were gone */
+#define STATE_CHAIN_CAPPED                                                                         \
+    4u /* the leader found no memory for a write, so such writes are FULL                          \
+        */
 
 struct state_chain {
     uint64_t epoch; /* chain epoch */
@@ -73,6 +77,7 @@ struct state_chain {
     uint16_t restarted; /* bit i: the full member at position i is another incarnation now, and
                            serves nothing here; it may have kept its log (durability: disk) */
     uint16_t lost;      /* slot of the last full member of a chain without one, or STATE_NO_SLOT */
+    uint32_t quota;     /* its own, in blocks: lower or higher than its class's; 0: that one */
 };
 
 /* Limits on transfers, as in struct wire_transfer_limits. Each is 1 + what an operator set; 0: the
@@ -107,6 +112,8 @@ struct state {
     uint16_t bucket_next; /* id of the next one that is made */
     uint32_t committed;   /* number of the plan that was committed last; 0: none was */
     struct state_transfers transfers;
+    uint16_t
+        sessions_max; /* that every member that is up has memory for in a vnode; 0: not known */
     uint64_t settings_epoch; /* in which a class last entered a stage (rule 17); 0: none has */
     int64_t day_offset_ms;   /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
@@ -229,6 +236,13 @@ static inline uint32_t state_raft_id(uint64_t disk)
 static inline struct ring_replica *state_replicas(const struct state *state, uint32_t place)
 {
     return &state->replica[(size_t)place * state->stride];
+}
+
+/* The quota that the chain's vnodes are to have, in blocks. */
+static inline uint32_t state_quota(const struct state *state, uint32_t place)
+{
+    const uint32_t own = state->chain[place].quota;
+    return own != 0 ? own : state_class_of(state, place)->kv_blocks;
 }
 
 /* The slot of the chain's joiner, or STATE_NO_SLOT. */

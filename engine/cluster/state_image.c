@@ -90,6 +90,7 @@ static struct image_head head_of(const struct state *state)
         .classes = state->classes,
         .buckets = state->buckets,
         .level = state->level,
+        .sessions_max = state->sessions_max,
         .form = form_of(state),
         .has_accounts = version_of(state) == IMAGE_LONG && state->accounts.changes != 0};
 }
@@ -128,7 +129,8 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
         .leaver = chain->leaver,
         .flags = chain->flags,
         .lost = chain->lost,
-        .restarted = chain->restarted};
+        .restarted = chain->restarted,
+        .quota = chain->quota};
     memcpy(out, &record, sizes.chain);
     for (unsigned i = 0; i < chain_capacity(class); i++) {
         struct image_replica replica = {0};

@@ -38,7 +38,8 @@ struct COMMAND_PACKED image_head {
     struct command_form form; /* the shape, and what the first class began with */
     /* Only in version 4. */
     uint8_t has_accounts;
-    uint8_t unused[55];
+    uint16_t sessions_max;
+    uint8_t unused[53];
     uint64_t settings_epoch;
 };
 
@@ -85,7 +86,8 @@ struct COMMAND_PACKED image_chain {
     uint16_t lost;
     uint16_t restarted;
     /* Only in version 4. */
-    uint8_t unused[16];
+    uint32_t quota;
+    uint8_t unused[12];
     /* struct image_replica[N + 2] of its class */
 };
 

@@ -201,7 +201,8 @@ static struct state_chain read_chain(struct image_sizes sizes, const struct ring
         .leaver = record.leaver,
         .flags = record.flags,
         .lost = record.lost,
-        .restarted = record.restarted};
+        .restarted = record.restarted,
+        .quota = record.quota};
 }
 
 /* Reads classes and buckets. Call after state_shape_set. */
@@ -279,6 +280,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state_accounts_read(state, image.accounts, image.accounts_bytes);
     state->claimed = head->claimed != 0;
     state->level = head->level;
+    state->sessions_max = head->sessions_max;
     state->slots = head->slots;
     state->epoch = head->epoch;
     state->changes = head->changes;

@@ -67,6 +67,12 @@ void state_apply_plan(
     struct state *state, const struct command_member *plan, struct state_result *result);
 void state_apply_transfers(
     struct state *state, const struct command_transfers *command, struct state_result *result);
+void state_apply_quota(
+    struct state *state, const struct command_quota *command, struct state_result *result);
+void state_apply_quotas(
+    struct state *state, const struct command_quotas *command, struct state_result *result);
+void state_apply_sessions(
+    struct state *state, const struct command_sessions *command, struct state_result *result);
 void state_apply_level(
     struct state *state, const struct command_raise *command, struct state_result *result);
 void state_apply_steps(

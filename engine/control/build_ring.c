@@ -40,9 +40,11 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
         .begun = chain->begun,
         .length = state_halted(state, partition) ? 0 : chain->length,
         .joined = chain->joined,
-        .leaver = chain->leaver};
+        .leaver = chain->leaver,
+        .flags = (chain->flags & STATE_CHAIN_CAPPED) != 0 ? RING_CHAIN_CAPPED : 0,
+        .quota = chain->quota};
     if (out.length == 0)
-        out.flags = RING_CHAIN_WAITING;
+        out.flags |= RING_CHAIN_WAITING;
     memcpy(out.replica, state_replicas(state, partition),
         sizeof *out.replica * (out.length + out.joined));
     return out;
@@ -65,6 +67,7 @@ struct ring *build_ring(struct membership *m, void *memory)
         .bucket = state->bucket,
         .buckets = state->buckets,
         .level = state->level,
+        .sessions_max = state->sessions_max,
         .accounts = state->accounts};
     const char *why = NULL;
     TORC_ASSERT(state->claimed && state->epoch > m->ring.published);

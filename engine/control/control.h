@@ -75,7 +75,6 @@ struct control_config {
     uint64_t config_hash;
     uint32_t fixed_hash;
     uint32_t packet_bytes;
-    uint32_t credits;
     uint64_t present_interval_ns;
     const struct membership_config *membership; /* copied */
     const char *first_service;                  /* name of the one that has the keys of class 0 */

@@ -48,6 +48,7 @@ struct membership_config {
     /* Of this node; 0: not reported, and the quota of vnodes stays as the cluster was formed. */
     uint32_t slots;         /* vnodes that each worker has memory for */
     uint32_t kv_blocks;     /* blocks that each worker has for keys and values */
+    uint16_t sessions;      /* that each vnode has memory for; 0: those of the class, for good */
     uint64_t heartbeat_ns;  /* 0: 1 ms */
     uint64_t lease_ns;      /* 0: 10 ms; at most LEASE_NS_MAX */
     uint64_t suspect_ns;    /* 0: 4 heartbeats; silent for so long, a member may be down */

@@ -132,7 +132,6 @@ static struct control_config node_control_config(const struct node_config *confi
         .config_hash = config->config_hash,
         .fixed_hash = config->fixed_hash,
         .packet_bytes = config->packet_bytes,
-        .credits = config->receive_packets / 2,
         .present_interval_ns = config->present_interval_ns,
         .membership = &config->membership,
         .logs = node_keeps_logs(config),

@@ -95,6 +95,17 @@ static void worker_services(struct services *services, struct arena *arena,
         &service_config);
 }
 
+static struct session_shape worker_sessions(const struct node_config *config, uint32_t vnodes)
+{
+    const struct ring_class *class = &config->plan->class[0];
+    const uint32_t reported = config->membership.sessions;
+    const uint32_t sessions = reported > class->sessions ? reported : class->sessions;
+    return (struct session_shape){.vnodes = vnodes,
+        .sessions = sessions + (reported != 0 ? SESSION_OPENS_MAX : 0),
+        .windows = class->sessions,
+        .window = class->session_window};
+}
+
 /* Takes all of a worker's memory from the arena, and adds the bytes of each kind to *size. */
 static struct worker *worker_take(struct arena *arena, const struct node_config *config,
     uint16_t number, struct worker_sizes *size)
@@ -129,7 +140,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
     size->log += worker_cut(arena, &mark);
-    w->vnodes.sessions = session_create(arena, vnodes, class->sessions, class->session_window);
+    w->vnodes.sessions = session_create(arena, worker_sessions(config, vnodes));
     size->sessions += worker_cut(arena, &mark);
     worker_services(&w->vnodes.services, arena, config, vnodes);
     size->service += worker_cut(arena, &mark);

@@ -23,7 +23,7 @@ static inline __attribute__((always_inline)) bool apply_in_place(struct vnode_se
     const struct wire_request *request = &entry->request;
     struct session_table *sessions = set->sessions;
     struct session *session = session_find_from(sessions, chain->vnode, home, &request->session);
-    if (TORC_UNLIKELY(session == NULL || !session_is_next(sessions, session, request)))
+    if (TORC_UNLIKELY(session == NULL || !session_is_next(session, request)))
         return false;
     const struct torc_command command =
         vnode_command(request, entry->hash, entry->sequence + chain->ahead, wire_entry_time(entry));

@@ -54,6 +54,11 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
         COUNT(set->counters->applied_twice_avoided);
         return;
     }
+    if (verdict == SESSION_NO_WINDOW) {
+        session_deferred(set->sessions, session, request->number);
+        *answer = (struct torc_answer){.status = TORC_STATUS_BUSY};
+        return;
+    }
     if (verdict != SESSION_NEW && verdict != SESSION_ANSWERED) {
         *answer = (struct torc_answer){
             .status =
@@ -85,7 +90,7 @@ static __attribute__((noinline)) void vnode_apply_own(
     case WIRE_OP_SESSION_OPEN:
         session = wire_no_session(request->session.number);
         answer.status = session_open(set->sessions, vnode, session_epoch(entry),
-            session_number(entry), session_opener(request), &session);
+            session_number(entry), session_opener_of_entry(entry), &session);
         answer.version = request->argument; /* the nonce, by which the client knows the answer */
         break;
     case WIRE_OP_SESSION_CLOSE:

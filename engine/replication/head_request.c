@@ -78,8 +78,11 @@ void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_reques
             set, caller, TORC_STATUS_NO_SPACE, nonce_of(request), 100 * VNODE_BUSY_DELAY_US);
         return;
     }
-    if (request->operation >= WIRE_OP_PUT)
-        session_in_flight(set->sessions, vnode, request);
+    if (request->operation >= WIRE_OP_PUT && !session_in_flight(set->sessions, vnode, request)) {
+        COUNT(set->counters->busy_sessions);
+        head_busy(set, request, caller);
+        return;
+    }
     head_create_rare(set, vnode, request, caller->address, hash, position);
 }
 

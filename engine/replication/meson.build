@@ -13,4 +13,5 @@ engine_sources += files('operations/backup_versions.c',
 engine_sources += files('send/datagram.c', 'send/outbox.c', 'send/pending.c', 'send/reply.c', 'send/send.c',
   'send/send_rare.c')
 engine_sources += files('session/head_sessions.c', 'session/session.c', 'session/session_apply.c',
-  'session/session_head.c', 'session/session_restore.c', 'session/session_snapshot.c')
+  'session/session_head.c', 'session/session_restore.c', 'session/session_snapshot.c',
+  'session/session_window.c')

@@ -72,6 +72,10 @@ struct vnode {
     uint16_t cleared;          /* bucket that was cleared last; 0: none */
     uint16_t clearing;         /* bucket that is being cleared */
     uint64_t cleared_at;       /* number of the last CLEAR entry for `cleared` */
+    /* limits_need.c */
+    uint32_t needs;    /* the quota under which the recent writes would have fitted; 0: all did */
+    uint64_t needs_ns; /* when the last one did not */
+    uint64_t waits_ns; /* when the first one did not, under the present quota */
 };
 
 /* What a snapshot is for. */
@@ -199,6 +203,7 @@ struct vnode_set {
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
     bool out_of_memory;   /* for a snapshot, although all quotas fit: some vnode exceeds its own */
+    bool lends;           /* this node reports its memory, so the leader answers what vnodes need */
     uint64_t unreserved;  /* blocks beyond all quotas: vnode_limits_admit_new */
     uint64_t join_ns;     /* when the next joiner, or the digest, does something */
     uint64_t join_serial, snapshot_id;
@@ -366,6 +371,9 @@ bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks);
 /* True if the worker has memory for all its vnodes under the quotas of the ring. Vnodes that are
  * being cleared do not count. */
 bool vnode_limits_all_fit(const struct vnode_set *set);
+
+/* For a head: the blocks that the members of its chain may use, whatever its log has. */
+uint32_t vnode_limits_holds(const struct vnode_set *set, uint32_t vnode);
 
 /* Puts the quota of a recovered vnode in force again, after vnode_limits_rest. */
 void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);

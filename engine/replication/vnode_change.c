@@ -83,19 +83,21 @@ static void vnode_end_epoch(struct vnode_set *set, uint32_t vnode, const struct 
 
 /*
  * Tells a head's sessions which requests are in flight: the uncommitted end of its log. This misses
- * sessions that are not open yet. A retry in one of them makes a second entry, which is not
- * applied.
+ * sessions that are not open yet or find no window. A retry in one of them makes a second entry,
+ * which is not applied.
  */
 static void vnode_fill_in_flight(struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;
+    if (!chain_is_head(&set->chains.chain[vnode]))
+        return;
     session_forget_in_flight(set->sessions, vnode);
-    if (!chain_is_head(&set->chains.chain[vnode]) || MUTANT(in_flight_forgotten))
+    if (MUTANT(in_flight_forgotten))
         return;
     for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_request *request = &log_entry(log, vnode, i)->request;
         if (request->operation >= WIRE_OP_PUT)
-            session_in_flight(set->sessions, vnode, request);
+            (void)session_in_flight(set->sessions, vnode, request);
     }
 }
 

@@ -257,6 +257,8 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode);
 /* True if an entry that is not applied yet may evict a key. */
 bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
+/* True if this is a head that may append entries which change how much memory the vnode needs. */
+bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
 /* The head appends a LIMITS entry if its ring wants another quota. */
 void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
 
@@ -364,5 +366,13 @@ void vnode_append_own(struct vnode_set *set, uint32_t vnode, struct wire_request
  * log takes the entry. True if it did.
  */
 bool vnode_close_idle(struct vnode_set *set, uint32_t vnode, uint64_t idle_ns);
+/* The head ends sessions, used or not, while the vnode has more than the ring allows. */
+void vnode_sessions_shrink(struct vnode_set *set, uint32_t vnode);
+/* For a tail: true if its joiner has memory for the sessions of each state since that entry, which
+ * the log must have. */
+bool vnode_sessions_fit_since(const struct vnode_set *set, uint32_t vnode, uint64_t number);
+/* True if there is memory for the session that a replayed entry may open. */
+bool vnode_sessions_replay(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 
 #endif

@@ -117,7 +117,7 @@ static void write_partition(
         .length = ring->chain_length[place],
         .joined = ring->joined[place],
         .leaver = ring->leaver[place],
-        .flags = ring->chain_flags[place]};
+        .flags = ring->chain_flags[place] & RING_CHAIN_WAITING};
     memcpy(out, &record, sizeof record);
     out += sizeof record;
     for (size_t i = 0; i < image_replicas(class); i++) {

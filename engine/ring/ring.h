@@ -51,6 +51,7 @@ static inline bool ring_member_serves(uint16_t state)
 enum ring_chain_flag {
     RING_CHAIN_WAITING =
         1, /* all full members are down; it waits for one that kept its log, or for an operator */
+    RING_CHAIN_CAPPED = 2, /* its quota cannot rise now */
 };
 
 /* What becomes of a chain all of whose full members lost their memory. */
@@ -85,12 +86,12 @@ struct ring_replica {
 /* The settings of a class, equal on every node and known to clients. All classes have the limits of
  * sessions and logs of class 0, which every cluster has. */
 struct ring_class {
-    uint16_t number;          /* its row in ring.class */
-    uint16_t session_window;  /* unanswered requests of one session; a power of 2 */
-    uint16_t sessions;        /* open sessions of one vnode */
-    uint16_t window;          /* entries of one vnode that may be uncommitted; a power of 2 */
-    uint32_t kv_blocks;       /* memory quota of one vnode, in blocks of the kv service */
-    uint32_t kv_first;        /* the quota when the cluster formed; 0: unknown, as to clients */
+    uint16_t number;         /* its row in ring.class */
+    uint16_t session_window; /* unanswered requests of one session; a power of 2 */
+    uint16_t sessions;  /* windows of one vnode, and its sessions unless ring_sessions differs */
+    uint16_t window;    /* entries of one vnode that may be uncommitted; a power of 2 */
+    uint32_t kv_blocks; /* memory quota of one vnode, in blocks of the kv service */
+    uint32_t kv_first;  /* the quota when the cluster formed; 0: unknown, as to clients */
     uint32_t session_idle_ms; /* a session unused for this long is ended by the head */
     uint16_t min_members;     /* shorter chains refuse writes; 0 counts as 1 */
     uint8_t on_loss;          /* enum ring_on_loss */
@@ -160,6 +161,7 @@ struct ring_spec {
     const struct ring_bucket *bucket; /* [buckets] by rising id; NULL: bucket 0 alone */
     uint16_t buckets;                 /* 0 counts as 1 */
     uint16_t level;                   /* engine/wire/level.h */
+    uint16_t sessions_max;            /* as in struct ring */
     struct account_table accounts;
 };
 
@@ -194,6 +196,9 @@ struct ring {
     uint16_t buckets;
     uint16_t buckets_gone; /* of these, how many were removed */
     uint16_t level; /* the cluster's (engine/wire/level.h); a client may see one above LEVEL_MAX */
+    /* A ring read from an image has 0 in these two. */
+    uint16_t sessions_max; /* that every member has memory for in each vnode; 0: not known */
+    uint32_t *quota;       /* [partitions] the chain's own quota in blocks; 0: that of its class */
     struct ring_class class[RING_CLASSES_MAX];
     struct account_table accounts; /* none in a ring read from an image */
 };
@@ -224,6 +229,19 @@ static inline const struct ring_class *ring_class_of(const struct ring *ring, ui
     while (place - row->first >= row->partitions)
         row++;
     return row;
+}
+
+/* The quota that the vnodes at that place are to have, in blocks. */
+static inline uint32_t ring_quota(const struct ring *ring, uint32_t place)
+{
+    return ring->quota[place] != 0 ? ring->quota[place] : ring_class_of(ring, place)->kv_blocks;
+}
+
+/* The number of sessions that a vnode may have. */
+static inline uint32_t ring_sessions(const struct ring *ring)
+{
+    const uint16_t windows = ring->class[0].sessions;
+    return ring->sessions_max > windows ? ring->sessions_max : windows;
 }
 
 /* How packets, disks and people call the partition at a place. */
@@ -358,6 +376,7 @@ struct ring_chain_spec {
     uint8_t joined; /* 1: replica[length] is a joiner */
     uint8_t leaver; /* 1 + position of the leaver, a full member; 0: none */
     uint8_t flags;  /* enum ring_chain_flag */
+    uint32_t quota; /* its own; 0: that of its class */
     struct ring_replica replica[TORC_REPLICAS_MAX + 2];
 };
 

@@ -27,6 +27,7 @@ static void shape_cut(const struct ring_shape *shape, struct arena *arena, struc
     ring->leaver = ARENA_ARRAY(arena, uint8_t, partitions);
     ring->chain_flags = ARENA_ARRAY(arena, uint8_t, partitions);
     ring->chain_begun = ARENA_ARRAY(arena, uint64_t, partitions);
+    ring->quota = ARENA_ARRAY(arena, uint32_t, partitions);
     ring->member = ARENA_ARRAY(arena, struct ring_member, shape->members);
     ring->by_id = ARENA_ARRAY(arena, uint16_t, 1u << ring->by_id_bits);
     ring->owner = ARENA_ARRAY(arena, uint16_t, partitions);
@@ -164,6 +165,7 @@ static struct ring *begin(
         memcpy(ring->bucket, spec->bucket, sizeof *ring->bucket * spec->buckets);
     for (uint32_t i = 0; i < spec->accounts.slots; i++)
         ring->accounts.row[i] = spec->accounts.row[i];
+    ring->sessions_max = spec->sessions_max;
     ring->accounts.slots = spec->accounts.slots;
     ring->accounts.changes = spec->accounts.changes;
     for (uint16_t i = 0; i < ring->buckets; i++) {
@@ -220,6 +222,7 @@ void ring_chain_set(struct ring *ring, uint32_t place, const struct ring_chain_s
     ring->joined[place] = chain->joined;
     ring->leaver[place] = chain->leaver;
     ring->chain_flags[place] = chain->flags;
+    ring->quota[place] = chain->quota;
     for (int i = 0; i < ring->stride; i++)
         row[i] = i < chain->length + chain->joined ? chain->replica[i]
                                                    : (struct ring_replica){RING_NO_MEMBER, 0};

@@ -65,6 +65,8 @@ struct shared_report {
     uint64_t last, committed, applied; /* refreshed now and then; for people */
     uint64_t keys, bytes, quota;       /* likewise: struct torc_usage */
     uint64_t evicted;                  /* likewise */
+    uint32_t holds; /* as head: blocks that the chain's members may use under its log */
+    uint32_t needs; /* as in struct vnode */
     uint64_t
         refused_free; /* as tail: 1 + its free bytes when it last answered FULL; 0: it did not */
 } __attribute__((aligned(64)));
@@ -119,6 +121,7 @@ struct shared_worker {
     uint64_t adopted;          /* revision of the ring that this worker uses; 0: none */
     uint64_t quiet;            /* while draining: nothing under way */
     uint64_t reports;          /* grows when a caught_up or a gave_up below changed */
+    uint64_t usage_news;       /* grows when the leader should hear of a head's memory soon */
     uint64_t disk;             /* where durability is disk: enum disk_writer_state of its log */
     uint64_t disk_failed;      /* segments given up, as a write failed; below, its errno */
     uint64_t disk_live;        /* bytes that the newest snapshots of its vnodes take */

@@ -85,7 +85,9 @@ static inline enum wire_drop check_unusual_entry(const struct wire_entry *entry)
     if ((operation < WIRE_OP_PUT && wire_operation_is_reserved(operation)) || entry->flags != 0 ||
         (!wire_request_is_plain(request) && !is_known))
         return WIRE_DROP_bad_flags;
-    const bool has_place = request->key_bytes != 0 || (entry->hash | entry->position) == 0;
+    /* In place of a hash, a SESSION_OPEN may have a limit of sessions. */
+    const uint64_t hash = operation == WIRE_OP_SESSION_OPEN ? entry->hash >> 16 : entry->hash;
+    const bool has_place = request->key_bytes != 0 || (hash | entry->position) == 0;
     return has_place ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
 

@@ -41,7 +41,7 @@ struct WIRE_PACKED wire_present {
     uint16_t lease;  /* ms, rounded up: the longest lease that the sender takes; 0: not given */
     uint16_t workers;
     uint16_t packet_bytes;
-    uint16_t credits;
+    uint16_t sessions; /* that each of its vnodes has memory for; only if `level` is at least 2 */
     uint16_t version_max;
     char name[32];       /* with a terminating 0 */
     uint32_t slots;      /* of each worker, for vnodes; 0: not given */
@@ -122,6 +122,7 @@ enum wire_fact_what {
     WIRE_FACT_DIVIDED = 5,   /* reserved, and refused: the sender divided the vnode */
     WIRE_FACT_CLEARED = 6,   /* from the head: a removed bucket has no keys left */
     WIRE_FACT_DIFFERS = 7,   /* from a full member: its replica differs, and is to leave */
+    WIRE_FACT_USAGE = 9,     /* from the head: what the vnode uses and needs (wire_usage) */
     WIRE_FACT_PREPARED =
         12, /* the sender obeys the stage of settings that began in `chain_epoch` */
 };
@@ -138,6 +139,16 @@ struct WIRE_PACKED wire_fact {
     uint16_t worker;      /* KEPT: that has it; CLEARED: the bucket; else 0 */
     uint64_t chain_epoch; /* in which the fact holds; KEPT: the last number of the log */
 };
+/* A fact USAGE, from LEVEL_OWN_QUOTAS on. Amounts are in blocks. */
+struct WIRE_PACKED wire_usage {
+    uint32_t partition;
+    uint8_t what;
+    uint8_t holds_more; /* 1: the vnode may use more than its quota under that ring; else 0 */
+    uint16_t epoch;     /* the lower bits of the ring's epoch */
+    uint32_t used;
+    uint32_t needs; /* the quota under which a recent write would have fitted; 0: all did */
+};
+static_assert(sizeof(struct wire_usage) == sizeof(struct wire_fact), "usage");
 /* REPORT: the frame's head, then facts. */
 struct WIRE_PACKED wire_report {
     struct wire_frame frame;

@@ -169,6 +169,8 @@ static bool fact_sound(const struct wire_fact *fact)
 {
     if (fact->what == WIRE_FACT_KEPT)
         return fact->suspect <= 7 && fact->worker < TORC_WORKERS_MAX;
+    if (fact->what == WIRE_FACT_USAGE)
+        return fact->suspect <= 1;
     if (fact->what == WIRE_FACT_CLEARED)
         return fact->suspect == 0 && fact->worker != 0;
     if (fact->what == WIRE_FACT_PREPARED)

@@ -20,6 +20,8 @@
     X(EVICTION_POLICY, 1, "eviction policies")                                                     \
     X(TIME_OFFSET, 1, "expiry that survives a wrong clock")                                        \
     X(LONG_FETCHES, 2, "fast joins over long round trips")                                         \
+    X(SESSIONS, 2, "more clients per partition")                                                   \
+    X(OWN_QUOTAS, 2, "partitions that borrow memory")                                              \
     X(SETTINGS, 2, "settings that change in place")
 
 enum level_feature {

@@ -196,6 +196,7 @@ enum wire_operation {
 #define WIRE_LIMITS_BLOCKS   ((UINT64_C(1) << 48) - 1) /* of the argument of LIMITS */
 #define WIRE_LIMITS_EVICTS   (UINT64_C(1) << 48)       /* keys go instead of FULL being answered */
 #define WIRE_LIMITS_BY_AGE   (UINT64_C(1) << 49)       /* the oldest first, expiry or not */
+#define WIRE_LIMITS_GROWS    (UINT64_C(1) << 50) /* the quota may rise: BUSY instead of FULL */
 #define WIRE_LIMITS_POLICY   (WIRE_LIMITS_EVICTS | WIRE_LIMITS_BY_AGE)
 #define WIRE_OP_IS_READ(op)  ((op) >= 128)
 #define WIRE_OP_ENGINE_READS 240u
@@ -211,6 +212,9 @@ enum wire_request_flag {
 #define WIRE_RESTORED_MAX ((UINT64_C(1) << 47) - 1) /* of that argument */
 #define WIRE_EXPIRY_BYTES 8u
 #define WIRE_EXPIRY_IN    (UINT64_C(1) << 63)
+
+/* A SESSIONS_FULL with this delay or more says that no session will be free soon. */
+#define WIRE_SESSIONS_FINAL_US 100000u
 
 /* Session id: epoch of the entry that opened it, and session_number of it. {0,0}: none. */
 struct WIRE_PACKED wire_session {

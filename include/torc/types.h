@@ -54,7 +54,7 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(UNKNOWN_SESSION, 6, "no such session on this partition; the client must open another")       \
     X(SESSIONS_FULL, 7,                                                                            \
         "the partition has no free session: too many clients write to it at once "                 \
-        "(cluster.sessions)")                                                                      \
+        "(memory.sessions)")                                                                       \
     X(WRONG_EPOCH, 8,                                                                              \
         "the partition's nodes have changed, or wait for a leader to be elected; try again")       \
     X(NOT_READY, 9, "the node is starting and does not serve yet; try again")                      \

@@ -104,7 +104,7 @@ static bool seed_sessions(const char *folder, uint32_t sessions, uint32_t answer
     struct arena arena;
     memset(memory, 0, sizeof memory);
     arena_init(&arena, memory, sizeof memory);
-    struct session_table *table = session_create(&arena, 1, 6, 8);
+    struct session_table *table = session_create(&arena, (struct session_shape){1, 6, 6, 8});
     for (uint32_t s = 1; s <= sessions; s++) {
         struct wire_session id;
         session_open(table, 0, 1, s, (struct session_opener){.life = 1, .nonce = s}, &id);

@@ -42,10 +42,10 @@ static void start(void)
     struct arena counting;
     arena_init(&counting, NULL, 0);
     kv_create(&counting, 2, 60, 60);
-    session_create(&counting, 2, 6, 8);
+    session_create(&counting, (struct session_shape){2, 6, 6, 8});
     struct arena arena = arena_of(counting.used);
     store = kv_service(kv_create(&arena, 2, 60, 60));
-    table = session_create(&arena, 2, 6, 8);
+    table = session_create(&arena, (struct session_shape){2, 6, 6, 8});
 }
 
 /* What is left of the input. */

@@ -30,7 +30,6 @@ static struct control_config sim_config(
         .incarnation = node->incarnation,
         .config_hash = 77,
         .packet_bytes = WIRE_PACKET_BYTES,
-        .credits = 100,
         .present_interval_ns = 5 * MS,
         .membership = live};
 }

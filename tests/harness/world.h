@@ -65,12 +65,14 @@ struct world_config {
     const struct torc_service_type *service; /* that serves the keys; NULL: the key-value store */
     const struct torc_service_type *other;   /* that nodes have besides; NULL: none */
     unsigned lacking;                        /* bit of each node that lacks `other` */
-    unsigned older;   /* bit (id - 1) of each node that supports only level 0 at first */
-    uint32_t protect; /* enum seal_mode of all packets; 0: there are no seals */
-    bool key_files;   /* that change all the time, from that mode on */
-    uint32_t spare;   /* quotas that each worker has memory for beside one for each partition */
-    uint32_t memory;  /* at each start a worker has memory for up to so many more quotas than there
-                         are partitions, and quotas follow; 0: quotas stay as they are */
+    unsigned older;    /* bit (id - 1) of each node that supports only level 0 at first */
+    uint32_t protect;  /* enum seal_mode of all packets; 0: there are no seals */
+    bool key_files;    /* that change all the time, from that mode on */
+    uint32_t spare;    /* quotas that each worker has memory for beside one for each partition */
+    uint32_t memory;   /* at each start a worker has memory for up to so many more quotas than there
+                          are partitions, and quotas follow; 0: quotas stay as they are */
+    uint16_t sessions; /* that each vnode has memory for; 0: they do not grow */
+    bool sessions_differ; /* at each start a node has memory for a drawn number, up to that */
     bool unequal;     /* nodes differ from each other, and change when they restart: `workers` is
                          the most that one has, and `log_bytes` is a guide (world_hardware.c) */
     bool cuts_trains; /* packets are joined and cut by the drivers' code (world_trains.c) */
@@ -142,6 +144,8 @@ void world_disk_holds(struct world *world, unsigned id, uint64_t bytes);
 bool world_may_wipe(const struct world *world, unsigned id);
 /* A node that is down has so many workers, no more than config.workers, when it starts. */
 void world_workers(struct world *world, unsigned id, unsigned workers);
+/* A node that is down has memory for so many sessions in each vnode when it starts. */
+void world_sessions(struct world *world, unsigned id, uint16_t sessions);
 /* The workers that the node has, or had when it ran last. */
 unsigned world_workers_of(const struct world *world, unsigned id);
 /* Its disk, for faults and for a look at what it did (drivers/disk/sim.h). */

@@ -4,7 +4,7 @@
  * other. A node with an empty disk is another server, and one restart in two changes a node, too.
  *
  * A node must have memory for all that its logs on disk hold, or it refuses to start. So while it
- * keeps these logs, neither the node nor any of its workers gets less memory for keys.
+ * keeps these logs, neither the node nor any of its workers gets less memory for keys or sessions.
  */
 #include <stdlib.h>
 
@@ -25,6 +25,11 @@ void world_workers(struct world *world, unsigned id, unsigned workers)
         abort();
     world->plan->member[ring_member_by_id(world->plan, id)].workers = (uint16_t)workers;
     world->member[id - 1].workers = (uint16_t)workers; /* what the node says of itself */
+}
+
+void world_sessions(struct world *world, unsigned id, uint16_t sessions)
+{
+    world->node[id].config.membership.sessions = sessions;
 }
 
 unsigned world_first_workers(const struct world_config *config, unsigned id)
@@ -73,6 +78,18 @@ static void draw_memory(const struct world_config *config, struct world_node *no
     node->config.membership.kv_blocks = node->config.kv_vnodes * config->class.kv_blocks;
 }
 
+static void draw_sessions(const struct world *world, struct world_node *node)
+{
+    struct prng prng = {node->incarnation ^ 0x5e5510ull};
+    const struct world_config *config = &world->config;
+    uint16_t *sessions = &node->config.membership.sessions;
+    const uint16_t drawn = (uint16_t)(config->sessions >> prng_below(&prng, 3));
+    if (!config->sessions_differ)
+        *sessions = *sessions != 0 ? *sessions : config->sessions;
+    else if (!node->has_run || !world->logs || drawn > *sessions)
+        *sessions = drawn;
+}
+
 void world_equip(struct world *world, unsigned id)
 {
     struct world_node *node = &world->node[id];
@@ -81,5 +98,6 @@ void world_equip(struct world *world, unsigned id)
         world->config.unequal ? change(world, id, is_first) : node->config.kv_vnodes;
     if (world->config.memory != 0)
         draw_memory(&world->config, node, least);
+    draw_sessions(world, node);
     node->has_run = true;
 }

@@ -87,7 +87,7 @@ static uint64_t value_number(struct crew *crew, const uint8_t *value, uint32_t b
 /* ---- calls ---- */
 
 /* What will pass: a call waits for that as long as it has time. */
-static bool will_pass(enum torc_status status)
+static bool will_pass(const struct plan *plan, enum torc_status status)
 {
     switch (status) {
     case TORC_STATUS_BUSY:
@@ -99,8 +99,9 @@ static bool will_pass(enum torc_status status)
     case TORC_STATUS_WAITING:
     case TORC_STATUS_SETTLING:
     case TORC_STATUS_NO_SPACE:
-    case TORC_STATUS_SESSIONS_FULL:
         return true;
+    case TORC_STATUS_SESSIONS_FULL:
+        return plan->world.sessions == 0;
     default:
         return false;
     }
@@ -131,8 +132,8 @@ static void call_done(void *context, const struct client_result *result)
         snprintf(crew->broken, sizeof crew->broken,
             "a call of client %u ended %llu us after its deadline", client->number,
             (unsigned long long)(now_ns - call->deadline_ns) / 1000);
-    if (result->outcome != TORC_DONE && will_pass(result->status) && now_ns < call->deadline_ns &&
-        crew->broken[0] == 0)
+    if (result->outcome != TORC_DONE && will_pass(crew->plan, result->status) &&
+        now_ns < call->deadline_ns && crew->broken[0] == 0)
         snprintf(crew->broken, sizeof crew->broken,
             "a call of client %u was given up for %s %llu us before its deadline", client->number,
             torc_status_name(result->status),
@@ -325,6 +326,22 @@ static void crew_use_account(void *context, const struct account *account)
     }
 }
 
+/* The first bucket hashes whole keys. So in place of a tag, a key gets an ending that puts it into
+ * one of the first partitions. */
+static void name_key(struct crew *crew, unsigned number)
+{
+    const struct plan *plan = crew->plan;
+    const unsigned namesake = buckets_namesake(plan, number);
+    struct crew_key *key = &crew->key[number];
+    const struct state_key wanted = {.name = key->name};
+    int bytes = snprintf(key->name, sizeof key->name, "key-%u", namesake);
+    for (unsigned i = 0; namesake * 37 % 100 < plan->tagged &&
+                         state_key_place(world_ring(crew->world), &wanted) >= plan->tags;
+         i++)
+        bytes = snprintf(key->name, sizeof key->name, "key-%u.%u", namesake, i % 100000);
+    key->name_bytes = (uint16_t)bytes;
+}
+
 struct crew *crew_create(struct world *world, const struct plan *plan, struct history *history)
 {
     struct crew *crew = calloc(1, sizeof *crew);
@@ -339,8 +356,7 @@ struct crew *crew_create(struct world *world, const struct plan *plan, struct hi
     crew->sizes = (struct load_sizes){8, plan->value_bytes, plan->large, plan->large_bytes};
     crew->key = calloc(plan->keys, sizeof *crew->key);
     for (unsigned i = 0; i < plan->keys; i++)
-        crew->key[i].name_bytes = (uint16_t)snprintf(
-            crew->key[i].name, sizeof crew->key[i].name, "key-%u", buckets_namesake(plan, i));
+        name_key(crew, i);
     for (unsigned i = 0; i < plan->clients; i++)
         crew_new_client(crew, i);
     if (plan->world.protect != 0 || plan->world.key_files)

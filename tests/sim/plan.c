@@ -7,12 +7,12 @@
 #include "engine/base/prng.h"
 #include "engine/replication/log.h"
 #include "tests/sim/buckets.h"
+#include "tests/sim/crowds.h"
 #include "tests/sim/digests.h"
 #include "tests/sim/settings.h"
 #include "tests/sim/upgrades.h"
 
 #define PLAN_LARGE_BYTES_S 4000000ull /* of large values, so that no world takes for ever */
-#define PLAN_FRESH_SEEDS   10000u     /* tests record lower seeds, whose worlds must stay */
 #define MS                 1000000ull
 #define S                  1000000000ull
 
@@ -325,6 +325,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     draw_paths(&plan);
     draw_hardware(&plan, options);
     draw_topology(&plan, options);
+    crowds_draw(&plan, options, is_rough(seed, options) ? CROWDS_ROUGH : CROWDS_LIVE);
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
     const bool is_fresh = seed >= PLAN_FRESH_SEEDS && !options->uniform;

@@ -7,7 +7,8 @@
 
 #include "tests/harness/world.h"
 
-#define PLAN_BUCKETS 3u
+#define PLAN_BUCKETS     3u
+#define PLAN_FRESH_SEEDS 10000u /* tests record lower seeds, whose worlds must stay */
 
 /* A bucket that an operator makes while the world goes on. */
 struct plan_bucket {
@@ -30,6 +31,7 @@ struct plan {
     unsigned keys;
     unsigned hot_keys;            /* so many of them get hot_share of the calls */
     unsigned hot_share;           /* of 100 */
+    unsigned tags, tagged;        /* `tagged` of 100 keys are in the first `tags` partitions */
     uint64_t calls_per_s;         /* of all clients, of virtual time */
     unsigned reads, deletes, cas; /* of 100; the rest are puts */
     bool resizes;                 /* the operator changes buckets that evict */
@@ -84,6 +86,8 @@ struct plan_options {
     bool scans;     /* a client more, which scans all the time */
     bool upgrades;  /* nodes run two releases, whatever the seed draws */
     bool settings;  /* settings change, whatever the seed draws */
+    bool crowds;    /* more clients than windows, whatever the seed draws */
+    bool skew;      /* keys gather in a few partitions, likewise */
     bool digests;   /* replicas are compared, whatever the seed draws */
     bool plans;     /* an operator more, who plans changes and limits transfers */
     bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */

@@ -29,40 +29,43 @@ struct options {
 
 static void usage(FILE *out)
 {
-    fputs("usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
-          "                [--digests] [--plans] [--unequal] [--trains] [--uniform] [--trace] "
-          "[--json]\n"
-          "                [--topology] [--protect HOW] [--mutant NAME|all|list [--search]] "
-          "[--benchmark]\n"
-          "\n"
-          "  --seed N      the world to run; the same seed is the same world everywhere\n"
-          "  --seeds K     run K worlds, from seed N on (default 1)\n"
-          "  --nodes M     1 to 9 nodes (default: drawn)\n"
-          "  --minutes V   virtual minutes of work before everything heals (default 1)\n"
-          "  --disk        data is on disk, and any number of members crash at once\n"
-          "  --scans       another client scans all buckets, again and again\n"
-          "  --plans       another operator plans changes and limits transfers; from seed 10000\n"
-          "                on, some worlds have these two anyway\n"
-          "  --digests     replicas are compared, and one is damaged; else in a quarter of the "
-          "worlds\n"
-          "  --unequal     nodes differ in workers and memory, and change when they restart\n"
-          "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
-          "                10000 on, many worlds have these two anyway\n"
-          "  --topology    a switch with short queues, and two sites, where the timers allow it\n"
-          "  --uniform     no world has these three anyway: older seed files have it\n"
-          "  --settings    an operator changes replicas, durability and on_loss\n"
-          "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
-          "                10000 on, a quarter of the worlds have that anyway\n"
-          "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
-          "                all the time. A stranger sends recorded packets again\n"
-          "  --live        accepted, and changes nothing: older seed files have it\n"
-          "  --trace       tell every frame and event\n"
-          "  --json        one JSON object a line\n"
-          "  --mutant NAME run with that planted bug (a build with -Dmutants=true)\n"
-          "     all        show that each is caught, by its recorded seed; --search looks for "
-          "one,\n                from seed 1 to K (10,000)\n"
-          "     list       name them\n"
-          "  --benchmark   three nodes, 1,000 calls a virtual second, no faults: how fast is it?\n",
+    fputs(
+        "usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
+        "                [--digests] [--plans] [--unequal] [--trains] [--uniform] [--trace] "
+        "[--json]\n"
+        "                [--topology] [--protect HOW] [--mutant NAME|all|list [--search]] "
+        "[--benchmark]\n"
+        "\n"
+        "  --seed N      the world to run; the same seed is the same world everywhere\n"
+        "  --seeds K     run K worlds, from seed N on (default 1)\n"
+        "  --nodes M     1 to 9 nodes (default: drawn)\n"
+        "  --minutes V   virtual minutes of work before everything heals (default 1)\n"
+        "  --disk        data is on disk, and any number of members crash at once\n"
+        "  --scans       another client scans all buckets, again and again\n"
+        "  --plans       another operator plans changes and limits transfers; from seed 10000\n"
+        "                on, some worlds have these two anyway\n"
+        "  --digests     replicas are compared, and one is damaged; else in a quarter of the "
+        "worlds\n"
+        "  --unequal     nodes differ in workers and memory, and change when they restart\n"
+        "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
+        "                10000 on, many worlds have these two anyway\n"
+        "  --topology    a switch with short queues, and two sites, where the timers allow it\n"
+        "  --uniform     no world has these three anyway: older seed files have it\n"
+        "  --crowds      more clients than windows, and nodes differ in their memory for sessions\n"
+        "  --skew        keys gather in a few partitions, which borrow memory\n"
+        "  --settings    an operator changes replicas, durability and on_loss\n"
+        "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
+        "                10000 on, a quarter of the worlds have that anyway\n"
+        "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
+        "                all the time. A stranger sends recorded packets again\n"
+        "  --live        accepted, and changes nothing: older seed files have it\n"
+        "  --trace       tell every frame and event\n"
+        "  --json        one JSON object a line\n"
+        "  --mutant NAME run with that planted bug (a build with -Dmutants=true)\n"
+        "     all        show that each is caught, by its recorded seed; --search looks for "
+        "one,\n                from seed 1 to K (10,000)\n"
+        "     list       name them\n"
+        "  --benchmark   three nodes, 1,000 calls a virtual second, no faults: how fast is it?\n",
         out);
 }
 
@@ -180,6 +183,10 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --digests");
     if (options->run.plan.plans)
         printf(" --plans");
+    if (options->run.plan.crowds)
+        printf(" --crowds");
+    if (options->run.plan.skew)
+        printf(" --skew");
     if (options->run.plan.settings)
         printf(" --settings");
     if (options->run.plan.upgrades)
@@ -267,6 +274,8 @@ enum {
     OPTION_SCANS,
     OPTION_DIGESTS,
     OPTION_PLANS,
+    OPTION_CROWDS,
+    OPTION_SKEW,
     OPTION_SETTINGS,
     OPTION_UPGRADES,
     OPTION_UNEQUAL,
@@ -347,6 +356,12 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_DIGESTS:
         options->run.plan.digests = true;
         return 0;
+    case OPTION_CROWDS:
+        options->run.plan.crowds = true;
+        return 0;
+    case OPTION_SKEW:
+        options->run.plan.skew = true;
+        return 0;
     case OPTION_SETTINGS:
         options->run.plan.settings = true;
         return 0;
@@ -409,6 +424,7 @@ int main(int argc, char **argv)
         {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
         {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
         {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
+        {"crowds", 0, NULL, OPTION_CROWDS}, {"skew", 0, NULL, OPTION_SKEW},
         {"settings", 0, NULL, OPTION_SETTINGS}, {"upgrades", 0, NULL, OPTION_UPGRADES},
         {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
         {"topology", 0, NULL, OPTION_TOPOLOGY}, {"uniform", 0, NULL, OPTION_UNIFORM},

@@ -59,6 +59,10 @@ static const char *command_name(enum command_type type)
         return "clock";
     case COMMAND_QUOTA:
         return "quota";
+    case COMMAND_QUOTAS:
+        return "quotas";
+    case COMMAND_SESSIONS:
+        return "sessions";
     }
     return "unknown";
 }

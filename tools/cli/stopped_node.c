@@ -115,11 +115,16 @@ static void size_workers(const struct state *state, uint16_t slot, uint64_t scal
         if (state_position(state, place, slot) < 0 && !state_is_joiner(state, place, slot))
             continue;
         replicas++;
-        blocks += blocks_of(state_class_of(state, place));
+        blocks += blocks_of(state_class_of(state, place)) + (uint64_t)state->chain[place].quota;
     }
     /* A store numbers its blocks by 32 bits, and has an eighth more for snapshots. */
     const uint64_t shares_max = min_of(UINT16_MAX, (UINT32_MAX - 2u) / 9 * 8 / share);
-    const uint64_t slots_max = min_of(UINT16_MAX, UINT32_MAX / 4 / config->ring.class.sessions - 1);
+    /* The limit of sessions may have been higher earlier in the log. */
+    const struct ring_class *first = &config->ring.class;
+    const uint64_t sessions = min_of(UINT16_MAX, state->sessions_max * scale / 2);
+    const uint64_t answers = (uint64_t)first->sessions * first->session_window + 2 * UINT16_MAX;
+    const uint64_t slots_max = min_of(UINT16_MAX, UINT32_MAX / answers);
+    config->membership.sessions = (uint16_t)sessions;
     const uint64_t slots = scale * (replicas / self->workers + SLOTS_MORE);
     const uint64_t shares = scale * (blocks / self->workers / share + SLOTS_MORE);
     config->vnodes_max = (uint32_t)min_of(slots, slots_max);

@@ -238,6 +238,7 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
         .workers = control->member[control->self].workers,
         .lease = lease_length_own_ms(m),
         .level = level_own(m),
+        .memory.sessions = m->config.sessions,
         .heard_ns = membership_now(m)};
     const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
     if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation))
@@ -252,6 +253,8 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
     if (!same && member->incarnation != 0 &&
         (!lease_book_ended(&m->leader.leases, slot) || others_go_first(m, slot)))
         return false;
+    if (sessions_are_too_many(m, peer->memory.sessions))
+        return sessions_lower(m, peer->memory.sessions);
     return propose_up(m, slot, peer);
 }
 
@@ -371,7 +374,8 @@ static void lead_propose(struct membership *m)
     if (lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) || lead_up(m) ||
         lead_claim(m))
         return;
-    if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m) || settings_propose(m)))
+    if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m) || sessions_propose(m) ||
+                                settings_propose(m)))
         return;
     if (m->state.claimed && (leader_plan_chains(m) || capacity_propose_quota(m) || lead_remove(m) ||
                                 buckets_propose_forget(m)))

@@ -183,6 +183,15 @@ static inline struct worker_load *worker_load(
     return &m->plan.load[(size_t)slot * TORC_WORKERS_MAX + worker];
 }
 
+/* ---- sessions.c ---- */
+
+/* True if the limit of sessions must fall before a member with memory for so many may be up. */
+bool sessions_are_too_many(const struct membership *m, uint16_t sessions);
+/* Proposes that lower limit. True if it did. */
+bool sessions_lower(struct membership *m, uint16_t sessions);
+/* Proposes a higher limit if all members have memory for it. True if it did. */
+bool sessions_propose(struct membership *m);
+
 /* ---- services.c ---- */
 
 /* True if every member that is up has reported its services; else ask again later. */

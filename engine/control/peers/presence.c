@@ -156,7 +156,7 @@ static bool present_send(struct membership *m, const struct peer *peer, struct t
         .lease = lease_length_own_ms(m),
         .workers = control->member[control->self].workers,
         .packet_bytes = (uint16_t)control->config.packet_bytes,
-        .credits = (uint16_t)control->config.credits,
+        .sessions = m->config.sessions,
         .version_max = WIRE_VERSION,
         .level = level_own(m),
         .slots = memory.slots,
@@ -349,7 +349,8 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->memory = (struct member_memory){.slots = present->slots,
         .kv_blocks = present->kv_blocks,
         .kv_fullest = present->kv_fullest,
-        .kv_used = present->kv_used};
+        .kv_used = present->kv_used,
+        .sessions = present->level >= LEVEL_SESSIONS ? present->sessions : 0};
     memcpy(peer->service, present->service, sizeof peer->service);
     peer->heard_ns = membership_now(m);
     if (present->leader == peer->id)

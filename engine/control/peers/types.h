@@ -56,6 +56,7 @@ struct member_memory {
     uint32_t kv_blocks;  /* of each worker */
     uint32_t kv_fullest; /* blocks that the fullest of its vnodes holds */
     uint64_t kv_used;    /* blocks that all its vnodes hold */
+    uint16_t sessions;   /* that each vnode has memory for */
 };
 
 /* Tells whether a member that restarted has had time to report what its disk kept

@@ -281,6 +281,9 @@ static void status_memory(struct membership *m, struct text *text)
     text_add_line(
         text, "memory.partition ", (uint64_t)m->state.class[0].kv_blocks * QUOTA_BLOCK_BYTES);
     text_add_line(text, "memory.partition_max ", (uint64_t)m->capacity.fits * QUOTA_BLOCK_BYTES);
+    text_add_line(text, "memory.sessions ",
+        m->state.sessions_max > m->state.class[0].sessions ? m->state.sessions_max
+                                                           : m->state.class[0].sessions);
     text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
 }
 

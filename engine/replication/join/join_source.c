@@ -263,7 +263,8 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
     /* What the joiner lacks may fill half a window. Beyond that, vnode_joiner_look cancels. */
     if (join_common(set, vnode, ask, &common) && common >= log_released(log, vnode) &&
         log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
-        !vnode_digest_wants_snapshot(set, vnode, common)) {
+        !vnode_digest_wants_snapshot(set, vnode, common) &&
+        vnode_sessions_fit_since(set, vnode, common)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;
@@ -306,7 +307,9 @@ enum chain_result vnode_join_ask(
             join_send(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
         return CHAIN_TAKEN;
     }
-    cold->blocked_by = vnode_limits_lowered(set, vnode) ? TRANSFER_MOVES : TRANSFER_QUOTA;
+    const bool fits =
+        vnode_limits_lowered(set, vnode) && vnode_sessions_fit_since(set, vnode, chain->applied);
+    cold->blocked_by = fits ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->blocked_by != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* the joiner asks again */
     vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);

@@ -125,7 +125,7 @@ static int restore_entry(
         restore_damaged(set, vnode);
         return 0;
     }
-    if (!vnode_limits_replay(set, bytes))
+    if (!vnode_limits_replay(set, bytes) || !vnode_sessions_replay(set, vnode, entry))
         return -TORC_ENOMEM;
     set->disk->restored++;
     return chain_restore_entry(&set->chains, vnode, entry);

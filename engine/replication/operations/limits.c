@@ -150,16 +150,14 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
     return usage.bytes + entries * max > usage.quota;
 }
 
-/* True if the log has a LIMITS entry that is not applied yet. */
-static bool limits_may_change(const struct vnode_set *set, uint32_t vnode)
+bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
     /* A chain that is too short for clients' writes may have to lower its quota to grow. */
     const uint8_t refuses =
         chain->refuses & (uint8_t) ~(CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_NO_QUOTA);
-    return set->ring != NULL && set->service->ops->limit != NULL && state->gave_up == 0 &&
-           chain_is_head(chain) &&
+    return set->ring != NULL && state->gave_up == 0 && chain_is_head(chain) &&
            (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
 }
 
@@ -254,7 +252,7 @@ static uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
 
 void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
 {
-    if (!limits_may_change(set, vnode))
+    if (set->service->ops->limit == NULL || !vnode_may_resize(set, vnode))
         return;
     const uint64_t limits = limits_next(set, vnode);
     const uint64_t blocks = limits & WIRE_LIMITS_BLOCKS;

@@ -1,11 +1,48 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Entries that open and close sessions, and how the head makes room for a new session.
+ *
+ * Where the ring says that all members have memory for more sessions than windows, sessions grow.
+ * Each SESSION_OPEN then names that limit, so that a replay decides as the members did (S3). And
+ * the head ends no session that its client may still use, since the client's next write would end
+ * as unknown (S5). It refuses the new client instead.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/replication/head.h"
+
+static bool sessions_grow(const struct vnode_set *set)
+{
+    return set->ring->sessions_max > set->ring->class[0].sessions;
+}
+
+/* Returns how long a session must have been unused before it ends for another client. */
+static uint64_t sessions_kept_ns(const struct vnode_set *set)
+{
+    const struct ring_class *class = &set->ring->class[0];
+    if (MUTANT(session_ended_in_use))
+        return 0;
+    return sessions_grow(set) && !MUTANT(session_ended_early)
+               ? (uint64_t) class->session_idle_ms * 1000000u
+               : ring_session_kept_ns(class);
+}
+
+/* Returns the number of entries with that operation behind entry `after`, up to entry `last`. */
+static uint32_t count_entries(
+    const struct vnode_set *set, uint32_t vnode, uint8_t operation, uint64_t after, uint64_t last)
+{
+    uint32_t count = 0;
+    for (uint64_t i = after + 1; i <= last; i++)
+        count += log_entry(set->chains.log, vnode, i)->request.operation == operation;
+    return count;
+}
+
+static uint32_t opens_in_flight(const struct vnode_set *set, uint32_t vnode)
+{
+    return count_entries(set, vnode, WIRE_OP_SESSION_OPEN, set->chains.chain[vnode].applied,
+        log_last(set->chains.log, vnode));
+}
 
 /* True if the log has an unapplied entry that opens the same session. Openings are rare. */
 static bool vnode_open_in_flight(
@@ -48,6 +85,35 @@ bool vnode_close_idle(struct vnode_set *set, uint32_t vnode, uint64_t idle_ns)
     return true;
 }
 
+void vnode_sessions_shrink(struct vnode_set *set, uint32_t vnode)
+{
+    const uint32_t limit = ring_sessions(set->ring);
+    if (TORC_LIKELY(session_count(set->sessions, vnode) <= limit) ||
+        !vnode_may_resize(set, vnode) || MUTANT(sessions_never_shrink))
+        return;
+    for (uint32_t i = 0; i < SESSION_OPENS_MAX && vnode_sessions_to_come(set, vnode) > limit; i++)
+        if (vnode_close_idle(set, vnode, 0))
+            COUNT(set->counters->sessions_ended);
+}
+
+bool vnode_sessions_fit_since(const struct vnode_set *set, uint32_t vnode, uint64_t number)
+{
+    if (set->ring->sessions_max == 0 || MUTANT(joiner_gets_any_sessions))
+        return true;
+    const uint32_t closed =
+        count_entries(set, vnode, WIRE_OP_SESSION_CLOSE, number, set->chains.chain[vnode].applied);
+    return session_count(set->sessions, vnode) + closed <= ring_sessions(set->ring);
+}
+
+bool vnode_sessions_replay(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+{
+    const uint32_t capacity = session_capacity(set->sessions);
+    return entry->request.operation != WIRE_OP_SESSION_OPEN ||
+           session_opener_of_entry(entry).limit <= capacity ||
+           session_count(set->sessions, vnode) + opens_in_flight(set, vnode) < capacity;
+}
+
 void head_close_session(
     struct vnode_set *set, uint32_t vnode, const struct wire_request *request, uint64_t life)
 {
@@ -64,8 +130,7 @@ void head_close_session(
 static bool vnode_account_may_open(struct vnode_set *set, uint32_t vnode, uint16_t account)
 {
     const struct log_stream *log = set->chains.log;
-    const uint64_t now_ns = set->chains.now_ns,
-                   kept_ns = ring_session_kept_ns(&set->ring->class[0]);
+    const uint64_t now_ns = set->chains.now_ns, kept_ns = sessions_kept_ns(set);
     struct wire_request close = {.length = sizeof close, .operation = WIRE_OP_SESSION_CLOSE};
     uint32_t count = session_count_of(set->sessions, vnode, account);
     for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
@@ -74,7 +139,7 @@ static bool vnode_account_may_open(struct vnode_set *set, uint32_t vnode, uint16
         count -= request->operation == WIRE_OP_SESSION_CLOSE && count > 0 &&
                  wire_session_account(&request->session) == account;
     }
-    if (2 * count < set->ring->class[0].sessions || MUTANT(account_takes_all_sessions))
+    if (2 * count < ring_sessions(set->ring) || MUTANT(account_takes_all_sessions))
         return true;
     if (now_ns <= kept_ns || !vnode_may_append(set, vnode) ||
         !session_idle_of(set->sessions, vnode, account, now_ns - kept_ns, &close.session))
@@ -90,14 +155,14 @@ static bool vnode_account_may_open(struct vnode_set *set, uint32_t vnode, uint16
  */
 static bool ensure_session_fits(struct vnode_set *set, uint32_t vnode, uint16_t account)
 {
-    const struct ring_class *class = &set->ring->class[0];
+    const uint32_t limit = ring_sessions(set->ring);
 
     if (account != 0 && !vnode_account_may_open(set, vnode, account))
         return false;
-    if (vnode_sessions_to_come(set, vnode) < class->sessions)
+    const uint32_t count = vnode_sessions_to_come(set, vnode);
+    if (count < limit)
         return true;
-    if (!vnode_close_idle(
-            set, vnode, MUTANT(session_ended_in_use) ? 0 : ring_session_kept_ns(class)))
+    if (count > limit || !vnode_close_idle(set, vnode, sessions_kept_ns(set)))
         return false;
     COUNT(set->counters->sessions_ended);
     return true;
@@ -118,12 +183,20 @@ void head_open_session(struct vnode_set *set, uint32_t vnode, const struct wire_
         COUNT(set->counters->retry_in_flight);
         return;
     }
+    const bool grows = sessions_grow(set);
+    if (grows &&
+        (!vnode_may_append(set, vnode) || opens_in_flight(set, vnode) >= SESSION_OPENS_MAX) &&
+        head_takes_entries(set, vnode)) {
+        COUNT(set->counters->busy_sessions);
+        vnode_reply(set, &caller, TORC_STATUS_BUSY, request->argument, VNODE_BUSY_DELAY_US);
+        return;
+    }
     if (head_takes_entries(set, vnode) &&
         !ensure_session_fits(set, vnode, session_opener(request).account)) {
         COUNT(set->counters->refused_sessions_full);
-        vnode_reply(
-            set, &caller, TORC_STATUS_SESSIONS_FULL, request->argument, 100 * VNODE_BUSY_DELAY_US);
+        vnode_reply(set, &caller, TORC_STATUS_SESSIONS_FULL, request->argument,
+            grows ? WIRE_SESSIONS_FINAL_US : 100 * VNODE_BUSY_DELAY_US);
         return;
     }
-    head_append(set, vnode, request, 0, 0, &caller);
+    head_append(set, vnode, request, grows ? set->ring->sessions_max : 0, 0, &caller);
 }

@@ -5,9 +5,9 @@
  *
  * A vnode's sessions lie in an open-addressing table of cache lines, by the id's hash, never more
  * than two thirds full; removal shifts back what follows, so there are no tombstones. The line has
- * the newest answer. Earlier answers that the client still awaits lie apart, by the session's
- * index, which it keeps when its line is moved. So the next request of a client that awaits no
- * other one touches the line alone.
+ * the newest answer. Earlier answers that the client still awaits are in a borrowed window
+ * (session_window.c). So the next request of a client that awaits no other one touches the line
+ * alone.
  */
 #include <string.h>
 
@@ -16,42 +16,36 @@
 #include "engine/replication/session/session_record.h"
 #include "engine/replication/session/session_table.h"
 
-struct session_table *session_create(
-    struct arena *arena, uint32_t vnodes, uint32_t sessions, uint32_t window)
+struct session_table *session_create(struct arena *arena, struct session_shape shape)
 {
-    TORC_ASSERT(window != 0 && (window & (window - 1)) == 0);
-    TORC_ASSERT(sessions != 0 && (uint64_t)vnodes * sessions < UINT32_MAX / 4);
+    TORC_ASSERT(shape.window != 0 && (shape.window & (shape.window - 1)) == 0);
+    TORC_ASSERT(shape.windows != 0 && shape.windows <= shape.sessions);
     uint32_t places = 2;
-    while (places < sessions + sessions / 2 + 1)
+    while (session_fitting(places) < shape.sessions)
         places *= 2;
-    size_t all = (size_t)vnodes * sessions;
+    const size_t vnodes = shape.vnodes, all = vnodes * shape.sessions;
+    const uint32_t stride = shape.windows * shape.window + shape.sessions;
     struct session_table *table = ARENA_ARRAY(arena, struct session_table, 1);
-    struct session_table made = {
-        .place = ARENA_ARRAY(arena, struct session, (size_t)vnodes * places),
-        .answer = ARENA_ARRAY(arena, struct session_slot, all * window),
-        .skipped = ARENA_ARRAY(arena, uint32_t, all * window),
-        .nonce = ARENA_ARRAY(arena, uint64_t, all),
-        .where = ARENA_ARRAY(arena, uint32_t, all),
-        .unused = ARENA_ARRAY(arena, uint32_t, all),
-        .vnodes = ARENA_ARRAY(arena, struct session_vnode, vnodes),
-        .changes = 1,
-        .sessions = sessions,
+    struct session_table made = {.places_log2 = (uint32_t)__builtin_ctz(places),
         .places_mask = places - 1,
-        .places_log2 = (uint32_t)__builtin_ctz(places),
-        .window = window,
-        .window_shift = (uint32_t)__builtin_ctz(window),
-    };
-    session_take_snapshots(&made, arena, vnodes);
+        .sessions = shape.sessions,
+        .windows = shape.windows,
+        .window = shape.window,
+        .stride = stride};
+    made.place = ARENA_ARRAY(arena, struct session, vnodes * places);
+    made.answer = ARENA_ARRAY(arena, struct session_slot, vnodes * stride);
+    made.skipped = ARENA_ARRAY(arena, uint32_t, vnodes * stride);
+    made.index_at = ARENA_ARRAY(arena, uint32_t, vnodes * places);
+    made.by_life = ARENA_ARRAY(arena, uint32_t, vnodes * places / 2);
+    made.cold = ARENA_ARRAY(arena, struct session_cold, all);
+    made.account = ARENA_ARRAY(arena, uint16_t, all);
+    made.holder = ARENA_ARRAY(arena, uint32_t, vnodes * shape.windows);
+    made.vnodes = ARENA_ARRAY(arena, struct session_vnode, vnodes);
+    session_take_snapshots(&made, arena, shape.vnodes);
     if (table == NULL)
         return NULL;
+    TORC_ASSERT(vnodes * stride <= UINT32_MAX);
     *table = made;
-    for (uint32_t vnode = 0; vnode < vnodes; vnode++) {
-        table->vnodes[vnode].changed = 1;
-        for (uint32_t i = 0; i < sessions; i++) {
-            table->unused[vnode * sessions + i] = (vnode + 1) * sessions - 1 - i;
-            table->where[vnode * sessions + i] = SESSION_NOWHERE;
-        }
-    }
     return table;
 }
 
@@ -87,12 +81,11 @@ struct session *session_look_up(
 bool session_by_opener(const struct session_table *table, uint32_t vnode,
     struct session_opener opener, struct wire_session *id)
 {
-    const size_t first = (size_t)vnode * table->sessions;
-
-    for (size_t i = first; i < first + table->sessions; i++) {
-        if (table->nonce[i] != opener.nonce || table->where[i] == SESSION_NOWHERE)
+    for (uint32_t link = *session_list_of(table, vnode, opener.life); link != 0;
+         link = session_cold(table, vnode, link - 1)->next) {
+        if (session_cold(table, vnode, link - 1)->nonce != opener.nonce)
             continue;
-        const struct session *session = &session_vnode_places(table, vnode)[table->where[i]];
+        const struct session *session = session_of_index(table, vnode, link - 1);
         const struct wire_session found = session_id(session);
         if (session->life == opener.life &&
             (wire_session_account(&found) == opener.account || MUTANT(opener_of_any_account))) {
@@ -107,27 +100,31 @@ struct session *session_make(struct session_table *table, uint32_t vnode,
     const struct wire_session *id, struct session_opener opener)
 {
     struct session_vnode *owner = &table->vnodes[vnode];
-    const uint32_t *unused = &table->unused[(size_t)vnode * table->sessions];
-    TORC_ASSERT(owner->count < table->sessions);
-    struct session made = {.epoch = id->epoch,
-        .number = id->number,
-        .life = opener.life,
-        .used_ns = opener.life == 0 ? 0 : table->now_ns, /* unusable, so it ends first */
-        .index = unused[table->sessions - 1 - owner->count],
-        .checked = table->changes};
+    TORC_ASSERT(owner->count < table->sessions); /* S3, S4 */
+    const uint32_t index = owner->unused != 0 ? owner->unused - 1 : owner->made++;
+    struct session_cold *cold = session_cold(table, vnode, index);
     if (TORC_UNLIKELY(table->frozen_now != 0))
-        session_keep(table, vnode, made.index);
-    table->nonce[made.index] = opener.nonce;
-    memset(session_answer_slot(table, &made, 0), 0, table->window * sizeof(struct session_slot));
-    memset(session_skipped_slot(table, &made, 0), 0, table->window * sizeof(uint32_t));
+        session_keep_index(table, vnode, index);
+    if (owner->unused != 0)
+        owner->unused = cold->next;
     owner->count++;
 
     struct session *places = session_vnode_places(table, vnode);
     uint32_t at = (uint32_t)session_home(table->places_log2, id);
     while (places[at].number != 0)
         at = (at + 1) & table->places_mask;
-    places[at] = made;
-    table->where[made.index] = at;
+    places[at] = (struct session){.epoch = id->epoch,
+        .number = id->number,
+        .life = opener.life,
+        .used_ns = opener.life == 0 ? 0 : table->now_ns, /* unusable, so it ends first */
+        .first = session_own_slot(table, vnode, index)};
+    *session_answer_slot(table, &places[at], 0) = (struct session_slot){0};
+    *session_skipped_slot(table, &places[at], 0) = 0;
+    table->index_at[&places[at] - table->place] = index;
+    table->account[cold - table->cold] = wire_session_account(id);
+    uint32_t *list = session_list_of(table, vnode, opener.life);
+    *cold = (struct session_cold){.nonce = opener.nonce, .place = 1 + at, .next = *list};
+    *list = 1 + index;
     return &places[at];
 }
 
@@ -137,7 +134,8 @@ uint16_t session_open(struct session_table *table, uint32_t vnode, uint64_t epoc
     TORC_ASSERT(number != 0);
     if (session_by_opener(table, vnode, opener, id))
         return TORC_STATUS_OK;
-    if (table->vnodes[vnode].count == table->sessions)
+    const uint32_t limit = opener.limit != 0 ? opener.limit : table->windows;
+    if (table->vnodes[vnode].count >= (MUTANT(sessions_by_memory) ? table->sessions : limit))
         return TORC_STATUS_SESSIONS_FULL;
     *id = (struct wire_session){.epoch = epoch, .number = number};
     session_make(table, vnode, id, opener);
@@ -154,8 +152,10 @@ static void session_place_clear(struct session_table *table, uint32_t vnode, uin
         uint32_t home = (uint32_t)session_home(table->places_log2, &id);
         if (((at - home) & mask) < ((at - hole) & mask))
             continue;
+        const uint32_t index = session_index(table, &places[at]);
         places[hole] = places[at];
-        table->where[places[hole].index] = hole;
+        table->index_at[&places[hole] - table->place] = index;
+        session_cold(table, vnode, index)->place = 1 + hole;
         hole = at;
     }
     memset(&places[hole], 0, sizeof places[hole]);
@@ -163,20 +163,34 @@ static void session_place_clear(struct session_table *table, uint32_t vnode, uin
 
 void session_close(struct session_table *table, uint32_t vnode, const struct wire_session *id)
 {
-    const struct session *session = session_find(table, vnode, id);
+    struct session *session = session_find(table, vnode, id);
     if (session == NULL)
         return;
     struct session_vnode *owner = &table->vnodes[vnode];
-    uint32_t *unused = &table->unused[(size_t)vnode * table->sessions];
+    const uint32_t index = session_index(table, session);
+    struct session_cold *cold = session_cold(table, vnode, index);
     if (TORC_UNLIKELY(table->frozen_now != 0))
-        session_keep(table, vnode, session->index);
-    owner->count--;
-    unused[table->sessions - 1 - owner->count] = session->index;
-    table->where[session->index] = SESSION_NOWHERE;
+        session_keep_index(table, vnode, index);
+    session->applied = 0;
+    session_give_back(table, vnode, session);
+    uint32_t *link = session_list_of(table, vnode, session->life);
+    while (*link != 1 + index)
+        link = &session_cold(table, vnode, *link - 1)->next;
+    *link = cold->next;
+    *cold = (struct session_cold){.next = owner->unused};
+    table->account[cold - table->cold] = 0;
+    owner->unused = 1 + index;
+    if (--owner->count == 0)
+        *owner = (struct session_vnode){0};
     session_place_clear(table, vnode, (uint32_t)(session - session_vnode_places(table, vnode)));
 }
 
 uint32_t session_count(const struct session_table *table, uint32_t vnode)
 {
     return table->vnodes[vnode].count;
+}
+
+uint32_t session_capacity(const struct session_table *table)
+{
+    return table->sessions;
 }

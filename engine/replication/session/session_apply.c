@@ -29,13 +29,17 @@ enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
     *session = session_of_request(table, vnode, request, 0);
     if (*session == NULL)
         return SESSION_UNKNOWN;
-    enum session_verdict verdict = session_numbers(table, request);
+    enum session_verdict verdict = session_numbers(table->window - 1, request);
     if (verdict != SESSION_NEW)
         return verdict;
     if (request->number < session_span_lowest((*session)->applied) && !MUTANT(stale_taken))
         return SESSION_STALE;
-    return session_answered(table, *session, request->number, answer) ? SESSION_ANSWERED
-                                                                      : SESSION_NEW;
+    if (session_answered(table, *session, request->number, answer))
+        return SESSION_ANSWERED;
+    return request->awaited_behind <= (*session)->mask ||
+                   session_borrow(table, vnode, *session, SESSION_AT_APPLY)
+               ? SESSION_NEW
+               : SESSION_NO_WINDOW;
 }
 
 /* Cuts what does not fit a slot before the first answer is sent, so that a retry gets the same. */
@@ -63,7 +67,7 @@ static __attribute__((noinline)) void session_applied_elsewhere(struct session_t
 {
     const uint64_t number = request->number, highest = session_span_highest(session->applied);
     if (table->frozen_now != 0)
-        session_keep(table, vnode, session->index);
+        session_keep(table, vnode, session);
     session->applied = session_span_with(session->applied, request);
     const uint64_t word = session_answer_word(table, session, number, answer);
     if (number < highest) {
@@ -73,7 +77,7 @@ static __attribute__((noinline)) void session_applied_elsewhere(struct session_t
     session_answer_slot(table, session, highest)->answer = session->answer;
     session->answer = word;
     /* Skipped numbers have no answer. Their slots had those of earlier numbers. */
-    uint64_t skipped = number - highest > table->window ? number - table->window + 1 : highest + 1;
+    uint64_t skipped = number - highest > session->mask ? number - session->mask : highest + 1;
     for (; skipped < number && !MUTANT(answer_slot_unchecked); skipped++)
         session_answer_slot(table, session, skipped)->answer = 0;
 }

@@ -21,32 +21,13 @@ static inline uint32_t session_skipped_mark(uint64_t number)
     return (uint32_t)number | 1;
 }
 
-/* Forgets what a head of an earlier chain knew, if the vnode has changed since the last check. */
-static __attribute__((noinline)) void session_head_check(
-    const struct session_table *table, uint32_t vnode, struct session *session)
-{
-    const uint32_t since_check = table->changes - session->checked;
-    session->checked = table->changes;
-    if (table->changes - table->vnodes[vnode].changed >= since_check)
-        return;
-    session->appended = 0;
-    session->used_ns = session->life == 0 ? 0 : table->now_ns;
-    memset(session_skipped_slot(table, session, 0), 0, table->window * sizeof(uint32_t));
-}
-
-/* Call before the head's fields are used: the log of an earlier chain had other entries. */
-static inline void session_head_renew(
-    const struct session_table *table, uint32_t vnode, struct session *session)
-{
-    if (TORC_UNLIKELY(session->checked != table->changes))
-        session_head_check(table, vnode, session);
-}
-
+/* Judges a request as if its session had mask + 1 slots. */
 static inline enum session_verdict session_asked(const struct session_table *table,
-    const struct session *session, const struct wire_request *request, struct torc_answer *answer)
+    const struct session *session, uint32_t mask, const struct wire_request *request,
+    struct torc_answer *answer)
 {
     const uint64_t number = request->number;
-    const enum session_verdict verdict = session_numbers(table, request);
+    const enum session_verdict verdict = session_numbers(mask, request);
     if (TORC_UNLIKELY(verdict != SESSION_NEW))
         return verdict;
     if (TORC_LIKELY(number > session_span_highest(session->appended) &&
@@ -98,7 +79,6 @@ static inline struct session *session_used(struct session_table *table, uint32_t
     struct session *session = session_of_request(table, vnode, request, life);
     if (session == NULL || (session->life != life && !MUTANT(session_of_anybody)))
         return NULL;
-    session_head_renew(table, vnode, session);
     session->used_ns = now_ns;
     return session;
 }
@@ -107,17 +87,27 @@ enum session_verdict session_request(struct session_table *table, uint32_t vnode
     const struct wire_request *request, uint64_t life, uint64_t now_ns, struct torc_answer *answer)
 {
     const struct session *session = session_used(table, vnode, request, life, now_ns);
-    return session == NULL ? SESSION_UNKNOWN : session_asked(table, session, request, answer);
+    return session == NULL ? SESSION_UNKNOWN
+                           : session_asked(table, session, table->window - 1, request, answer);
 }
 
-void session_in_flight(
+bool session_in_flight(
     struct session_table *table, uint32_t vnode, const struct wire_request *request)
 {
     struct session *session = session_find(table, vnode, &request->session);
-    if (session == NULL || session_numbers(table, request) != SESSION_NEW)
-        return;
-    session_head_renew(table, vnode, session);
+    if (session == NULL || session_numbers(table->window - 1, request) != SESSION_NEW)
+        return true;
+    if (request->awaited_behind != 0 && !session_borrow(table, vnode, session, SESSION_AT_APPEND))
+        return MUTANT(appended_without_window);
     session_appended(table, session, request);
+    return true;
+}
+
+void session_deferred(struct session_table *table, struct session *session, uint64_t number)
+{
+    if (number >= session_span_lowest(session->appended) &&
+        number <= session_span_highest(session->appended) && !MUTANT(deferred_stays_in_flight))
+        *session_skipped_slot(table, session, number) = session_skipped_mark(number);
 }
 
 bool session_take(struct session_table *table, uint32_t vnode, const struct wire_request *request,
@@ -125,77 +115,70 @@ bool session_take(struct session_table *table, uint32_t vnode, const struct wire
 {
     struct torc_answer unused;
     struct session *session = session_used(table, vnode, request, life, now_ns);
-    if (session == NULL || session_asked(table, session, request, &unused) != SESSION_NEW)
+    if (session == NULL ||
+        session_asked(table, session, session->mask, request, &unused) != SESSION_NEW)
         return false;
     session_appended(table, session, request);
     return true;
 }
 
-/* The session unused for longest among the next `looks` places, being closed or not; or NULL. */
-static struct session *session_idlest(struct session_table *table, uint32_t vnode, uint32_t looks)
+/* True if the session was last used before that time. Then it counts as being closed. */
+static bool session_ends(struct session *session, uint64_t before_ns, struct wire_session *id)
 {
-    struct session_vnode *owner = &table->vnodes[vnode];
-    struct session *places = session_vnode_places(table, vnode);
-    struct session *idlest = NULL;
-    for (uint32_t i = 0; i < looks && owner->count != 0; i++) {
-        struct session *session = &places[owner->idle_cursor++ & table->places_mask];
-        if (session->number == 0)
-            continue;
-        session_head_renew(table, vnode, session);
-        if (idlest == NULL || session->used_ns < idlest->used_ns)
-            idlest = session;
-    }
-    return idlest;
+    if (session == NULL || session->used_ns >= before_ns)
+        return false;
+    session->used_ns = UINT64_MAX;
+    *id = session_id(session);
+    return true;
 }
 
 bool session_idle(
     struct session_table *table, uint32_t vnode, uint64_t before_ns, struct wire_session *id)
 {
     struct session_vnode *owner = &table->vnodes[vnode];
-    const bool all = table->places_mask < SESSION_IDLE_LOOKS;
+    struct session *idlest = NULL;
     if (before_ns <= owner->idle_from_ns)
         return false;
-    struct session *session =
-        session_idlest(table, vnode, all ? table->places_mask + 1 : SESSION_IDLE_LOOKS);
-    if (session != NULL && session->used_ns < before_ns) {
-        session->used_ns = UINT64_MAX;
-        *id = session_id(session);
-        return true;
+    if (owner->idle_cursor == 0)
+        owner->round_ns = table->now_ns;
+    for (uint32_t i = 0; i < SESSION_IDLE_LOOKS && owner->idle_cursor < owner->made; i++) {
+        struct session *session = session_at(table, vnode, owner->idle_cursor++);
+        if (session != NULL && (idlest == NULL || session->used_ns < idlest->used_ns))
+            idlest = session;
     }
-    if (all)
-        owner->idle_from_ns =
-            session != NULL && session->used_ns < table->now_ns ? session->used_ns : table->now_ns;
-    return false;
-}
-
-static bool session_is_of(const struct session *session, uint16_t account)
-{
-    return session->number != 0 && session->epoch >> WIRE_ACCOUNT_SHIFT == account;
+    if (idlest != NULL && idlest->used_ns < owner->round_ns)
+        owner->round_ns = idlest->used_ns;
+    if (owner->idle_cursor == owner->made) {
+        owner->idle_cursor = 0;
+        owner->idle_from_ns = owner->round_ns;
+    }
+    return session_ends(idlest, before_ns, id);
 }
 
 bool session_idle_of(struct session_table *table, uint32_t vnode, uint16_t account,
     uint64_t before_ns, struct wire_session *id)
 {
-    struct session *places = session_vnode_places(table, vnode);
-    for (uint32_t i = 0; i <= table->places_mask; i++) {
-        if (!session_is_of(&places[i], account))
+    struct session_vnode *owner = &table->vnodes[vnode];
+    const uint16_t *accounts = &table->account[(size_t)vnode * table->sessions];
+    for (uint32_t i = 0, looks = 0; i < owner->made && looks < SESSION_IDLE_LOOKS; i++) {
+        const uint32_t index = owner->account_cursor;
+        owner->account_cursor = index + 1 < owner->made ? index + 1 : 0;
+        if (accounts[index] != account)
             continue;
-        session_head_renew(table, vnode, &places[i]);
-        if (places[i].used_ns >= before_ns)
-            continue;
-        places[i].used_ns = UINT64_MAX;
-        *id = session_id(&places[i]);
-        return true;
+        if (session_ends(session_at(table, vnode, index), before_ns, id))
+            return true;
+        looks++;
     }
     return false;
 }
 
 uint32_t session_count_of(const struct session_table *table, uint32_t vnode, uint16_t account)
 {
-    const struct session *places = session_vnode_places(table, vnode);
+    const uint16_t *accounts = &table->account[(size_t)vnode * table->sessions];
     uint32_t count = 0;
-    for (uint32_t i = 0; i <= table->places_mask; i++)
-        count += session_is_of(&places[i], account);
+    TORC_ASSERT(account != 0);
+    for (uint32_t i = 0; i < table->vnodes[vnode].made; i++)
+        count += accounts[i] == account;
     return count;
 }
 
@@ -205,7 +188,6 @@ bool session_leave(
     struct session *session = session_find(table, vnode, id);
     if (session == NULL || (session->life != life && !MUTANT(session_of_anybody)))
         return false;
-    session_head_renew(table, vnode, session);
     if (session->used_ns == UINT64_MAX)
         return false;
     session->used_ns = UINT64_MAX;
@@ -214,6 +196,15 @@ bool session_leave(
 
 void session_forget_in_flight(struct session_table *table, uint32_t vnode)
 {
-    table->vnodes[vnode].changed = ++table->changes;
-    table->vnodes[vnode].idle_from_ns = 0;
+    struct session_vnode *owner = &table->vnodes[vnode];
+    owner->idle_cursor = 0;
+    owner->idle_from_ns = 0;
+    for (uint32_t i = 0; i < owner->made; i++) {
+        struct session *session = session_at(table, vnode, i);
+        if (session == NULL)
+            continue;
+        session->appended = 0;
+        session->used_ns = session->life == 0 ? 0 : table->now_ns;
+        memset(session_skipped_slot(table, session, 0), 0, (session->mask + 1) * sizeof(uint32_t));
+    }
 }

@@ -28,15 +28,14 @@ static int session_restore_head(
 {
     struct session_moving *moving = &table->moving[vnode];
     const struct wire_session id = {.epoch = record->epoch, .number = record->number};
-    const struct session_opener opener = {record->life, record->nonce, wire_session_account(&id)};
+    const struct session_opener opener = {
+        .life = record->life, .nonce = record->nonce, .account = wire_session_account(&id)};
     struct wire_session other;
     if (moving->filling != 0) {
-        const struct session_slot *answer;
-        const struct session_kept kept =
-            session_live(table, vnode, moving->filling - 1 - vnode * table->sessions, &answer);
+        const struct session_kept kept = session_live(table, vnode, moving->filling - 1);
         const bool is_same = kept.epoch == record->epoch && kept.number == record->number &&
-                             kept.opener.life == record->life &&
-                             kept.opener.nonce == record->nonce && kept.applied == record->applied;
+                             kept.life == record->life && kept.nonce == record->nonce &&
+                             kept.applied == record->applied;
 
         return is_same && record->answers != 0 ? 0 : -TORC_EINVAL;
     }
@@ -46,8 +45,10 @@ static int session_restore_head(
     if (session_count(table, vnode) == table->sessions)
         return -TORC_ENOMEM;
     struct session *session = session_make(table, vnode, &id, opener);
+    if (record->applied >> 48 != 0 && !session_borrow(table, vnode, session, SESSION_AT_APPLY))
+        return -TORC_ENOMEM;
     session->applied = record->applied;
-    moving->filling = 1 + session->index;
+    moving->filling = 1 + session_index(table, session);
     moving->filled = record->applied != 0 ? session_span_lowest(record->applied) - 1 : 0;
     return 0;
 }
@@ -59,8 +60,7 @@ static int session_restore_answer(struct session_table *table, uint32_t vnode, u
     struct session_moving *moving = &table->moving[vnode];
     if (number <= moving->filled || number > highest)
         return -TORC_EINVAL;
-    struct session *session =
-        &session_vnode_places(table, vnode)[table->where[moving->filling - 1]];
+    struct session *session = session_of_index(table, vnode, moving->filling - 1);
     *session_answer_slot(table, session, number) = *slot;
     if (number == highest)
         session->answer = slot->answer;
@@ -189,8 +189,7 @@ bool session_clear(struct session_table *table, uint32_t vnode, uint32_t budget)
         if (budget == 0)
             return false;
         TORC_ASSERT(moving->cleared < table->sessions); /* for some are open */
-        const struct session_slot *answer;
-        struct session_kept session = session_live(table, vnode, moving->cleared, &answer);
+        const struct session_kept session = session_live(table, vnode, moving->cleared);
         struct wire_session id = {.epoch = session.epoch, .number = session.number};
         if (session.number != 0)
             session_close(table, vnode, &id);

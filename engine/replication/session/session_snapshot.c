@@ -26,8 +26,7 @@ void session_take_snapshots(struct session_table *table, struct arena *arena, ui
         table->frozen[i] = (struct session_frozen){
             .is_kept = ARENA_ARRAY(arena, uint8_t, table->sessions),
             .kept = ARENA_ARRAY(arena, struct session_kept, table->sessions),
-            .answer =
-                ARENA_ARRAY(arena, struct session_slot, (size_t)table->sessions * table->window),
+            .answer = ARENA_ARRAY(arena, struct session_slot, table->stride),
         };
 }
 
@@ -41,36 +40,49 @@ static struct session_frozen *session_frozen_of(struct session_table *table, uin
     return NULL;
 }
 
-struct session_kept session_live(const struct session_table *table, uint32_t vnode, uint32_t index,
-    const struct session_slot **answer)
+struct session_kept session_live(const struct session_table *table, uint32_t vnode, uint32_t index)
 {
-    size_t number = (size_t)vnode * table->sessions + index;
-    *answer = &table->answer[number << table->window_shift];
-    if (table->where[number] == SESSION_NOWHERE)
+    const struct session *session = session_at(table, vnode, index);
+    if (session == NULL)
         return (struct session_kept){0};
-    const struct session *session = &session_vnode_places(table, vnode)[table->where[number]];
     return (struct session_kept){.epoch = session->epoch,
         .number = session->number,
         .applied = session->applied,
         .answer = session->answer,
-        .opener = {.life = session->life, .nonce = table->nonce[number]}};
+        .life = session->life,
+        .nonce = session_cold(table, vnode, index)->nonce,
+        .slots = &table->answer[session->first],
+        .mask = session->mask};
+}
+
+void session_keep_index(struct session_table *table, uint32_t vnode, uint32_t index)
+{
+    struct session_frozen *frozen = session_frozen_of(table, vnode);
+    if (frozen == NULL || index < frozen->done || index >= frozen->end || frozen->is_kept[index])
+        return;
+    const struct session_kept live = session_live(table, vnode, index);
+    const uint64_t lowest = session_span_lowest(live.applied);
+    const uint64_t highest = session_span_highest(live.applied);
+    struct session_slot *copy = &frozen->answer[frozen->answers];
+    struct session_kept *kept = &frozen->kept[index];
+    frozen->is_kept[index] = 1;
+    *kept = live;
+    if (live.number == 0)
+        return;
+    /* No more sessions needed a window at the freeze than there are windows. */
+    kept->mask = lowest != highest ? live.mask : 0;
+    kept->slots = copy;
+    frozen->answers += kept->mask + 1;
+    TORC_ASSERT(frozen->answers <= table->stride);
+    for (uint64_t number = lowest; number <= highest; number++)
+        copy[number & kept->mask] = live.slots[number & live.mask];
 }
 
 __attribute__((noinline)) void session_keep(
-    struct session_table *table, uint32_t vnode, uint32_t index)
+    struct session_table *table, uint32_t vnode, const struct session *session)
 {
-    struct session_frozen *frozen = session_frozen_of(table, vnode);
-    uint32_t local = index - vnode * table->sessions;
-    if (frozen == NULL || local < frozen->done || frozen->is_kept[local])
-        return;
-    const struct session_slot *answer;
-    struct session_kept kept = session_live(table, vnode, local, &answer);
-    struct session_slot *copy = &frozen->answer[(size_t)local << table->window_shift];
-    frozen->is_kept[local] = 1;
-    frozen->kept[local] = kept;
-    const uint64_t highest = session_span_highest(kept.applied);
-    for (uint64_t number = session_span_lowest(kept.applied); number <= highest; number++)
-        copy[number & (table->window - 1)] = answer[number & (table->window - 1)];
+    if (session_frozen_of(table, vnode) != NULL)
+        session_keep_index(table, vnode, session_index(table, session));
 }
 
 /* ---- freeze and thaw ---- */
@@ -87,8 +99,9 @@ int session_freeze(struct session_table *table, uint32_t vnode)
     struct session_frozen *frozen = &table->frozen[number];
     frozen->used = true;
     frozen->vnode = vnode;
-    frozen->done = 0;
-    memset(frozen->is_kept, 0, table->sessions);
+    frozen->done = frozen->answers = 0;
+    frozen->end = table->vnodes[vnode].made;
+    memset(frozen->is_kept, 0, frozen->end);
     table->frozen_now++;
     return 0;
 }
@@ -108,7 +121,7 @@ int session_frozen_done(
     struct session_frozen *frozen = session_frozen_of(table, vnode);
     struct session_cursor cursor;
     memcpy(&cursor, before, sizeof cursor);
-    if (frozen == NULL || cursor.index > table->sessions)
+    if (frozen == NULL || cursor.index > frozen->end)
         return -TORC_EINVAL;
     if (cursor.index > frozen->done)
         frozen->done = cursor.index;
@@ -137,13 +150,11 @@ static uint64_t session_answer_travelling(const struct session_slot *slot)
 
 /* Counts the answers for which there is room behind the record, and how many have a result. */
 static void session_count_answers(struct session_reader *reader, uint64_t from,
-    const struct session_kept *session, const struct session_slot *answer,
-    struct session_record *record)
+    const struct session_kept *session, struct session_record *record)
 {
     const uint64_t highest = session_span_highest(session->applied);
     for (uint64_t number = from; number <= highest && number != 0; number++) {
-        const struct session_slot slot =
-            session_kept_answer(reader->table, session, answer, number);
+        const struct session_slot slot = session_kept_answer(session, number);
         const uint32_t results = (slot.answer & SESSION_HAS_RESULT) != 0;
         const uint32_t bytes = (1 + results) * (uint32_t)sizeof(uint64_t);
         reader->looks++;
@@ -160,13 +171,11 @@ static void session_count_answers(struct session_reader *reader, uint64_t from,
 
 /* Writes these answers, then their results. */
 static void session_read_answers(struct session_reader *reader, uint64_t from,
-    const struct session_kept *session, const struct session_slot *answer,
-    const struct session_record *record)
+    const struct session_kept *session, const struct session_record *record)
 {
     uint8_t *result = reader->out + record->answers * sizeof(uint64_t);
     for (uint64_t number = from; number < from + record->answers; number++) {
-        const struct session_slot slot =
-            session_kept_answer(reader->table, session, answer, number);
+        const struct session_slot slot = session_kept_answer(session, number);
         const uint64_t word = session_answer_travelling(&slot);
         memcpy(reader->out, &word, sizeof word);
         reader->out += sizeof word;
@@ -182,13 +191,13 @@ static void session_read_answers(struct session_reader *reader, uint64_t from,
  * Writes a record of a session, with the answers from a number on. 1: to its end; 0: there was no
  * more room, and the mark says where it goes on.
  */
-static int session_read_record(struct session_reader *reader, uint64_t from,
-    const struct session_kept *session, const struct session_slot *answer)
+static int session_read_record(
+    struct session_reader *reader, uint64_t from, const struct session_kept *session)
 {
     struct session_record record = {.epoch = session->epoch,
         .number = session->number,
-        .life = session->opener.life,
-        .nonce = session->opener.nonce,
+        .life = session->life,
+        .nonce = session->nonce,
         .applied = session->applied,
         .first = (uint16_t)(session_span_highest(session->applied) - from)};
     uint8_t *head = reader->out;
@@ -196,8 +205,8 @@ static int session_read_record(struct session_reader *reader, uint64_t from,
         return 0;
     reader->out += sizeof record;
     reader->free_bytes -= (uint32_t)sizeof record;
-    session_count_answers(reader, from, session, answer, &record);
-    session_read_answers(reader, from, session, answer, &record);
+    session_count_answers(reader, from, session, &record);
+    session_read_answers(reader, from, session, &record);
     memcpy(head, &record, sizeof record);
     return record.more == 0;
 }
@@ -208,12 +217,9 @@ static int session_read_one(struct session_reader *reader)
     const struct session_table *table = reader->table;
     const struct session_frozen *frozen = reader->frozen;
     struct session_cursor *cursor = &reader->cursor;
-    const struct session_slot *answer;
-    struct session_kept session = session_live(table, frozen->vnode, cursor->index, &answer);
-    if (frozen->is_kept[cursor->index]) {
-        session = frozen->kept[cursor->index];
-        answer = &frozen->answer[(size_t)cursor->index << table->window_shift];
-    }
+    const struct session_kept session = frozen->is_kept[cursor->index]
+                                            ? frozen->kept[cursor->index]
+                                            : session_live(table, frozen->vnode, cursor->index);
     const uint64_t first = session_span_lowest(session.applied);
     if (cursor->number != 0 && (session.number == 0 || cursor->number < first ||
                                    cursor->number > session_span_highest(session.applied)))
@@ -221,7 +227,7 @@ static int session_read_one(struct session_reader *reader)
     reader->looks++;
     if (session.number != 0) {
         uint64_t from = cursor->number == 0 ? first : cursor->number;
-        if (session_read_record(reader, from, &session, answer) == 0)
+        if (session_read_record(reader, from, &session) == 0)
             return 0;
     }
     *cursor = (struct session_cursor){.index = cursor->index + 1};
@@ -234,19 +240,18 @@ int session_frozen_read(struct session_table *table, uint32_t vnode, const struc
     const struct session_frozen *frozen = session_frozen_of(table, vnode);
     struct session_cursor cursor;
     memcpy(&cursor, from, sizeof cursor);
-    if (frozen == NULL || out_bytes < TORC_FROZEN_BYTES_MIN || cursor.index > table->sessions ||
+    if (frozen == NULL || out_bytes < TORC_FROZEN_BYTES_MIN || cursor.index > frozen->end ||
         cursor.index < frozen->done)
         return -TORC_EINVAL;
     struct session_reader reader = {
         .table = table, .frozen = frozen, .cursor = cursor, .out = out, .free_bytes = out_bytes};
     int result = 1;
-    while (
-        result == 1 && reader.cursor.index < table->sessions && reader.looks < SESSION_READ_LOOKS)
+    while (result == 1 && reader.cursor.index < frozen->end && reader.looks < SESSION_READ_LOOKS)
         result = session_read_one(&reader);
     if (result < 0)
         return result;
     memcpy(&piece->next, &reader.cursor, sizeof piece->next);
     piece->bytes = out_bytes - reader.free_bytes;
-    piece->ended = reader.cursor.index == table->sessions;
+    piece->ended = reader.cursor.index == frozen->end;
     return 0;
 }

@@ -17,11 +17,12 @@ struct session {
     /* committed: changed by entries only */
     uint64_t applied; /* session_span of the requests that were applied */
     uint64_t answer;  /* to the highest number, as in a slot; its result is in its slot */
-    /* only at the head; valid unless the vnode has changed since `checked` */
+    /* only at the head */
     uint64_t appended; /* session_span of requests appended */
     uint64_t used_ns;  /* last request; UINT64_MAX: being closed */
-    uint32_t index;    /* among those of all vnodes: of its answers, and in lists */
-    uint32_t checked;  /* session_table.changes at that time */
+    /* Its slots: one of its own, or a window. Members may differ in these. */
+    uint32_t first; /* in session_table.answer */
+    uint32_t mask;  /* their number minus 1 */
 };
 static_assert(sizeof(struct session) == 64, "one cache line");
 
@@ -55,11 +56,23 @@ struct session_slot {
 #define SESSION_STATUS     49u /* bits below the status */
 static_assert(sizeof(struct session_slot) == 16, "four in a cache line");
 
+/* Indices count within a vnode. A session keeps its index while it is open. A link is 1 + an
+ * index, and 0 for none. */
 struct session_vnode {
-    uint32_t changed; /* session_table.changes when it last forgot its requests in flight */
     uint32_t count;
-    uint32_t idle_cursor;
+    uint32_t made;   /* indices below it have been in use since the vnode last had no session */
+    uint32_t unused; /* link to the first of these that is not in use */
+    uint32_t lent;   /* windows that have a holder */
+    uint32_t window_cursor, idle_cursor, account_cursor; /* where these searches continue */
     uint64_t idle_from_ns; /* no session was last used before that; 0: not known */
+    uint64_t round_ns;     /* the same among those before idle_cursor */
+};
+
+/* What a request does not need of a session. */
+struct session_cold {
+    uint64_t nonce;
+    uint32_t place; /* 1 + its place; 0: it is not open */
+    uint32_t next;  /* link to the next one in its list of by_life, or of unused ones */
 };
 
 /* Progress of restoring or clearing a vnode's sessions. */
@@ -75,41 +88,41 @@ struct session_kept {
     uint64_t number;  /* 0: it was not open */
     uint64_t applied; /* session_span */
     uint64_t answer;  /* to the highest */
-    struct session_opener opener;
+    uint64_t life, nonce;
+    const struct session_slot *slots;
+    uint32_t mask;
 };
 
 /* A snapshot: copies of the sessions that changed since the freeze, by index within the vnode. */
 struct session_frozen {
     uint8_t *is_kept;
     struct session_kept *kept;
-    struct session_slot *answer; /* `window` for each session; valid within the span of `kept` */
+    struct session_slot *answer; /* `stride`: the slots of `kept`, valid within their spans */
+    uint32_t answers;            /* of these, in use */
     uint32_t vnode;
     uint32_t done; /* sessions before it are not read any more */
+    uint32_t end;  /* no session from this index on was open */
     bool used;
 };
 
 struct session_table {
     struct session *place;       /* per vnode: places */
-    struct session_slot *answer; /* per vnode and index: window */
-    uint32_t *skipped;           /* per vnode and index: window marks (session_head.c) */
-    uint64_t *nonce;             /* per vnode and index */
-    uint32_t *where;             /* per vnode and index: its place, or SESSION_NOWHERE */
-    uint32_t *unused;            /* per vnode: a stack of the indices that are not open */
-    struct session_vnode *vnodes;
-    uint64_t now_ns;
-    /* How often any vnode forgot its requests in flight. While this stays, a write need not read
-     * its vnode's `changed`, which is in no cache if there are many vnodes. */
-    uint32_t changes;
-    uint32_t sessions;
-    uint32_t places_mask;
+    struct session_slot *answer; /* per vnode: stride; its windows, then one for each index */
+    uint32_t *skipped;           /* a mark for each of these slots (session_head.c) */
     uint32_t places_log2;
-    uint32_t window;
-    uint32_t window_shift;         /* log2(window) */
-    uint32_t frozen_now;           /* snapshots in use */
+    uint32_t frozen_now; /* snapshots in use */
+    uint64_t now_ns;
+    uint32_t places_mask;
+    uint32_t sessions, windows, window, stride;
+    uint32_t *index_at;        /* per vnode and place */
+    uint32_t *by_life;         /* per vnode: places / 2 links, by the hash of a client's life */
+    struct session_cold *cold; /* per vnode and index */
+    uint16_t *account;         /* likewise; 0 if it is not open */
+    uint32_t *holder;          /* per vnode and window: link to the session that has it */
+    struct session_vnode *vnodes;
     struct session_moving *moving; /* per vnode */
     struct session_frozen frozen[SESSION_FROZEN_MAX];
 };
-#define SESSION_NOWHERE UINT32_MAX
 
 static inline struct session *session_vnode_places(
     const struct session_table *table, uint32_t vnode)
@@ -117,19 +130,66 @@ static inline struct session *session_vnode_places(
     return &table->place[(size_t)vnode << table->places_log2];
 }
 
+static inline struct session_cold *session_cold(
+    const struct session_table *table, uint32_t vnode, uint32_t index)
+{
+    return &table->cold[(size_t)vnode * table->sessions + index];
+}
+
+/* Returns the open session with that index. */
+static inline struct session *session_of_index(
+    const struct session_table *table, uint32_t vnode, uint32_t index)
+{
+    return &session_vnode_places(table, vnode)[session_cold(table, vnode, index)->place - 1];
+}
+
+/* Returns the session with that index, or NULL if it is not open. */
+static inline struct session *session_at(
+    const struct session_table *table, uint32_t vnode, uint32_t index)
+{
+    const bool is_open = session_cold(table, vnode, index)->place != 0;
+    return is_open ? session_of_index(table, vnode, index) : NULL;
+}
+
+static inline uint32_t session_index(
+    const struct session_table *table, const struct session *session)
+{
+    return table->index_at[session - table->place];
+}
+
+/* The list of the vnode that has the sessions of a client with that life. */
+static inline uint32_t *session_list_of(
+    const struct session_table *table, uint32_t vnode, uint64_t life)
+{
+    const uint64_t home = life * UINT64_C(0x9E3779B97F4A7C15) >> (64 - table->places_log2);
+    return &table->by_life[(((size_t)vnode << table->places_log2) + home) / 2];
+}
+
+/* The slot that the session with that index has while it has no window. */
+static inline uint32_t session_own_slot(
+    const struct session_table *table, uint32_t vnode, uint32_t index)
+{
+    return vnode * table->stride + table->windows * table->window + index;
+}
+
 static inline struct session_slot *session_answer_slot(
     const struct session_table *table, const struct session *session, uint64_t number)
 {
-    size_t first = (size_t)session->index << table->window_shift;
-    return &table->answer[first + (number & (table->window - 1))];
+    return &table->answer[session->first + ((uint32_t)number & session->mask)];
 }
 
 static inline uint32_t *session_skipped_slot(
     const struct session_table *table, const struct session *session, uint64_t number)
 {
-    const size_t first = (size_t)session->index << table->window_shift;
-    return &table->skipped[first + (number & (table->window - 1))];
+    return &table->skipped[session->first + ((uint32_t)number & session->mask)];
 }
+
+/* session_window.c: gives the session a window, unless it has one. False: it finds none. */
+enum session_borrower { SESSION_AT_APPEND, SESSION_AT_APPLY };
+bool session_borrow(struct session_table *table, uint32_t vnode, struct session *session,
+    enum session_borrower when);
+/* Takes the session's window back, if it has one. It must need only its last answer. */
+void session_give_back(struct session_table *table, uint32_t vnode, struct session *session);
 
 static inline struct wire_session session_id(const struct session *session)
 {
@@ -181,13 +241,13 @@ static inline uint64_t session_lowest(const struct wire_request *request)
     return request->number - request->awaited_behind;
 }
 
-/* Judges a request by its numbers alone: NEW, STALE or AHEAD. */
+/* Judges a request by its numbers alone, for mask + 1 slots: NEW, STALE or AHEAD. */
 static inline enum session_verdict session_numbers(
-    const struct session_table *table, const struct wire_request *request)
+    uint32_t mask, const struct wire_request *request)
 {
     if (TORC_UNLIKELY(request->awaited_behind >= request->number))
         return SESSION_STALE;
-    if (TORC_UNLIKELY(request->awaited_behind >= table->window + MUTANT(window_one_more) ||
+    if (TORC_UNLIKELY(request->awaited_behind > mask + MUTANT(window_one_more) ||
                       request->number > SESSION_NUMBER_MAX))
         return SESSION_AHEAD;
     return SESSION_NEW;
@@ -249,7 +309,8 @@ struct session *session_make(struct session_table *table, uint32_t vnode,
 /*
  * Call it before a session changes while a snapshot exists. Keeps a copy if the snapshot needs it.
  */
-void session_keep(struct session_table *table, uint32_t vnode, uint32_t index);
+void session_keep(struct session_table *table, uint32_t vnode, const struct session *session);
+void session_keep_index(struct session_table *table, uint32_t vnode, uint32_t index);
 
 /* Returns any answer as a slot has it, and writes its result to the slot of `number`. */
 uint64_t session_answer_any(const struct session_table *table, const struct session *session,
@@ -269,12 +330,13 @@ static inline uint64_t session_answer_word(const struct session_table *table,
     return word;
 }
 
-/* True if a committed request follows the highest that was applied, and is within the window. */
-static inline bool session_is_next(const struct session_table *table, const struct session *session,
-    const struct wire_request *request)
+/* True if a committed request follows the highest that was applied, and its session has a slot for
+ * it. */
+static inline bool session_is_next(
+    const struct session *session, const struct wire_request *request)
 {
     return request->number == session_span_highest(session->applied) + 1 &&
-           session_numbers(table, request) == SESSION_NEW;
+           session_numbers(session->mask, request) == SESSION_NEW;
 }
 
 /* session_applied for such a request. */
@@ -283,7 +345,7 @@ static inline __attribute__((always_inline)) void session_applied_next(struct se
     struct torc_answer *answer)
 {
     if (TORC_UNLIKELY(table->frozen_now != 0))
-        session_keep(table, vnode, session->index);
+        session_keep(table, vnode, session);
     session->applied = session_span_next(session->applied, request);
     if (request->awaited_behind != 0) /* else the client no longer awaits the earlier answer */
         session_answer_slot(table, session, request->number - 1)->answer = session->answer;
@@ -291,19 +353,17 @@ static inline __attribute__((always_inline)) void session_applied_next(struct se
 }
 
 /* The answer to a number of a session that session_live or a snapshot gave. */
-static inline struct session_slot session_kept_answer(const struct session_table *table,
-    const struct session_kept *session, const struct session_slot *answers, uint64_t number)
+static inline struct session_slot session_kept_answer(
+    const struct session_kept *session, uint64_t number)
 {
-    struct session_slot slot = answers[number & (table->window - 1)];
+    struct session_slot slot = session->slots[number & session->mask];
     if (number == session_span_highest(session->applied))
         slot.answer = session->answer;
     return slot;
 }
 
-/* The committed part of a session (by its index within the vnode) as it is now, and where its
- * answers are. Number 0: it is not open. */
-struct session_kept session_live(const struct session_table *table, uint32_t vnode, uint32_t index,
-    const struct session_slot **answer);
+/* The committed part of a session as it is now. Number 0: it is not open. */
+struct session_kept session_live(const struct session_table *table, uint32_t vnode, uint32_t index);
 
 void session_take_snapshots(struct session_table *table, struct arena *arena, uint32_t vnodes);
 

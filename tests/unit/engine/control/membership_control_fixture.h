@@ -74,7 +74,6 @@ static inline struct control_fixture *fixture_control(uint16_t members, uint16_t
         .incarnation = OWN_INCARNATION,
         .config_hash = 77,
         .packet_bytes = WIRE_PACKET_BYTES,
-        .credits = 100,
         .present_interval_ns = PRESENT_INTERVAL,
         .membership = &fixture->live,
         .retire = fixture_retire};

@@ -220,8 +220,8 @@ static void a_new_head_gives_every_session_its_time(void **state)
     struct session_table *table = fixture_sessions(1, 4, 8, &memory);
     struct wire_session id = fixture_open(table, 10); /* at time 0: this member was no head */
     struct wire_session found;
-    session_forget_in_flight(table, 0);
     session_clock(table, 1000);
+    session_forget_in_flight(table, 0);
     assert_false(idle(table, 900, &found));
     assert_true(idle(table, 1001, &found));
     assert_true(found.number == id.number);

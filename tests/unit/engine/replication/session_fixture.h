@@ -9,17 +9,23 @@
 #include "tests/harness/memory_fixture.h"
 
 /* free(*memory) when done. */
-static inline struct session_table *fixture_sessions(
-    uint32_t vnodes, uint32_t sessions, uint32_t window, void **memory)
+static inline struct session_table *fixture_sessions_of(struct session_shape shape, void **memory)
 {
     struct arena counting = memory_counting();
-    assert_null(session_create(&counting, vnodes, sessions, window));
+    assert_null(session_create(&counting, shape));
     struct arena arena = memory_counted(counting);
-    struct session_table *table = session_create(&arena, vnodes, sessions, window);
+    struct session_table *table = session_create(&arena, shape);
     assert_non_null(table);
     assert_int_equal(arena.used, counting.used);
     *memory = arena.base;
     return table;
+}
+
+/* The same with a window for each session. */
+static inline struct session_table *fixture_sessions(
+    uint32_t vnodes, uint32_t sessions, uint32_t window, void **memory)
+{
+    return fixture_sessions_of((struct session_shape){vnodes, sessions, sessions, window}, memory);
 }
 
 static inline struct wire_request fixture_request(
@@ -61,8 +67,8 @@ static inline enum session_verdict fixture_append(
 {
     struct wire_request request = fixture_request(id, number, behind);
     enum session_verdict verdict = fixture_ask(table, id, number, behind);
-    if (verdict == SESSION_NEW)
-        session_in_flight(table, 0, &request);
+    if (verdict == SESSION_NEW && !session_in_flight(table, 0, &request))
+        return SESSION_NO_WINDOW;
     return verdict;
 }
 

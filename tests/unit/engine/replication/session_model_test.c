@@ -130,10 +130,12 @@ static void step_request(struct model *model)
     struct wire_request request = random_request(model);
     struct torc_answer answer = {0};
     enum session_verdict wanted = model_verdict(model, &request, true);
-    const bool at_once = model->pendings < PENDING && request.number % 2 == 0;
+    const bool tries = model->pendings < PENDING && request.number % 2 == 0;
+    const bool at_once = tries && session_take(model->head, 1, &request, FIXTURE_LIFE, 1);
+    /* Only a request that may have to borrow a window is left to the other calls. */
+    assert_true(!tries || at_once || wanted != SESSION_NEW || request.awaited_behind != 0);
     if (at_once)
-        assert_int_equal(
-            session_take(model->head, 1, &request, FIXTURE_LIFE, 1), wanted == SESSION_NEW);
+        assert_int_equal(wanted, SESSION_NEW);
     else
         assert_int_equal(
             session_request(model->head, 1, &request, FIXTURE_LIFE, 1, &answer), wanted);

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Sessions that grow: more clients than windows, the limit, and members with less memory for them.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "engine/node/internal.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+#include "tests/harness/load.h"
+
+#define MS      TALE_MS
+#define WINDOWS 2u
+#define IDLE_MS 5000u
+
+static struct world *new_world(struct world_config config)
+{
+    config.nodes = 3;
+    config.partitions = 1;
+    config.class.sessions = WINDOWS;
+    config.class.session_idle_ms = IDLE_MS;
+    struct world *world = world_create(&config);
+    durable_whole(world);
+    world_run(world, 5 * MS);
+    return world;
+}
+
+static uint32_t sessions_of(struct world *world, unsigned id)
+{
+    const struct vnode_set *set = &world_node(world, id)->worker[0]->vnodes;
+    return session_count(set->sessions, vnode_find(set, 0, 0));
+}
+
+/* Clients that share one address. Each opens a session, and adds 1 to a key. */
+static struct hand *crowd_of(struct world *world, unsigned count)
+{
+    struct hand *crowd = calloc(count, sizeof *crowd);
+    for (unsigned i = 0; i < count; i++) {
+        crowd[i] = hand_new(world, 15);
+        crowd[i].life += 1000 + i;
+        assert_true(hand_open(&crowd[i], 0, 1));
+        assert_int_equal(hand_do(&crowd[i], 0, WIRE_OP_ADD, "n", NULL, 1).status, TORC_STATUS_OK);
+    }
+    return crowd;
+}
+
+static struct hand_reply ask_for_a_session(struct hand *hand, uint64_t nonce)
+{
+    hand_send(hand, 0, 0, WIRE_OP_SESSION_OPEN, 0, NULL, NULL, nonce);
+    return hand_wait(hand, 0, MS);
+}
+
+/* Each client repeats its last request, and must get the first answer. */
+static void check_remembered(struct hand *crowd, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        hand_send(&crowd[i], 0, 0, WIRE_OP_ADD, 1, "n", NULL, 1);
+        const struct hand_reply reply = hand_wait(&crowd[i], 1, 10 * MS);
+        assert_true(reply.came && reply.status == TORC_STATUS_OK && reply.bytes == 8);
+        assert_memory_equal(reply.value, &(uint64_t){i + 1}, 8);
+    }
+}
+
+static void two_thousand_sessions_survive_joins_and_a_restart(void **state)
+{
+    (void)state;
+    struct world *world = new_world((struct world_config){
+        .sessions = 2700, .large_logs = true, .class.durability = RING_DURABILITY_DISK});
+    struct hand *crowd = crowd_of(world, 2000);
+    world_kill(world, 1);
+    world_run(world, 50 * MS);
+    world_wipe(world, 1);
+    world_start(world, 1);
+    durable_whole(world);
+    durable_down_and_up(world, 3);
+    for (unsigned id = 1; id <= 3; id++)
+        assert_int_equal(sessions_of(world, id), 2000);
+    check_remembered(crowd, 2000);
+    free(crowd);
+    world_destroy(world);
+}
+
+static void more_clients_than_windows_all_get_their_answers(void **state)
+{
+    (void)state;
+    struct world *world =
+        new_world((struct world_config){.sessions = 20, .loss = 20, .jitter_ns = 50000});
+    struct load *load = load_create(world, &(struct load_config){.clients = 8,
+                                               .keys = 16,
+                                               .operations = 200,
+                                               .in_flight = 8,
+                                               .value_bytes = 20,
+                                               .deadline_ns = 5000 * MS});
+    assert_true(load_run(load, 10000 * MS) && load_verify(load, 1000 * MS));
+    const struct load_counts counts = load_counts(load);
+    assert_int_equal(counts.unknown + counts.mismatches, 0);
+    assert_int_equal(counts.statuses[TORC_STATUS_SESSIONS_FULL], 0);
+    assert_true(WORLD_COUNTER(world, 1, busy_sessions) > 0);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+static void large_writes_go_on_while_others_hold_all_windows(void **state)
+{
+    (void)state;
+    struct world *world = new_world((struct world_config){.sessions = 20});
+    struct hand *crowd = crowd_of(world, WINDOWS);
+    for (unsigned i = 0; i < WINDOWS; i++) {
+        crowd[i].awaited = 1;
+        assert_int_equal(hand_do(&crowd[i], 0, WIRE_OP_PUT, "k", "v", 0).status, TORC_STATUS_OK);
+    }
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 4,
+                                               .operations = 12,
+                                               .in_flight = 4,
+                                               .only_puts = true,
+                                               .value_bytes = 5000,
+                                               .deadline_ns = 500 * MS});
+    assert_true(load_run(load, 3000 * MS));
+    assert_int_equal(load_counts(load).done, 12);
+    load_destroy(load);
+    free(crowd);
+    world_destroy(world);
+}
+
+static void beyond_the_limit_a_call_is_refused_at_once_and_no_session_ends(void **state)
+{
+    (void)state;
+    struct world *world = new_world((struct world_config){.sessions = 10});
+    struct hand *crowd = crowd_of(world, 10);
+    world_run(world, 2500 * MS); /* longer than sessions that do not grow are kept */
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 1,
+                                               .operations = 1,
+                                               .in_flight = 1,
+                                               .only_puts = true,
+                                               .value_bytes = 8,
+                                               .deadline_ns = 1000 * MS});
+    assert_true(load_run(load, 5 * MS));
+    assert_int_equal(load_counts(load).refused, 1);
+    assert_int_equal(load_counts(load).statuses[TORC_STATUS_SESSIONS_FULL], 1);
+    check_remembered(crowd, 10);
+    load_destroy(load);
+    free(crowd);
+    world_destroy(world);
+}
+
+static void sessions_end_before_a_member_with_less_memory_joins(void **state)
+{
+    (void)state;
+    struct world *world = new_world((struct world_config){.sessions = 200});
+    struct hand *crowd = crowd_of(world, 200);
+    world_kill(world, 3);
+    world_run(world, 50 * MS);
+    world_sessions(world, 3, 10);
+    world_start(world, 3);
+    durable_whole(world);
+    assert_int_equal(world_newest(world)->sessions_max, 10);
+    for (unsigned id = 1; id <= 3; id++) {
+        assert_int_equal(sessions_of(world, id), 10);
+        assert_int_equal(world_drops(world, id, WIRE_DROP_bad_request), 0);
+    }
+    assert_int_equal(WORLD_COUNTER(world, 3, drop_bad_snapshot), 0);
+    world_kill(world, 3);
+    world_sessions(world, 3, 300);
+    world_start(world, 3);
+    durable_whole(world);
+    assert_int_equal(world_newest(world)->sessions_max, 200);
+    free(crowd);
+    world_destroy(world);
+}
+
+static void sessions_do_not_grow_beside_an_older_release(void **state)
+{
+    (void)state;
+    struct world *world = new_world((struct world_config){.sessions = 10, .older = 1});
+    struct hand *crowd = crowd_of(world, WINDOWS), late = hand_new(world, 1);
+    const struct hand_reply reply = ask_for_a_session(&late, 1);
+    assert_int_equal(reply.status, TORC_STATUS_SESSIONS_FULL);
+    assert_true(reply.delay_us < WIRE_SESSIONS_FINAL_US);
+    free(crowd);
+    world_destroy(world);
+}
+
+TEST_GROUP(crowd)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(two_thousand_sessions_survive_joins_and_a_restart),
+        cmocka_unit_test(more_clients_than_windows_all_get_their_answers),
+        cmocka_unit_test(large_writes_go_on_while_others_hold_all_windows),
+        cmocka_unit_test(beyond_the_limit_a_call_is_refused_at_once_and_no_session_ends),
+        cmocka_unit_test(sessions_end_before_a_member_with_less_memory_joins),
+        cmocka_unit_test(sessions_do_not_grow_beside_an_older_release),
+    };
+    return GROUP_RUN(tests);
+}
