@@ -12,6 +12,7 @@ services: []                  # default; services of your own, as shared objects
 http: 127.0.0.1:7400          # default: none; a page, metrics and health checks over HTTP (docs/operating/monitoring.md); port: 7400 by default
 http_login: optional          # default; required: the page and the metrics are only for accounts (docs/operating/monitoring.md)
 idle: adaptive                # default; poll: workers never sleep, and each needs a processor of its own
+cores: 2-3                    # default: torc chooses; a processor for each worker (docs/operating/network-cards.md)
 
 cluster:                      # the same on all nodes, with members in the same order
   name: lab                   # letters, digits, . _ -; nodes with another name belong to another cluster
@@ -72,8 +73,9 @@ net:
     device: net_af_packet0,iface=eth0   # as for EAL's --vdev or --allow, such as 0000:03:00.0
     hugepages: false          # default; true: faster, needs free hugepages; required for a card without an IOMMU
     prefix: 24                # default; bits of the subnet
-    gateway: 10.77.0.254      # default: none; router to other subnets
+    gateway: 10.77.0.254      # default: none; router to other subnets; with prefix: 32, to all addresses
     vlan: 0                   # default: untagged; or 1 to 4094
+    descriptors: 1024         # default; packets that each receive queue holds, if the card has so many
 
 tls:                          # default: none; with it, `http` accepts only HTTPS. The files are read again when they change
   certificate: /etc/torc/tls/chain.pem  # certificates as PEM, the node's first

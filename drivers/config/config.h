@@ -20,6 +20,7 @@
 #define HOST_CLUSTER_NAME_BYTES 64u
 #define HOST_DRIVER_NAME_BYTES  32u
 #define HOST_DEVICE_BYTES       256u
+#define HOST_CORES_BYTES        384u
 #define HOST_ERROR_BYTES        512u
 
 #define HOST_PATH_BYTES   512u
@@ -81,11 +82,13 @@ struct host_dpdk {
     uint64_t prefix;                /* bits of the subnet */
     uint64_t gateway;               /* IPv4 in host byte order; 0: none */
     uint64_t vlan;                  /* 0: untagged */
+    uint64_t descriptors;           /* of one receive queue */
 };
 
 struct host_config {
-    uint64_t node; /* id of this node */
-    uint64_t idle; /* enum host_idle */
+    uint64_t node;                /* id of this node */
+    uint64_t idle;                /* enum host_idle */
+    char cores[HOST_CORES_BYTES]; /* the workers' processors, as "2-5,8"; "": torc chooses */
     struct host_cluster cluster;
     char data_dir[HOST_PATH_BYTES]; /* "": none */
     struct host_paths services;

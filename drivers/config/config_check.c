@@ -7,6 +7,7 @@
 
 #include <xxhash.h>
 
+#include "drivers/config/cpu_list.h"
 #include "engine/kv/kv.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/replication/log.h"
@@ -106,6 +107,21 @@ static int check_net(struct host_config *config, const struct config_report *rep
             "%llu is more than the %u workers of this node; write a number from 1 to %u",
             (unsigned long long)config->queues, workers, workers);
     return config->driver->check != NULL ? config->driver->check(config, report) : 0;
+}
+
+static int check_cores(const struct host_config *config, const struct config_report *report)
+{
+    const unsigned workers = config->member[config->self].workers;
+    cpu_set_t set;
+    if (!cpu_list_parse(&set, config->cores))
+        return config_wrong(report, "cores",
+            "is no list of processors; write numbers below %d and ranges, such as 2-5,8",
+            CPU_SETSIZE);
+    if (config->cores[0] != 0 && (unsigned)CPU_COUNT(&set) != workers)
+        return config_wrong(report, "cores",
+            "names %d processors, but this node has %u workers; name one for each worker",
+            CPU_COUNT(&set), workers);
+    return 0;
 }
 
 /* Sets lease and heartbeat where they are left out: a lease is ten heartbeats. Workers that sleep
@@ -310,6 +326,8 @@ int config_check(struct host_config *config, const struct config_report *report)
             (unsigned long long)((log_bytes_min() + 1023) / 1024));
     if (result == 0)
         result = check_net(config, report);
+    if (result == 0)
+        result = check_cores(config, report);
     if (result != 0)
         return result;
     config->config_hash = hash_of(&config->cluster);

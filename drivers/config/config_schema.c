@@ -36,6 +36,7 @@ static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, 
 static const struct config_field root_fields[] = {
     {"node", AT(node), CONFIG_NUMBER, 1, UINT32_MAX, NULL, NULL},
     {"idle", AT(idle), CONFIG_CHOICE, 0, 0, idles, "adaptive"},
+    {"cores", AT(cores), CONFIG_TEXT, 1, HOST_CORES_BYTES - 1, NULL, ""},
     {"data_dir", AT(data_dir), CONFIG_TEXT, 1, HOST_PATH_BYTES - 1, NULL, ""},
     {"services", AT(services), CONFIG_PATHS, 1, HOST_PATH_BYTES - 1, NULL, ""},
     {"http", AT(http), CONFIG_ENDPOINT, 0, 0, NULL, ""},
@@ -109,6 +110,7 @@ static const struct config_field dpdk_fields[] = {
     {"prefix", AT(dpdk.prefix), CONFIG_NUMBER, 1, 32, NULL, "24"},
     {"gateway", AT(dpdk.gateway), CONFIG_ADDRESS, 0, 0, NULL, ""},
     {"vlan", AT(dpdk.vlan), CONFIG_NUMBER, 0, 4094, NULL, "0"},
+    {"descriptors", AT(dpdk.descriptors), CONFIG_POWER, 64, 32768, NULL, "1024"},
     {0},
 };
 

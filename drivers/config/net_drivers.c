@@ -5,16 +5,37 @@
 #include <strings.h>
 
 #include "drivers/config/config_internal.h"
+#include "drivers/net/dpdk/dpdk_device.h"
 #include "drivers/net/socket/socket.h"
 
 #ifdef TORC_HAVE_DPDK
+/* Without a gateway, a node with DPDK reaches only its own subnet. */
+static int check_dpdk_routes(const struct host_config *config, const struct config_report *report)
+{
+    const uint32_t own = config->member[config->self].address.ip;
+    const uint32_t mask = UINT32_MAX << (32 - config->dpdk.prefix);
+    for (uint32_t i = 0; i < config->members && config->dpdk.gateway == 0; i++) {
+        const uint32_t ip = config->member[i].address.ip;
+        if (own != 0 && ip != 0 && ((ip ^ own) & mask) != 0)
+            return config_wrong(report, "net.dpdk.gateway",
+                "missing, but the member %s is outside this node's subnet of %u bits; name the "
+                "router, or correct net.dpdk.prefix",
+                config->member[i].name, (unsigned)config->dpdk.prefix);
+    }
+    return 0;
+}
+
 static int check_dpdk(const struct host_config *config, const struct config_report *report)
 {
-    if (config->dpdk.device[0] != 0)
-        return 0;
-    return config_wrong(report, "net.dpdk.device",
-        "missing; the driver dpdk needs the name of a network card, such as 0000:03:00.0 or "
-        "net_af_packet0,iface=eth0");
+    struct dpdk_device device;
+    if (config->dpdk.device[0] == 0)
+        return config_wrong(report, "net.dpdk.device",
+            "missing; the driver dpdk needs the name of a network card, such as 0000:03:00.0 or "
+            "net_af_packet0,iface=eth0");
+    const char *wrong = dpdk_device_parse(&device, config->dpdk.device);
+    if (wrong != NULL)
+        return config_wrong(report, "net.dpdk.device", "%s", wrong);
+    return check_dpdk_routes(config, report);
 }
 #endif
 

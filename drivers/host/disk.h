@@ -14,17 +14,8 @@
 
 struct torc_node;
 
-/* A thread that asks the file system how much room there is, so that control never waits for a
- * disk.
- */
-struct host_free_space {
-    pthread_t thread;
-    bool running, stop;
-    uint64_t bytes; /* free, + 1; 0: not known */
-};
-/* 0 or an errno. Does nothing where nothing is written. */
-int host_free_space_start(struct torc_node *node);
-void host_free_space_end(struct torc_node *node);
+/* A watcher's thread: asks the file system for its free space. */
+void host_free_space_look(struct torc_node *node);
 
 /* A worker's end of its stream. Its thread's alone; `disk` NULL: nothing is written. */
 struct host_disk_end {

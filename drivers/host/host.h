@@ -5,7 +5,9 @@
  *   node.c     the calls: create, start, stop, destroy, questions
  *   measure.c  how much memory the node needs
  *   layout.c   takes this memory and divides it
- *   watch.c    control's thread: its steps, the port's counters, lines for the log
+ *   watch.c    control's thread: its steps, and lines for the log
+ *   watcher.c  threads for calls that may block; watch_port.c and watch_disk.c have such calls
+ *   cores.c    the processors on which the threads run
  *   worker.c   a worker's thread
  *   storage.c  Raft's log on disk
  *   disk.c     the workers' logs on disk; disk_restore.c reads them at start
@@ -24,6 +26,7 @@
 #include <pthread.h>
 
 #include "drivers/config/config.h"
+#include "drivers/host/cores.h"
 #include "drivers/host/measure.h"
 #include "drivers/host/memory.h"
 #include "drivers/host/protect.h"
@@ -33,6 +36,7 @@
 #include "drivers/host/steer.h"
 #include "drivers/host/storage.h"
 #include "drivers/host/trace.h"
+#include "drivers/host/watcher.h"
 #include "drivers/host/worker.h"
 #include <torc/node.h>
 
@@ -42,6 +46,19 @@ struct host_services {
     uint32_t count;
     void *object[HOST_SERVICES_MAX]; /* of dlopen */
     uint32_t objects;
+};
+
+enum { HOST_WATCHER_PORT, HOST_WATCHER_KEYS, HOST_WATCHER_SPACE, HOST_WATCHERS };
+
+struct host_port_watch {
+    bool is_new; /* true: `link` and `stats` belong to control; false: to the watcher */
+    enum torc_link_state link;
+    struct torc_net_stats stats;
+
+    /* The watcher's own. */
+    enum torc_link_state logged_link;
+    uint64_t judged_received, judged_passed; /* the counters when steering was last judged */
+    bool logged_passing;
 };
 
 struct torc_node {
@@ -63,9 +80,11 @@ struct torc_node {
     struct node *engine;                /* in memory */
     struct host_memory memory;
     struct host_scrub scrub;
-    struct host_free_space free_space;
-    struct steer steer;         /* made if `steered` */
-    bool steered;               /* some packets arrive at another worker than their own */
+    struct host_watcher watcher[HOST_WATCHERS];
+    struct host_port_watch port_watch;
+    uint64_t free_bytes; /* in data_dir, + 1; 0: not known. A watcher writes it, control reads it */
+    struct steer steer;  /* made if `steered` */
+    bool steered;        /* some packets arrive at another worker than their own */
     struct host_worker *worker; /* [workers], in memory */
     unsigned workers;
     unsigned workers_running;
@@ -79,8 +98,7 @@ struct torc_node {
     bool stop_control; /* set by stop, read by control; each worker has one of its own */
     int state;         /* enum torc_node_state; STARTING stands for all in which it runs */
     enum torc_node_state logged_state; /* control: the last state that it logged */
-    enum torc_link_state logged_link;  /* the same of the port */
-    cpu_set_t cores;                   /* that the starting thread may run on */
+    struct host_cores cores;
 };
 
 /* Functions with `error` return 0, or an error with its line. */
@@ -108,6 +126,10 @@ void host_services_config(const struct torc_node *node, struct node_config *conf
 uint64_t host_random(void);
 /* True from the end of torc_node_start until torc_node_stop begins. Any thread. */
 bool host_is_running(const struct torc_node *node);
+
+/* watch_port.c: a watcher reads the port's state, and control gives the last one to the engine. */
+void host_port_look(struct torc_node *node);
+void host_port_tick(struct torc_node *node);
 
 /* watch.c: control's thread, whose argument is the node. Ends once stop_control is set. */
 void *host_control_main(void *argument);

@@ -18,7 +18,7 @@ static void worker_init(struct torc_node *node, unsigned number, const struct ho
     worker->number = number;
     worker->poll = node->config.idle == HOST_IDLE_POLL;
     worker->queue = number < node->port.net->queues;
-    worker->cores = node->cores;
+    host_cores_of_worker(&node->cores, number, &worker->cores);
     worker->control_fd = node->wake_fd[TORC_DISK_STREAM_RAFT];
     worker->disk.worker = number;
     worker->disk.wake_fd = node->wake_fd[TORC_DISK_STREAM_WORKER + number];
@@ -66,6 +66,8 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     host_cut(&arena, &node->engine_config, &shape, &parts);
     node->worker = parts.worker;
     node->steer = parts.steer;
+    if (node->config.idle != HOST_IDLE_POLL)
+        node->steer.wake_fd = &node->wake_fd[TORC_DISK_STREAM_WORKER];
     for (unsigned i = 0; i < node->workers; i++)
         worker_init(node, i, &parts);
     return 0;

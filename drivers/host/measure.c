@@ -11,14 +11,14 @@
 /* Slots of a mailbox: what a worker's peers may have in flight, within these limits. */
 #define MAILBOX_SLOTS_MIN 64u
 #define MAILBOX_SLOTS_MAX 1024u
-#define MAILBOX_BOXES_MAX 64u /* with more of them, each is smaller */
+#define MAILBOX_SLOTS_ALL 65536u /* of all mailboxes together, unless each has the minimum */
 
 static uint32_t mailbox_slots(const struct node_config *engine, const struct host_shape *shape)
 {
     const unsigned boxes = shape->queues * shape->workers;
-    const uint32_t slots_max = boxes > MAILBOX_BOXES_MAX ? MAILBOX_SLOTS_MIN : MAILBOX_SLOTS_MAX;
     uint32_t slots = MAILBOX_SLOTS_MIN;
-    while (slots < engine->receive_packets && slots < slots_max)
+    while (slots < engine->receive_packets && slots < MAILBOX_SLOTS_MAX &&
+           2 * slots * boxes <= MAILBOX_SLOTS_ALL)
         slots *= 2;
     return slots;
 }

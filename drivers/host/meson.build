@@ -29,24 +29,24 @@ dl = cc.find_library('dl', required: false)
 host_deps = [yaml, xxhash, threads, liburing, dl]
 host_args = ['-D_GNU_SOURCE']
 host_nets = [net_dep]
-node_parts = [engine, net_socket, crypt]
+node_parts = [engine, net_socket, net_frame, crypt]
 if has_dpdk
   host_args += '-DTORC_HAVE_DPDK'
   host_nets += net_dpdk_dep
-  node_parts += [net_dpdk, net_frame]
+  node_parts += [net_dpdk]
 endif
 # The configuration by itself, for those who run no node.
 host_config = static_library('torc_host_config', config_sources,
-  files('measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
+  files('cores.c', 'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
-host_config_dep = declare_dependency(link_with: host_config,
+host_config_dep = declare_dependency(link_with: [host_config, net_frame],
   include_directories: [include, root], dependencies: host_deps)
-host_thread_sources = files('watch.c', 'watch_disk.c', 'worker.c')
+host_thread_sources = files('watch.c', 'watch_disk.c', 'watch_port.c', 'watcher.c', 'worker.c')
 host_worker_sources = files('steer.c') + host_thread_sources
 host = static_library('torc_host', files('crash.c', 'disk.c', 'layout.c', 'node.c', 'protect.c', 'provider.c', 'question.c', 'disk_restore.c', 'repeats.c', 'scrub.c', 'service.c', 'trace.c',
   'data_dir.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
-host_dep = declare_dependency(link_with: host,
+host_dep = declare_dependency(link_with: [host, net_frame],
   dependencies: [engine_dep, host_nets, host_deps, crypt_dep])
 
 install_data('../../docs/torc.yaml', install_dir: get_option('datadir') / 'doc' / 'torc')

@@ -16,6 +16,8 @@
 #include "engine/wire/messages.h"
 
 #define DRAIN_POLL_NS 1000000u
+#define PORT_LOOK_NS  500000000u
+#define FILES_LOOK_NS 50000000u
 #define LINGER_NS     100000000 /* clients ask for a newer ring more often than that */
 
 static int state_get(const struct torc_node *node)
@@ -143,25 +145,62 @@ static int open_port(struct torc_node *node, char *error, size_t error_bytes)
     return 0;
 }
 
-/* In poll mode, gives each worker a core of its own as long as there are some. */
-static void pin_workers(struct torc_node *node)
+static void log_cores(struct torc_node *node)
 {
-    unsigned at = 0;
-    if (node->config.idle != HOST_IDLE_POLL)
-        return;
-    if (node->workers > (unsigned)CPU_COUNT(&node->cores)) {
+    char workers[128], others[128];
+    cpu_list_format(&node->cores.workers, workers, sizeof workers);
+    cpu_list_format(&node->cores.others, others, sizeof others);
+    if (node->cores.pinned)
+        host_trace(&node->trace, "cores: workers on %s, other threads on %s", workers, others);
+    else if (node->config.idle == HOST_IDLE_POLL)
         host_trace(&node->trace,
             "idle: poll needs a core for each of the %u workers, but only %d are available: "
             "workers share cores, which makes calls slow; lower workers, or set idle: adaptive",
-            node->workers, CPU_COUNT(&node->cores));
-        return;
+            node->workers, CPU_COUNT(&node->cores.workers));
+}
+
+/* Moves this thread to the processors for other threads, so that those it starts inherit them. */
+static int take_cores(struct torc_node *node, const cpu_set_t *allowed, char *error)
+{
+    struct host_cores *cores = &node->cores;
+    cpu_set_t got;
+    host_cores_plan(cores, &node->config, allowed, "");
+    /* The kernel leaves out processors that are offline, or outside the process's cpuset. */
+    if (node->config.cores[0] != 0 &&
+        (sched_setaffinity(0, sizeof got, &cores->workers) != 0 ||
+            sched_getaffinity(0, sizeof got, &got) != 0 || !CPU_EQUAL(&got, &cores->workers)))
+        return FAIL_WITH(-TORC_ECONFIG, error, TORC_NODE_ERROR_BYTES,
+            "cores: this process may not use all of the processors %.300s; choose among those that "
+            "\"lscpu\" lists as on-line and that the cpuset of its container or service has",
+            node->config.cores);
+    if (sched_setaffinity(0, sizeof got, &cores->others) != 0) {
+        cores->others = *allowed;
+        (void)sched_setaffinity(0, sizeof got, allowed);
     }
-    for (int core = 0; core < CPU_SETSIZE && at < node->workers; core++) {
-        if (!CPU_ISSET(core, &node->cores))
-            continue;
-        CPU_ZERO(&node->worker[at].cores);
-        CPU_SET(core, &node->worker[at++].cores);
+    return 0;
+}
+
+static int start_watchers(struct torc_node *node)
+{
+    const bool has_logs = host_keeps_logs(&node->config) && node->disk != NULL;
+    const struct host_watcher watchers[HOST_WATCHERS] = {[HOST_WATCHER_PORT] = {.name = "port",
+                                                             .period_ns = PORT_LOOK_NS,
+                                                             .look = host_port_look,
+                                                             .provider = node->provider},
+        [HOST_WATCHER_KEYS] = {.name = "keys",
+            .period_ns = FILES_LOOK_NS,
+            .look = node->protect != NULL ? host_protect_look : NULL},
+        [HOST_WATCHER_SPACE] = {.name = "room",
+            .period_ns = FILES_LOOK_NS,
+            .look = has_logs ? host_free_space_look : NULL}};
+    int cause = 0;
+    for (unsigned i = 0; i < HOST_WATCHERS && cause == 0; i++) {
+        node->watcher[i] = watchers[i];
+        node->watcher[i].node = node;
+        if (watchers[i].look != NULL)
+            cause = host_watcher_start(&node->watcher[i]);
     }
+    return cause;
 }
 
 static void end_threads(struct torc_node *node)
@@ -172,7 +211,8 @@ static void end_threads(struct torc_node *node)
         pthread_join(node->worker[i].thread, NULL);
     node->workers_running = 0;
     host_scrub_end(&node->scrub);
-    host_free_space_end(node);
+    for (unsigned i = 0; i < HOST_WATCHERS; i++)
+        host_watcher_end(&node->watcher[i]);
     __atomic_store_n(&node->stop_control, true, __ATOMIC_RELAXED);
     if (node->control_running)
         pthread_join(node->control, NULL);
@@ -193,7 +233,7 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
         node->control_running = cause == 0;
     }
     if (cause == 0)
-        cause = host_free_space_start(node);
+        cause = start_watchers(node);
     if (cause == 0)
         cause = host_scrub_start(&node->scrub, node);
     if (cause == 0)
@@ -202,6 +242,15 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
     node->stop_control = false;
     snprintf(error, error_bytes, "cannot start %u threads: %s", node->workers + 1, strerror(cause));
     return cause == EPERM ? -TORC_EPERM : -TORC_ENOMEM;
+}
+
+static const char *steering_text(const struct torc_node *node)
+{
+    if (!node->steered)
+        return "packets arrive at their worker";
+    if (node->port.steering == NULL || node->port.net->queues < node->workers)
+        return "workers pass packets on to each other";
+    return node->port.steering;
 }
 
 static void log_start(struct torc_node *node)
@@ -215,8 +264,7 @@ static void log_start(struct torc_node *node)
         (unsigned long long)config->cluster.partitions,
         (unsigned long long)config->cluster.replicas, config->driver->name,
         ADDRESS_PARTS(self->address), node->workers, node->port.net->queues,
-        node->port.receive_packets,
-        node->steered ? "workers pass packets on to each other" : "packets arrive at their worker");
+        node->port.receive_packets, steering_text(node));
 }
 
 /* Reads the data directory, and converts it if an older release wrote it. Nothing is changed before
@@ -240,15 +288,13 @@ static int read_disk(struct torc_node *node, char *error, size_t error_bytes)
 /* Starts the node. The log's thread runs already. */
 static int start(struct torc_node *node, char *error)
 {
-    /* A driver may pin this thread when it opens. The node's threads use the cores from before. */
-    if (sched_getaffinity(0, sizeof node->cores, &node->cores) != 0)
-        memset(&node->cores, 0xff, sizeof node->cores);
     int result = host_services_check(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = host_protect_open(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = open_port(node, error, TORC_NODE_ERROR_BYTES);
-    sched_setaffinity(0, sizeof node->cores, &node->cores);
+    /* A driver may pin this thread when it opens. */
+    (void)sched_setaffinity(0, sizeof node->cores.others, &node->cores.others);
     if (result != 0) {
         host_protect_close(node);
         return result;
@@ -271,7 +317,7 @@ static int start(struct torc_node *node, char *error)
     if (result == 0) {
         if (host_keeps_logs(&node->config))
             host_disk_lend(node);
-        pin_workers(node);
+        log_cores(node);
         result = start_threads(node, error, TORC_NODE_ERROR_BYTES);
     }
     if (result != 0) {
@@ -295,13 +341,19 @@ int torc_node_start(struct torc_node *node, char *error)
     base_assert_handler_set(assertion_failed);
     if (node->services.count > 0)
         host_crash_watch();
-    const int cause = host_trace_start(&node->trace);
+    cpu_set_t allowed;
+    if (sched_getaffinity(0, sizeof allowed, &allowed) != 0)
+        memset(&allowed, 0xff, sizeof allowed);
+    int result = take_cores(node, &allowed, error);
+    const int cause = result == 0 ? host_trace_start(&node->trace) : 0;
     if (cause != 0)
-        return FAIL_WITH(-TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES,
+        result = FAIL_WITH(-TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES,
             "the thread that writes the log cannot be started: %s", strerror(cause));
-    const int result = start(node, error);
+    if (result == 0)
+        result = start(node, error);
     if (result != 0)
         host_trace_end(&node->trace);
+    (void)sched_setaffinity(0, sizeof allowed, &allowed);
     return result;
 }
 

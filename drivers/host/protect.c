@@ -179,23 +179,33 @@ static void approach(struct torc_node *node, struct host_protect *protect)
     memcpy(protect->waiting, waiting, sizeof waiting);
 }
 
-static void read_again(struct torc_node *node, struct host_protect *protect)
+void host_protect_look(struct torc_node *node)
 {
-    char error[HOST_KEYS_ERROR_BYTES], text[96];
-    struct seal_policy read;
-    int result;
-    if (!keys_changed(protect, &result, &read, error))
+    struct host_keys_news *news = &node->protect->news;
+    if (!__atomic_load_n(&news->is_new, __ATOMIC_ACQUIRE) &&
+        keys_changed(node->protect, &news->result, &news->policy, news->error))
+        __atomic_store_n(&news->is_new, true, __ATOMIC_RELEASE);
+}
+
+static void take_news(struct torc_node *node, struct host_protect *protect)
+{
+    struct host_keys_news *news = &protect->news;
+    char text[96];
+    if (!__atomic_load_n(&news->is_new, __ATOMIC_ACQUIRE))
         return;
+    const int result = news->result;
     if (result != 0 && MUTANT(lost_key_file_unprotects))
         protect->wanted.mode = SEAL_NONE;
     if (result == 0) {
-        protect->wanted = read;
-        describe(&read, text, sizeof text);
+        protect->wanted = news->policy;
+        describe(&news->policy, text, sizeof text);
         host_trace(&node->trace, "protect: the key file says: %s", text);
     } else if (result != -TORC_ENOTFOUND || protect->wanted.mode != SEAL_NONE) {
         describe(&protect->wanted, text, sizeof text);
-        host_trace(&node->trace, "%s; the node keeps its former keys and protect: %s", error, text);
+        host_trace(
+            &node->trace, "%s; the node keeps its former keys and protect: %s", news->error, text);
     }
+    __atomic_store_n(&news->is_new, false, __ATOMIC_RELEASE);
 }
 
 static void report_stats(struct torc_node *node, struct host_protect *protect, uint64_t now_ns)
@@ -222,7 +232,7 @@ void host_protect_tick(struct torc_node *node, uint64_t now_ns)
     if (protect == NULL || now_ns < protect->look_ns)
         return;
     protect->look_ns = now_ns + LOOK_NS;
-    read_again(node, protect);
+    take_news(node, protect);
     if (protect->seal[0].seal == NULL && protect->wanted.mode != SEAL_NONE &&
         !make_seals(node, protect)) {
         host_trace(&node->trace, "protect: there is no memory for it, so packets stay unsigned");

@@ -6,6 +6,7 @@
 
 #ifdef TORC_HAVE_DPDK
 #include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_device.h"
 #include "drivers/net/dpdk/dpdk_eal.h"
 #include "drivers/net/dpdk/dpdk_telemetry.h"
 #include "drivers/net/train.h"
@@ -39,6 +40,11 @@ static_assert(TRAIN_MAGIC == WIRE_MAGIC && TRAIN_PACKET_MIN == WIRE_PACKET_MIN &
                   TRAIN_LENGTH_AT == offsetof(struct wire_packet, length),
     "what drivers/net/train.h knows of packets");
 
+static const char *const dpdk_steering_texts[] = {[TORC_DPDK_BY_CHANCE] = NULL,
+    [TORC_DPDK_BY_RSS] = "the card steers packets by RSS",
+    [TORC_DPDK_BY_RULES] = "the card steers packets by flow rules",
+    [TORC_DPDK_BY_FILTERS] = "the kernel steers packets by socket filters"};
+
 static int dpdk_port_open(struct torc_node *node, char *error, size_t error_bytes)
 {
     const struct host_config *config = &node->config;
@@ -52,14 +58,29 @@ static int dpdk_port_open(struct torc_node *node, char *error, size_t error_byte
         .base_port = self->address.port,
         .ports = self->workers,
         .queues = (uint16_t)config->queues,
+        .descriptors = (uint16_t)config->dpdk.descriptors,
+        .polls = config->idle == HOST_IDLE_POLL,
         .packet_bytes = WIRE_PACKET_BYTES,
     };
     int result = torc_dpdk_open(&dpdk, &node->port.net, error, error_bytes);
+    if (result != 0)
+        return result;
     /* Workers that share a queue share what it holds. */
-    if (result == 0)
-        node->port.receive_packets =
-            torc_dpdk_receive_packets(node->port.net) * node->port.net->queues / self->workers;
-    return result;
+    node->port.receive_packets =
+        torc_dpdk_receive_packets(node->port.net) * node->port.net->queues / self->workers;
+    node->port.steering = dpdk_steering_texts[torc_dpdk_steering(node->port.net)];
+    return 0;
+}
+
+/* Without hugepages DPDK maps all its memory at start. Returns its size; 0: the default. */
+static uint32_t dpdk_plain_memory_mib(const struct host_config *config)
+{
+    struct dpdk_device device;
+    if (config->dpdk.hugepages != 0 || dpdk_device_parse(&device, config->dpdk.device) != NULL)
+        return 0;
+    const uint32_t mib = dpdk_device_memory_mib(
+        &device, (unsigned)config->queues, (unsigned)config->dpdk.descriptors);
+    return mib > DPDK_PLAIN_MIB ? mib : 0;
 }
 
 static void dpdk_provider_log(void *context, const char *line)
@@ -86,6 +107,7 @@ static int dpdk_provider_open(struct torc_node *node, char *error, size_t error_
         .device = &device,
         .devices = 1,
         .hugepages = node->config.dpdk.hugepages != 0,
+        .memory_mib = dpdk_plain_memory_mib(&node->config),
         /* A service has a directory of its own, in which monitoring finds this name after a
            restart. */
         .file_prefix = getenv("RUNTIME_DIRECTORY") != NULL ? name : NULL,

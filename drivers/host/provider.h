@@ -13,6 +13,7 @@
 struct host_port {
     struct torc_net *net;     /* NULL: not open */
     uint32_t receive_packets; /* that one worker's share of the port holds before it drops */
+    const char *steering; /* for the log: how packets should reach their queue; NULL: by chance */
 };
 
 struct host_provider {
@@ -21,7 +22,7 @@ struct host_provider {
      */
     int (*open)(struct torc_node *node, char *error, size_t error_bytes);
     void (*close)(struct torc_net *net); /* the same thread, after the workers; NULL: net's own */
-    /* Each worker's thread, before its first loop and after its last; may be NULL. A worker
+    /* Each thread that uses the port, before its first call and after its last; may be NULL. One
      * for which the first fails is only slower. */
     bool (*thread_start)(void);
     void (*thread_stop)(void);

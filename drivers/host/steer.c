@@ -2,9 +2,11 @@
 #include "drivers/host/steer.h"
 
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "engine/base/assert.h"
 #include "engine/base/counters.h"
+#include "engine/base/mutant.h"
 #include "engine/wire/wire.h"
 
 struct steer_worker {
@@ -12,7 +14,8 @@ struct steer_worker {
     uint64_t too_short; /* for a buffer: packets to send that the port could not take */
     unsigned turn;      /* mailbox to take from first, or to collect from first */
     unsigned collect;
-    uint32_t taken[TORC_WORKERS_MAX]; /* since the last release, by queue */
+    uint32_t taken[TORC_WORKERS_MAX];             /* since the last release, by queue */
+    uint32_t asleep __attribute__((aligned(64))); /* 1 until a worker with a packet wakes it */
 } __attribute__((aligned(64)));
 
 void steer_init(
@@ -38,10 +41,47 @@ static struct mailbox *in_box(const struct steer *steer, unsigned queue, unsigne
     return &steer->in[queue * steer->workers + worker];
 }
 
+static_assert(TORC_WORKERS_MAX <= 64, "a word has a bit for each worker");
+
+/*
+ * Wakes the sleepers among `workers`, a bit for each. Both sides exchange `asleep`, so one of them
+ * sees the other: either the flag, or the packet.
+ */
+static void wake(struct steer *steer, uint64_t workers)
+{
+    if (steer->wake_fd == NULL || MUTANT(passed_packet_wakes_nobody))
+        return;
+    for (; workers != 0; workers &= workers - 1) {
+        const int i = __builtin_ctzll(workers);
+        if (__atomic_exchange_n(&steer->worker[i].asleep, 0, __ATOMIC_ACQ_REL) != 0)
+            (void)eventfd_write(steer->wake_fd[i], 1); /* fails only if it will wake up anyway */
+    }
+}
+
+bool steer_may_sleep(struct steer *steer, unsigned worker)
+{
+    bool is_empty = true;
+    (void)__atomic_exchange_n(&steer->worker[worker].asleep, 1, __ATOMIC_ACQ_REL);
+    for (unsigned queue = 0; queue < steer->queues && is_empty; queue++)
+        is_empty = queue == worker || mailbox_peek(in_box(steer, queue, worker)) == NULL;
+    for (unsigned i = worker + steer->queues; worker < steer->queues && i < steer->workers;
+         i += steer->queues)
+        is_empty = is_empty && mailbox_peek(&steer->out[i]) == NULL;
+    if (!is_empty)
+        steer_awake(steer, worker);
+    return is_empty;
+}
+
+void steer_awake(struct steer *steer, unsigned worker)
+{
+    (void)__atomic_exchange_n(&steer->worker[worker].asleep, 0, __ATOMIC_ACQ_REL);
+}
+
 uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, uint32_t packets)
 {
     uint32_t kept = 0;
     uint32_t passed = 0;
+    uint64_t receivers = 0;
     for (uint32_t i = 0; i < packets; i++) {
         unsigned to = wire_peek_worker(rx[i].data, rx[i].bytes);
         /* The engine drops and counts a packet for a worker that does not exist. */
@@ -50,9 +90,12 @@ uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
             continue;
         }
         passed += mailbox_put(in_box(steer, worker, to), rx[i].data, rx[i].bytes, rx[i].from);
+        receivers |= 1ull << to;
     }
-    if (passed > 0)
+    if (passed > 0) {
         COUNT_ADD(steer->worker[worker].passed, passed);
+        wake(steer, receivers);
+    }
     return kept;
 }
 
@@ -92,6 +135,8 @@ void steer_give(struct steer *steer, unsigned worker, const struct torc_tx *tx, 
 {
     for (uint32_t i = 0; i < packets; i++)
         mailbox_put(&steer->out[worker], tx[i].data, tx[i].bytes, tx[i].to);
+    if (packets > 0)
+        wake(steer, 1ull << worker % steer->queues);
 }
 
 uint32_t steer_collect(struct steer *steer, unsigned worker, struct torc_tx *tx, uint32_t max)

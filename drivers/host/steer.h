@@ -23,6 +23,7 @@ struct steer {
     struct mailbox *in;          /* [queues * workers] */
     struct mailbox *out;         /* [workers]; used from number `queues` on */
     struct steer_worker *worker; /* [workers]: what each one keeps for itself */
+    const int *wake_fd; /* [workers]: eventfds, set by the caller; NULL: workers never sleep */
 };
 
 /*
@@ -53,6 +54,13 @@ void steer_give(struct steer *steer, unsigned worker, const struct torc_tx *tx, 
  * sent. Returns how many.
  */
 uint32_t steer_collect(struct steer *steer, unsigned worker, struct torc_tx *tx, uint32_t max);
+
+/*
+ * Call before a worker sleeps. From then until steer_awake, a packet for it is signalled on its
+ * wake_fd. False if one is there already: the worker must not sleep.
+ */
+bool steer_may_sleep(struct steer *steer, unsigned worker);
+void steer_awake(struct steer *steer, unsigned worker);
 
 /* Adds what was passed on, and lost on the way, to a driver's counters. Any thread. */
 void steer_stats(const struct steer *steer, struct torc_net_stats *stats);

@@ -9,40 +9,8 @@
 
 #define ADOPT_SLEEP_NS   50000u /* until control looks again whether workers use a new ring */
 #define SLEW_READING_NS  50000u
-#define CONTROL_SLEEP_NS 10000000u  /* maximum time between two steps */
-#define WATCH_NS         50000000u  /* between two checks of the node's state */
-#define PORT_NS          500000000u /* between two checks of the port */
-
-static const char *link_text(enum torc_link_state link)
-{
-    switch (link) {
-    case TORC_LINK_UP:
-        return "network interface: up";
-    case TORC_LINK_DOWN:
-        return "network interface: down: no carrier, so nothing is sent or received: check the "
-               "cable and the switch";
-    case TORC_LINK_MTU_SMALL:
-        return "network interface: its MTU is too small: raise it to 1500";
-    case TORC_LINK_REMOVED:
-        return "network interface: its card is being removed from this machine, which waits for "
-               "this node: stop it";
-    }
-    return "network interface: in an unknown state";
-}
-
-static void watch_port(struct torc_node *node)
-{
-    struct torc_net *net = node->port.net;
-    struct torc_net_stats stats = {0};
-    enum torc_link_state link = net->ops->link(net);
-    net->ops->stats(net, &stats);
-    if (node->steered)
-        steer_stats(&node->steer, &stats);
-    node_net_stats(node->engine, &stats, link);
-    if (link != node->logged_link)
-        host_trace(&node->trace, "%s", link_text(link));
-    node->logged_link = link;
-}
+#define CONTROL_SLEEP_NS 10000000u /* maximum time between two steps */
+#define WATCH_NS         50000000u /* between two checks of the node's state */
 
 /* Logs a new state with its reason, and each new problem that this reason does not contain. */
 static void watch_state(struct torc_node *node)
@@ -99,7 +67,6 @@ void *host_control_main(void *argument)
 {
     struct torc_node *node = argument;
     uint64_t watch_ns = 0;
-    uint64_t port_ns = 0;
     int64_t first_slew_ns = INT64_MIN;
     uint64_t sleep_ns = CONTROL_SLEEP_NS;
     if (node->engine_config.membership.heartbeat_ns / 4 < sleep_ns)
@@ -114,15 +81,12 @@ void *host_control_main(void *argument)
         uint64_t next_ns = node_control_step(node->engine, now_ns);
         wake_workers(node);
         if (now_ns >= watch_ns || node_state(node->engine) != node->logged_state) {
+            host_port_tick(node);
             watch_state(node);
             host_data_dir_tick(node, now_ns);
             host_protect_tick(node, now_ns);
             host_disk_watch(node);
             watch_ns = now_ns + WATCH_NS;
-        }
-        if (now_ns >= port_ns) {
-            watch_port(node);
-            port_ns = now_ns + PORT_NS;
         }
         host_question_answer(node);
         /* A thread that spins would keep a worker on the same processor from adopting the ring. */

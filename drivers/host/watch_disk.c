@@ -3,7 +3,6 @@
 #include <sys/statvfs.h>
 
 #include "drivers/host/host.h"
-#include "drivers/os.h"
 
 static void log_error(struct torc_node *node, uint32_t worker, const struct node_disk_state *now)
 {
@@ -40,41 +39,13 @@ void host_disk_say(struct torc_node *node, uint32_t worker, const struct node_di
                           (end->reported_small || now->live > log_bytes / 2);
 }
 
-/* ---- free space: asked for by a thread of its own, since a disk that hangs may not answer ---- */
-
-#define FREE_SPACE_POLL_NS 50000000u
-
-static void *free_space_main(void *argument)
+void host_free_space_look(struct torc_node *node)
 {
-    struct torc_node *node = argument;
     struct statvfs volume;
-    while (!__atomic_load_n(&node->free_space.stop, __ATOMIC_RELAXED)) {
-        const uint64_t free_bytes = statvfs(node->config.data_dir, &volume) == 0
-                                        ? (uint64_t)volume.f_bavail * volume.f_frsize + 1
-                                        : 0;
-        __atomic_store_n(&node->free_space.bytes, free_bytes, __ATOMIC_RELAXED);
-        os_sleep(FREE_SPACE_POLL_NS);
-    }
-    return NULL;
-}
-
-int host_free_space_start(struct torc_node *node)
-{
-    if (!host_keeps_logs(&node->config) || node->disk == NULL)
-        return 0;
-    node->free_space = (struct host_free_space){0};
-    const int error =
-        os_thread_start(&node->free_space.thread, NULL, "room", free_space_main, node);
-    node->free_space.running = error == 0;
-    return error;
-}
-
-void host_free_space_end(struct torc_node *node)
-{
-    __atomic_store_n(&node->free_space.stop, true, __ATOMIC_RELAXED);
-    if (node->free_space.running)
-        pthread_join(node->free_space.thread, NULL);
-    node->free_space.running = false;
+    const uint64_t free_bytes = statvfs(node->config.data_dir, &volume) == 0
+                                    ? (uint64_t)volume.f_bavail * volume.f_frsize + 1
+                                    : 0;
+    __atomic_store_n(&node->free_bytes, free_bytes, __ATOMIC_RELAXED);
 }
 
 /* While there is space, drivers prepare each log's next segment, which counts in addition. */
@@ -83,7 +54,7 @@ void host_disk_watch(struct torc_node *node)
     struct node_disk_state now;
     if (!host_keeps_logs(&node->config) || node->disk == NULL)
         return;
-    const uint64_t free_bytes = __atomic_load_n(&node->free_space.bytes, __ATOMIC_RELAXED);
+    const uint64_t free_bytes = __atomic_load_n(&node->free_bytes, __ATOMIC_RELAXED);
     for (unsigned i = 0; i < node->workers; i++) {
         if (free_bytes != 0)
             node_set_disk_free(node->engine, i,

@@ -112,20 +112,19 @@ static bool loop_guest(struct host_worker *worker)
  * since the kernel looks for packets first. Otherwise it first runs some loops without work. */
 static void idle(struct host_worker *worker, bool busy)
 {
-    const bool woken = worker->provider->wakes && worker->steer == NULL;
+    const bool woken = worker->provider->wakes || !worker->queue;
     worker->idle_loops = busy ? 0 : worker->idle_loops + 1;
     if (worker->poll || (!woken && worker->idle_loops <= HOST_IDLE_SPINS))
         return;
     const uint64_t now_ns = host_now_ns(), wake_ns = worker->burst.wake_ns;
     if (wake_ns <= now_ns)
         return;
-    uint64_t pause_ns = wake_ns - now_ns;
-    /* Packets from other workers do not wake this one. */
-    if (worker->steer != NULL && pause_ns > HOST_IDLE_SLEEP_NS)
-        pause_ns = HOST_IDLE_SLEEP_NS;
+    if (worker->steer != NULL && !steer_may_sleep(worker->steer, worker->number))
+        return;
+    const uint64_t pause_ns = wake_ns - now_ns;
     worker->asleep_ns = now_ns;
     worker->until_ns = now_ns + pause_ns;
-    const struct timespec pause = {.tv_nsec = (long)pause_ns};
+    const struct timespec pause = os_timespec(pause_ns);
     struct pollfd disk = {.fd = worker->disk.wake_fd, .events = POLLIN};
     /* A sleeping worker holds no ring, so old ones can be freed. */
     ring_offline();
@@ -133,6 +132,8 @@ static void idle(struct host_worker *worker, bool busy)
         worker->net->ops->wait(worker->net, worker->number, pause_ns);
     else
         ppoll(&disk, 1, &pause, NULL);
+    if (worker->steer != NULL)
+        steer_awake(worker->steer, worker->number);
     if (disk.fd >= 0)
         host_disk_woken(&worker->disk);
     ring_online();

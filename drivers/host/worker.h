@@ -15,14 +15,12 @@
 #include "engine/seal/seal.h"
 
 /*
- * A worker of `idle: adaptive` sleeps until the engine needs a step, a packet comes, or control or
- * the disk wakes it. Each wake-up costs as much as a few packets. If the port cannot wake it, the
- * worker first runs HOST_IDLE_SPINS loops without work. If packets also come through mailboxes, it
- * sleeps for HOST_IDLE_SLEEP_NS at most. It never yields: on a shared core, a thread that yields
- * runs after all others, and a thread that sleeps runs first.
+ * A worker of `idle: adaptive` sleeps until the engine needs a step, a packet comes, or control,
+ * the disk or another worker wakes it. Each wake-up costs as much as a few packets. If the port
+ * cannot wake it, the worker first runs HOST_IDLE_SPINS loops without work. It never yields: on a
+ * shared core, a thread that yields runs after all others, and a thread that sleeps runs first.
  */
-#define HOST_IDLE_SPINS    3u
-#define HOST_IDLE_SLEEP_NS 100000u
+#define HOST_IDLE_SPINS 3u
 
 struct host_worker {
     struct node *engine;

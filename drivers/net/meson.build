@@ -14,7 +14,8 @@ net_sim_dep = declare_dependency(link_with: net_sim, include_directories: [inclu
 
 # Ethernet to UDP, and DPDK's arguments, as pure functions, and what else needs no DPDK.
 net_frame = static_library('torc_net_frame',
-  files('dpdk/dpdk_advice.c', 'dpdk/dpdk_device.c', 'dpdk/dpdk_sweep.c', 'ether/frame.c', 'ether/frame_build.c', 'ether/frame_checksum.c',
+  files('dpdk/dpdk_advice.c', 'dpdk/dpdk_card.c', 'dpdk/dpdk_device.c', 'dpdk/dpdk_rss.c', 'dpdk/dpdk_sweep.c',
+        'packet_ring.c', 'ether/frame.c', 'ether/frame_build.c', 'ether/frame_checksum.c',
         'ether/frame_neighbours.c', 'ether/frame_parse.c', 'train.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], pic: true)
 net_frame_dep = declare_dependency(link_with: net_frame, include_directories: [include, root])
@@ -27,6 +28,7 @@ if has_dpdk
   net_ring = cc.find_library('rte_net_ring') # makes ports from rings: the only driver called by name
   net_dpdk = static_library('torc_net_dpdk',
     files('dpdk/dpdk.c', 'dpdk/dpdk_eal.c', 'dpdk/dpdk_link.c', 'dpdk/dpdk_mesh.c', 'dpdk/dpdk_queue.c', 'dpdk/dpdk_route.c',
+          'dpdk/dpdk_events.c', 'dpdk/dpdk_find.c', 'dpdk/dpdk_start.c', 'dpdk/dpdk_steer.c',
           'dpdk/dpdk_rx.c', 'dpdk/dpdk_telemetry.c', 'dpdk/dpdk_tx.c', 'dpdk/dpdk_wait.c'),
     c_args: ['-D_GNU_SOURCE', '-DALLOW_EXPERIMENTAL_API'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: [libdpdk, net_ring], pic: true)

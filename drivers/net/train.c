@@ -17,16 +17,16 @@
 /* ---- the packet socket ---- */
 
 /*
- * Has the kernel pass on only UDP to our address whose payload train_is accepts. A filter sees
+ * Has the kernel pass on only UDP for this queue whose payload train_is accepts. A filter sees
  * frames without their VLAN tag. X is the IPv4 header's length.
  */
-static int train_filter(int fd, const struct frame_self *self)
+static int train_filter(int fd, const struct frame_self *self, struct packet_share share)
 {
     enum {
         IP = FRAME_ETH_BYTES,
         UDP = IP, /* + X */
         PAYLOAD = UDP + FRAME_UDP_BYTES,
-        DROP = 24, /* the last instruction */
+        DROP = 28, /* the last instruction */
     };
 #define UNLESS(at, value) [at] = BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (value), 0, DROP - 1 - (at))
     struct sock_filter code[] = {
@@ -41,6 +41,10 @@ static int train_filter(int fd, const struct frame_self *self)
         BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, IP),
         BPF_STMT(BPF_LD | BPF_W | BPF_IND, PAYLOAD),
         UNLESS(10, __builtin_bswap32(TRAIN_MAGIC)),
+        BPF_STMT(BPF_LD | BPF_H | BPF_IND, UDP + 2),
+        BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, self->base_port),
+        BPF_STMT(BPF_ALU | BPF_MOD | BPF_K, share.queues),
+        UNLESS(14, share.number),
         /* M[0] = UDP length */
         BPF_STMT(BPF_LD | BPF_H | BPF_IND, UDP + 4),
         BPF_STMT(BPF_ST, 0),
@@ -63,7 +67,7 @@ static int train_filter(int fd, const struct frame_self *self)
     return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program);
 }
 
-int train_open(unsigned interface, const struct frame_self *self)
+int train_open(unsigned interface, const struct frame_self *self, struct packet_share share)
 {
     const struct sockaddr_ll where = {.sll_family = AF_PACKET,
         .sll_protocol = __builtin_bswap16(ETH_P_ALL),
@@ -77,7 +81,7 @@ int train_open(unsigned interface, const struct frame_self *self)
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
     /* Kernels before 4.20 show what the port sends, too; the filter drops it. */
     setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &one, sizeof one);
-    if (train_filter(fd, self) != 0 ||
+    if (train_filter(fd, self, share) != 0 ||
         setsockopt(fd, SOL_PACKET, PACKET_AUXDATA, &one, sizeof one) != 0 ||
         bind(fd, (const struct sockaddr *)&where, sizeof where) != 0) {
         int cause = errno;

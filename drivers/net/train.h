@@ -16,6 +16,7 @@
 #include <stddef.h>
 
 #include "drivers/net/ether/frame_parse.h"
+#include "drivers/net/packet_ring.h"
 #include <torc/driver.h>
 
 /* What packets look like: drivers/host/provider.c holds this against engine/wire. */
@@ -30,7 +31,7 @@
 
 /* Trains of one queue. Its thread alone uses it. */
 struct train {
-    int fd;              /* the port's packet socket; all queues read from it */
+    int fd;              /* the queue's packet socket */
     uint32_t due;        /* trains that the port showed and that were not read yet */
     uint64_t until_ns;   /* when to stop waiting for those: the socket's buffer was full */
     bool overflowed;     /* the socket may hold trains that the port dropped */
@@ -42,10 +43,10 @@ struct train {
 };
 
 /*
- * Opens the packet socket for interface number `interface`, as `self` is addressed. Returns the
+ * Opens the packet socket for interface number `interface`, for one queue's UDP ports. Returns the
  * descriptor, or -errno. Needs CAP_NET_RAW. Any thread; the caller closes.
  */
-int train_open(unsigned interface, const struct frame_self *self);
+int train_open(unsigned interface, const struct frame_self *self, struct packet_share share);
 
 /* Does the UDP payload begin with a packet and go on behind its signature? */
 bool train_is(const uint8_t *payload, uint32_t bytes);

@@ -480,6 +480,11 @@
     X(time_runs_away, "ends that take over each other's time speed it up")                         \
     X(signed_is_train, "one signed packet is taken for a train of packets")                        \
     X(train_cuts_signature, "the packets of a train lose their signatures")                        \
+    /* cards and processors */                                                                     \
+    X(workers_share_a_core, "two workers poll on siblings of one core while another core is free") \
+    X(control_beside_a_worker, "control stays on an isolated processor on which a worker polls")   \
+    X(passed_packet_wakes_nobody, "a packet that is passed on leaves its worker asleep")           \
+    X(rss_bits_in_order, "the RSS table ignores that the hash reverses the bits of the port")      \
     /* accounts (engine/seal/account.h) */                                                         \
     X(account_as_member, "an account's key signs packets of any type")                             \
     X(account_sets_time, "nodes take over the time of an account's packets")                       \

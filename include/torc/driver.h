@@ -83,7 +83,8 @@ struct torc_net_stats {
 
 /*
  * A driver: one port with `queues` independent queues. Only one thread at a time may use a queue.
- * The thread that opened the port calls link, stats and close.
+ * One thread at a time calls link and stats, which may block. Call link about twice a second: a
+ * driver also resets a failed card there. The thread that opened the port closes it.
  */
 struct torc_net;
 

@@ -6,6 +6,8 @@ lab_tests = {
   # A node as a library, as a program that embeds it sees it; services of the program, and their commands.
   'cluster-node': executable('cluster-node', 'node_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-node-threads': executable('cluster-node-threads', 'node_threads_test.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-calls': executable('cluster-calls', 'calls_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-own-scan': executable('cluster-own-scan', 'own_scan_test.c', c_args: '-D_GNU_SOURCE',

@@ -264,6 +264,20 @@ static void a_gateway_carries_packets_for_other_subnets(void **state)
     assert_int_equal(nic_stats(&port).arp_requests, 0);
 }
 
+/* The kernel has the gateway's address, and a route to ours. */
+static void a_routed_address_sends_everything_to_its_gateway(void **state)
+{
+    (void)state;
+    config.prefix = 32;
+    config.gateway = 0xa9fe0101;
+    WORLD_PEER("ip addr add 169.254.1.1/32 dev e1");
+    nic_open(&port, &config);
+    nic_send(&port, 0, (struct torc_addr){KERNEL, 9000}, "x", 1); /* asks for the gateway */
+    nic_receive_until(&port, 1, NIC_SECOND_NS / 20);
+    exchange(KERNEL, 100);
+    WORLD_PEER("ip addr del 169.254.1.1/32 dev e1");
+}
+
 static void a_routers_smaller_mtu_is_named(void **state)
 {
     (void)state;
@@ -425,7 +439,7 @@ static void a_port_with_too_small_an_mtu_is_named(void **state)
     assert_int_equal(port.net->ops->link(port.net), TORC_LINK_UP);
 }
 
-/* Many flows, so that both queues get some; answers leave by the queue that got the question. */
+/* Each queue gets its own UDP port, from any sender. Queue 0 alone gets ARP. */
 static void two_queues_share_the_work_and_what_arp_told_either(void **state)
 {
     (void)state;
@@ -444,6 +458,7 @@ static void two_queues_share_the_work_and_what_arp_told_either(void **state)
         while (nic_receive(&port, queue) == 0 && nic_now() < end)
             queue ^= 1;
         count[queue]++;
+        assert_int_equal(queue, flow % 2);
         assert_memory_equal(port.last, "flow", 4);
         nic_send(&port, queue, port.last_from, "back", 4);
         nic_send(&port, queue ^ 1, port.last_from, "too", 3);
@@ -514,6 +529,7 @@ int main(void)
         T(the_unknown_is_asked_for_and_the_next_packet_arrives),
         T(we_announce_ourselves_at_start),
         T(a_gateway_carries_packets_for_other_subnets),
+        T(a_routed_address_sends_everything_to_its_gateway),
         T(a_routers_smaller_mtu_is_named),
         T(a_vlan_tag_is_sent_and_expected),
         T(a_link_that_is_down_is_named_and_comes_back),

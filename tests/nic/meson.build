@@ -13,6 +13,13 @@ if get_option('dpdk')
       c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
       dependencies: [libdpdk.partial_dependency(compile_args: true, includes: true), net_dpdk_dep, cmocka]),
     suite: 'nic', is_parallel: false, timeout: 30)
+  foreach name, more : {'bond': [], 'stand_in': ['stand_in.c']}
+    test('nic-dpdk-' + name.replace('_', '-'),
+      executable('nic-test-dpdk-' + name.replace('_', '-'), 'dpdk_@0@_test.c'.format(name), more,
+        c_args: ['-D_GNU_SOURCE', '-DALLOW_EXPERIMENTAL_API'] + (march != '' ? ['-march=' + march] : []),
+        dependencies: [libdpdk.partial_dependency(compile_args: true, includes: true), net_dpdk_dep, cmocka, threads, dl]),
+      suite: 'nic', is_parallel: false, timeout: 120)
+  endforeach
   # The cluster of bench-chain. Sanitizers allocate and call as they like.
   if get_option('b_sanitize') == 'none'
     foreach name : ['still', 'swap']

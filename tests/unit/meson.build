@@ -7,10 +7,10 @@ wire_samples = static_library('wire_samples', files('engine/wire/wire_samples.c'
 
 unit_folders = {
   'drivers/config': ['host_config', 'host_config_wrong', 'host_text'],
-  'drivers/host': ['host_clock', 'host_disk', 'host_keys', 'host_memory', 'host_protect', 'host_scrub', 'host_steer',
-    'host_storage', 'host_trace'],
-  'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_sweep', 'net_frame_build', 'net_frame_parse',
-    'net_neighbours', 'net_socket', 'net_train'],
+  'drivers/host': ['host_clock', 'host_cores', 'host_disk', 'host_keys', 'host_memory', 'host_protect', 'host_scrub',
+    'host_steer', 'host_storage', 'host_trace'],
+  'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_rss', 'net_dpdk_sweep', 'net_frame_build',
+    'net_frame_parse', 'net_neighbours', 'net_socket', 'net_train'],
   'engine/base': ['base_histogram', 'base_mailbox', 'base_parts'],
   'engine/client': ['client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_history',
     'client_large', 'client_level', 'client_read',

@@ -14,6 +14,7 @@
 #include <stdarg.h>
 
 #include "drivers/config/config.h"
+#include "drivers/host/cores.h"
 #include "drivers/net/dpdk/dpdk_device.h"
 
 enum check_state {
@@ -25,7 +26,6 @@ enum check_state {
 
 /* Room for what a host may be called upon to provide; each is named once. */
 #define CHECK_LINES_MAX 24u
-#define CHECK_CPUS_MAX  1024u
 #define CHECK_PATH      512u
 
 struct check_line {
@@ -35,19 +35,16 @@ struct check_line {
     char command[256]; /* that mends it; "" where it is not wanted, or none is known */
 };
 
-struct check_cpus {
-    bool has[CHECK_CPUS_MAX];
-};
-
 struct check {
     const char *root; /* put before each path of the kernel's: "" but in tests */
     const struct host_config *config;
     const struct ring_member *self;
     bool dpdk;
     struct dpdk_device device; /* dpdk */
-    char pci[64];              /* 0000:03:00.0, or "" */
+    char pci[64];              /* 0000:03:00.0, or ""; of a bond, a card that is not ready */
     char interface[64];        /* of the kernel, that packets come through, or "" */
-    struct check_cpus allowed; /* processors that this process may run on */
+    struct host_cores cores;   /* where torcd would run its threads */
+    cpu_set_t allowed;         /* processors that this process may run on */
     unsigned cpus;             /* how many of them */
     uint64_t capabilities;
     struct check_line line[CHECK_LINES_MAX];
@@ -73,13 +70,8 @@ __attribute__((format(printf, 4, 5))) bool check_link(
 /* Soft limit of /proc/self/limits; UINT64_MAX: none. */
 uint64_t check_limit(const struct check *check, const char *name);
 bool check_capable(const struct check *check, unsigned capability);
-/* "0-3,6" to a set and back, and how many. */
-unsigned check_cpus_read(struct check_cpus *cpus, const char *text);
-void check_cpus_text(const struct check_cpus *cpus, char *text, size_t bytes);
-unsigned check_cpus_both(
-    const struct check_cpus *a, const struct check_cpus *b, struct check_cpus *both);
 
-/* Fills in what a struct check says of this process: allowed, cpus, capabilities. */
+/* Fills in what a struct check says of this process: allowed, cpus, cores, capabilities. */
 void check_self(struct check *check);
 
 /* One line; its command follows with check_mend. */
@@ -95,5 +87,7 @@ void check_port(struct check *check);
 void check_host(struct check *check);
 void check_net(struct check *check);
 void check_device(struct check *check); /* part of check_net */
+/* Has the card a kernel driver with which DPDK can use it? */
+bool check_card_is_bound(const struct check *check, const char *card);
 
 #endif

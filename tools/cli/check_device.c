@@ -6,12 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "drivers/net/dpdk/dpdk_advice.h"
+#include "drivers/net/dpdk/dpdk_card.h"
 #include "tools/cli/check.h"
 
-#define CAP_NET_ADMIN  12u
-#define CAP_NET_RAW    13u
-#define HUGE_BASE_MIB  64u /* DPDK's own */
-#define HUGE_QUEUE_MIB 32u /* the buffers of a queue */
+#define CAP_NET_ADMIN 12u
+#define CAP_NET_RAW   13u
 
 static bool any_entry(const struct check *check, const char *path)
 {
@@ -43,7 +43,7 @@ enum card_memory {
 static enum card_memory card_memory(const struct check *check, const char *driver)
 {
     char unsafe[8] = "";
-    if (strncmp(driver, "mlx", 3) == 0)
+    if (dpdk_card_driver_shares(driver))
         return CARD_SHARED;
     if (strcmp(driver, "uio_pci_generic") == 0 || strcmp(driver, "igb_uio") == 0)
         return CARD_UIO;
@@ -58,6 +58,8 @@ static enum card_memory card_memory(const struct check *check, const char *drive
 
 static void check_iommu(struct check *check, const char *driver)
 {
+    const bool needs_igb_uio = dpdk_card_find(check->root, check->pci)->no_generic_uio;
+    const char *uio = needs_igb_uio ? "igb_uio" : "uio_pci_generic";
     switch (card_memory(check, driver)) {
     case CARD_IOMMU:
         check_say(check, "iommu", CHECK_OK, "vfio-pci can use the network card");
@@ -79,21 +81,29 @@ static void check_iommu(struct check *check, const char *driver)
     case CARD_NOT_VFIO:
         check_say(check, "iommu", CHECK_MISSING,
             "vfio-pci has no IOMMU: enable it in the firmware (VT-d, AMD-Vi) and with "
-            "intel_iommu=on on the kernel's command line, or use uio_pci_generic, which is less "
-            "safe");
-        check_mend(check, "modprobe uio_pci_generic && dpdk-devbind.py --bind=uio_pci_generic %s",
-            check->pci);
+            "intel_iommu=on on the kernel's command line, or use %s, which is less safe",
+            uio);
+        check_mend(check, "%smodprobe %s && dpdk-devbind.py --bind=%s %s",
+            needs_igb_uio ? "apt install dpdk-kmods-dkms && " : "", uio, uio, check->pci);
         break;
     }
+}
+
+bool check_card_is_bound(const struct check *check, const char *card)
+{
+    const struct dpdk_card *known = dpdk_card_find(check->root, card);
+    char driver[64];
+    check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", card);
+    if (dpdk_card_driver_shares(driver) || known->is_shared)
+        return dpdk_card_driver_shares(driver);
+    return strcmp(driver, "vfio-pci") == 0 || strcmp(driver, "igb_uio") == 0 ||
+           (strcmp(driver, "uio_pci_generic") == 0 && !known->no_generic_uio);
 }
 
 /* A port on the PCI bus: there, and with a driver that lets DPDK have it. */
 static void check_pci(struct check *check)
 {
-    static const char *const usable[] = {
-        "vfio-pci", "uio_pci_generic", "igb_uio", "mlx4_core", "mlx5_core"};
     char driver[64];
-    bool good = false;
     if (!check_exists(check, "/sys/bus/pci/devices/%s", check->pci)) {
         check_say(check, "device", CHECK_MISSING, "there is no PCI device %s", check->pci);
         check_mend(check, "set net.dpdk.device to an address that lspci -D lists");
@@ -102,10 +112,16 @@ static void check_pci(struct check *check)
     }
     const bool bound =
         check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", check->pci);
-    for (size_t i = 0; i < sizeof usable / sizeof usable[0]; i++)
-        good = good || strcmp(driver, usable[i]) == 0;
-    if (good) {
+    const bool is_shared = dpdk_card_find(check->root, check->pci)->is_shared;
+    if (!check->device.is_netvsc && dpdk_card_is_behind_netvsc(check->root, check->pci)) {
+        check_say(check, "device", CHECK_MISSING, "%s: " DPDK_ADVICE_NETVSC, check->pci);
+        check_mend(check, "readlink /sys/bus/pci/devices/%s/net/*/master/device shows the UUID",
+            check->pci);
+    } else if (check_card_is_bound(check, check->pci)) {
         check_say(check, "device", CHECK_OK, "%s has the driver %s", check->pci, driver);
+    } else if (is_shared) {
+        check_say(check, "device", CHECK_MISSING, "%s must keep its own kernel driver", check->pci);
+        check_mend(check, "driverctl unset-override %s", check->pci);
     } else {
         check_say(check, "device", CHECK_MISSING, "%s has %s%s, but DPDK needs vfio-pci",
             check->pci, bound ? "the driver " : "no driver", driver);
@@ -131,8 +147,25 @@ static void check_on_interface(struct check *check)
     }
 }
 
+/* Reports a synthetic interface of Hyper-V that DPDK cannot take. */
+static bool netvsc_is_missing(struct check *check)
+{
+    const char *uuid = check->device.name;
+    char driver[64];
+    check_link(check, driver, sizeof driver, "/sys/bus/vmbus/devices/%s/driver", uuid);
+    if (strcmp(driver, "uio_hv_generic") == 0)
+        return false;
+    check_say(check, "device", CHECK_MISSING,
+        "no synthetic interface %s has the driver uio_hv_generic", uuid);
+    check_mend(check, "driverctl -b vmbus set-override %s uio_hv_generic", uuid);
+    check_say(check, "iommu", CHECK_SKIPPED, "netvsc needs no IOMMU");
+    return true;
+}
+
 static void check_port_device(struct check *check)
 {
+    if (check->device.is_netvsc && netvsc_is_missing(check))
+        return;
     if (!check->dpdk)
         check_say(check, "device", CHECK_SKIPPED, "only net.driver: dpdk needs one");
     else if (check->pci[0] != 0)
@@ -180,24 +213,54 @@ static void check_numa(struct check *check)
     const int64_t node = numa_of_port(check);
     const unsigned workers = check->self->workers;
     char list[512];
-    struct check_cpus near, both;
+    cpu_set_t near, both;
     if (node < 0 || !check_text(check, list, sizeof list,
                         "/sys/devices/system/node/node%lld/cpulist", (long long)node)) {
         check_say(check, "numa", CHECK_SKIPPED, "the network card belongs to no NUMA node");
         return;
     }
-    check_cpus_read(&near, list);
-    const unsigned local = check_cpus_both(&near, &check->allowed, &both);
-    if (local >= workers && local == check->cpus) {
+    (void)cpu_list_parse(&near, list);
+    CPU_AND(&both, &near, &check->cores.workers);
+    const int all = CPU_COUNT(&check->cores.workers), far = all - CPU_COUNT(&both);
+    if (far == 0) {
         check_say(check, "numa", CHECK_OK,
-            "the network card and all processors belong to NUMA node %lld", (long long)node);
+            "the network card and the workers' processors belong to NUMA node %lld",
+            (long long)node);
         return;
     }
-    check_say(check, "numa", check->dpdk ? CHECK_MISSING : CHECK_ADVICE,
-        "the network card belongs to NUMA node %lld, but %u of the %u processors that torcd may "
-        "run on do not",
-        (long long)node, check->cpus - local, check->cpus);
-    check_mend(check, "taskset -c %s torcd --config FILE", list);
+    const bool fits = (unsigned)CPU_COUNT(&near) >= workers;
+    check_say(check, "numa", check->dpdk && fits ? CHECK_MISSING : CHECK_ADVICE,
+        "the network card belongs to NUMA node %lld, but %d of the workers' %d processors do not",
+        (long long)node, far, all);
+    if (fits && check->cores.pinned)
+        check_mend(check, "set cores to %u of the processors %.200s", workers, list);
+    else if (fits)
+        check_mend(check, "taskset -c %s torcd --config FILE", list);
+}
+
+/* Will packets arrive at their worker? The running node's counters have the last word. */
+static void check_steering(struct check *check)
+{
+    const unsigned workers = check->self->workers, queues = (unsigned)check->config->queues;
+    const struct dpdk_card *card = dpdk_card_find(check->root, check->pci);
+    if (queues < workers) {
+        check_say(check, "steering", CHECK_ADVICE,
+            "%u workers have %u queues, so workers pass packets on to each other", workers, queues);
+        check_mend(check, "leave net.queues out");
+    } else if (!check->dpdk || workers == 1 || strcmp(check->device.driver, "net_af_packet") == 0) {
+        check_say(check, "steering", CHECK_OK, "packets arrive at their worker");
+    } else if (card->steering == DPDK_CARD_RULES || card->steering == DPDK_CARD_RSS) {
+        check_say(check, "steering", CHECK_OK,
+            "DPDK's driver %s can steer packets to their worker by %s", card->driver,
+            card->steering == DPDK_CARD_RULES ? "flow rules" : "RSS");
+    } else {
+        check_say(check, "steering", CHECK_ADVICE,
+            "%s %s steer packets by their UDP port, so workers pass them on to each other; "
+            "net.rx_steered in torc stats counts these",
+            check->device.name, card->steering == DPDK_CARD_HASH ? "cannot" : "may be unable to");
+        check_mend(check, "if it is more than a few percent of net.rx_packets, try net.driver: "
+                          "socket, or fewer workers");
+    }
 }
 
 /* MiB of free hugepages under a folder of the kernel's, all sizes together. */
@@ -217,6 +280,8 @@ static uint64_t huge_free(const struct check *check, const char *folder)
 static bool needs_hugepages(const struct check *check)
 {
     char driver[64] = "";
+    if (check->device.is_netvsc)
+        return true;
     if (check->pci[0] == 0 || !check_exists(check, "/sys/bus/pci/devices/%s", check->pci))
         return false;
     check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", check->pci);
@@ -226,14 +291,15 @@ static bool needs_hugepages(const struct check *check)
 
 static void check_hugepages(struct check *check)
 {
-    const uint64_t wanted = HUGE_BASE_MIB + HUGE_QUEUE_MIB * check->config->queues;
+    const uint64_t wanted = dpdk_device_memory_mib(
+        &check->device, (unsigned)check->config->queues, (unsigned)check->config->dpdk.descriptors);
     const int64_t node = numa_of_port(check);
     char folder[128];
     if (check->dpdk && check->config->dpdk.hugepages == 0 && needs_hugepages(check)) {
         check_say(check, "hugepages", CHECK_MISSING,
             "%s has no IOMMU and therefore needs hugepages, but the configuration does not use "
             "them",
-            check->pci);
+            check->device.is_netvsc ? "netvsc" : check->pci);
         check_mend(check, "set hugepages: true under net.dpdk");
         return;
     }
@@ -265,4 +331,5 @@ void check_device(struct check *check)
     check_numa(check);
     check_hugepages(check);
     check_say(check, "hugetlbfs", CHECK_SKIPPED, "hugepages need not be mounted");
+    check_steering(check);
 }

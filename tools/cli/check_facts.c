@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -116,58 +115,15 @@ bool check_capable(const struct check *check, unsigned capability)
     return (check->capabilities >> capability & 1) != 0;
 }
 
-/* ---- sets of processors ---- */
-
-unsigned check_cpus_read(struct check_cpus *cpus, const char *text)
-{
-    unsigned count = 0;
-    memset(cpus, 0, sizeof *cpus);
-    while (isdigit((unsigned char)*text)) {
-        char *end = NULL;
-        const unsigned long first = strtoul(text, &end, 10);
-        const unsigned long last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
-        for (unsigned long i = first; i <= last && i < CHECK_CPUS_MAX; i++) {
-            count += !cpus->has[i];
-            cpus->has[i] = true;
-        }
-        text = *end == ',' ? end + 1 : end;
-    }
-    return count;
-}
-
-void check_cpus_text(const struct check_cpus *cpus, char *text, size_t bytes)
-{
-    size_t used = 0;
-    text[0] = 0;
-    for (unsigned i = 0; i < CHECK_CPUS_MAX && used + 16 < bytes; i++) {
-        unsigned last = i;
-        if (!cpus->has[i])
-            continue;
-        while (last + 1 < CHECK_CPUS_MAX && cpus->has[last + 1])
-            last++;
-        used += (size_t)snprintf(
-            text + used, bytes - used, last > i ? "%s%u-%u" : "%s%u", used > 0 ? "," : "", i, last);
-        i = last;
-    }
-}
-
-unsigned check_cpus_both(
-    const struct check_cpus *a, const struct check_cpus *b, struct check_cpus *both)
-{
-    unsigned count = 0;
-    for (unsigned i = 0; i < CHECK_CPUS_MAX; i++) {
-        both->has[i] = a->has[i] && b->has[i];
-        count += both->has[i];
-    }
-    return count;
-}
-
 void check_self(struct check *check)
 {
     char text[1024];
-    check->cpus = 0;
-    if (check_keyed(check, "/proc/self/status", "Cpus_allowed_list:", text, sizeof text))
-        check->cpus = check_cpus_read(&check->allowed, text);
+    (void)check_keyed(check, "/proc/self/status", "Cpus_allowed_list:", text, sizeof text);
+    (void)cpu_list_parse(&check->allowed, text);
+    check->cpus = (unsigned)CPU_COUNT(&check->allowed);
+    check->cores.numa = -1;
+    if (check->cpus > 0)
+        host_cores_plan(&check->cores, check->config, &check->allowed, check->root);
     if (check_keyed(check, "/proc/self/status", "CapEff:", text, sizeof text))
         check->capabilities = strtoull(text, NULL, 16);
 }

@@ -12,36 +12,43 @@
 #include "drivers/host/memory.h"
 #include "tools/cli/check.h"
 
-#define CAP_IPC_LOCK  14u
-#define FILES_BASE    64u /* libraries, the trace, DPDK's own */
-#define FILES_WORKER  8u  /* a socket or queue, and the segments of a log */
-#define MIB           (1ull << 20)
-#define DPDK_PLAIN_MB 512u /* what DPDK takes where it has no hugepages */
+#define CAP_IPC_LOCK 14u
+#define FILES_BASE   64u /* libraries, the trace, DPDK's own */
+#define FILES_WORKER 8u  /* a socket or queue, and the segments of a log */
+#define MIB          (1ull << 20)
 
 static bool polls(const struct check *check)
 {
     return check->config->idle == HOST_IDLE_POLL;
 }
 
-/* The first processors of the set, one a worker: where `idle: poll` puts them. */
-static void workers_cpus(const struct check *check, struct check_cpus *cpus)
+static bool is_within(const cpu_set_t *part, const cpu_set_t *whole)
 {
-    unsigned left = check->self->workers;
-    memset(cpus, 0, sizeof *cpus);
-    for (unsigned i = 0; i < CHECK_CPUS_MAX && left > 0; i++) {
-        cpus->has[i] = check->allowed.has[i];
-        left -= check->allowed.has[i];
-    }
+    cpu_set_t both;
+    CPU_AND(&both, part, whole);
+    return CPU_EQUAL(&both, part);
 }
 
 static void check_cpus(struct check *check)
 {
     const unsigned workers = check->self->workers;
     char online[256];
-    struct check_cpus set;
+    cpu_set_t set;
+    check_text(check, online, sizeof online, "/sys/devices/system/cpu/online");
+    (void)cpu_list_parse(&set, online);
     if (check->cpus == 0) {
         check_say(check, "cpus", CHECK_SKIPPED,
             "this host does not report the processors that a process may use");
+    } else if (check->config->cores[0] != 0 && !is_within(&check->cores.workers, &set)) {
+        check_say(check, "cpus", CHECK_MISSING,
+            "cores is %.100s, but this host has the processors %.100s", check->config->cores,
+            online);
+        check_mend(check, "correct cores, or leave it out");
+    } else if (check->cores.pinned && !is_within(&check->cores.others, &check->cores.workers)) {
+        char own[100], others[100];
+        cpu_list_format(&check->cores.workers, own, sizeof own);
+        cpu_list_format(&check->cores.others, others, sizeof others);
+        check_say(check, "cpus", CHECK_OK, "workers on %s, other threads on %s", own, others);
     } else if (check->cpus > workers || (!polls(check) && check->cpus == workers)) {
         check_say(check, "cpus", CHECK_OK, "%u for %u workers", check->cpus, workers);
     } else if (check->cpus == workers) {
@@ -53,8 +60,7 @@ static void check_cpus(struct check *check)
         check_say(check, "cpus", polls(check) ? CHECK_MISSING : CHECK_ADVICE,
             "a torcd started from here may use %u processors, but it has %u%s workers", check->cpus,
             workers, polls(check) ? " polling" : "");
-        if (check_text(check, online, sizeof online, "/sys/devices/system/cpu/online") &&
-            check_cpus_read(&set, online) >= workers)
+        if ((unsigned)CPU_COUNT(&set) >= workers)
             check_mend(check, "taskset -c %s torcd --config FILE", online);
         else
             check_mend(check, "set workers: %u for this member%s", check->cpus,
@@ -64,26 +70,21 @@ static void check_cpus(struct check *check)
 
 static void check_isolation(struct check *check)
 {
-    char text[256] = "", wanted[256];
-    struct check_cpus isolated, workers, both;
-    if (!polls(check) || check->cpus < check->self->workers) {
+    char wanted[48];
+    if (!polls(check) || !check->cores.pinned) {
         check_say(check, "isolated_cpus", CHECK_SKIPPED, "only idle: poll benefits from them");
         return;
     }
-    check_text(check, text, sizeof text, "/sys/devices/system/cpu/isolated");
-    check_cpus_read(&isolated, text);
-    workers_cpus(check, &workers);
-    check_cpus_text(&workers, wanted, sizeof wanted);
-    if (check_cpus_both(&isolated, &workers, &both) == check->self->workers) {
+    cpu_list_format(&check->cores.workers, wanted, sizeof wanted);
+    if (is_within(&check->cores.workers, &check->cores.isolated)) {
         check_say(check, "isolated_cpus", CHECK_OK, "only workers run on processors %s", wanted);
         return;
     }
     check_say(check, "isolated_cpus", CHECK_ADVICE,
         "workers poll on processors %s, which the kernel also uses for other processes", wanted);
     check_mend(check,
-        "add isolcpus=%s nohz_full=%s rcu_nocbs=%s to the kernel's command line, and start torcd "
-        "with taskset",
-        wanted, wanted, wanted);
+        "add isolcpus=%s nohz_full=%s rcu_nocbs=%s to the kernel's command line, and set cores: %s",
+        wanted, wanted, wanted, wanted);
 }
 
 static void check_clock(struct check *check)
@@ -159,15 +160,17 @@ static void check_memory(struct check *check)
 static void check_locked(struct check *check)
 {
     const uint64_t limit = check_limit(check, "Max locked memory");
-    const uint64_t wanted = DPDK_PLAIN_MB * MIB;
+    const uint32_t least = dpdk_device_memory_mib(
+        &check->device, (unsigned)check->config->queues, (unsigned)check->config->dpdk.descriptors);
+    const uint32_t mib = least > DPDK_PLAIN_MIB ? least : DPDK_PLAIN_MIB;
     if (check->pci[0] == 0 || check->config->dpdk.hugepages != 0) {
         check_say(check, "locked_memory", CHECK_SKIPPED, "the configuration locks no memory");
-    } else if (limit >= wanted || check_capable(check, CAP_IPC_LOCK)) {
+    } else if (limit >= mib * MIB || check_capable(check, CAP_IPC_LOCK)) {
         check_say(check, "locked_memory", CHECK_OK, "enough for the network card's buffers");
     } else {
         check_say(check, "locked_memory", CHECK_MISSING,
             "%llu KiB may be locked, but the network card's buffers need %u MiB",
-            (unsigned long long)(limit / 1024), DPDK_PLAIN_MB);
+            (unsigned long long)(limit / 1024), mib);
         check_mend(check, "ulimit -l unlimited");
     }
 }

@@ -13,7 +13,6 @@
 
 #define CAP_NET_ADMIN 12u
 #define IP_UDP_BYTES  28u
-#define PCI_BYTES     12u /* 0000:03:00.0 */
 
 /* ---- sockets ---- */
 
@@ -111,9 +110,7 @@ void check_port(struct check *check)
     if (!check->dpdk || dpdk_device_parse(&check->device, check->config->dpdk.device) != NULL)
         return;
     snprintf(check->interface, sizeof check->interface, "%s", check->device.iface);
-    /* A PCI address is "03:00.0" or "0000:03:00.0": the EAL takes both. */
-    const char *name = check->device.name;
-    const size_t length = strlen(name);
-    if (check->device.driver[0] == 0 && length + 5 >= PCI_BYTES && name[length - 2] == '.')
-        snprintf(check->pci, sizeof check->pci, "%s%.40s", length < PCI_BYTES ? "0000:" : "", name);
+    for (unsigned i = 0; i < check->device.cards; i++)
+        if (i == 0 || !check_card_is_bound(check, check->device.card[i]))
+            snprintf(check->pci, sizeof check->pci, "%s", check->device.card[i]);
 }

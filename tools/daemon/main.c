@@ -276,6 +276,8 @@ static int run(struct torc_node *node)
         return EXIT_FAILURE;
     }
     (void)phase_change(&signals, PROCESS_STARTING, PROCESS_RUNNING); /* else the process ends */
+    /* This thread and those of HTTP stay off the workers' processors, too. */
+    (void)sched_setaffinity(0, sizeof node->cores.others, &node->cores.others);
     struct http *http = start_http(node);
     notify_send(&notify, "READY=1");
     await_stop(&signals, &notify, node);

@@ -6,9 +6,7 @@
 #include <unistd.h>
 
 #include <rte_dev.h>
-#include <rte_errno.h>
 
-#include "drivers/net/dpdk/dpdk_advice.h"
 #include "drivers/net/dpdk/dpdk_net.h"
 #include <torc/error.h>
 
@@ -46,125 +44,19 @@ static int dpdk_check(const struct dpdk_net *net, char *error, size_t bytes)
     return 0;
 }
 
-/* Why could a device not be made? A driver that is not installed is the usual reason. */
-static int dpdk_probe_failed(const struct dpdk_net *net, int code, char *error, size_t bytes)
-{
-    const struct dpdk_device *device = &net->device;
-    if (!device->driver[0]) {
-        char advice[384];
-        dpdk_advise(advice, sizeof advice, "", device->name, rte_eal_has_hugepages() != 0);
-        return dpdk_fail(error, bytes, TORC_ENODEV, "%s: %s", device->name, advice);
-    }
-    if (code == -EPERM || code == -EACCES)
-        return dpdk_fail(error, bytes, TORC_EPERM, "%s: not permitted; run as root", device->name);
-    const char *package = strncmp(device->driver, "net_", 4) == 0 ? device->driver + 4 : "";
-    return dpdk_fail(error, bytes, TORC_ENODEV,
-        "%s: DPDK could not create this device (%s): check its arguments, the rights of this user, "
-        "and that the driver is installed (package librte-net-%s)",
-        device->text, rte_strerror(-code), package);
-}
-
-/* Finds the port, makes it if it is a virtual one that is not there. */
-static int dpdk_find(struct dpdk_net *net, char *error, size_t bytes)
-{
-    if (rte_eth_dev_get_port_by_name(net->device.name, &net->port) == 0)
-        return 0;
-    int result = net->device.driver[0] ? rte_dev_probe(net->device.text) : -ENODEV;
-    net->probed = result == 0;
-    if (result || rte_eth_dev_get_port_by_name(net->device.name, &net->port) != 0)
-        return dpdk_probe_failed(net, result, error, bytes);
-    return 0;
-}
-
-static uint16_t dpdk_min(uint16_t a, uint16_t b)
-{
-    return a < b ? a : b;
-}
-
 /*
- * What a card spreads packets among its queues by: addresses and ports or, where it hashes no more,
- * addresses alone. 0: nothing, so that all packets come to queue 0.
- */
-static uint64_t dpdk_spread(const struct rte_eth_dev_info *info)
-{
-    const uint64_t ports = info->flow_type_rss_offloads & RTE_ETH_RSS_NONFRAG_IPV4_UDP;
-    return ports ? ports : info->flow_type_rss_offloads & RTE_ETH_RSS_IPV4;
-}
-
-/*
- * Configures the port as far as it goes along: some have no interrupts, some (vmxnet3) only powers
- * of two of queues. What DPDK says about any but the last attempt is nobody's business.
- */
-static int dpdk_attempt(struct dpdk_net *net, uint16_t queues, struct rte_eth_conf *conf)
-{
-    const uint32_t level = rte_log_get_global_level();
-    const uint16_t power = (uint16_t)(1u << (31 - __builtin_clz(queues)));
-    int result = -EINVAL;
-    for (unsigned attempt = 0; attempt < 4 && result != 0; attempt++) {
-        net->net.queues = attempt < 2 ? queues : power;
-        conf->intr_conf.rxq = attempt % 2 == 0;
-        rte_log_set_global_level(attempt < 3 ? RTE_LOG_EMERG : level);
-        result = rte_eth_dev_configure(
-            net->port, (uint16_t)net->net.queues, (uint16_t)net->net.queues, conf);
-    }
-    rte_log_set_global_level(level);
-    return result;
-}
-
-static int dpdk_configure(struct dpdk_net *net, char *error, size_t bytes)
-{
-    struct rte_eth_conf conf = {0};
-    const struct rte_eth_dev_info *info = &net->info;
-    uint64_t checksums = RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
-    uint16_t queues =
-        dpdk_min(net->config.queues, dpdk_min(info->max_rx_queues, info->max_tx_queues));
-    if ((info->rx_offload_capa & checksums) == checksums)
-        conf.rxmode.offloads |= checksums;
-    if (net->config.udp_checksum)
-        conf.txmode.offloads |= info->tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
-    if (queues > 1 && dpdk_spread(info) != 0) {
-        conf.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
-        conf.rx_adv_conf.rss_conf.rss_hf = dpdk_spread(info);
-    }
-    conf.intr_conf.rmv = (*info->dev_flags & RTE_ETH_DEV_INTR_RMV) != 0;
-    int result = dpdk_attempt(net, queues, &conf);
-    if (result)
-        return dpdk_fail(error, bytes, TORC_EIO,
-            "%s: the network card does not support %u queues (%s): set net.queues lower",
-            net->device.name, queues, rte_strerror(-result));
-    net->interrupts = conf.intr_conf.rxq;
-    net->configured = true;
-    net->descriptors_rx = net->descriptors_tx = net->config.descriptors;
-    rte_eth_dev_adjust_nb_rx_tx_desc(net->port, &net->descriptors_rx, &net->descriptors_tx);
-    return 0;
-}
-
-/* Whether its port can wake a sleeper is known only once it is asked; quietly. */
-static bool dpdk_has_interrupts(uint16_t port)
-{
-    int level = rte_log_get_level(rte_eth_dev_logtype);
-    rte_log_set_level((uint32_t)rte_eth_dev_logtype, RTE_LOG_EMERG);
-    bool has = rte_eth_dev_rx_intr_ctl_q_get_fd(port, 0) >= 0;
-    rte_log_set_level((uint32_t)rte_eth_dev_logtype, (uint32_t)level);
-    return has;
-}
-
-/*
- * Who we are on the port. A kernel leaves UDP checksums to its NIC, also where there is none but
- * us: those of ports on a kernel interface.
+ * Who we are on the port, except for the MAC. A kernel leaves UDP checksums to its NIC, also where
+ * there is none but us: those of ports on a kernel interface.
  */
 static int dpdk_address(struct dpdk_net *net, char *error, size_t bytes)
 {
     const struct torc_dpdk_config *config = &net->config;
-    struct rte_ether_addr mac = {0};
     struct frame_addressing addressing = {.ip = config->ip,
         .prefix = config->prefix,
         .gateway = config->gateway,
         .vlan = config->vlan,
         .base_port = config->base_port,
         .ports = config->ports};
-    rte_eth_macaddr_get(net->port, &mac);
-    memcpy(addressing.mac, mac.addr_bytes, sizeof addressing.mac);
     const char *wrong = frame_self_init(&net->self, &addressing);
     if (wrong)
         return dpdk_fail(error, bytes, TORC_EINVAL, "%s: %s", net->device.name, wrong);
@@ -172,58 +64,23 @@ static int dpdk_address(struct dpdk_net *net, char *error, size_t bytes)
     return 0;
 }
 
-/* A queue's buffers: all places where one can be at a time. */
-static uint32_t dpdk_pool_packets(const struct dpdk_net *net)
+/* A queue of af_packet gets a socket for trains (train.h) and, if there are several, its own ring.
+ */
+static int dpdk_packet_sockets(struct dpdk_queue *queue, char *error, size_t bytes)
 {
-    return (uint32_t)net->descriptors_rx + /* waiting to be received into */
-           net->descriptors_tx +           /* being sent */
-           TORC_TX_BURST +                 /* in the step's hands, to send from */
-           TORC_RX_BURST +                 /* in the step's hands, received */
-           2 * DPDK_CACHE;                 /* kept by threads: the queue's and the one that opens */
-}
-
-static int dpdk_queues(struct dpdk_net *net, char *error, size_t bytes)
-{
-    for (unsigned i = 0; i < net->net.queues; i++) {
-        struct rte_mempool *pool = dpdk_pool_create(dpdk_pool_packets(net), net->socket);
-        if (pool && !(net->queue[i] = dpdk_queue_create(net, i, pool)))
-            rte_mempool_free(pool);
-        if (!net->queue[i])
-            return dpdk_fail(error, bytes, TORC_ENOMEM,
-                "%s: not enough memory for %u buffers of queue %u: give DPDK more (-m, or "
-                "hugepages), or use fewer queues",
-                net->device.name, dpdk_pool_packets(net), i);
-        int result = rte_eth_rx_queue_setup(
-            net->port, i, net->descriptors_rx, (unsigned)net->socket, NULL, pool);
-        if (result == 0)
-            result = rte_eth_tx_queue_setup(
-                net->port, i, net->descriptors_tx, (unsigned)net->socket, NULL);
-        if (result)
-            return dpdk_fail(error, bytes, TORC_EIO,
-                "%s: the network card does not support queue %u (%s): set net.queues lower",
-                net->device.name, i, rte_strerror(-result));
-    }
-    return 0;
-}
-
-/* A packet socket on an interface gets what a local kernel sends as it sends it: see train.h. */
-static int dpdk_trains(struct dpdk_net *net, char *error, size_t bytes)
-{
-    if (strcmp(net->device.driver, "net_af_packet") != 0)
-        return 0;
-    int fd = train_open(net->info.if_index, &net->self);
-    if (fd < 0)
+    const struct dpdk_net *net = queue->net;
+    const struct packet_share share = {queue->number, (uint16_t)net->net.queues};
+    queue->train = calloc(1, sizeof *queue->train);
+    if (!queue->train)
+        return dpdk_fail(error, bytes, TORC_ENOMEM, "not enough memory for a network card");
+    queue->train->fd = train_open(net->info.if_index, &net->self, share);
+    int result = queue->train->fd < 0 ? queue->train->fd : 0;
+    if (result == 0 && share.queues > 1)
+        result = packet_ring_open(&queue->ring, net->info.if_index, &net->self, share,
+            net->receive_packets, net->config.packet_bytes + FRAME_HEADERS_MAX);
+    if (result != 0)
         return dpdk_fail(error, bytes, TORC_EIO, "%s: a packet socket cannot be opened on %s (%s)",
-            net->device.name, net->device.iface, strerror(-fd));
-    for (unsigned i = 0; i < net->net.queues; i++) {
-        net->queue[i]->train = calloc(1, sizeof *net->queue[i]->train);
-        if (!net->queue[i]->train) {
-            if (i == 0)
-                close(fd);
-            return dpdk_fail(error, bytes, TORC_ENOMEM, "not enough memory for a network card");
-        }
-        net->queue[i]->train->fd = fd;
-    }
+            net->device.name, net->device.iface, strerror(-result));
     return 0;
 }
 
@@ -235,32 +92,12 @@ static int dpdk_trains(struct dpdk_net *net, char *error, size_t bytes)
  */
 static uint32_t dpdk_receive_capacity(const struct dpdk_net *net)
 {
-    const uint32_t taken = (rte_mempool_in_use_count(net->queue[0]->pool) + 7) / 8 * 8;
+    const uint32_t taken =
+        (rte_mempool_in_use_count(net->queue[0]->pool) / dpdk_device_rings(&net->device) + 7) / 8 *
+        8;
     if (net->device.receive_packets)
         return net->device.receive_packets;
     return taken > 0 && taken < net->descriptors_rx ? taken : net->descriptors_rx;
-}
-
-/* Larger packets than the port starts with are asked for; what it has then is what link() names. */
-static int dpdk_start(struct dpdk_net *net, char *error, size_t bytes)
-{
-    uint16_t mtu = 0;
-    uint32_t wanted = net->config.packet_bytes + FRAME_IP_UDP_BYTES;
-    rte_eth_dev_get_mtu(net->port, &mtu);
-    if (mtu < wanted && net->info.if_index == 0)
-        rte_eth_dev_set_mtu(net->port, (uint16_t)wanted);
-    int result = rte_eth_dev_start(net->port);
-    if (result)
-        return dpdk_fail(error, bytes, TORC_EIO, "%s: the network card does not start (%s)",
-            net->device.name, rte_strerror(-result));
-    net->net.packet_bytes = net->config.packet_bytes;
-    net->net.steers = net->net.queues == 1;
-    for (unsigned i = 0; i < net->net.queues; i++)
-        net->queue[i]->interrupts = net->interrupts && dpdk_has_interrupts(net->port);
-    net->receive_packets = dpdk_receive_capacity(net);
-    net->was_up = true;
-    dpdk_removal_watch(net);
-    return 0;
 }
 
 static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
@@ -268,31 +105,34 @@ static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
     int result = dpdk_check(net, error, bytes);
     if (result == 0)
         result = dpdk_find(net, error, bytes);
-    if (result)
+    if (result == 0)
+        result = dpdk_address(net, error, bytes);
+    if (result != 0)
         return result;
-    if (rte_eth_dev_info_get(net->port, &net->info) != 0)
-        return dpdk_fail(error, bytes, TORC_EIO,
-            "%s: the network card does not report its properties", net->device.name);
-    net->socket = rte_eth_dev_socket_id(net->port);
-    result = dpdk_address(net, error, bytes);
-    if (result == 0)
-        result = dpdk_configure(net, error, bytes);
-    if (result == 0)
-        result = dpdk_queues(net, error, bytes);
-    if (result == 0)
-        result = dpdk_trains(net, error, bytes);
-    return result ? result : dpdk_start(net, error, bytes);
+    dpdk_events_watch(net);
+    result = dpdk_start(net, error, bytes);
+    if (result != 0)
+        return result;
+    net->net.packet_bytes = net->config.packet_bytes;
+    net->net.steers = net->net.queues == 1;
+    net->receive_packets = dpdk_receive_capacity(net);
+    net->was_up = true;
+    if (strcmp(net->device.driver, "net_af_packet") == 0)
+        for (unsigned i = 0; i < net->net.queues && result == 0; i++)
+            result = dpdk_packet_sockets(net->queue[i], error, bytes);
+    return result;
 }
 
 static void dpdk_close(struct torc_net *base)
 {
     struct dpdk_net *net = (struct dpdk_net *)base;
-    dpdk_removal_unwatch(net);
+    dpdk_events_unwatch(net);
+    dpdk_steer_remove_rules(net);
     if (net->configured) {
         rte_eth_dev_stop(net->port);
         rte_eth_dev_close(net->port);
     }
-    if (net->probed)
+    if (net->probed && net->info.device != NULL)
         rte_dev_remove(net->info.device);
     for (unsigned i = 0; i < TORC_WORKERS_MAX && net->queue[i]; i++) {
         if (!net->mesh)

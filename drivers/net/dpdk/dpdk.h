@@ -5,8 +5,12 @@
  *
  *   worker i <-> queue i <-> receive and send queue i of the port
  *
- * With fewer queues than workers the host hands packets on by mailbox; no port is relied upon to
- * steer packets among several queues. A UDP datagram leaves queue i from port base+i.
+ * A port with several queues is asked to deliver UDP port base+i to queue i. No card is relied upon
+ * for that, so the host still passes stray packets on. A UDP datagram leaves queue i from port
+ * base+i.
+ *
+ * link() also runs the card's timers and resets a failed card. A reset waits until each queue has
+ * called receive.
  *
  * EAL must run (dpdk_eal.h), and each thread that uses a queue must be known to it: without,
  * buffers come from a slower place.
@@ -19,7 +23,7 @@
 struct torc_dpdk_config {
     /*
      * As EAL's --vdev or --allow takes it: "net_af_packet0,iface=eth0", "net_memif0,role=server",
-     * "0000:03:00.0". Made if it is not there yet.
+     * "0000:03:00.0". Made if it is not there yet. dpdk_device.h has bonds and Azure.
      */
     const char *device;
     uint32_t ip;           /* ours, host byte order; so are the other addresses */
@@ -29,9 +33,10 @@ struct torc_dpdk_config {
     uint16_t base_port;    /* UDP ports base_port .. base_port + ports - 1 are ours */
     uint16_t ports;        /* one a worker; 1..TORC_WORKERS_MAX */
     uint16_t queues;       /* wanted; 0: as many as ports. The port may have fewer */
-    uint16_t descriptors;  /* of one queue, wanted; 0: 1024 */
+    uint16_t descriptors;  /* of one receive queue, wanted; 0: 1024 */
     uint32_t packet_bytes; /* largest UDP payload of the cluster's packets; 0: 1472 */
     bool udp_checksum;     /* fill it in; otherwise 0, which is none: packets have a CRC */
+    bool polls;            /* wait is never called, so the card needs no receive interrupts */
 };
 
 /*
@@ -48,6 +53,17 @@ int torc_dpdk_open(
  * one worker. Any thread.
  */
 uint32_t torc_dpdk_receive_packets(const struct torc_net *net);
+
+/* How packets should get to their queue, if there are several. */
+enum torc_dpdk_steering {
+    TORC_DPDK_BY_CHANCE,
+    TORC_DPDK_BY_RSS,     /* a fitted key and table */
+    TORC_DPDK_BY_RULES,   /* rte_flow, beside such a key if the card takes one */
+    TORC_DPDK_BY_FILTERS, /* of packet sockets */
+};
+
+/* The thread that opened the port, before another one calls link. */
+enum torc_dpdk_steering torc_dpdk_steering(const struct torc_net *net);
 
 #define TORC_DPDK_MESH_NODES 16u
 

@@ -8,6 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "drivers/net/dpdk/dpdk_card.h"
+#include "drivers/net/dpdk/dpdk_device.h"
+
 #define ADVICE_PATH 512u
 #define ADVICE_NAME 64u
 
@@ -79,9 +82,9 @@ static bool advise_vfio(char *text, size_t bytes, const char *root, const char *
 
 void dpdk_advise(char *text, size_t bytes, const char *root, const char *address, bool hugepages)
 {
-    char card[ADVICE_PATH], driver[ADVICE_NAME];
-    const char *domain = strchr(address, ':') == strrchr(address, ':') ? "0000:" : "";
-    snprintf(card, sizeof card, "%s/sys/bus/pci/devices/%s%s", root, domain, address);
+    char card[ADVICE_PATH], driver[ADVICE_NAME], full[DPDK_CARD_BYTES] = "none";
+    (void)dpdk_device_card(full, address);
+    snprintf(card, sizeof card, "%s/sys/bus/pci/devices/%s", root, full);
     if (access(card, F_OK) != 0) {
         snprintf(text, bytes, "there is no such PCI device: \"lspci -D\" lists the devices");
         return;
@@ -89,8 +92,21 @@ void dpdk_advise(char *text, size_t bytes, const char *root, const char *address
     advice_link(card, "driver", driver, sizeof driver);
     const bool vfio = strcmp(driver, "vfio-pci") == 0;
     const bool uio = strcmp(driver, "uio_pci_generic") == 0 || strcmp(driver, "igb_uio") == 0;
-    const bool shared = strncmp(driver, "mlx", 3) == 0; /* DPDK and the kernel use these together */
-    if (!vfio && !uio && !shared)
+    const bool shared = dpdk_card_driver_shares(driver);
+    const struct dpdk_card *known = dpdk_card_find(root, full);
+    if (known->is_shared && !shared)
+        snprintf(text, bytes,
+            "this card must keep its own kernel driver: run \"driverctl unset-override %s\" as "
+            "root, "
+            "or reboot",
+            full);
+    else if (known->no_generic_uio && strcmp(driver, "uio_pci_generic") == 0)
+        snprintf(text, bytes,
+            "uio_pci_generic cannot drive this card (%s): bind it to vfio-pci or, without an "
+            "IOMMU, to "
+            "igb_uio (package dpdk-kmods-dkms)",
+            known->driver);
+    else if (!vfio && !uio && !shared)
         advise_kernel(text, bytes, card, address, driver);
     else if (uio && !hugepages)
         snprintf(text, bytes,
@@ -99,6 +115,7 @@ void dpdk_advise(char *text, size_t bytes, const char *root, const char *address
             driver);
     else if (!vfio || !advise_vfio(text, bytes, root, card))
         snprintf(text, bytes,
-            "DPDK has no driver for the card: install it (packages librte-net-*); \"torcd ... -- "
-            "--log-level=debug\" shows details");
+            "DPDK has not taken the card: it needs the package librte-net-%s%s%s; \"torcd ... -- "
+            "--log-level=debug\" shows details",
+            known->driver, known->needs, shared ? ", and access to /dev/infiniband" : "");
 }

@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define AF_PACKET_FRAMES 1024u
-#define MEMIF_LOG2       10u
-#define EAL_MEMORY_MIB   512u
+#define AF_PACKET_FRAMES  1024u
+#define MEMIF_LOG2        10u
+#define EAL_OWN_MIB       64u
+#define QUEUE_MIB         32u /* enough for rings of QUEUE_DESCRIPTORS */
+#define QUEUE_DESCRIPTORS 4096u
 
 /* The value of KEY= in "NAME,KEY=VALUE,...", cut to `bytes`; false if there is none. */
 static bool device_value(const char *text, const char *key, char *value, size_t bytes)
@@ -43,6 +45,77 @@ static void device_af_packet(struct dpdk_device *device)
     device->receive_packets = device_number(device->text, "framecnt", 0);
 }
 
+bool dpdk_device_card(char card[DPDK_CARD_BYTES], const char *name)
+{
+    unsigned long part[4];
+    unsigned parts = 0;
+    char ends[5] = "";
+    for (char *end; parts < 4 && isxdigit((unsigned char)*name); name = end + (*end != 0)) {
+        part[parts] = strtoul(name, &end, 16);
+        ends[parts++] = *end;
+    }
+    if (strcmp(ends, ":.") == 0 && parts == 3) {
+        memmove(part + 1, part, 3 * sizeof *part);
+        part[0] = 0;
+    } else if (strcmp(ends, "::.") != 0 || parts != 4) {
+        return false;
+    }
+    snprintf(card, DPDK_CARD_BYTES, "%04x:%02x:%02x.%x", (unsigned)part[0], (uint8_t)part[1],
+        (uint8_t)part[2], (unsigned)part[3] & 7u);
+    return part[0] <= UINT32_MAX && part[1] <= 0xff && part[2] <= 0x1f && part[3] <= 7;
+}
+
+static const char *device_bond(struct dpdk_device *device)
+{
+    device->is_bond = true;
+    for (const char *at = strchr(device->text, ','); at != NULL; at = strchr(at + 1, ',')) {
+        if (strncmp(at, ",slave=", 7) != 0 && strncmp(at, ",member=", 8) != 0)
+            continue;
+        if (device->members == DPDK_MEMBERS_MAX)
+            return "a bond has at most 8 members";
+        const char *name = strchr(at, '=') + 1;
+        char *member = device->member[device->members++];
+        snprintf(member, sizeof device->member[0], "%.*s", (int)strcspn(name, ","), name);
+        device->cards += dpdk_device_card(device->card[device->cards], member);
+    }
+    char mode[4];
+    if (device->members == 0 || !device_value(device->text, "mode", mode, sizeof mode))
+        return "a bond needs a mode and members, as in "
+               "net_bonding0,mode=4,slave=0000:03:00.0,slave=0000:03:00.1";
+    /* The other modes send from several MACs, or reorder or double the packets. */
+    if (strcmp(mode, "1") != 0 && strcmp(mode, "2") != 0 && strcmp(mode, "4") != 0)
+        return "a bond's mode must be 1 (active and backup), 2 (static) or 4 (LACP)";
+    device->uses_lacp = mode[0] == '4';
+    return NULL;
+}
+
+static bool device_is_uuid(const char *name)
+{
+    return strlen(name) == 36 && strspn(name, "0123456789abcdefABCDEF-") == 36 && name[8] == '-';
+}
+
+static const char *device_netvsc(struct dpdk_device *device)
+{
+    char name[64], *function = strstr(device->text, ",vf=");
+    device->is_netvsc = true;
+    if (function == NULL)
+        return NULL;
+    *function = 0;
+    function += strlen(",vf=");
+    memcpy(device->function, function, strlen(function) + 1);
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(function, ","), function);
+    device->cards = dpdk_device_card(device->card[0], name);
+    return device->cards == 1 ? NULL : "vf must be a PCI address, such as 0002:00:02.0";
+}
+
+uint32_t dpdk_device_memory_mib(
+    const struct dpdk_device *device, unsigned queues, unsigned descriptors)
+{
+    const unsigned in_rings = descriptors * dpdk_device_rings(device);
+    return EAL_OWN_MIB +
+           queues * QUEUE_MIB * ((in_rings + QUEUE_DESCRIPTORS - 1) / QUEUE_DESCRIPTORS);
+}
+
 const char *dpdk_device_parse(struct dpdk_device *device, const char *text)
 {
     memset(device, 0, sizeof *device);
@@ -54,6 +127,9 @@ const char *dpdk_device_parse(struct dpdk_device *device, const char *text)
         return "the device's name is empty or too long";
     snprintf(device->text, sizeof device->text, "%s", text);
     memcpy(device->name, text, name);
+    if (device_is_uuid(device->name))
+        return device_netvsc(device);
+    device->cards = dpdk_device_card(device->card[0], device->name);
     if (strchr(device->name, ':'))
         return NULL; /* on a bus */
     memcpy(device->driver, device->name, sizeof device->driver);
@@ -65,6 +141,8 @@ const char *dpdk_device_parse(struct dpdk_device *device, const char *text)
         device_af_packet(device);
     else if (strcmp(device->driver, "net_memif") == 0)
         device->receive_packets = 1u << (device_number(text, "rsize", MEMIF_LOG2) & 15u);
+    else if (strcmp(device->driver, "net_bonding") == 0)
+        return device_bond(device);
     return NULL;
 }
 
@@ -89,11 +167,17 @@ static bool args_devices(struct dpdk_eal_args *args, const struct torc_dpdk_eal_
     bool any = false;
     for (unsigned i = 0; i < config->devices; i++) {
         struct dpdk_device device;
-        if (dpdk_device_parse(&device, config->device[i]) || device.driver[0])
-            continue; /* virtual devices are made when they are opened */
-        if (!args_add2(args, "-a", config->device[i]))
+        if (dpdk_device_parse(&device, config->device[i]))
+            continue;
+        /* Virtual devices are made when they are opened. */
+        bool fits = device.driver[0] || args_add2(args, "-a", device.text);
+        if (device.function[0])
+            fits = fits && args_add2(args, "-a", device.function);
+        for (unsigned card = 0; device.is_bond && card < device.cards; card++)
+            fits = fits && args_add2(args, "-a", device.card[card]);
+        if (!fits)
             return false;
-        any = true;
+        any |= device.cards > 0;
     }
     return any || args_add(args, "--no-pci");
 }
@@ -103,7 +187,7 @@ static bool args_memory(struct dpdk_eal_args *args, const struct torc_dpdk_eal_c
     char text[32];
     uint32_t mib = config->memory_mib;
     if (!config->hugepages && mib == 0)
-        mib = EAL_MEMORY_MIB;
+        mib = DPDK_PLAIN_MIB;
     if (config->hugepages ? !args_add(args, "--in-memory")
                           : !args_add(args, "--no-huge") || !args_add(args, "--no-shconf"))
         return false;

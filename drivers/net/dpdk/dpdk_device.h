@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Device texts, "NAME[,KEY=VALUE...]", and EAL's arguments: pure functions, without DPDK.
+ *
+ *   0000:03:00.0,KEY=VALUE                      a card
+ *   net_af_packet0,iface=eth0                   a virtual device
+ *   net_bonding0,mode=4,slave=CARD,slave=CARD   a bond; from DPDK 23.11 on, member=CARD
+ *   UUID,KEY=VALUE,vf=CARD,KEY=VALUE            netvsc, with its virtual function; vf is torc's key
  */
 #ifndef DPDK_DPDK_DEVICE_H
 #define DPDK_DPDK_DEVICE_H
@@ -8,6 +13,9 @@
 #include "drivers/net/dpdk/dpdk_eal.h"
 
 #define DPDK_DEVICE_BYTES 256u
+#define DPDK_CARD_BYTES   20u
+#define DPDK_MEMBERS_MAX  8u
+#define DPDK_PLAIN_MIB    512u /* the least that EAL gets without hugepages */
 #define DPDK_ARGS_MAX     64u
 #define DPDK_ARGS_BYTES   4096u
 
@@ -17,6 +25,11 @@ struct dpdk_device {
     char driver[64];              /* "net_af_packet" of "net_af_packet0"; "" for a bus address */
     char iface[64];               /* the interface that must be there already, or "" */
     uint32_t receive_packets;     /* what the text says about a queue's length; 0: nothing */
+    bool is_bond, uses_lacp, is_netvsc;
+    unsigned members, cards;
+    char member[DPDK_MEMBERS_MAX][64];            /* of a bond, as they are written */
+    char card[DPDK_MEMBERS_MAX][DPDK_CARD_BYTES]; /* all PCI addresses, as in /sys */
+    char function[DPDK_DEVICE_BYTES];             /* netvsc: what follows vf=; `text` lacks it */
 };
 
 /*
@@ -24,6 +37,19 @@ struct dpdk_device {
  * or what is wrong.
  */
 const char *dpdk_device_parse(struct dpdk_device *device, const char *text);
+
+/* Writes a PCI address such as "3:00.0" as /sys has it. False if `name` is none. */
+bool dpdk_device_card(char card[DPDK_CARD_BYTES], const char *name);
+
+/* How many receive rings each queue has. */
+static inline unsigned dpdk_device_rings(const struct dpdk_device *device)
+{
+    return device->members > 0 ? device->members : 1;
+}
+
+/* Returns the MiB that DPDK needs at most for this device, with its own. */
+uint32_t dpdk_device_memory_mib(
+    const struct dpdk_device *device, unsigned queues, unsigned descriptors);
 
 struct dpdk_eal_args {
     int count;

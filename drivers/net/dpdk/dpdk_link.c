@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include <errno.h>
+#include <arpa/inet.h>
 #include <net/if.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -7,12 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <rte_dev.h>
-#include <rte_pause.h>
-
 #include "drivers/net/dpdk/dpdk_net.h"
 
-#define LINK_TOO_BIG_NS 10000000000ull /* how long a router's word is shown */
+#define LINK_TOO_BIG_NS    10000000000ull /* how long a router's word is shown */
+#define LINK_GATEWAY_LOOKS 6u             /* until a silent gateway is logged */
 
 /*
  * Ports that sit on a kernel interface know its state at their start and never again: the kernel
@@ -63,43 +61,58 @@ static bool link_too_big(struct dpdk_net *net)
     return seen && now_ns - net->too_big_ns < LINK_TOO_BIG_NS;
 }
 
-static void link_removed(struct dpdk_net *net)
+static void link_announce(struct dpdk_net *net)
 {
-    __atomic_store_n(&net->removed, true, __ATOMIC_RELAXED);
+    __atomic_store_n(&net->queue[0]->announce_now, true, __ATOMIC_RELAXED);
+    __atomic_store_n(&net->queue[0]->called, true, __ATOMIC_RELEASE);
 }
 
-/* What a port's own driver says. */
-static int link_port_event(uint16_t port, enum rte_eth_event_type event, void *net, void *unused)
+/* A bond with LACP reports a link as soon as a member has one, but accepts no packet until the
+ * switch has agreed. An announcement tests it again. */
+static bool link_is_mute(struct dpdk_net *net)
 {
-    (void)port;
-    (void)event;
-    (void)unused;
-    link_removed(net);
-    return 0;
+    uint64_t sent = 0, refused = 0;
+    for (unsigned i = 0; i < net->net.queues; i++) {
+        const struct torc_net_stats *stats = &net->queue[i]->counters.stats;
+        sent += __atomic_load_n(&stats->tx_packets, __ATOMIC_RELAXED) +
+                __atomic_load_n(&stats->arp_requests, __ATOMIC_RELAXED);
+        refused += __atomic_load_n(&stats->tx_dropped, __ATOMIC_RELAXED);
+    }
+    const bool was_mute = net->is_mute;
+    net->is_mute = sent == net->sent_seen && (was_mute || refused != net->refused_seen);
+    net->sent_seen = sent;
+    net->refused_seen = refused;
+    if (net->is_mute && !was_mute)
+        DPDK_SAY("%s: the bond sends nothing yet: the switch must use LACP on its ports",
+            net->device.name);
+    if (net->is_mute)
+        link_announce(net);
+    return net->is_mute;
 }
 
-/* What vfio-pci says: the kernel wants the card back, and waits for it. */
-static void link_device_event(const char *name, enum rte_dev_event_type event, void *net)
+/* Nobody knows at start where clients are. So a route that they lack is named when it is missed. */
+static void link_log_routes(struct dpdk_net *net)
 {
-    (void)name;
-    if (event == RTE_DEV_EVENT_REMOVE)
-        link_removed(net);
-}
-
-void dpdk_removal_watch(struct dpdk_net *net)
-{
-    net->watched = true;
-    rte_eth_dev_callback_register(net->port, RTE_ETH_EVENT_INTR_RMV, link_port_event, net);
-    rte_dev_event_callback_register(net->device.name, link_device_event, net);
-}
-
-void dpdk_removal_unwatch(struct dpdk_net *net)
-{
-    if (!net->watched)
-        return;
-    rte_eth_dev_callback_unregister(net->port, RTE_ETH_EVENT_INTR_RMV, link_port_event, net);
-    while (rte_dev_event_callback_unregister(net->device.name, link_device_event, net) == -EAGAIN)
-        rte_pause(); /* it is being called */
+    char text[INET_ADDRSTRLEN];
+    uint32_t unrouted = 0;
+    bool is_silent = false;
+    for (unsigned i = 0; i < net->net.queues; i++) {
+        struct dpdk_counters *counters = &net->queue[i]->counters;
+        const uint32_t ip = __atomic_exchange_n(&counters->unrouted, 0, __ATOMIC_RELAXED);
+        unrouted = ip != 0 ? ip : unrouted;
+        is_silent |= __atomic_load_n(&counters->gateway_silent, __ATOMIC_RELAXED);
+    }
+    if (unrouted != 0 && unrouted != net->unrouted_logged && net->config.gateway == 0) {
+        net->unrouted_logged = unrouted;
+        DPDK_SAY("%s: there is no route to %s: set net.dpdk.gateway, or correct net.dpdk.prefix",
+            net->device.name,
+            inet_ntop(AF_INET, &(struct in_addr){htonl(unrouted)}, text, sizeof text));
+    }
+    net->gateway_silent = is_silent ? net->gateway_silent + 1 : 0;
+    if (net->gateway_silent == LINK_GATEWAY_LOOKS)
+        DPDK_SAY("%s: the gateway %s does not answer ARP: check net.dpdk.gateway and net.dpdk.vlan",
+            net->device.name,
+            inet_ntop(AF_INET, &(struct in_addr){htonl(net->config.gateway)}, text, sizeof text));
 }
 
 enum torc_link_state dpdk_link(struct torc_net *base)
@@ -107,17 +120,22 @@ enum torc_link_state dpdk_link(struct torc_net *base)
     struct dpdk_net *net = (struct dpdk_net *)base;
     struct rte_eth_link link = {0};
     uint16_t port_mtu = 0;
-    if (__atomic_load_n(&net->removed, __ATOMIC_RELAXED))
-        return TORC_LINK_REMOVED;
+    const enum torc_link_state state = dpdk_events_handle(net);
+    if (state != TORC_LINK_UP) {
+        net->was_up = false;
+        return state;
+    }
     rte_eth_dev_get_mtu(net->port, &port_mtu);
     bool up = rte_eth_link_get_nowait(net->port, &link) == 0 && link.link_status == RTE_ETH_LINK_UP;
     uint32_t mtu = port_mtu;
     link_kernel(net, &up, &mtu);
+    up = up && !(net->device.uses_lacp && link_is_mute(net));
     if (up && !net->was_up) /* others may have forgotten us, or a switch may */
-        __atomic_store_n(&net->queue[0]->announce_now, true, __ATOMIC_RELAXED);
+        link_announce(net);
     net->was_up = up;
     if (!up)
         return TORC_LINK_DOWN;
+    link_log_routes(net);
     if (mtu < net->config.packet_bytes + FRAME_IP_UDP_BYTES || link_too_big(net))
         return TORC_LINK_MTU_SMALL;
     return TORC_LINK_UP;
@@ -137,8 +155,16 @@ void dpdk_stats(struct torc_net *base, struct torc_net_stats *stats)
     struct dpdk_net *net = (struct dpdk_net *)base;
     struct rte_eth_stats port;
     memset(stats, 0, sizeof *stats);
-    for (unsigned i = 0; i < base->queues; i++)
+    for (unsigned i = 0; i < base->queues; i++) {
         stats_add(stats, &net->queue[i]->counters.stats);
-    if (rte_eth_stats_get(net->port, &port) == 0)
-        stats->rx_missed = port.imissed + port.rx_nombuf;
+        if (net->queue[i]->ring.map != NULL)
+            net->missed += packet_ring_drops(&net->queue[i]->ring);
+    }
+    if (net->queue[0]->ring.map == NULL && dpdk_events_port_answers(net) &&
+        rte_eth_stats_get(net->port, &port) == 0) {
+        const uint64_t missed = port.imissed + port.rx_nombuf; /* from 0 again after a reset */
+        net->missed += missed >= net->missed_seen ? missed - net->missed_seen : missed;
+        net->missed_seen = missed;
+    }
+    stats->rx_missed = net->missed;
 }

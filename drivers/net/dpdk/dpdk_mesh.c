@@ -94,7 +94,7 @@ static const char *mesh_address(
     struct dpdk_net *net, const struct torc_dpdk_mesh_config *config, unsigned node)
 {
     struct frame_addressing addressing = {.ip = config->ip[node],
-        .prefix = 32,
+        .prefix = 1,
         .base_port = config->base_port,
         .ports = config->ports};
     mesh_mac(addressing.mac, config->ip[node]);

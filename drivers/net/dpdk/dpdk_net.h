@@ -7,29 +7,57 @@
 
 #include "drivers/net/dpdk/dpdk_device.h"
 #include "drivers/net/dpdk/dpdk_queue.h"
+#include "drivers/net/dpdk/dpdk_rss.h"
 
 struct dpdk_mesh;
+
+/* Sets of ports have a bit for each port id. The watcher is the thread that calls link. */
+struct dpdk_events {
+    uint64_t watched;     /* ports whose events are noted */
+    unsigned timer_lcore; /* that started the port */
+    /* Written by EAL's threads. */
+    uint64_t failed; /* ports that ask for a reset */
+    bool removed;    /* the card goes, or is gone */
+    bool recovering; /* the card's driver resets it by itself */
+    bool recovered;
+    /* Written by the watcher. */
+    uint64_t resetting; /* taken from `failed`, until the port runs again */
+    uint32_t pause;     /* odd while the queues must leave the port alone */
+};
 
 struct dpdk_net {
     struct torc_net net; /* first: the driver's object */
     struct torc_dpdk_config config;
     struct dpdk_device device;
     struct rte_eth_dev_info info;
+    struct rte_eth_conf conf; /* with which the port was started */
+    uint8_t rss_key[DPDK_RSS_KEY_MAX];
+    enum torc_dpdk_steering steering; /* without rules */
     struct frame_self self;
+    struct dpdk_events events;
+    uint64_t members;       /* the ports in a bond, a bit for each */
     struct dpdk_mesh *mesh; /* NULL, or what ports of one mesh share */
     uint32_t receive_packets;
     uint16_t port;
     uint16_t descriptors_rx; /* of one queue, as the port gave them */
     uint16_t descriptors_tx;
-    int socket;            /* NUMA node of the port */
-    bool probed;           /* we made the device */
-    bool configured;       /* the port is ours to stop and close */
-    bool interrupts;       /* the port can wake a sleeper */
-    bool was_up;           /* link state when last asked */
-    bool watched;          /* for the removal of the card */
-    bool removed;          /* set by a thread of EAL's: the card goes, or is gone */
-    uint64_t too_big_seen; /* of the queues' counters */
-    uint64_t too_big_ns;   /* when it grew last */
+    int socket;      /* NUMA node of the port */
+    bool probed;     /* we made the device */
+    bool configured; /* the port is ours to stop and close */
+    bool started;    /* once: the queues are fixed */
+    bool has_rules;
+    bool interrupts; /* the port can wake a sleeper */
+    bool cleans_up;  /* queues must make the port free sent buffers */
+
+    /* The watcher's own. */
+    bool was_up;                      /* link state when last asked */
+    bool is_mute;                     /* a bond that accepts no packet */
+    uint64_t sent_seen, refused_seen; /* of the queues' counters */
+    uint64_t missed, missed_seen;     /* since the port was opened; the card's own count */
+    uint32_t unrouted_logged;         /* the last address for which the log named a missing route */
+    uint32_t gateway_silent;          /* looks in a row at which the gateway had not answered */
+    uint64_t too_big_seen;            /* of the queues' counters */
+    uint64_t too_big_ns;              /* when it grew last */
     struct dpdk_queue *queue[TORC_WORKERS_MAX];
 };
 
@@ -42,6 +70,9 @@ static inline struct dpdk_queue *dpdk_queue_of(struct torc_net *net, unsigned qu
 int dpdk_fail(char *error, size_t bytes, int code, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
+/* A line for the operator while the port runs. */
+#define DPDK_SAY(format, ...) rte_log(RTE_LOG_ERR, RTE_LOGTYPE_USER1, format "\n", __VA_ARGS__)
+
 extern const struct torc_net_ops dpdk_ops;
 
 /*
@@ -49,6 +80,8 @@ extern const struct torc_net_ops dpdk_ops;
  */
 struct dpdk_queue *dpdk_queue_create(
     struct dpdk_net *net, uint16_t number, struct rte_mempool *pool);
+/* Takes over the port's address and interrupts after a start, and announces the address. */
+void dpdk_queue_adopt(struct dpdk_queue *queue);
 void dpdk_queue_free(struct dpdk_queue *queue);
 
 /* A pool of at least `packets` buffers; NULL and rte_errno. */
@@ -57,11 +90,42 @@ struct rte_mempool *dpdk_pool_create(uint32_t packets, int socket);
 /* dpdk_mesh.c. One port of the mesh is closed; the last one takes the rest along. */
 void dpdk_mesh_release(struct dpdk_mesh *mesh);
 
+/* Functions with `error` return 0, or an error with its line. */
+
+/* dpdk_find.c: sets port, info, socket and members. Makes a virtual device that is not there. */
+int dpdk_find(struct dpdk_net *net, char *error, size_t bytes);
+
+/* dpdk_start.c: makes the queues, and starts the port. */
+int dpdk_start(struct dpdk_net *net, char *error, size_t bytes);
+/* Resets `ports`, and starts the port as before. No queue uses it meanwhile. */
+int dpdk_restart(struct dpdk_net *net, uint64_t ports, char *error, size_t bytes);
+/* Silences DPDK for a call that may fail. Returns the level for rte_log_set_global_level. */
+uint32_t dpdk_log_mute(void);
+
+/* dpdk_steer.c */
+bool dpdk_steer_takes_key(const struct dpdk_net *net);
+/* Puts the key for net->net.queues into net->conf. */
+void dpdk_steer_fit_key(struct dpdk_net *net);
+/* Returns the card's receive queue that `queue` reads under net->conf. */
+uint16_t dpdk_steer_queue(const struct dpdk_net *net, uint16_t queue);
+/* After each start: sets table and rules. 0, or -errno if the port no longer runs. */
+int dpdk_steer(struct dpdk_net *net);
+void dpdk_steer_add_rules(struct dpdk_net *net);
+void dpdk_steer_remove_rules(struct dpdk_net *net);
+
+/* dpdk_events.c: events are noted from the first call until the second. */
+void dpdk_events_watch(struct dpdk_net *net);
+void dpdk_events_unwatch(struct dpdk_net *net);
+/* The watcher: acts on them. TORC_LINK_UP if the port runs. */
+enum torc_link_state dpdk_events_handle(struct dpdk_net *net);
+/* The watcher: false while the port must not be asked anything. */
+bool dpdk_events_port_answers(const struct dpdk_net *net);
+/* A queue's thread, when it is called or attend_ns has come. False: it must leave the port alone.
+ */
+bool dpdk_events_attend(struct dpdk_queue *queue, uint64_t now_ns);
+
 /* dpdk_link.c */
 enum torc_link_state dpdk_link(struct torc_net *net);
-/* From one to the other, dpdk_link says when the machine takes the card away. */
-void dpdk_removal_watch(struct dpdk_net *net);
-void dpdk_removal_unwatch(struct dpdk_net *net);
 void dpdk_stats(struct torc_net *net, struct torc_net_stats *stats);
 
 #endif

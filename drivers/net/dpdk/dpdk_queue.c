@@ -79,6 +79,7 @@ struct dpdk_queue *dpdk_queue_create(
     queue->pool = pool;
     queue->port = net->port;
     queue->number = number;
+    queue->rx = number;
     queue->header_bytes = net->self.l2_bytes + FRAME_IP_UDP_BYTES;
     queue->rearm = queue_rearm(queue);
     queue_checksums(queue, net);
@@ -91,12 +92,23 @@ struct dpdk_queue *dpdk_queue_create(
     return queue;
 }
 
+void dpdk_queue_adopt(struct dpdk_queue *queue)
+{
+    queue->self.mac = queue->net->self.mac;
+    memset(queue->slot, 0, sizeof queue->slot); /* their headers have the former MAC */
+    queue->interrupts = queue->net->interrupts;
+    queue->announcements = DPDK_ANNOUNCEMENTS;
+    queue->announce_ns = 0;
+}
+
 void dpdk_queue_free(struct dpdk_queue *queue)
 {
     if (!queue)
         return;
-    dpdk_wait_close(queue);
-    if (queue->train && queue->number == 0)
+    if (queue->wait_fd >= 0)
+        close(queue->wait_fd);
+    packet_ring_close(&queue->ring);
+    if (queue->train && queue->train->fd >= 0)
         close(queue->train->fd);
     free(queue->train);
     rte_free(queue);

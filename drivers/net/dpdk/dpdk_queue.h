@@ -59,7 +59,9 @@ struct dpdk_lane {
 /* The thread of the queue writes, any thread reads, relaxed. */
 struct dpdk_counters {
     struct torc_net_stats stats;
-    uint64_t too_big; /* routers that said so */
+    uint64_t too_big;    /* routers that said so */
+    uint32_t unrouted;   /* the last address for which there was no next hop */
+    bool gateway_silent; /* the gateway was needed, and has not answered ARP since */
 };
 
 #define DPDK_COUNT(counter, n) __atomic_store_n(&(counter), (counter) + (n), __ATOMIC_RELAXED)
@@ -76,6 +78,7 @@ struct dpdk_queue {
     uint32_t header_bytes;
     uint16_t port;
     uint16_t number;
+    uint16_t rx;            /* the card's receive queue: see dpdk_rss.h */
     bool own_pool;          /* what is received comes from `pool`, and goes back in one go */
     bool software_udp;      /* fill in UDP checksums here */
     bool checks;            /* the port says which checksums it found right */
@@ -85,16 +88,21 @@ struct dpdk_queue {
     uint8_t missed;         /* sleeps that a packet should have ended, before that */
     bool mixed;             /* some of the held ones are not as a pool takes them back */
     bool gaps;              /* some of the held ones became answers: NULL */
+    bool called;            /* the watcher has something for dpdk_events_attend */
+    bool paused;            /* the port is being reset */
     bool announce_now;      /* set by the thread that watches the link, taken by this one */
     uint16_t announcements; /* still to make */
     uint16_t lanes;
-    uint32_t lanes_used;  /* a bit for each that holds packets */
-    uint32_t unreleased;  /* received and not released */
-    uint32_t hole;        /* the first `hole` of the step's buffers are gone; */
-    uint32_t ready;       /* those from there up to `ready` are there */
-    uint64_t announce_ns; /* when to announce next */
-    int wait_fd;          /* epoll over the receive interrupt, or -1 */
-    struct train *train;  /* NULL: the port gets no trains. Queue 0 owns their packet socket */
+    uint32_t lanes_used;     /* a bit for each that holds packets */
+    uint32_t unreleased;     /* received and not released */
+    uint32_t hole;           /* the first `hole` of the step's buffers are gone; */
+    uint32_t ready;          /* those from there up to `ready` are there */
+    uint32_t pause_seen;     /* of dpdk_events.pause; the watcher reads it */
+    uint64_t attend_ns;      /* when dpdk_events_attend is due */
+    uint64_t announce_ns;    /* when to announce next */
+    int wait_fd;             /* epoll over the receive interrupt, or -1 */
+    struct train *train;     /* NULL: the port gets no trains */
+    struct packet_ring ring; /* if it is open, it replaces the receive queue of the port */
 
     struct dpdk_counters counters __attribute__((aligned(64)));
     struct rte_mbuf *packet[TORC_RX_BURST] __attribute__((aligned(64)));
@@ -144,6 +152,7 @@ void dpdk_announce(struct dpdk_queue *queue, uint64_t now_ns);
 
 /* dpdk_wait.c */
 void dpdk_wait(struct torc_net *net, unsigned queue, uint64_t timeout_ns);
+/* Gives up the receive interrupt until the next wait. */
 void dpdk_wait_close(struct dpdk_queue *queue);
 
 #endif

@@ -62,6 +62,10 @@ struct dpdk_slot *dpdk_route(struct dpdk_queue *queue, uint32_t ip, uint64_t now
     uint32_t hop = frame_next_hop(&queue->self, ip);
     route_confirm(queue, slot);
     uint64_t mac = hop ? route_station(queue, hop, now_ns) : 0;
+    if (hop == 0)
+        __atomic_store_n(&queue->counters.unrouted, ip, __ATOMIC_RELAXED);
+    else if (hop == queue->self.gateway)
+        __atomic_store_n(&queue->counters.gateway_silent, mac == 0, __ATOMIC_RELAXED);
     if (!mac)
         return NULL; /* a slot of this address is too old to be used, one of another stays */
     frame_template_make(
@@ -93,6 +97,10 @@ void dpdk_learn_neighbour(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, u
 {
     if (!queue->arp)
         return;
+    if (ip == queue->self.gateway)
+        for (unsigned i = 0; i < queue->net->net.queues; i++)
+            __atomic_store_n(
+                &queue->net->queue[i]->counters.gateway_silent, false, __ATOMIC_RELAXED);
     route_confirm(queue, dpdk_slot_of(queue, ip));
     neighbours_learn(&queue->neighbours, ip, mac, now_ns, source);
     route_expire(queue, ip, mac);
@@ -100,10 +108,10 @@ void dpdk_learn_neighbour(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, u
 
 void dpdk_announce(struct dpdk_queue *queue, uint64_t now_ns)
 {
-    if (__atomic_load_n(&queue->announce_now, __ATOMIC_RELAXED)) {
-        __atomic_store_n(&queue->announce_now, false, __ATOMIC_RELAXED);
+    if (__atomic_exchange_n(&queue->announce_now, false, __ATOMIC_RELAXED))
         queue->announcements = DPDK_ANNOUNCEMENTS;
-    }
+    else if (now_ns < queue->announce_ns)
+        return;
     if (queue->announcements == 0 || !queue->arp || queue->number != 0) {
         queue->announce_ns = UINT64_MAX;
         return;

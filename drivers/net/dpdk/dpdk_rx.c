@@ -92,6 +92,9 @@ static __attribute__((noinline)) bool rx_slow(
     struct dpdk_queue *queue, uint32_t index, struct torc_rx *rx, uint64_t now_ns)
 {
     struct rte_mbuf *packet = queue->packet[index];
+    /* Some virtual functions remove the tag, although they were not asked to. */
+    if (queue->self.vlan != 0 && packet->ol_flags & RTE_MBUF_F_RX_VLAN_STRIPPED)
+        (void)rte_vlan_insert(&packet);
     const uint8_t *data = rte_pktmbuf_mtod(packet, const uint8_t *);
     struct frame_view view;
     if (packet->nb_segs > 1) { /* we asked for none such */
@@ -196,22 +199,39 @@ static __attribute__((noinline)) uint32_t rx_trains(struct dpdk_queue *queue, st
     return kept + taken;
 }
 
+/* As rte_eth_rx_burst, from the queue's own ring. */
+static __attribute__((noinline)) uint32_t rx_ring(struct dpdk_queue *queue, uint32_t max)
+{
+    uint32_t count = 0;
+    struct rte_mbuf *packet;
+    while (count < max && !packet_ring_is_empty(&queue->ring) &&
+           (packet = rte_pktmbuf_alloc(queue->pool)) != NULL) {
+        packet->pkt_len = packet_ring_take(
+            &queue->ring, rte_pktmbuf_mtod(packet, uint8_t *), rte_pktmbuf_tailroom(packet));
+        packet->data_len = (uint16_t)packet->pkt_len;
+        queue->packet[count++] = packet;
+    }
+    return count;
+}
+
 uint32_t dpdk_receive(
     struct torc_net *net, unsigned number, struct torc_rx *rx, uint32_t max, uint64_t now_ns)
 {
     struct dpdk_queue *queue = dpdk_queue_of(net, number);
     if (TORC_UNLIKELY(queue->unreleased))
         dpdk_release(net, number);
-    if (TORC_UNLIKELY(now_ns >= queue->announce_ns ||
-                      __atomic_load_n(&queue->announce_now, __ATOMIC_RELAXED)))
-        dpdk_announce(queue, now_ns);
+    if (TORC_UNLIKELY(
+            now_ns >= queue->attend_ns || __atomic_load_n(&queue->called, __ATOMIC_RELAXED)) &&
+        !dpdk_events_attend(queue, now_ns))
+        return 0;
     if (max > TORC_RX_BURST)
         max = TORC_RX_BURST;
     const bool trains = queue->train != NULL;
     /* Half of the places are for the packets of trains, while there are any. */
     const uint32_t burst = trains && train_is_busy(queue->train) ? (max + 1) / 2 : max;
-    queue->unreleased =
-        rte_eth_rx_burst(queue->port, queue->number, queue->packet, (uint16_t)burst);
+    queue->unreleased = trains && queue->ring.map != NULL ? rx_ring(queue, burst)
+                                                          : rte_eth_rx_burst(queue->port, queue->rx,
+                                                                queue->packet, (uint16_t)burst);
     if (queue->unreleased == 0 && !trains)
         return 0;
     const bool is_full = trains && queue->unreleased >= RTE_MIN(burst, queue->net->receive_packets);

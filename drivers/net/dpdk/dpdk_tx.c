@@ -60,7 +60,7 @@ uint32_t dpdk_buffers(struct torc_net *net, unsigned number, struct torc_tx *tx,
 static void tx_flush(struct dpdk_queue *queue, struct dpdk_lane *lane)
 {
     uint32_t sent = 0;
-    while (sent < lane->count) {
+    while (sent < lane->count && !queue->paused) {
         uint16_t n = rte_eth_tx_burst(
             queue->port, lane->queue, lane->packet + sent, (uint16_t)(lane->count - sent));
         if (n == 0)
@@ -178,7 +178,7 @@ bool dpdk_send_frame(struct dpdk_queue *queue, struct rte_mbuf *packet, uint32_t
 {
     packet->data_len = (uint16_t)bytes;
     packet->pkt_len = bytes;
-    if (rte_eth_tx_burst(queue->port, queue->lane[0].queue, &packet, 1) == 1)
+    if (!queue->paused && rte_eth_tx_burst(queue->port, queue->lane[0].queue, &packet, 1) == 1)
         return true;
     DPDK_COUNT(queue->counters.stats.tx_dropped, 1);
     rte_pktmbuf_free(packet);

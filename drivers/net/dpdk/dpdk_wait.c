@@ -9,9 +9,10 @@
 
 #include "drivers/net/dpdk/dpdk_net.h"
 
-#define WAIT_POLL_NS 100000ull  /* how long a port without interrupts is left alone */
-#define WAIT_IRQ_NS  1000000ull /* one with interrupts: an interrupt may be missed, once */
-#define WAIT_MISSED  8u         /* as often as this, before any came: there are none (82574) */
+#define WAIT_POLL_NS 100000ull   /* how long a port without interrupts is left alone */
+#define WAIT_IRQ_NS  1000000ull  /* one with interrupts: an interrupt may be missed, once */
+#define WAIT_RING_NS 10000000ull /* a packet ring, which misses no wake-up */
+#define WAIT_MISSED  8u          /* as often as this, before any came: there are none (82574) */
 
 static struct timespec wait_time(uint64_t ns, uint64_t max_ns)
 {
@@ -40,7 +41,7 @@ static bool wait_register(struct dpdk_queue *queue)
     int fd = epoll_create1(EPOLL_CLOEXEC);
     if (fd < 0)
         return false;
-    if (rte_eth_dev_rx_intr_ctl_q(queue->port, queue->number, fd, RTE_INTR_EVENT_ADD, NULL) != 0) {
+    if (rte_eth_dev_rx_intr_ctl_q(queue->port, queue->rx, fd, RTE_INTR_EVENT_ADD, NULL) != 0) {
         close(fd);
         return false;
     }
@@ -50,7 +51,7 @@ static bool wait_register(struct dpdk_queue *queue)
 
 static bool wait_pending(const struct dpdk_queue *queue)
 {
-    return rte_eth_rx_queue_count(queue->port, queue->number) > 0;
+    return rte_eth_rx_queue_count(queue->port, queue->rx) > 0;
 }
 
 void dpdk_wait(struct torc_net *net, unsigned number, uint64_t timeout_ns)
@@ -58,17 +59,24 @@ void dpdk_wait(struct torc_net *net, unsigned number, uint64_t timeout_ns)
     struct dpdk_queue *queue = dpdk_queue_of(net, number);
     if (queue->train != NULL && train_is_busy(queue->train))
         return;
-    if (queue->interrupts && queue->wait_fd < 0 && !wait_register(queue))
+    if (queue->interrupts && !queue->paused && queue->wait_fd < 0 && !wait_register(queue))
         queue->interrupts = false;
     struct pollfd poll[2] = {
         {.fd = net->wake_fd != NULL ? net->wake_fd[number] : -1, .events = POLLIN},
         {.fd = queue->wait_fd, .events = POLLIN}};
-    if (!queue->interrupts) {
+    if (queue->ring.map != NULL) {
+        const struct timespec time = wait_time(timeout_ns, WAIT_RING_NS);
+        poll[1].fd = queue->ring.fd;
+        if (ppoll(poll, 2, &time, NULL) > 0 && poll[1].revents & POLLERR)
+            packet_ring_clear_error(&queue->ring);
+        return;
+    }
+    if (!queue->interrupts || queue->paused) {
         wait_sleep(timeout_ns, poll);
         return;
     }
     /* A port whose interrupts are always armed has no call for it; that is as good. */
-    rte_eth_dev_rx_intr_enable(queue->port, queue->number);
+    rte_eth_dev_rx_intr_enable(queue->port, queue->rx);
     if (!wait_pending(queue)) {
         struct timespec time = wait_time(timeout_ns, WAIT_IRQ_NS);
         struct rte_epoll_event event;
@@ -80,11 +88,14 @@ void dpdk_wait(struct torc_net *net, unsigned number, uint64_t timeout_ns)
             queue->interrupts = ++queue->missed < WAIT_MISSED;
         }
     }
-    rte_eth_dev_rx_intr_disable(queue->port, queue->number);
+    rte_eth_dev_rx_intr_disable(queue->port, queue->rx);
 }
 
 void dpdk_wait_close(struct dpdk_queue *queue)
 {
-    if (queue->wait_fd >= 0)
-        close(queue->wait_fd);
+    if (queue->wait_fd < 0)
+        return;
+    rte_eth_dev_rx_intr_ctl_q(queue->port, queue->rx, queue->wait_fd, RTE_INTR_EVENT_DEL, NULL);
+    close(queue->wait_fd);
+    queue->wait_fd = -1;
 }

@@ -7,6 +7,10 @@ static const char *frame_addressing_wrong(const struct frame_addressing *a)
         return "the address is not one of a host";
     if (a->prefix < 1 || a->prefix > 32)
         return "the prefix is not between 1 and 32";
+    if (a->gateway == a->ip || a->gateway >> 28 >= 0xe)
+        return "the gateway is not the address of another host";
+    if (a->prefix == 32 && a->gateway == 0)
+        return "a prefix of 32 needs a gateway";
     if (a->vlan > 4094)
         return "the VLAN is not between 1 and 4094 (0: none)";
     if (a->base_port == 0 || a->ports == 0 || a->base_port + a->ports > 65536)
@@ -30,6 +34,7 @@ const char *frame_self_init(struct frame_self *self, const struct frame_addressi
     self->base_port = addressing->base_port;
     self->ports = addressing->ports;
     if (self->gateway && !frame_is_neighbour(self, self->gateway))
-        return "the gateway is not another host of the address's subnet";
+        return "the gateway is not another host of the address's subnet; if the address is routed "
+               "to this host, set the prefix to 32";
     return NULL;
 }

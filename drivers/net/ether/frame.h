@@ -104,13 +104,15 @@ static inline bool frame_mac_is_group(uint64_t mac)
     return mac & 1u;
 }
 
-/* Can this be the address of one host of our subnet that is not us? */
+/* Can this be the address of another host on our link? With a prefix of 32, only the gateway is. */
 static inline bool frame_is_neighbour(const struct frame_self *self, uint32_t ip)
 {
     uint32_t host = ip & ~self->mask;
+    if (self->mask == 0xffffffffu)
+        return ip == self->gateway && ip != 0;
     if ((ip & self->mask) != (self->ip & self->mask) || ip == self->ip)
         return false;
-    return self->mask >= 0xfffffffeu || (host != 0 && host != ~self->mask);
+    return self->mask == 0xfffffffeu || (host != 0 && host != ~self->mask);
 }
 
 /* Whom to hand a packet for `ip`: itself if it is in our subnet, else the gateway; 0: nobody. */

@@ -50,7 +50,7 @@ static void stats_duration(
 static void stats_net(
     struct text *text, const struct torc_net_stats *net, enum torc_link_state link)
 {
-    static const char *const states[] = {"up", "down", "mtu_small"};
+    static const char *const states[] = {"up", "down", "mtu_small", [TORC_LINK_REMOVED] = "down"};
     text_format(text, "net.link %s\n", states[link]);
 #define STATS_NET(field) stats_line(text, "net.", #field, net->field)
     STATS_NET(rx_packets);

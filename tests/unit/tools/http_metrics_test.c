@@ -66,12 +66,13 @@ static void faults_of_the_network_and_of_keys_are_shown(void **state)
 {
     (void)state;
     char *text = written("net.link mtu_small\nnet.rx_mailbox_full 1\nnet.tx_dropped 2\n"
-                         "net.tx_unresolved 3\nprotect.drop_other_key 4\n",
+                         "net.rx_steered 5\nnet.tx_unresolved 3\nprotect.drop_other_key 4\n",
         "");
     check_has(text, "torc_net_link_state{state=\"up\"} 0\n");
     check_has(text, "torc_net_link_state{state=\"mtu_small\"} 1\n");
     check_has(text, "\ntorc_net_mailbox_full_packets_total 1\n");
     check_has(text, "\ntorc_net_send_dropped_packets_total 2\n");
+    check_has(text, "\ntorc_net_passed_on_packets_total 5\n");
     check_has(text, "\ntorc_net_unresolved_packets_total 3\n");
     check_has(text, "\ntorc_protect_drop_other_key_total 4\n");
     free(text);

@@ -95,7 +95,7 @@ def lines(text, changes=None, links=None):
 
 NAMES = ["cpus", "isolated_cpus", "clock", "memory", "locked_memory", "open_files", "data_dir", "address", "mtu",
          "receive_buffers", "send_buffers", "device", "iommu", "rights", "numa", "hugepages",
-         "hugetlbfs"]
+         "hugetlbfs", "steering"]
 
 
 def lacks(name, command, text, changes=None, links=None, state="missing"):
@@ -121,13 +121,20 @@ def processors():
           {**one, "sys/devices/system/cpu/online": "3\n"})
     lacks("cpus", "taskset", config(), one, state="advice")
     two = {"proc/self/status": "CapEff:\t0\nCpus_allowed_list:\t0-1\n"}
-    lacks("cpus", "workers: 1", config(idle="poll"), two, state="advice")
+    lacks("cpus", "workers: 1", config(idle="poll"), {**two, "sys/devices/system/cpu/online": "0-1\n"},
+          state="advice")
+    same("beside isolated ones", lines(config(idle="poll"), two)["cpus"]["what"],
+         "workers on 0-1, other threads on 2-7")
+    same("as configured", lines("cores: 4,6\n" + config())["cpus"]["what"], "workers on 4,6, other threads on 2-3,5,7")
+    lacks("cpus", "correct cores", "cores: 7-8\n" + config())
+    for cores, text in ("1", "one for each worker"), ("3-2", "no list"), ("1,,2", "no list"), ("1,9999", "no list"):
+        same(f"cores: {cores}", text in run(f"cores: {cores}\n" + config()).stderr, True)
     same("two share with two workers that sleep", lines(config(), two)["cpus"]["state"], "ok")
 
 
 def isolated():
-    lacks("isolated_cpus", "isolcpus=0-1 nohz_full=0-1", config(idle="poll"),
-          {"sys/devices/system/cpu/isolated": "\n"}, state="advice")
+    lacks("isolated_cpus", "isolcpus=1-2 nohz_full=1-2 rcu_nocbs=1-2 to the kernel's command line, and set cores: 1-2",
+          config(idle="poll"), {"sys/devices/system/cpu/isolated": "\n"}, state="advice")
     same("isolated", lines(config(idle="poll"))["isolated_cpus"]["state"], "ok")
 
 
@@ -189,15 +196,50 @@ def a_pci_device():
     same("an IOMMU does without hugepages", lines(small, links=vfio)["hugepages"]["state"], "skipped")
     lacks("hugepages", "hugepages: true", small, {**without, unsafe: "Y\n"}, vfio)
     lacks("hugepages", "hugepages: true", small, links={PCI + "driver": "../drivers/uio_pci_generic"})
-    lacks("numa", "taskset -c 4-7 torcd", port, {PCI + "numa_node": "1\n"}, vfio)
+    far = {PCI + "numa_node": "1\n"}
+    same("workers go to the card's node", lines(port, far, vfio)["numa"]["state"], "ok")
+    lacks("numa", "taskset -c 4-7 torcd", port, {**far, "proc/self/status": "Cpus_allowed_list:\t2-4\n"}, vfio)
+    lacks("numa", "set cores to 2 of the processors 4-7", "cores: 3-4\n" + port, far, vfio)
     locked = {"proc/self/limits": "Max locked memory         8388608  8388608 bytes\n"}
     lacks("locked_memory", "ulimit -l", dpdk("0000:03:00.0"), locked, vfio)
     same("what is huge is not locked", lines(port, locked, vfio)["locked_memory"]["state"],
          "skipped")
 
 
+def families_of_cards():
+    def card(vendor, device):
+        return {PCI + "vendor": f"0x{vendor}\n", PCI + "device": f"0x{device}\n"}
+
+    def bound(driver):
+        return {PCI + "driver": "../drivers/" + driver}
+    port = dpdk("03:00.0", "    hugepages: true\n")
+    x710, mlx5, gve = card("8086", "1572"), card("15b3", "1017"), card("1ae0", "0042")
+    same("rules", lines(port, x710, bound("vfio-pci"))["steering"]["state"], "ok")
+    lacks("steering", "net.driver: socket", port, gve, bound("vfio-pci"), state="advice")
+    lacks("steering", "net.queues", dpdk("03:00.0", "  queues: 1\n"), x710, bound("vfio-pci"), state="advice")
+    lacks("iommu", "--bind=igb_uio", port, {**x710, "sys/kernel/iommu_groups/0/type": None}, bound("vfio-pci"))
+    lacks("device", "--bind=vfio-pci", port, x710, bound("uio_pci_generic"))
+    lacks("device", "unset-override", port, mlx5, bound("vfio-pci"))
+    same("mana", lines(port, card("1414", "00ba"), bound("mana"))["device"]["state"], "ok")
+    lacks("device", "UUID", port, {**mlx5, PCI + "net/enP1/master/device/class_id": "x"}, bound("mlx5_core"))
+    uuid = "000d3a6e-4548-000d-3a6e-4548000d3a6e"
+    azure = dpdk(uuid + ",vf=03:00.0", "    hugepages: true\n")
+    lacks("device", f"set-override {uuid} uio_hv_generic", azure, mlx5, bound("mlx5_core"))
+    taken = {**bound("mlx5_core"), f"sys/bus/vmbus/devices/{uuid}/driver": "../uio_hv_generic"}
+    same("netvsc", lines(azure, mlx5, taken)["device"]["state"], "ok")
+    lacks("device", "--bind=vfio-pci 0000:03:00.1", dpdk("net_bonding0,mode=4,slave=03:00.0,slave=03:00.1"),
+          {"sys/bus/pci/devices/0000:03:00.1/numa_node": "-1\n"}, bound("vfio-pci"))
+
+
+def routes():
+    text = dpdk("net_null0").replace("memory:", "    - {id: 2, name: b, address: 127.0.1.1}\nmemory:")
+    same("no gateway", "member b is outside this node's subnet" in run(text).stderr, True)
+    same("a wider prefix", run(text + "    prefix: 16\n").stderr, "")
+    same("a gateway", run(text + "    gateway: 127.0.0.254\n").stderr, "")
+
+
 def mailboxes():
-    """DPDK does not steer packets to their workers, so two workers have two mailboxes of 1.5 MiB either way."""
+    """No card is relied upon to steer packets, so two workers have two mailboxes of 1.5 MiB either way."""
     def mib(queues):
         what = lines(dpdk("net_null0", f"  queues: {queues}\n"))["memory"]["what"]
         return float(what.split("takes ")[1].split()[0])
@@ -255,7 +297,7 @@ checks = [nothing_missing, processors, isolated, clock, memory_and_limits, data_
 if "is no driver" in run(dpdk("net_null0")).stderr:
     print("without DPDK: its devices are left out")
 else:
-    checks += [a_pci_device, mailboxes, hugepages, devices_upon_interfaces]
+    checks += [a_pci_device, families_of_cards, routes, mailboxes, hugepages, devices_upon_interfaces]
 for check in checks:
     before = wrong
     check()

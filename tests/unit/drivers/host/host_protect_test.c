@@ -93,6 +93,7 @@ static enum seal_mode run(void)
 {
     for (unsigned round = 0; round < 4; round++) {
         scene.now_ns += SECOND;
+        host_protect_look(&scene.node);
         host_protect_tick(&scene.node, scene.now_ns);
         struct seal_end self = {.seal = scene.worker.seal, .life = 1, .now_ns = scene.now_ns};
         assert_non_null(self.seal);

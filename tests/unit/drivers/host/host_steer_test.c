@@ -8,6 +8,8 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -228,6 +230,36 @@ static void test_what_a_port_cannot_take_is_counted(void **state)
     free(s.memory);
 }
 
+static bool is_woken(int fd)
+{
+    eventfd_t count;
+    return eventfd_read(fd, &count) == 0;
+}
+
+static void test_a_packet_wakes_its_sleeping_worker(void **state)
+{
+    (void)state;
+    struct setup s = make(2, 1);
+    const int fd[2] = {eventfd(0, EFD_NONBLOCK), eventfd(0, EFD_NONBLOCK)};
+    struct wire_packet packet = packet_for(1, 0);
+    struct torc_rx rx = received(&packet);
+    s.steer.wake_fd = fd;
+    assert_true(steer_may_sleep(&s.steer, 1));
+    steer_pass(&s.steer, 0, &rx, 1);
+    assert_true(is_woken(fd[1]));
+    assert_false(steer_may_sleep(&s.steer, 1)); /* the packet is still there */
+    steer_pass(&s.steer, 0, &rx, 1);
+    assert_false(is_woken(fd[1])); /* a worker that is awake costs no system call */
+
+    assert_true(steer_may_sleep(&s.steer, 0));
+    steer_give(&s.steer, 1, &(struct torc_tx){.data = (uint8_t *)&packet, .bytes = 8}, 1);
+    assert_true(is_woken(fd[0]));
+    assert_false(steer_may_sleep(&s.steer, 0));
+    close(fd[0]);
+    close(fd[1]);
+    free(s.memory);
+}
+
 TEST_GROUP(host_steer)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +270,7 @@ TEST_GROUP(host_steer)
         cmocka_unit_test(test_no_queue_starves_another),
         cmocka_unit_test(test_workers_without_a_queue_send_through_the_one_they_share),
         cmocka_unit_test(test_what_a_port_cannot_take_is_counted),
+        cmocka_unit_test(test_a_packet_wakes_its_sleeping_worker),
     };
     return GROUP_RUN(tests);
 }

@@ -100,6 +100,32 @@ static void a_driver_that_needs_hugepages(void **state)
     says(CARD, true, "librte-net-*");
 }
 
+static void card_is(const char *vendor, const char *device)
+{
+    char line[256];
+    snprintf(line, sizeof line,
+        "cd sys/bus/pci/devices/" CARD " && echo 0x%s >vendor && echo 0x%s >device", vendor,
+        device);
+    make(line);
+}
+
+static void what_a_family_of_cards_needs(void **state)
+{
+    (void)state;
+    driver("uio_pci_generic");
+    card_is("8086", "1572");
+    says(CARD, true, "uio_pci_generic cannot drive this card (i40e)");
+    card_is("1d0f", "ec20");
+    says(CARD, true, "igb_uio");
+    card_is("8086", "1593");
+    says(CARD, true, "librte-net-ice and the firmware file");
+    card_is("1414", "00ba");
+    says(CARD, true, "must keep its own kernel driver");
+    make("rm sys/bus/pci/devices/" CARD "/driver");
+    driver("mana");
+    says(CARD, true, "librte-net-mana, rdma-core");
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 TEST_GROUP(net_dpdk_advice)
@@ -110,6 +136,7 @@ TEST_GROUP(net_dpdk_advice)
         T(a_card_without_an_iommu),
         T(a_card_that_no_driver_of_dpdks_knows),
         T(a_driver_that_needs_hugepages),
+        T(what_a_family_of_cards_needs),
     };
     return GROUP_RUN(tests);
 }

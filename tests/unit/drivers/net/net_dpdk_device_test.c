@@ -132,6 +132,35 @@ static void only_named_devices_of_a_bus_are_touched(void **state)
     assert_false(has("net_memif0,role=client"));
 }
 
+static void the_cards_of_a_bond_are_probed(void **state)
+{
+    (void)state;
+    const char *bond = "net_bonding0,mode=4,slave=3:00.0,member=0000:03:00.1,xmit_policy=l34";
+    make(&(struct torc_dpdk_eal_config){.device = &bond, .devices = 1});
+    assert_true(has2("-a", "0000:03:00.0") && has2("-a", "0000:03:00.1"));
+    assert_false(has("--no-pci"));
+    assert_non_null(strstr(dpdk_device_parse(&device, "net_bonding0,mode=4"), "members"));
+    assert_non_null(strstr(dpdk_device_parse(&device, "net_bonding0,mode=6,slave=3:00.0"), "LACP"));
+    assert_non_null(
+        strstr(dpdk_device_parse(&device, "net_bonding0,mode=1,slave=a,slave=b,slave=c,slave=d,"
+                                          "slave=e,slave=f,slave=g,slave=h,slave=i"),
+            "at most"));
+}
+
+#define UUID "000d3a6e-4548-000d-3a6e-4548000d3a6e"
+
+static void netvsc_gets_its_virtual_function(void **state)
+{
+    (void)state;
+    const char *azure = UUID ",latency=10,vf=7870:00:00.0,mac=00:0d:3a:6e:45:48", *slow = UUID;
+    make(&(struct torc_dpdk_eal_config){.device = &azure, .devices = 1});
+    assert_true(has2("-a", UUID ",latency=10") && has2("-a", "7870:00:00.0,mac=00:0d:3a:6e:45:48"));
+    assert_false(has("--no-pci"));
+    make(&(struct torc_dpdk_eal_config){.device = &slow, .devices = 1});
+    assert_true(has2("-a", UUID) && has("--no-pci"));
+    assert_non_null(dpdk_device_parse(&device, UUID ",vf=eth1"));
+}
+
 static void the_operators_own_arguments_come_last(void **state)
 {
     (void)state;
@@ -168,6 +197,8 @@ TEST_GROUP(net_dpdk_device)
         cmocka_unit_test(no_thread_is_pinned_and_names_are_this_process_s),
         cmocka_unit_test(memory_is_ordinary_or_huge_never_both),
         cmocka_unit_test(only_named_devices_of_a_bus_are_touched),
+        cmocka_unit_test(the_cards_of_a_bond_are_probed),
+        cmocka_unit_test(netvsc_gets_its_virtual_function),
         cmocka_unit_test(the_operators_own_arguments_come_last),
         cmocka_unit_test(too_many_arguments_are_refused_not_cut),
     };

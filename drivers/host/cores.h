@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Decides on which processors a node's threads run. It only reads /sys, so `torc check` can show
+ * the same plan. Any thread.
+ *
+ * A worker that is pinned gets the best free processor. In this order it counts that the processor
+ * is isolated, shares its physical core with no other worker, is on the card's NUMA node, and is
+ * not on the core of processor 0, which the kernel prefers for its own work.
+ *
+ * The kernel moves no thread to or from an isolated processor. So the other threads stay off the
+ * workers' processors and off isolated ones: the control thread must renew the lease in time.
+ */
+#ifndef HOST_CORES_H
+#define HOST_CORES_H
+
+#include "drivers/config/config.h"
+#include "drivers/config/cpu_list.h"
+
+struct host_cores {
+    bool pinned;       /* worker i runs on the i-th of `workers`; otherwise each on any of them */
+    cpu_set_t workers; /* never empty */
+    cpu_set_t others;  /* for all other threads; never empty */
+    cpu_set_t isolated;
+    cpu_set_t near; /* on the card's NUMA node; empty if it has none */
+    int numa;       /* the card's NUMA node, or -1 */
+};
+
+/*
+ * Plans for a process that may run on `allowed`, which is not empty. `root` is put before /sys: ""
+ * except in tests.
+ */
+void host_cores_plan(struct host_cores *plan, const struct host_config *config,
+    const cpu_set_t *allowed, const char *root);
+
+/* Sets *set to the processors of one worker. */
+void host_cores_of_worker(const struct host_cores *plan, unsigned worker, cpu_set_t *set);
+
+#endif

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The port's link state and counters. A driver may wait seconds for them: for a card's firmware,
+ * for the host of a virtual function, or for the kernel's network lock.
+ */
+#include "drivers/host/host.h"
+
+#define PASSED_PACKETS 10000u /* the share of passed packets is judged over so many */
+#define PASSED_PERCENT 5u
+
+static const char *link_text(enum torc_link_state link)
+{
+    switch (link) {
+    case TORC_LINK_UP:
+        return "network interface: up";
+    case TORC_LINK_DOWN:
+        return "network interface: down: no carrier, so nothing is sent or received: check the "
+               "cable and the switch";
+    case TORC_LINK_MTU_SMALL:
+        return "network interface: its MTU is too small: raise it to 1500";
+    case TORC_LINK_REMOVED:
+        return "network interface: its card is being removed from this machine, which waits for "
+               "this node: stop it";
+    }
+    return "network interface: in an unknown state";
+}
+
+/* A card may accept rules or a key and then ignore them, so only the counters tell. */
+static void judge_steering(struct torc_node *node, const struct torc_net_stats *stats)
+{
+    struct host_port_watch *watch = &node->port_watch;
+    const uint64_t received = stats->rx_packets - watch->judged_received;
+    const uint64_t passed = stats->rx_steered - watch->judged_passed;
+    if (watch->logged_passing || received < PASSED_PACKETS)
+        return;
+    watch->judged_received = stats->rx_packets;
+    watch->judged_passed = stats->rx_steered;
+    watch->logged_passing = passed * 100 > received * PASSED_PERCENT;
+    if (watch->logged_passing)
+        host_trace(&node->trace,
+            "network interface: %u %% of the packets arrive at another worker, which passes them "
+            "on; this costs processor time: \"torc check\" shows the reason",
+            (unsigned)(passed * 100 / received));
+}
+
+void host_port_look(struct torc_node *node)
+{
+    struct host_port_watch *watch = &node->port_watch;
+    struct torc_net *net = node->port.net;
+    struct torc_net_stats stats = {0};
+    const enum torc_link_state link = net->ops->link(net);
+    net->ops->stats(net, &stats);
+    if (node->steered) {
+        steer_stats(&node->steer, &stats);
+        judge_steering(node, &stats);
+    }
+    if (link != watch->logged_link)
+        host_trace(&node->trace, "%s", link_text(link));
+    watch->logged_link = link;
+    if (__atomic_load_n(&watch->is_new, __ATOMIC_ACQUIRE))
+        return;
+    watch->link = link;
+    watch->stats = stats;
+    __atomic_store_n(&watch->is_new, true, __ATOMIC_RELEASE);
+}
+
+void host_port_tick(struct torc_node *node)
+{
+    struct host_port_watch *watch = &node->port_watch;
+    if (!__atomic_load_n(&watch->is_new, __ATOMIC_ACQUIRE))
+        return;
+    node_net_stats(node->engine, &watch->stats, watch->link);
+    __atomic_store_n(&watch->is_new, false, __ATOMIC_RELEASE);
+}

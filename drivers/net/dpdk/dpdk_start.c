@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Configures and starts a port: at first with as much as the card accepts, after a reset as before.
+ */
+#include <rte_errno.h>
+
+#include "drivers/net/dpdk/dpdk_net.h"
+#include <torc/error.h>
+
+#define START_TX_DESCRIPTORS 1024u
+
+/* What an attempt may do without, the least valuable first. */
+enum start_without {
+    WITHOUT_INTERRUPTS = 1, /* ena with UIO and ixgbe with many queues refuse them at start */
+    WITHOUT_KEY = 2,
+    WITHOUT_ODD_QUEUES = 4, /* vmxnet3 has only powers of two */
+};
+
+uint32_t dpdk_log_mute(void)
+{
+    const uint32_t level = rte_log_get_global_level();
+    rte_log_set_global_level(RTE_LOG_EMERG);
+    return level;
+}
+
+/* Sets the number of queues and net->conf. */
+static void start_choose(struct dpdk_net *net, uint16_t queues, unsigned without)
+{
+    const struct rte_eth_dev_info *info = &net->info;
+    const uint64_t checksums = RTE_ETH_RX_OFFLOAD_IPV4_CKSUM | RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
+    const uint64_t by_ports = info->flow_type_rss_offloads & RTE_ETH_RSS_NONFRAG_IPV4_UDP;
+    const uint64_t hash = by_ports ? by_ports : info->flow_type_rss_offloads & RTE_ETH_RSS_IPV4;
+    struct rte_eth_conf *conf = &net->conf;
+    net->net.queues = without & WITHOUT_ODD_QUEUES ? rte_align32prevpow2(queues) : queues;
+    memset(conf, 0, sizeof *conf);
+    if ((info->rx_offload_capa & checksums) == checksums)
+        conf->rxmode.offloads |= checksums;
+    if (net->config.vlan != 0)
+        conf->rxmode.offloads |= info->rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
+    if (net->config.udp_checksum)
+        conf->txmode.offloads |= info->tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
+    if (net->net.queues > 1 && hash != 0) {
+        conf->rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
+        conf->rx_adv_conf.rss_conf.rss_hf = hash;
+        if (!(without & WITHOUT_KEY))
+            dpdk_steer_fit_key(net);
+    }
+    conf->intr_conf.rmv = (*info->dev_flags & RTE_ETH_DEV_INTR_RMV) != 0;
+    conf->intr_conf.rxq = !(without & WITHOUT_INTERRUPTS);
+}
+
+/* A queue's buffers: all places where one can be at a time. Each card of a bond has rings. */
+static uint32_t start_pool_packets(const struct dpdk_net *net)
+{
+    const uint32_t in_rings = (uint32_t)net->descriptors_rx + net->descriptors_tx;
+    return in_rings * dpdk_device_rings(&net->device) +
+           TORC_TX_BURST + /* in the step's hands, to send from */
+           TORC_RX_BURST + /* in the step's hands, received */
+           3 * DPDK_CACHE; /* kept by threads: the queue's, the one that opens, and the watcher */
+}
+
+static int start_make_queue(struct dpdk_net *net, uint16_t number, char *error, size_t bytes)
+{
+    struct rte_mempool *pool = dpdk_pool_create(start_pool_packets(net), net->socket);
+    if (pool == NULL && rte_errno == EINVAL)
+        return dpdk_fail(error, bytes, TORC_ENODEV,
+            "%s: DPDK has no driver for pools of buffers: install librte-mempool-ring (apt install "
+            "librte-meta-mempool)",
+            net->device.name);
+    if (pool != NULL && (net->queue[number] = dpdk_queue_create(net, number, pool)) != NULL)
+        return 0;
+    rte_mempool_free(pool);
+    return dpdk_fail(error, bytes, TORC_ENOMEM,
+        "%s: not enough memory for %u buffers of queue %u: give DPDK more (-m, or hugepages), or "
+        "use fewer queues or descriptors",
+        net->device.name, start_pool_packets(net), number);
+}
+
+/* Each queue keeps its object and its pool through further attempts and resets. */
+static int start_queues(struct dpdk_net *net, char *error, size_t bytes)
+{
+    for (uint16_t i = 0; i < net->net.queues; i++) {
+        int result = net->queue[i] == NULL ? start_make_queue(net, i, error, bytes) : 0;
+        if (result != 0)
+            return result;
+        if (!net->started)
+            net->queue[i]->rx = dpdk_steer_queue(net, i);
+    }
+    /* In the card's order, on which some drivers rely. */
+    for (uint16_t rx = 0; rx < net->net.queues; rx++) {
+        struct dpdk_queue **reader = net->queue;
+        while ((*reader)->rx != rx)
+            reader++;
+        int result = rte_eth_rx_queue_setup(
+            net->port, rx, net->descriptors_rx, (unsigned)net->socket, NULL, (*reader)->pool);
+        if (result == 0)
+            result = rte_eth_tx_queue_setup(
+                net->port, rx, net->descriptors_tx, (unsigned)net->socket, NULL);
+        if (result != 0)
+            return dpdk_fail(error, bytes, TORC_EIO,
+                "%s: the network card does not support queue %u with %u descriptors (%s): set "
+                "net.queues or net.dpdk.descriptors lower",
+                net->device.name, rx, net->descriptors_rx, rte_strerror(-result));
+    }
+    return 0;
+}
+
+static int start_failed(const struct dpdk_net *net, int code, char *error, size_t bytes)
+{
+    return dpdk_fail(error, bytes, TORC_EIO,
+        "%s: the network card does not start (%s): DPDK's messages above, and dmesg, may say why",
+        net->device.name, rte_strerror(-code));
+}
+
+/* One attempt with net->conf. -TORC_EIO if the card refuses. */
+static int start_attempt(struct dpdk_net *net, char *error, size_t bytes)
+{
+    const uint16_t queues = (uint16_t)net->net.queues;
+    int result = rte_eth_dev_configure(net->port, queues, queues, &net->conf);
+    if (result != 0)
+        return dpdk_fail(error, bytes, TORC_EIO,
+            "%s: the network card does not support %u queues (%s): set net.queues lower",
+            net->device.name, queues, rte_strerror(-result));
+    net->configured = true;
+    net->descriptors_rx = net->config.descriptors;
+    net->descriptors_tx = RTE_MIN(net->config.descriptors, (uint16_t)START_TX_DESCRIPTORS);
+    rte_eth_dev_adjust_nb_rx_tx_desc(net->port, &net->descriptors_rx, &net->descriptors_tx);
+    result = start_queues(net, error, bytes);
+    if (result != 0)
+        return result;
+    /* Larger packets than the port starts with are asked for; link() names what it has then. */
+    uint16_t mtu = 0;
+    const uint32_t wanted = net->config.packet_bytes + FRAME_IP_UDP_BYTES;
+    rte_eth_dev_get_mtu(net->port, &mtu);
+    if (mtu < wanted && net->info.if_index == 0)
+        rte_eth_dev_set_mtu(net->port, (uint16_t)wanted);
+    result = rte_eth_dev_start(net->port);
+    return result != 0 ? start_failed(net, result, error, bytes) : 0;
+}
+
+/* Whether a port can wake a sleeper is known only once it is asked. */
+static bool start_has_interrupts(const struct dpdk_net *net)
+{
+    const uint32_t level = dpdk_log_mute();
+    const bool has = net->conf.intr_conf.rxq && rte_eth_dev_rx_intr_ctl_q_get_fd(net->port, 0) >= 0;
+    rte_log_set_global_level(level);
+    return has;
+}
+
+/* What follows each start. A bond has its MAC only now, and a reset may change a card's. */
+static int start_finish(struct dpdk_net *net, char *error, size_t bytes)
+{
+    struct rte_ether_addr mac = {0};
+    rte_eth_macaddr_get(net->port, &mac);
+    net->self.mac = frame_load_mac(mac.addr_bytes);
+    /* The host passes tagged frames to a virtual function only if that has asked for the VLAN. */
+    int result = net->conf.rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER
+                     ? rte_eth_dev_vlan_filter(net->port, net->config.vlan, 1)
+                     : 0;
+    if (result != 0 && result != -ENOTSUP)
+        return dpdk_fail(error, bytes, TORC_EIO,
+            "%s: the network card refuses VLAN %u (%s): for a virtual function, run \"ip link set "
+            "PF vf NUMBER vlan %u\" on its host, and leave net.dpdk.vlan out",
+            net->device.name, net->config.vlan, rte_strerror(-result), net->config.vlan);
+    /* With LACP, a bond takes broadcasts for multicasts, and would drop requests of ARP. */
+    if (net->device.uses_lacp && rte_eth_allmulticast_enable(net->port) != 0 &&
+        rte_eth_promiscuous_enable(net->port) != 0)
+        return dpdk_fail(error, bytes, TORC_EIO,
+            "%s: the bond's cards refuse multicasts, which LACP needs: for virtual functions, run "
+            "\"ip link set PF vf NUMBER trust on\" on their host, or use mode=1",
+            net->device.name);
+    result = dpdk_steer(net);
+    if (result != 0)
+        return start_failed(net, result, error, bytes);
+    net->interrupts = start_has_interrupts(net);
+    return 0;
+}
+
+int dpdk_start(struct dpdk_net *net, char *error, size_t bytes)
+{
+    const uint16_t most = RTE_MIN(net->info.max_rx_queues, net->info.max_tx_queues);
+    const uint16_t queues = RTE_MIN(net->config.queues, most);
+    /* Interrupts that are never armed make iavf hold lone packets back. */
+    const unsigned always = (net->config.polls ? WITHOUT_INTERRUPTS : 0) |
+                            (queues == 1 || !dpdk_steer_takes_key(net) ? WITHOUT_KEY : 0) |
+                            (rte_is_power_of_2(queues) ? WITHOUT_ODD_QUEUES : 0);
+    const unsigned last = WITHOUT_INTERRUPTS | WITHOUT_KEY | WITHOUT_ODD_QUEUES;
+    if (queues == 0)
+        return dpdk_fail(
+            error, bytes, TORC_EIO, "%s: the network card has no queue", net->device.name);
+    int result = -TORC_EIO;
+    for (unsigned without = always; without <= last && result == -TORC_EIO; without++) {
+        if ((without & always) != always)
+            continue;
+        const uint32_t level = without < last ? dpdk_log_mute() : rte_log_get_global_level();
+        start_choose(net, queues, without);
+        result = start_attempt(net, error, bytes);
+        rte_log_set_global_level(level);
+    }
+    if (result == 0)
+        result = start_finish(net, error, bytes);
+    for (unsigned i = 0; i < net->net.queues && result == 0; i++)
+        dpdk_queue_adopt(net->queue[i]);
+    net->started = result == 0;
+    return result;
+}
+
+int dpdk_restart(struct dpdk_net *net, uint64_t ports, char *error, size_t bytes)
+{
+    dpdk_steer_remove_rules(net);
+    /* A port that has failed may fail to stop, too. */
+    (void)rte_eth_dev_stop(net->port);
+    for (; ports != 0; ports &= ports - 1) {
+        const int result = rte_eth_dev_reset((uint16_t)__builtin_ctzll(ports));
+        if (result != 0 && result != -ENOTSUP)
+            return dpdk_fail(error, bytes, TORC_EIO, "%s: the network card cannot be reset (%s)",
+                net->device.name, rte_strerror(-result));
+    }
+    const int result = start_attempt(net, error, bytes);
+    return result != 0 ? result : start_finish(net, error, bytes);
+}
