@@ -114,8 +114,18 @@ struct counters {
 };
 
 /* Only the owner writes. This is a plain add, and atomic only so that readers see whole numbers. */
-#define COUNT_ADD(field, n) __atomic_store_n(&(field), (field) + (n), __ATOMIC_RELAXED)
-#define COUNT(field)        COUNT_ADD(field, 1)
-#define COUNT_READ(field)   __atomic_load_n(&(field), __ATOMIC_RELAXED)
+#define COUNT_ADD_ANY(field, n) __atomic_store_n(&(field), (field) + (n), __ATOMIC_RELAXED)
+#if defined(__x86_64__) && !defined(__clang__) && !defined(__SANITIZE_THREAD__) &&                 \
+    !defined(__SANITIZE_ADDRESS__)
+/* gcc makes three instructions of that, where one does the same. */
+#define COUNT_ADD(field, n)                                                                        \
+    __extension__({                                                                                \
+        __asm__ volatile("add%z0 %1, %0" : "+m"(field) : "er"((__typeof__(field))(n)));            \
+    })
+#else
+#define COUNT_ADD COUNT_ADD_ANY
+#endif
+#define COUNT(field)      COUNT_ADD(field, 1)
+#define COUNT_READ(field) __atomic_load_n(&(field), __ATOMIC_RELAXED)
 
 #endif

@@ -201,7 +201,8 @@ static void begin(const struct client_core *core, struct client_request *restric
     }
 }
 
-int client_core_submit(struct client_core *core, const struct client_call *call)
+static inline __attribute__((always_inline)) int submit(
+    struct client_core *core, const struct client_call *restrict call)
 {
     if (!is_sound(call))
         return -TORC_EINVAL;
@@ -220,6 +221,21 @@ int client_core_submit(struct client_core *core, const struct client_call *call)
     core->submitted[core->submitted_put++ & core->submitted_mask] = index;
     core->counters.calls++;
     return 0;
+}
+
+static __attribute__((noinline, flatten)) int submit_any(
+    struct client_core *core, const struct client_call *call)
+{
+    return submit(core, call);
+}
+
+/* Compiled twice, so that a write without flags skips the tests for other calls. */
+__attribute__((flatten)) int client_core_submit(
+    struct client_core *core, const struct client_call *restrict call)
+{
+    if (call->operation >= WIRE_OP_PUT && !WIRE_OP_IS_READ(call->operation) && call->flags == 0)
+        return submit(core, call);
+    return submit_any(core, call);
 }
 
 uint32_t client_core_answering(const struct client_core *core)

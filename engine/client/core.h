@@ -343,7 +343,8 @@ bool client_scan_route(const struct client_core *core, struct client_request *re
 /* ---- session.c ---- */
 
 /* Gives a write its number if its session takes it now. False: nothing happened. */
-bool client_session_number(struct client_core *core, struct client_request *request);
+bool client_session_number(
+    struct client_core *core, struct client_session *session, struct client_request *request);
 /* Gives a write its number, or parks it; true: it may be sent (perhaps to open the session). */
 bool client_session_admit(struct client_core *core, struct client_request *request);
 /* The answer to a SESSION_OPEN. */
@@ -366,8 +367,10 @@ void client_dispatch_sessions(struct client_core *core);
 
 /* Puts a request into a packet to its destination, or on the destination's list. */
 void client_send(struct client_core *core, struct client_request *request);
-/* The same for a write without an expiry that fits a packet, in an open session. */
-void client_send_write(struct client_core *core, struct client_request *request);
+/* The same for the first try of a write that fits a packet, and has its number. */
+void client_send_write(struct client_core *core, struct client_request *request,
+    const struct client_session *session, struct client_destination *destination,
+    uint32_t expiry_bytes);
 /* Adds a SESSION_CLOSE for the partition's session; false: no room now. */
 bool client_send_close(struct client_core *core, uint32_t partition);
 /* Sends what waits on destinations that have room again. */
@@ -396,8 +399,12 @@ uint64_t client_timers_next(const struct client_core *core);
 /* Sets sent_ns, due_ns and the timer of a request that just went out to `destination`. */
 void client_sent(struct client_core *core, struct client_request *request,
     const struct client_destination *destination);
-/* An answer came: measures the round trip (Karn: of what was sent once). */
-void client_answered(struct client_core *core, struct client_request *request);
+/* The same for the first try of a write that opens no session. */
+void client_write_sent(struct client_core *core, struct client_request *request,
+    const struct client_destination *destination);
+/* An answer came: measures the round trip (Karn: of what was sent once). `read` is the request's.
+ */
+void client_answered(struct client_core *core, struct client_request *request, bool read);
 /* Sends the request again after delay_ns and some jitter. */
 void client_delay(struct client_core *core, struct client_request *request, uint64_t delay_ns);
 uint64_t client_rto(struct client_core *core, const struct client_request *request);

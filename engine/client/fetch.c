@@ -245,7 +245,7 @@ void client_ring_reported(struct client_core *core, const struct client_request 
     reported_by(core, core->destinations[request->destination].member);
 }
 
-void client_ring_seen(struct client_core *core, uint64_t epoch)
+__attribute__((noinline)) void client_ring_seen(struct client_core *core, uint64_t epoch)
 {
     const struct client_fetch *fetch = &core->ring_fetch;
     TORC_ASSERT(epoch > core->ring->epoch);

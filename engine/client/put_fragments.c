@@ -141,7 +141,7 @@ static struct client_request *acknowledged(
     return request;
 }
 
-void client_fragment_ack(
+__attribute__((noinline)) void client_fragment_ack(
     struct client_core *core, uint32_t partition, const struct wire_fragment_ack *ack)
 {
     struct client_request *request = acknowledged(core, partition, ack);

@@ -49,7 +49,8 @@ static __attribute__((noinline)) void prefetch_answered(
     }
 }
 
-static void replies(
+/* As in client_dispatch_submitted: whatever ends most calls is compiled into this loop. */
+static __attribute__((noinline, flatten)) void replies(
     struct client_core *core, const struct wire_view *view, const struct torc_rx *rx)
 {
     if (core->ring == NULL) {

@@ -232,30 +232,37 @@ static __attribute__((noinline)) bool is_of_another(
     return true;
 }
 
-/* As in client_dispatch_submitted: whatever ends most calls is compiled into this. */
-__attribute__((flatten)) void client_reply(
-    struct client_core *core, uint32_t partition, const struct wire_reply *reply)
+enum answer_to { ANSWER_TO_WRITE, ANSWER_TO_READ };
+
+static inline __attribute__((always_inline)) void answer(
+    struct client_core *core, uint32_t partition, const struct wire_reply *reply, enum answer_to to)
 {
-    if (reply->number == 0) {
-        client_session_opened(core, partition, reply);
-        return;
-    }
-    const bool write = reply->session.number != 0;
+    const bool read = to == ANSWER_TO_READ;
     struct client_request *request =
-        write ? answered_write(core, partition, reply) : answered_read(core, partition, reply);
-    if (request == NULL || !request->sent) {
+        read ? answered_read(core, partition, reply) : answered_write(core, partition, reply);
+    if (TORC_UNLIKELY(request == NULL || !request->sent)) {
         core->counters.drop_unasked++;
         return;
     }
-    client_answered(core, request);
-    if (TORC_UNLIKELY(request->to != CLIENT_TO_ANY) && is_of_another(core, request))
+    client_answered(core, request, read);
+    if (read && TORC_UNLIKELY(request->to != CLIENT_TO_ANY) && is_of_another(core, request))
         return;
-    if (reply->status != TORC_STATUS_OK)
+    if (TORC_UNLIKELY(reply->status != TORC_STATUS_OK))
         not_ok(core, request, reply);
-    else if (client_is_read(request))
+    else if (read)
         value(core, request, reply);
     else if (TORC_UNLIKELY(reply->bytes != 0))
         written(core, request, reply);
     else
         end_with(core, request, TORC_DONE, reply);
+}
+
+void client_reply(struct client_core *core, uint32_t partition, const struct wire_reply *reply)
+{
+    if (TORC_UNLIKELY(reply->number == 0))
+        client_session_opened(core, partition, reply);
+    else if (reply->session.number == 0)
+        answer(core, partition, reply, ANSWER_TO_READ);
+    else
+        answer(core, partition, reply, ANSWER_TO_WRITE);
 }

@@ -61,16 +61,22 @@ static void back_off(struct client_core *core, const struct client_request *requ
 
 /* Notes when the request times out. No timeout is shorter than rto_min, so most requests need no
  * timer: they are answered while they are in the queue of recent ones. */
-static void watch(struct client_core *core, struct client_request *request)
+static inline void watch(struct client_core *core, struct client_request *request, uint64_t rto_ns)
 {
-    if (TORC_UNLIKELY(request->deadline_ns < core->now_ns + core->config.rto_min_ns ||
-                      core->recent_put - core->recent_taken > core->recent_mask)) {
+    const uint64_t now_ns = core->now_ns, put = core->recent_put, mask = core->recent_mask;
+    core->counters.tx_requests++;
+    request->state = CLIENT_SENT;
+    request->sent_ns = now_ns;
+    request->due_ns = now_ns + rto_ns;
+    if (TORC_UNLIKELY(request->deadline_ns < now_ns + core->config.rto_min_ns ||
+                      put - core->recent_taken > mask)) {
         client_arm(core, request);
         return;
     }
+    core->recent_put = put + 1;
+    core->recent[put & mask] =
+        (struct client_recent){.sent_ns = now_ns, .index = client_index(core, request)};
     client_disarm(core, request);
-    core->recent[core->recent_put++ & core->recent_mask] =
-        (struct client_recent){.sent_ns = request->sent_ns, .index = client_index(core, request)};
 }
 
 void client_sent(struct client_core *core, struct client_request *request,
@@ -83,15 +89,17 @@ void client_sent(struct client_core *core, struct client_request *request,
         }
         request->sent = true;
     }
-    core->counters.tx_requests++;
-    request->state = CLIENT_SENT;
-    request->sent_ns = core->now_ns;
-    request->due_ns =
-        core->now_ns + rto(core, request, &destination->path[client_is_read(request)]);
-    watch(core, request);
+    watch(core, request, rto(core, request, &destination->path[client_is_read(request)]));
 }
 
-static void measure(struct client_core *core, struct client_path *path, uint64_t rtt_ns)
+void client_write_sent(struct client_core *core, struct client_request *request,
+    const struct client_destination *destination)
+{
+    request->sent = true;
+    watch(core, request, rto(core, request, &destination->path[0]));
+}
+
+static inline void measure(struct client_core *core, struct client_path *path, uint64_t rtt_ns)
 {
     if (TORC_LIKELY(path->rtt_ns == rtt_ns && path->heard_ns == core->now_ns && path->backoff == 0))
         return; /* requests that share both packets measure one round trip */
@@ -117,12 +125,11 @@ static void measure(struct client_core *core, struct client_path *path, uint64_t
     path->backoff = 0;
 }
 
-void client_answered(struct client_core *core, struct client_request *request)
+void client_answered(struct client_core *core, struct client_request *request, bool read)
 {
     struct client_destination *destination = &core->destinations[request->destination];
     /* Tails answer writes. A read's answer may come late from the node that was asked before: then
      * it says nothing about the node that is asked now. */
-    const bool read = client_is_read(request);
     const bool heard = !read || destination->member == core->answering;
     if (heard)
         client_heard(core, destination);

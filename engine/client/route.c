@@ -37,24 +37,33 @@ static inline const struct ring_bucket *bucket_of(
     return ring_bucket_find(core->ring->bucket, core->ring->buckets, request->bucket);
 }
 
+static __attribute__((noinline)) uint32_t partition_exactly(
+    const struct client_request *request, const struct ring_class *class)
+{
+    const struct ring_hash hash =
+        ring_hash_key((enum torc_hash) class->hash, request->key, request->key_bytes);
+    return ring_partition(class, &hash);
+}
+
+/* Routes a key of bucket 0. */
+static inline void route_in_class(struct client_request *request, const struct ring_class *class)
+{
+    uint32_t near;
+    if (TORC_UNLIKELY(
+            class->hash != TORC_HASH_XXH3 ||
+            !ring_partition_near(class, ring_hash_quick(request->key, request->key_bytes), &near)))
+        near = partition_exactly(request, class);
+    request->routed = true;
+    request->partition = class->first + near;
+}
+
 static void route(
     struct client_core *core, struct client_request *request, const struct ring_bucket *bucket)
 {
-    if (TORC_UNLIKELY(bucket != NULL)) {
+    if (TORC_UNLIKELY(bucket != NULL))
         route_in_bucket(core, request, bucket);
-        return;
-    }
-    const struct ring_class *class = &core->ring->class[request->class];
-    request->routed = true;
-    uint32_t near;
-    if (TORC_LIKELY(class->hash == TORC_HASH_XXH3) &&
-        ring_partition_near(class, ring_hash_quick(request->key, request->key_bytes), &near)) {
-        request->partition = class->first + near;
-        return;
-    }
-    const struct ring_hash hash =
-        ring_hash_key((enum torc_hash) class->hash, request->key, request->key_bytes);
-    request->partition = class->first + ring_partition(class, &hash);
+    else
+        route_in_class(request, &core->ring->class[request->class]);
 }
 
 static uint32_t destination_at(const struct client_core *core, uint32_t partition, uint32_t place)
@@ -271,9 +280,10 @@ static bool prepare(struct client_core *core, struct client_request *request)
 }
 
 /* True if the ring has the incarnation of the request's destination. Else the request waits. */
-static inline bool is_known(struct client_core *core, struct client_request *request)
+static inline bool is_known(struct client_core *core, struct client_request *request,
+    const struct client_destination *destination)
 {
-    if (TORC_LIKELY(client_destination_of(core, request)->incarnation != 0))
+    if (TORC_LIKELY(destination->incarnation != 0))
         return true;
     client_park(core, request, CLIENT_UNROUTED);
     client_ring_want(core);
@@ -290,28 +300,31 @@ __attribute__((flatten, noinline)) void client_dispatch(
     if (!prepare(core, request))
         return;
     request->destination = destination_of(core, request);
-    if (is_known(core, request))
+    if (is_known(core, request, client_destination_of(core, request)))
         client_send(core, request);
 }
 
 /* client_dispatch for the first try of a usual write, as most calls are. */
-static inline void dispatch_write(struct client_core *core, struct client_request *request)
+static inline __attribute__((always_inline)) void dispatch_write(
+    struct client_core *core, struct client_request *request, uint32_t expiry_bytes)
 {
-    if (!request->routed)
-        route(core, request, NULL);
-    if (TORC_UNLIKELY(!client_session_number(core, request))) {
+    if (TORC_LIKELY(!request->routed))
+        route_in_class(request, &core->ring->class[0]);
+    struct client_session *session = client_session_of(core, request);
+    const uint32_t head = head_of(core, request);
+    struct client_destination *destination = &core->destinations[head];
+    if (TORC_UNLIKELY(!client_session_number(core, session, request))) {
         client_dispatch(core, request);
         return;
     }
-    request->destination = head_of(core, request);
-    if (is_known(core, request))
-        client_send_write(core, request);
+    request->destination = head;
+    if (is_known(core, request, destination))
+        client_send_write(core, request, session, destination, expiry_bytes);
 }
 
 static inline bool is_usual_write(const struct client_request *request)
 {
-    return !request->read && !request->wants_large &&
-           (request->bucket | request->class | request->flags) == 0;
+    return !request->read && !request->wants_large && (request->bucket | request->class) == 0;
 }
 
 static inline struct client_request *submitted_at(const struct client_core *core, uint32_t number)
@@ -352,10 +365,12 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
     while (core->submitted_taken != end) {
         struct client_request *request = submitted_at(core, core->submitted_taken++);
         request->state = CLIENT_DELAYED; /* on no list */
-        if (TORC_LIKELY(core->is_plain && is_usual_write(request)))
-            dispatch_write(core, request);
-        else
+        if (TORC_UNLIKELY(!core->is_plain || !is_usual_write(request)))
             client_dispatch(core, request);
+        else if (TORC_LIKELY((request->flags & WIRE_EXPIRES) == 0))
+            dispatch_write(core, request, 0);
+        else
+            dispatch_write(core, request, WIRE_EXPIRY_BYTES);
     }
 }
 

@@ -11,13 +11,15 @@
 struct torc_tx *client_tx(struct client_core *core)
 {
     struct torc_burst *burst = core->burst;
-    if (TORC_UNLIKELY(burst->tx_used >= burst->tx_count)) {
+    const uint32_t used = burst->tx_used;
+    if (TORC_UNLIKELY(used >= burst->tx_count)) {
         core->counters.no_buffer++;
         core->waking = true;
         return NULL;
     }
     core->counters.tx_packets++;
-    return &burst->tx[burst->tx_used++];
+    burst->tx_used = used + 1;
+    return &burst->tx[used];
 }
 
 const struct wire_packet *client_packet_header(
@@ -69,7 +71,10 @@ static bool open_packet(struct client_core *core, struct client_destination *des
 
 static void seal(struct client_core *core, struct client_destination *destination)
 {
-    const uint32_t bytes = wire_seal_in(core->burst, &destination->builder, core->ring->cluster);
+    struct wire_builder *builder = &destination->builder;
+    const uint64_t cluster = core->ring->cluster;
+    const uint32_t bytes = core->burst->is_signed != 0 ? wire_seal_in(core->burst, builder, cluster)
+                                                       : wire_seal_request(builder, cluster);
     destination->tx->bytes = bytes;
     destination->tx = NULL;
     if (bytes > WIRE_MTU_MIN - WIRE_IP_UDP_BYTES)
@@ -117,25 +122,34 @@ bool client_packet_release(struct client_core *core, struct client_request *requ
 
 /* ---- requests ---- */
 
-static void describe(
-    const struct client_request *request, uint32_t bytes, struct wire_request *wire)
+/* Writes whole words, since the processor stalls if the CRC reads a word soon after it was written
+ * in pieces. */
+static inline void describe(const struct client_request *request, uint32_t bytes,
+    uint16_t awaited_behind, struct wire_request *wire)
 {
-    wire->length = bytes;
+    static_assert(offsetof(struct wire_request, awaited_behind) == 32 &&
+                      offsetof(struct wire_request, key_bytes) == 38,
+        "five fields in one word");
+    const uint64_t word = awaited_behind | (uint64_t)request->bucket << 16 |
+                          (uint64_t)request->operation << 32 | (uint64_t)request->flags << 40 |
+                          (uint64_t)request->key_bytes << 48;
     wire->number = request->number;
-    wire->bucket = request->bucket;
-    wire->operation = request->operation;
-    wire->flags = request->flags;
-    wire->key_bytes = request->key_bytes;
+    wire->length = bytes;
+    memcpy((uint8_t *)wire + offsetof(struct wire_request, awaited_behind), &word, sizeof word);
     wire->argument = request->argument;
+}
+
+static inline void describe_write(const struct client_request *request,
+    const struct client_session *session, uint32_t bytes, struct wire_request *wire)
+{
+    describe(request, bytes, (uint16_t)(request->number - session->lowest), wire);
+    wire->session = session->id;
 }
 
 void client_wire_write(struct client_core *core, const struct client_request *request,
     uint32_t bytes, struct wire_request *wire)
 {
-    const struct client_session *session = client_session_of(core, request);
-    describe(request, bytes, wire);
-    wire->session = session->id;
-    wire->awaited_behind = (uint16_t)(request->number - session->lowest);
+    describe_write(request, client_session_of(core, request), bytes, wire);
 }
 
 /* Returns the maximum bytes of value of one answer. After two timeouts a read asks for few, since
@@ -150,11 +164,10 @@ static uint32_t answer_bytes(const struct client_core *core, const struct client
 void client_wire_read(const struct client_core *core, const struct client_request *request,
     uint32_t bytes, struct wire_request *wire)
 {
-    describe(request, bytes, wire);
+    describe(request, bytes, (uint16_t)answer_bytes(core, request), wire);
     wire->number ^= core->read_mask;
     wire->argument &= ~(uint64_t)UINT32_MAX;
     wire->session = wire_no_session(core->config.account);
-    wire->awaited_behind = (uint16_t)answer_bytes(core, request);
 }
 
 /* Adds a frame for a request of so many bytes, which the caller fills in. */
@@ -192,10 +205,10 @@ static void count_read(struct client_core *core, const struct client_request *re
         core->counters.reads_middle++;
 }
 
-/* Adds a request to the destination's packet; false: it takes none now. */
+/* Adds a request to the destination's packet; false: it takes none now. Reads have no session. */
 static inline __attribute__((always_inline)) bool add_request(struct client_core *core,
     struct client_destination *destination, const struct client_request *request,
-    enum wire_frame_type type, uint32_t expiry_bytes)
+    const struct client_session *session, enum wire_frame_type type, uint32_t expiry_bytes)
 {
     const uint32_t key_bytes = request->key_bytes, value_bytes = request->value_bytes;
     const uint32_t bytes =
@@ -209,14 +222,16 @@ static inline __attribute__((always_inline)) bool add_request(struct client_core
         count_read(core, request);
         client_wire_read(core, request, bytes, wire);
     } else {
-        client_wire_write(core, request, bytes, wire);
+        describe_write(request, session, bytes, wire);
     }
     if (expiry_bytes != 0)
         memcpy(wire + 1, &core->expiry[client_index(core, request)], WIRE_EXPIRY_BYTES);
     uint8_t *payload = (uint8_t *)(wire + 1) + expiry_bytes;
-    wire_copy_any(payload, request->key, key_bytes);
-    if (value_bytes != 0)
-        wire_copy_any(payload + key_bytes, request->value, value_bytes);
+    if (key_bytes == sizeof(uint64_t))
+        memcpy(payload, request->key, sizeof(uint64_t));
+    else
+        wire_copy_any(payload, request->key, key_bytes);
+    wire_copy_any(payload + key_bytes, request->value, value_bytes);
     wire_request_sign(wire);
     return true;
 }
@@ -238,13 +253,12 @@ static bool add_opening(struct client_core *core, struct client_destination *des
 }
 
 /* Notes that the request is in the destination's packet. */
-static inline void placed(struct client_core *core, struct client_request *request,
-    const struct client_destination *destination)
+static inline void placed(
+    struct client_request *request, const struct client_destination *destination)
 {
     const uint8_t slot = destination->slot;
     request->packet = destination->stamp[slot];
     request->packet_slot = slot;
-    client_sent(core, request, destination);
 }
 
 /* Puts it into the packet being filled, or the next one; false: the destination takes none now. */
@@ -256,12 +270,15 @@ static bool place(struct client_core *core, struct client_request *request,
     if (TORC_UNLIKELY(request->opening))
         added = add_opening(core, destination, request);
     else if (client_is_read(request))
-        added = add_request(core, destination, request, WIRE_FRAME_READ, 0);
+        added = add_request(core, destination, request, NULL, WIRE_FRAME_READ, 0);
     else
-        added = add_request(core, destination, request, WIRE_FRAME_WRITE, expiry_bytes);
-    if (added)
-        placed(core, request, destination);
-    return added;
+        added = add_request(core, destination, request, client_session_of(core, request),
+            WIRE_FRAME_WRITE, expiry_bytes);
+    if (!added)
+        return false;
+    placed(request, destination);
+    client_sent(core, request, destination);
+    return true;
 }
 
 static __attribute__((noinline)) void wait_for(struct client_core *core,
@@ -291,14 +308,18 @@ void client_send(struct client_core *core, struct client_request *request)
         wait_for(core, request, destination);
 }
 
-void client_send_write(struct client_core *core, struct client_request *request)
+void client_send_write(struct client_core *core, struct client_request *request,
+    const struct client_session *session, struct client_destination *destination,
+    uint32_t expiry_bytes)
 {
-    struct client_destination *destination = client_destination_of(core, request);
-    if (TORC_LIKELY(client_list_empty(&destination->pending) &&
-                    add_request(core, destination, request, WIRE_FRAME_WRITE, 0)))
-        placed(core, request, destination);
-    else
+    if (TORC_UNLIKELY(
+            !client_list_empty(&destination->pending) ||
+            !add_request(core, destination, request, session, WIRE_FRAME_WRITE, expiry_bytes))) {
         wait_for(core, request, destination);
+        return;
+    }
+    placed(request, destination);
+    client_write_sent(core, request, destination);
 }
 
 void client_dispatch_destinations(struct client_core *core)

@@ -74,9 +74,9 @@ static void renew_if_stale(struct client_core *core, struct client_session *sess
     core->counters.sessions_renewed++;
 }
 
-bool client_session_number(struct client_core *core, struct client_request *request)
+bool client_session_number(
+    struct client_core *core, struct client_session *session, struct client_request *request)
 {
-    struct client_session *session = client_session_of(core, request);
     if (TORC_UNLIKELY(!session_accepts(core, session)))
         return false;
     const uint64_t number = session->next;
@@ -91,7 +91,7 @@ bool client_session_number(struct client_core *core, struct client_request *requ
 bool client_session_admit(struct client_core *core, struct client_request *request)
 {
     struct client_session *session = client_session_of(core, request);
-    if (request->opening || client_session_number(core, request))
+    if (request->opening || client_session_number(core, session, request))
         return true;
     renew_if_stale(core, session);
     if (session->state != CLIENT_SESSION_OPEN && session->carrier == CLIENT_NONE) {
@@ -130,10 +130,11 @@ void client_session_release(struct client_core *core, struct client_request *req
     struct client_session *session = client_session_of(core, request);
     uint32_t *numbers = session->numbers;
     const uint64_t mask = core->session_mask, next = session->next;
-    TORC_ASSERT(numbers[request->number & mask] == client_index(core, request));
-    numbers[request->number & mask] = CLIENT_NONE;
-    if (request->number == session->lowest) {
-        uint64_t lowest = request->number + 1;
+    const uint64_t number = request->number;
+    TORC_ASSERT(numbers[number & mask] == client_index(core, request));
+    numbers[number & mask] = CLIENT_NONE;
+    if (TORC_LIKELY(number == session->lowest)) {
+        uint64_t lowest = number + 1;
         while (lowest != next && numbers[lowest & mask] == CLIENT_NONE)
             lowest++;
         session->lowest = lowest;
@@ -252,8 +253,9 @@ __attribute__((noinline)) void client_session_opened(
             core->counters.drop_unasked++;
         return;
     }
-    if (session->carrier != CLIENT_NONE)
-        client_answered(core, &core->requests[session->carrier]);
+    struct client_request *carrier = client_request_at(core, session->carrier);
+    if (carrier != NULL)
+        client_answered(core, carrier, client_is_read(carrier));
     const struct wire_session id = reply->session;
     if (reply->status != TORC_STATUS_OK) {
         not_opened(core, session, reply);

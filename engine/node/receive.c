@@ -235,7 +235,7 @@ static void receive_answer_epochs(
 }
 
 /* A packet of a peer's worker. Only when all of its frames were taken is it noted as received. */
-static void receive_data(
+static __attribute__((noinline)) void receive_data(
     struct worker *worker, const struct wire_view *view, const struct torc_rx *rx)
 {
     struct counters *counters = &worker->side->counters;
@@ -296,18 +296,23 @@ static void receive_data(
     chain_activate(chains, number);
 }
 
-static inline __attribute__((always_inline)) void receive_request_frame(
+static __attribute__((noinline)) void receive_read_or_fragment(
     struct worker *worker, const struct wire_frame *frame, const struct vnode_client *client)
 {
-    if (TORC_LIKELY(frame->type == WIRE_FRAME_WRITE)) {
-        vnode_write(&worker->vnodes, frame, client);
-        return;
-    }
     vnode_apply_all(&worker->vnodes);
     if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
         vnode_write_fragment(&worker->vnodes, (const struct wire_write_fragment *)frame, *client);
     else
         vnode_read(&worker->vnodes, frame, *client);
+}
+
+static inline void receive_request_frame(
+    struct worker *worker, const struct wire_frame *frame, const struct vnode_client *client)
+{
+    if (TORC_LIKELY(frame->type == WIRE_FRAME_WRITE))
+        vnode_write(&worker->vnodes, frame, client);
+    else
+        receive_read_or_fragment(worker, frame, client);
 }
 
 /* False, and answered, if a client's packet is not for this node as it is now. */
@@ -400,19 +405,11 @@ static void receive_other_version(
         receive_to_control(worker, rx);
 }
 
-static void receive_packet(
+/* A packet that is neither DATA nor REQUEST. */
+static void receive_rare_packet(
     struct worker *worker, const struct torc_rx *rx, const struct wire_view *view)
 {
     switch (view->header.type) {
-    case WIRE_DATA:
-    case WIRE_REQUEST:
-        if (view->header.receiver_worker != worker->number)
-            COUNT(worker->side->counters.drop_misdirected);
-        else if (view->header.type == WIRE_DATA)
-            receive_data(worker, view, rx);
-        else
-            receive_request(worker, view, rx);
-        break;
     case WIRE_HELLO:
         COUNT(worker->side->counters.drop_retired);
         break;
@@ -431,28 +428,59 @@ static void receive_packet(
     }
 }
 
+static __attribute__((noinline)) void receive_unusual(struct worker *worker,
+    const struct torc_rx *rx, const struct wire_view *view, enum wire_drop drop)
+{
+    if (rx->from.port == 0)
+        COUNT(worker->side->counters.drop_no_port);
+    else if (drop == WIRE_DROP_bad_version)
+        receive_other_version(worker, view, rx);
+    else if (drop != WIRE_TAKEN)
+        return;
+    else if (view->header.type == WIRE_DATA || view->header.type == WIRE_REQUEST)
+        COUNT(worker->side->counters.drop_misdirected);
+    else
+        receive_rare_packet(worker, rx, view);
+}
+
+/* Checks the packets of a burst. The checks are compiled into this loop. */
+static __attribute__((noinline, flatten)) void receive_open(
+    struct worker *worker, const struct torc_rx *rx, uint32_t count, enum wire_drop *drop)
+{
+    struct wire_view *view = worker->view;
+    for (const struct torc_rx *end = rx + count; rx != end; rx++, view++, drop++) {
+        *drop = wire_open(rx->data, rx->bytes, worker->cluster, view);
+        if (TORC_LIKELY(*drop == WIRE_TAKEN))
+            continue;
+        COUNT(worker->side->drops[*drop]);
+        view->frames = view->end = NULL;
+    }
+}
+
+/* Handles the checked packets. A put at the head is compiled into this loop. */
+static __attribute__((noinline, flatten)) void receive_handle(
+    struct worker *worker, const struct torc_rx *rx, uint32_t count, const enum wire_drop *drop)
+{
+    const struct wire_view *view = worker->view;
+    for (const struct torc_rx *end = rx + count; rx != end; rx++, view++, drop++) {
+        const bool is_mine = *drop == WIRE_TAKEN && rx->from.port != 0 &&
+                             view->header.receiver_worker == worker->number;
+        if (TORC_LIKELY(is_mine && view->header.type == WIRE_REQUEST))
+            receive_request(worker, view, rx);
+        else if (TORC_LIKELY(is_mine && view->header.type == WIRE_DATA))
+            receive_data(worker, view, rx);
+        else
+            receive_unusual(worker, rx, view, *drop);
+    }
+}
+
 void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t count)
 {
-    struct vnode_set *set = &worker->vnodes;
     enum wire_drop drop[TORC_RX_BURST];
     TORC_ASSERT(count <= TORC_RX_BURST);
     COUNT_ADD(worker->side->counters.rx_packets, count);
-    for (uint32_t i = 0; i < count; i++) {
-        struct wire_view *view = &worker->view[i];
-        drop[i] = wire_open(rx[i].data, rx[i].bytes, worker->cluster, view);
-        if (TORC_LIKELY(drop[i] == WIRE_TAKEN))
-            continue;
-        COUNT(worker->side->drops[drop[i]]);
-        view->frames = view->end = NULL;
-    }
-    vnode_prefetch(set, worker->view, count);
-    for (uint32_t i = 0; i < count; i++) {
-        if (TORC_UNLIKELY(rx[i].from.port == 0))
-            COUNT(worker->side->counters.drop_no_port);
-        else if (TORC_LIKELY(drop[i] == WIRE_TAKEN))
-            receive_packet(worker, &rx[i], &worker->view[i]);
-        else if (drop[i] == WIRE_DROP_bad_version)
-            receive_other_version(worker, &worker->view[i], &rx[i]);
-    }
-    vnode_apply_all(set);
+    receive_open(worker, rx, count, drop);
+    vnode_prefetch(&worker->vnodes, worker->view, count);
+    receive_handle(worker, rx, count, drop);
+    vnode_apply_all(&worker->vnodes);
 }

@@ -116,7 +116,7 @@ __attribute__((noinline)) void vnode_prefetch(
             continue;
         const uint8_t *cursor = view->frames;
         for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
-            if (frame->type != WIRE_FRAME_WRITE) {
+            if (TORC_UNLIKELY(frame->type != WIRE_FRAME_WRITE)) {
                 first_read = first_read != NULL ? first_read : view;
                 continue;
             }

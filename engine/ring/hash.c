@@ -8,8 +8,16 @@
 
 #include "engine/ring/ring.h"
 
-uint64_t ring_hash_quick(const void *key, size_t bytes)
+/* Apart, so that callers which inline the hash of short keys do not pay for this stack frame. */
+static __attribute__((noinline)) uint64_t hash_long(const void *key, size_t bytes)
 {
+    return XXH3_64bits(key, bytes);
+}
+
+__attribute__((flatten)) uint64_t ring_hash_quick(const void *key, size_t bytes)
+{
+    if (TORC_UNLIKELY(bytes > 16))
+        return hash_long(key, bytes);
     return XXH3_64bits(key, bytes);
 }
 

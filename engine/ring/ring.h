@@ -306,17 +306,16 @@ uint32_t ring_partition_edge(
 static inline bool ring_partition_near(const struct ring_class *class, uint64_t top, uint32_t *near)
 {
     const uint64_t count = class->partitions;
-    const unsigned __int128 product = (unsigned __int128)top * count;
-    *near = (uint32_t)(product >> 64);
-    return (uint64_t)product < 0 - count;
+    *near = (uint32_t)((unsigned __int128)top * count >> 64);
+    return top * count < 0 - count;
 }
 
 /* Returns a hash's position in its partition, in 1/65,536, from the upper 64 bits of the hash.
  * Returns 0 if these bits alone name the partition before. */
 static inline uint16_t ring_position(uint32_t partitions, uint64_t top, uint32_t partition)
 {
-    const unsigned __int128 product = (unsigned __int128)top * partitions;
-    return (uint32_t)(product >> 64) == partition ? (uint16_t)((uint64_t)product >> 48) : 0;
+    const uint32_t near = (uint32_t)((unsigned __int128)top * partitions >> 64);
+    return near == partition ? (uint16_t)(top * partitions >> 48) : 0;
 }
 
 /*

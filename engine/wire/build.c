@@ -40,7 +40,7 @@ static inline void build_header(const struct wire_builder *builder, uint8_t vers
 
 /* Continues the packet's CRC over the frames from `at` on, and writes it. Returns the length. */
 static __attribute__((noinline)) uint32_t build_crc(
-    struct wire_packet *header, const uint8_t *at, uint32_t crc)
+    struct wire_packet *header, const uint8_t *at, uint64_t crc)
 {
     const uint8_t *end = (const uint8_t *)header + header->length;
     while (at < end) {
@@ -49,27 +49,35 @@ static __attribute__((noinline)) uint32_t build_crc(
         at += frame->length;
     }
     TORC_ASSERT(at == end);
-    header->crc = crc;
+    header->crc = (uint32_t)crc;
     return header->length;
 }
 
 /* The same, without a call as long as the frames are of this constant type. */
 static inline __attribute__((always_inline)) uint32_t build_crc_of(
-    struct wire_packet *header, uint32_t crc, enum wire_frame_type type)
+    struct wire_packet *header, uint64_t crc, enum wire_frame_type type)
 {
     const uint8_t *at = (const uint8_t *)(header + 1),
                   *end = (const uint8_t *)header + header->length;
     do {
         const struct wire_frame *frame = (const struct wire_frame *)at;
-        if (frame->type != type ||
-            (type == WIRE_FRAME_REPLY && frame->length != sizeof(struct wire_reply)))
+        if (TORC_UNLIKELY(frame->type != type ||
+                          (type == WIRE_FRAME_REPLY && frame->length != sizeof(struct wire_reply))))
             return build_crc(header, at, crc);
         crc = wire_crc_frame(crc, frame, type);
         at += frame->length;
     } while (at < end);
     TORC_ASSERT(at == end);
-    header->crc = crc;
+    header->crc = (uint32_t)crc;
     return header->length;
+}
+
+inline __attribute__((always_inline)) uint32_t wire_seal_request(
+    struct wire_builder *builder, uint64_t cluster)
+{
+    struct wire_packet *header = (struct wire_packet *)builder->packet;
+    build_header(builder, WIRE_VERSION);
+    return build_crc_of(header, wire_crc_header(header, cluster), WIRE_FRAME_WRITE);
 }
 
 __attribute__((noinline)) uint32_t wire_seal(struct wire_builder *builder, uint64_t cluster)
@@ -79,9 +87,7 @@ __attribute__((noinline)) uint32_t wire_seal(struct wire_builder *builder, uint6
     if (TORC_UNLIKELY(!wire_is_data_path(type)))
         return wire_seal_as(builder, cluster, WIRE_VERSION);
     build_header(builder, WIRE_VERSION);
-    const uint32_t crc = wire_crc_header(header, cluster);
-    if (type == WIRE_REQUEST)
-        return build_crc_of(header, crc, WIRE_FRAME_WRITE);
+    const uint64_t crc = wire_crc_header(header, cluster);
     if (type == WIRE_DATA)
         return build_crc_of(header, crc, WIRE_FRAME_FORWARD);
     return build_crc_of(header, crc, WIRE_FRAME_REPLY);

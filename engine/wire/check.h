@@ -19,9 +19,12 @@
 static inline __attribute__((always_inline)) uint32_t check_request_crc(
     const struct wire_request *request)
 {
-    const size_t from = WIRE_REQUEST_CRC_START + sizeof request->length;
-    return wire_crc_run(wire_crc_four(WIRE_CRC_START, request->length),
-        (const uint8_t *)request + from, request->length - from);
+    _Static_assert(WIRE_REQUEST_CRC_START + sizeof request->length == sizeof(uint64_t), "one word");
+    if (TORC_UNLIKELY(request->length >= sizeof(uint64_t) + WIRE_CRC_SHORT))
+        return wire_crc_long(WIRE_CRC_START, (const uint8_t *)request + WIRE_REQUEST_CRC_START,
+            request->length - WIRE_REQUEST_CRC_START);
+    return (uint32_t)wire_crc_short(wire_crc_four(WIRE_CRC_START, request->length),
+        (const uint8_t *)request, request->length, 1);
 }
 
 static inline uint32_t check_entry_crc(const struct wire_entry *entry)
@@ -32,22 +35,25 @@ static inline uint32_t check_entry_crc(const struct wire_entry *entry)
 
 /* Checks key, value and session of a service's operation. If the key is longer than the request,
  * value_bytes has wrapped around, and is too large. */
-static inline bool check_service_operation(const struct wire_request *request, uint32_t value_bytes)
+static inline __attribute__((always_inline)) enum wire_drop check_service_operation(
+    const struct wire_request *request, uint32_t value_bytes)
 {
     if (request->key_bytes == 0 || request->key_bytes > TORC_KEY_BYTES_MAX ||
         value_bytes > TORC_VALUE_BYTES_MAX)
-        return false;
-    if (WIRE_OP_IS_READ(request->operation))
-        return wire_is_no_session(&request->session);
-    return request->awaited_behind < request->number;
+        return WIRE_DROP_bad_request;
+    if (TORC_UNLIKELY(WIRE_OP_IS_READ(request->operation)))
+        return wire_is_no_session(&request->session) ? WIRE_TAKEN : WIRE_DROP_bad_request;
+    if (TORC_UNLIKELY(request->awaited_behind >= request->number))
+        return WIRE_DROP_bad_request;
+    return WIRE_TAKEN;
 }
 
 /* Checks a request of the engine, or one with a bucket or flags. A vnode refuses unknown flags. */
-static inline bool check_unusual(const struct wire_request *request)
+static inline enum wire_drop check_unusual(const struct wire_request *request)
 {
-    return request->operation < WIRE_OP_PUT
-               ? wire_engine_request_is_sound(request)
-               : check_service_operation(request, wire_request_value_bytes(request));
+    if (request->operation >= WIRE_OP_PUT)
+        return check_service_operation(request, wire_request_value_bytes(request));
+    return wire_engine_request_is_sound(request) ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
 
 /* Inlined with check_entry in the frames that carry most requests: a call costs a fifth of it. */
@@ -59,10 +65,8 @@ static inline __attribute__((always_inline)) enum wire_drop check_request(
     if (TORC_UNLIKELY(check_request_crc(request) != request->crc && !MUTANT(entry_crc_unchecked)))
         return WIRE_DROP_bad_request_crc;
     if (TORC_UNLIKELY(!wire_request_is_usual(request)))
-        return check_unusual(request) ? WIRE_TAKEN : WIRE_DROP_bad_request;
-    return check_service_operation(request, wire_usual_value_bytes(request))
-               ? WIRE_TAKEN
-               : WIRE_DROP_bad_request;
+        return check_unusual(request);
+    return check_service_operation(request, wire_usual_value_bytes(request));
 }
 
 /* True if this release knows the flags of an entry's write. */
@@ -91,6 +95,16 @@ static inline enum wire_drop check_unusual_entry(const struct wire_entry *entry)
     return has_place ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
 
+/* Checks the header of an entry whose request has passed. */
+static inline enum wire_drop check_entry_fields(const struct wire_entry *entry)
+{
+    if (TORC_UNLIKELY((entry->kind | entry->flags << 8) != WIRE_ENTRY_REQUEST))
+        return entry->flags != 0 ? WIRE_DROP_bad_flags : WIRE_DROP_bad_request;
+    if (TORC_UNLIKELY(WIRE_OP_IS_READ(entry->request.operation) || entry->sequence >> 48 != 0))
+        return WIRE_DROP_bad_request;
+    return WIRE_TAKEN;
+}
+
 static inline __attribute__((always_inline)) enum wire_drop check_entry(
     const struct wire_entry *entry, size_t bytes)
 {
@@ -99,15 +113,12 @@ static inline __attribute__((always_inline)) enum wire_drop check_entry(
     if (TORC_UNLIKELY(check_entry_crc(entry) != entry->crc && !MUTANT(entry_crc_unchecked)))
         return WIRE_DROP_bad_entry_crc;
     enum wire_drop drop = check_request(&entry->request, entry->request.length);
-    if (TORC_LIKELY(drop == WIRE_TAKEN) && TORC_UNLIKELY(!wire_request_is_usual(&entry->request)))
-        drop = check_unusual_entry(entry);
     if (TORC_UNLIKELY(drop != WIRE_TAKEN))
         return drop;
-    if (TORC_UNLIKELY((entry->kind | entry->flags << 8) != WIRE_ENTRY_REQUEST))
-        return entry->flags != 0 ? WIRE_DROP_bad_flags : WIRE_DROP_bad_request;
-    if (WIRE_OP_IS_READ(entry->request.operation) || entry->sequence >> 48 != 0)
-        return WIRE_DROP_bad_request;
-    return WIRE_TAKEN;
+    if (TORC_LIKELY(wire_request_is_usual(&entry->request)))
+        return check_entry_fields(entry);
+    drop = check_unusual_entry(entry);
+    return drop != WIRE_TAKEN ? drop : check_entry_fields(entry);
 }
 
 /* ---- frames ---- */

@@ -31,12 +31,12 @@ enum wire_drop wire_packet_crc(const void *packet, size_t bytes, uint64_t cluste
     const uint8_t *at = (const uint8_t *)packet + WIRE_PACKET_MIN;
     size_t left = bytes - WIRE_PACKET_MIN;
     uint32_t frames = 0;
-    *crc = wire_crc_header(packet, wire_seed(packet, bytes, cluster));
+    *crc = (uint32_t)wire_crc_header(packet, wire_seed(packet, bytes, cluster));
     for (; left != 0; frames++) {
         const struct wire_frame *frame = (const struct wire_frame *)at;
         if (!wire_frame_in_bounds(frame, left))
             return WIRE_DROP_bad_frame_length;
-        *crc = wire_crc_frame(*crc, frame, frame->type);
+        *crc = (uint32_t)wire_crc_frame(*crc, frame, frame->type);
         at += frame->length;
         left -= frame->length;
     }

@@ -56,6 +56,8 @@ static inline uint64_t wire_crc_eight(uint64_t crc, const uint8_t *bytes)
     return wire_crc_word(crc, eight);
 }
 
+#define WIRE_CRC_SHORT 208u /* bytes from which ISA-L is faster */
+
 #ifdef __SSE4_2__
 /* The word that lies so many words before `end`, and then those after it. */
 #define WIRE_CRC_FROM(words)                                                                       \
@@ -68,15 +70,18 @@ static inline uint64_t wire_crc_eight(uint64_t crc, const uint8_t *bytes)
     WIRE_CRC_FROM((words)-2) WIRE_CRC_FROM((words)-3) WIRE_CRC_FROM((words)-4)
 
 /*
- * Continues from `seed`; count is at most INT_MAX. One jump leads into a row of crc32 instructions,
- * so the processor has one branch to predict, whatever the length.
+ * Continues from `crc` over `count` bytes without the first `skipped` words, if that leaves fewer
+ * than WIRE_CRC_SHORT. One jump leads into a row of crc32 instructions, so the processor has one
+ * branch to predict, whatever the length.
  */
-static inline __attribute__((always_inline)) uint32_t wire_crc_run(
-    uint32_t seed, const uint8_t *bytes, size_t count)
+static inline __attribute__((always_inline)) uint64_t wire_crc_short(
+    uint64_t crc, const uint8_t *bytes, size_t count, size_t skipped)
 {
-    const uint8_t *end = bytes + (count & ~(size_t)7);
-    uint64_t crc = seed;
-    switch (count / sizeof(uint64_t)) {
+    size_t words = count / sizeof(uint64_t);
+    if (!__builtin_constant_p(words))
+        __asm__("" : "+r"(words)); /* else gcc derives `end` from `count` again */
+    const uint8_t *end = bytes + words * sizeof(uint64_t);
+    switch (words - skipped) {
         WIRE_CRC_FROM_5(25)
         WIRE_CRC_FROM_5(20)
         WIRE_CRC_FROM_5(15)
@@ -85,11 +90,11 @@ static inline __attribute__((always_inline)) uint32_t wire_crc_run(
     case 0:
         break;
     default:
-        return wire_crc_long(seed, bytes, count);
+        __builtin_unreachable();
     }
-    uint32_t rest = (uint32_t)crc, four;
     if (count % sizeof(uint64_t) == 0)
-        return rest;
+        return crc;
+    uint32_t rest = (uint32_t)crc, four;
     if (count & 4) {
         memcpy(&four, end, sizeof four);
         rest = _mm_crc32_u32(rest, four);
@@ -100,8 +105,22 @@ static inline __attribute__((always_inline)) uint32_t wire_crc_run(
     return rest;
 }
 #else
-#define wire_crc_run wire_crc_long
+static inline uint64_t wire_crc_short(
+    uint64_t crc, const uint8_t *bytes, size_t count, size_t skipped)
+{
+    const size_t first = skipped * sizeof(uint64_t);
+    return wire_crc_long((uint32_t)crc, bytes + first, count - first);
+}
 #endif
+
+/* Continues from `seed`; count is at most INT_MAX. */
+static inline __attribute__((always_inline)) uint32_t wire_crc_run(
+    uint32_t seed, const uint8_t *bytes, size_t count)
+{
+    if (count >= WIRE_CRC_SHORT)
+        return wire_crc_long(seed, bytes, count);
+    return (uint32_t)wire_crc_short(seed, bytes, count, 0);
+}
 
 /*
  * Returns a packet's CRC up to the end of its header. `seed` is what wire_seed returns.
@@ -109,26 +128,27 @@ static inline __attribute__((always_inline)) uint32_t wire_crc_run(
  *   version ... header | head | body           | head | body ...
  *   '-- first run -----' '-- a run a frame; own CRCs are not covered
  */
-static inline uint32_t wire_crc_header(const void *packet, uint64_t seed)
+static inline uint64_t wire_crc_header(const void *packet, uint64_t seed)
 {
-    const size_t from = offsetof(struct wire_packet, version);
-    return wire_crc_run((uint32_t)wire_crc_word(WIRE_CRC_START, seed),
-        (const uint8_t *)packet + from, WIRE_PACKET_MIN - from);
+    _Static_assert(offsetof(struct wire_packet, version) == sizeof(uint64_t), "the second word");
+    return wire_crc_short(wire_crc_word(WIRE_CRC_START, seed), packet, WIRE_PACKET_MIN, 1);
 }
 
 /*
  * Continues a packet's CRC over a frame. Of frames whose bodies have CRCs of their own, it covers
  * only the head. `type` is frame->type, or a constant that equals it.
  */
-static inline __attribute__((always_inline)) uint32_t wire_crc_frame(
-    uint32_t seed, const struct wire_frame *frame, uint32_t type)
+static inline __attribute__((always_inline)) uint64_t wire_crc_frame(
+    uint64_t seed, const struct wire_frame *frame, uint32_t type)
 {
     const uint8_t *bytes = (const uint8_t *)frame;
     if (type == WIRE_FRAME_FORWARD || type == WIRE_FRAME_WRITE || type == WIRE_FRAME_READ)
-        return wire_crc_run(seed, bytes, sizeof *frame);
+        return wire_crc_short(seed, bytes, sizeof *frame, 0);
     if (type == WIRE_FRAME_REPLY && frame->length == sizeof(struct wire_reply))
-        return wire_crc_run(seed, bytes, sizeof(struct wire_reply));
-    return wire_crc(seed, bytes, frame->length);
+        return wire_crc_short(seed, bytes, sizeof(struct wire_reply), 0);
+    if (type == WIRE_FRAME_LINK_ACK && frame->length == sizeof(struct wire_link_ack))
+        return wire_crc_short(seed, bytes, sizeof(struct wire_link_ack), 0);
+    return wire_crc((uint32_t)seed, bytes, frame->length);
 }
 
 #endif

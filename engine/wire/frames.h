@@ -72,14 +72,18 @@ static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
 #undef FRAGMENT_FLAGS
 #undef HEARTBEAT_LONGEST
 
-/*
- * True if a frame is aligned, and within the `left` bytes that its packet has from there on. A
- * length below that of a head becomes a large number.
- */
+/* True if a frame is aligned, and ends within the `left` bytes that its packet has from there on.
+ * They include its head. Its rule has the minimum length. */
+static inline bool wire_frame_ends_within(const struct wire_frame *frame, size_t left)
+{
+    return frame->length <= left && frame->length % WIRE_ALIGN == 0;
+}
+
+/* The same for any `left`, and a frame that is at least as long as its head. */
 static inline bool wire_frame_in_bounds(const struct wire_frame *frame, size_t left)
 {
-    return left >= sizeof *frame && frame->length - sizeof *frame <= left - sizeof *frame &&
-           frame->length % WIRE_ALIGN == 0;
+    return left >= sizeof *frame && frame->length >= sizeof *frame &&
+           wire_frame_ends_within(frame, left);
 }
 
 /* True if a packet may have so many frames, and its header says so. */

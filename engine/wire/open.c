@@ -73,7 +73,7 @@ enum open_by { OPEN_BY_CRC, OPEN_BY_SIGNATURE };
 /* Checks a frame, and continues the packet's CRC. `frame_type` is its type, as a constant. */
 static inline __attribute__((always_inline)) enum wire_drop open_usual(
     const struct wire_frame *frame, enum wire_frame_type frame_type, uint8_t type, enum open_by by,
-    uint32_t *crc)
+    uint64_t *crc)
 {
     enum wire_drop drop = check_rule(frame, frame_type, type);
     if (TORC_LIKELY(drop == WIRE_TAKEN))
@@ -85,7 +85,7 @@ static inline __attribute__((always_inline)) enum wire_drop open_usual(
 
 /* The same for a frame of any type. */
 static inline __attribute__((always_inline)) enum wire_drop open_frame(
-    const struct wire_frame *frame, uint8_t type, enum open_by by, uint32_t *crc)
+    const struct wire_frame *frame, uint8_t type, enum open_by by, uint64_t *crc)
 {
     if (type == WIRE_DATA && TORC_LIKELY(frame->type == WIRE_FRAME_FORWARD))
         return open_usual(frame, WIRE_FRAME_FORWARD, type, by, crc);
@@ -93,7 +93,7 @@ static inline __attribute__((always_inline)) enum wire_drop open_frame(
         return open_usual(frame, WIRE_FRAME_LINK_ACK, type, by, crc);
     if (type == WIRE_DATA && frame->type == WIRE_FRAME_COMMITTED)
         return open_usual(frame, WIRE_FRAME_COMMITTED, type, by, crc);
-    if (type == WIRE_REQUEST && frame->type == WIRE_FRAME_WRITE)
+    if (type == WIRE_REQUEST && TORC_LIKELY(frame->type == WIRE_FRAME_WRITE))
         return open_usual(frame, WIRE_FRAME_WRITE, type, by, crc);
     if (type == WIRE_REQUEST && frame->type == WIRE_FRAME_READ)
         return open_usual(frame, WIRE_FRAME_READ, type, by, crc);
@@ -110,26 +110,30 @@ static inline __attribute__((always_inline)) enum wire_drop open_frames(
 {
     const uint8_t *at = (const uint8_t *)(header + 1);
     size_t left = header->length - sizeof *header;
-    uint32_t frames = 0, crc = 0;
+    uint32_t frames = 0;
+    uint64_t crc = 0;
     enum wire_drop drop = open_meaning(header, type);
     if (TORC_UNLIKELY(drop != WIRE_TAKEN))
         return drop;
     if (by == OPEN_BY_CRC)
         crc = wire_crc_header(
             header, wire_is_data_path(type) ? cluster : wire_seed(header, header->length, cluster));
-    for (; left != 0; frames++) {
+    for (; left >= sizeof(struct wire_frame); frames++) {
         const struct wire_frame *frame = (const struct wire_frame *)at;
-        if (TORC_UNLIKELY(!wire_frame_in_bounds(frame, left)))
+        if (TORC_UNLIKELY(!wire_frame_ends_within(frame, left)))
             return WIRE_DROP_bad_frame_length;
-        at += frame->length;
-        left -= frame->length;
+        const size_t length = frame->length;
         drop = open_frame(frame, type, by, &crc);
         if (TORC_UNLIKELY(drop != WIRE_TAKEN))
             return drop;
+        at += length;
+        left -= length;
     }
+    if (TORC_UNLIKELY(left != 0))
+        return WIRE_DROP_bad_frame_length;
     if (TORC_UNLIKELY(!wire_counts_frames(header, frames)))
         return WIRE_DROP_bad_frame_count;
-    return by == OPEN_BY_SIGNATURE || TORC_LIKELY(open_crc_is(header, crc))
+    return by == OPEN_BY_SIGNATURE || TORC_LIKELY(open_crc_is(header, (uint32_t)crc))
                ? WIRE_TAKEN
                : WIRE_DROP_bad_packet_crc;
 }

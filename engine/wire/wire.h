@@ -187,7 +187,10 @@ static inline uint8_t *wire_extend(
  */
 uint32_t wire_seal(struct wire_builder *builder, uint64_t cluster);
 
-/* The same for a DATA, REQUEST or REPLY packet of a burst. If it will be signed, its CRC is 0. */
+/* The same, faster, for a REQUEST packet. */
+uint32_t wire_seal_request(struct wire_builder *builder, uint64_t cluster);
+
+/* wire_seal for a DATA, REQUEST or REPLY packet of a burst. If it will be signed, its CRC is 0. */
 static inline uint32_t wire_seal_in(
     const struct torc_burst *burst, struct wire_builder *builder, uint64_t cluster)
 {
@@ -268,9 +271,8 @@ enum wire_drop wire_entry_check(const struct wire_entry *entry, size_t bytes);
 /* 32 bytes, by way of one register where the processor has such. */
 static inline void wire_copy_32(uint8_t *to, const uint8_t *from)
 {
-    uint64_t all __attribute__((vector_size(32)));
-    memcpy(&all, from, sizeof all);
-    memcpy(to, &all, sizeof all);
+    typedef uint64_t all __attribute__((vector_size(32), aligned(1), may_alias));
+    *(all *)to = *(const all *)from;
 }
 
 static inline void wire_copy_64(uint8_t *to, const uint8_t *from)
@@ -279,35 +281,69 @@ static inline void wire_copy_64(uint8_t *to, const uint8_t *from)
     wire_copy_32(to + 32, from + 32);
 }
 
+/* Copies 1 to 2 pieces of a constant size: the first and the last, which may overlap. */
+static inline __attribute__((always_inline)) void wire_copy_ends(
+    uint8_t *to, const uint8_t *from, size_t bytes, size_t piece)
+{
+    if (piece == 64) {
+        wire_copy_64(to, from);
+        wire_copy_64(to + bytes - piece, from + bytes - piece);
+    } else if (piece == 32) {
+        wire_copy_32(to, from);
+        wire_copy_32(to + bytes - piece, from + bytes - piece);
+    } else {
+        memcpy(to, from, piece);
+        memcpy(to + bytes - piece, from + bytes - piece, piece);
+    }
+}
+
 /* Copies 32 bytes or more, such as an entry or a request, without overlap. For short copies the
  * compiler would use a string instruction, which is slow to start. */
-static inline void wire_copy(void *to, const void *from, uint32_t bytes)
+static inline void wire_copy(void *to, const void *from, size_t bytes)
 {
-    uint8_t *const to_end = (uint8_t *)to + bytes;
-    const uint8_t *const from_end = (const uint8_t *)from + bytes;
-    if (bytes <= 64) {
-        wire_copy_32(to, from);
-        wire_copy_32(to_end - 32, from_end - 32);
-        return;
-    }
-    if (TORC_UNLIKELY(bytes > 192)) {
-        memcpy(to, from, bytes);
-        return;
-    }
-    wire_copy_64(to, from);
-    if (bytes > 128)
+    if (bytes > 128) {
+        if (TORC_UNLIKELY(bytes > 192)) {
+            memcpy(to, from, bytes);
+            return;
+        }
+        wire_copy_64(to, from);
         wire_copy_64((uint8_t *)to + 64, (const uint8_t *)from + 64);
-    wire_copy_64(to_end - 64, from_end - 64);
+        wire_copy_64((uint8_t *)to + bytes - 64, (const uint8_t *)from + bytes - 64);
+    } else if (TORC_LIKELY(bytes > 64)) {
+        wire_copy_ends(to, from, bytes, 64);
+    } else {
+        wire_copy_ends(to, from, bytes, 32);
+    }
+}
+
+/* Copies up to 128 bytes without a call. With 0, the pointers may be NULL. */
+static inline __attribute__((always_inline)) void wire_copy_short(
+    void *to, const void *from, size_t bytes)
+{
+    if (TORC_LIKELY(bytes >= 32)) {
+        if (TORC_LIKELY(bytes <= 64))
+            wire_copy_ends(to, from, bytes, 32);
+        else
+            wire_copy_ends(to, from, bytes, 64);
+    } else if (bytes >= 16) {
+        wire_copy_ends(to, from, bytes, 16);
+    } else if (TORC_LIKELY(bytes >= 8)) {
+        wire_copy_ends(to, from, bytes, 8);
+    } else if (bytes >= 4) {
+        wire_copy_ends(to, from, bytes, 4);
+    } else if (bytes >= 2) {
+        wire_copy_ends(to, from, bytes, 2);
+    } else if (bytes == 1) {
+        memcpy(to, from, 1);
+    }
 }
 
 /* Copies any number of bytes. Keys and values are mostly so short that a call of memcpy takes
  * longer than copying them. */
-static inline void wire_copy_any(void *to, const void *from, uint32_t bytes)
+static inline void wire_copy_any(void *to, const void *from, size_t bytes)
 {
-    if (bytes >= 32)
-        wire_copy(to, from, bytes);
-    else if (bytes == sizeof(uint64_t))
-        memcpy(to, from, sizeof(uint64_t));
+    if (TORC_LIKELY(bytes <= 128))
+        wire_copy_short(to, from, bytes);
     else
         memcpy(to, from, bytes);
 }

@@ -52,8 +52,7 @@ _Static_assert(offsetof(struct dpdk_slot, until_ns) == 48, "one copy of 48 bytes
 struct dpdk_lane {
     uint32_t ip; /* mesh: whose receive queue it ends in */
     uint16_t queue;
-    uint16_t count;
-    struct rte_mbuf *packet[TORC_TX_BURST];
+    uint16_t count; /* of its packets in dpdk_queue.waiting */
 };
 
 /* The thread of the queue writes, any thread reads, relaxed. */
@@ -107,6 +106,7 @@ struct dpdk_queue {
     struct dpdk_counters counters __attribute__((aligned(64)));
     struct rte_mbuf *packet[TORC_RX_BURST] __attribute__((aligned(64)));
     struct dpdk_lane lane[DPDK_LANES];
+    struct rte_mbuf *waiting[DPDK_LANES][TORC_TX_BURST];
     struct dpdk_slot slot[DPDK_SLOTS];
     struct neighbours neighbours;
 } __attribute__((aligned(64)));

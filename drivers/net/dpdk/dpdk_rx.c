@@ -137,31 +137,32 @@ static void rx_close_gaps(struct dpdk_queue *queue)
  */
 static uint32_t rx_all(struct dpdk_queue *queue, struct torc_rx *rx, uint32_t got, uint64_t now_ns)
 {
+    struct torc_rx *next = rx;
     uint32_t last_ip = 0;
     uint64_t last_mac = 0;
     uint64_t bytes = 0;
     uint64_t flags = 0;
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < got; i++) {
+    for (struct rte_mbuf **held = queue->packet, **end = held + got; held != end; held++) {
         struct frame_view view;
-        const struct rte_mbuf *packet = queue->packet[i];
+        const struct rte_mbuf *packet = *held;
         flags |= packet->ol_flags;
-        if (i + 2 < got)
-            rte_prefetch0(rte_pktmbuf_mtod(queue->packet[i + 2], void *));
-        if (!frame_udp_fast(&queue->self, rte_pktmbuf_mtod(packet, const uint8_t *),
-                packet->data_len, rx_checked(queue, packet), &view)) {
-            if (rx_slow(queue, i, &rx[count], now_ns))
-                bytes += rx[count++].bytes;
+        if (held + 2 < end)
+            rte_prefetch0(rte_pktmbuf_mtod(held[2], void *));
+        if (TORC_UNLIKELY(!frame_udp_fast(&queue->self, rte_pktmbuf_mtod(packet, const uint8_t *),
+                packet->data_len, rx_checked(queue, packet), &view))) {
+            if (rx_slow(queue, (uint32_t)(held - queue->packet), next, now_ns))
+                bytes += next++->bytes;
             continue;
         }
-        rx_give(&rx[count++], &view);
+        rx_give(next++, &view);
         bytes += view.payload_bytes;
-        if (view.from.ip == last_ip && view.from_mac == last_mac)
+        if (TORC_LIKELY(view.from.ip == last_ip && view.from_mac == last_mac))
             continue;
         last_ip = view.from.ip;
         last_mac = view.from_mac;
         rx_from(queue, &view, now_ns);
     }
+    const uint32_t count = (uint32_t)(next - rx);
     if (TORC_UNLIKELY(flags & DPDK_REFERS))
         queue->mixed = true;
     DPDK_COUNT(queue->counters.stats.rx_packets, count);

@@ -57,19 +57,21 @@ uint32_t dpdk_buffers(struct torc_net *net, unsigned number, struct torc_tx *tx,
 }
 
 /* Hands a lane's packets to the port; what it does not take is lost. */
-static void tx_flush(struct dpdk_queue *queue, struct dpdk_lane *lane)
+static void tx_flush(struct dpdk_queue *queue, size_t number)
 {
+    struct dpdk_lane *lane = &queue->lane[number];
+    struct rte_mbuf **packet = queue->waiting[number];
     uint32_t sent = 0;
     while (sent < lane->count && !queue->paused) {
         uint16_t n = rte_eth_tx_burst(
-            queue->port, lane->queue, lane->packet + sent, (uint16_t)(lane->count - sent));
+            queue->port, lane->queue, packet + sent, (uint16_t)(lane->count - sent));
         if (n == 0)
             break;
         sent += n;
     }
     if (TORC_UNLIKELY(sent < lane->count)) {
         DPDK_COUNT(queue->counters.stats.tx_dropped, lane->count - sent);
-        rte_pktmbuf_free_bulk(lane->packet + sent, lane->count - sent);
+        rte_pktmbuf_free_bulk(packet + sent, lane->count - sent);
     }
     DPDK_COUNT(queue->counters.stats.tx_packets, sent);
     lane->count = 0;
@@ -80,7 +82,7 @@ static void tx_flush_all(struct dpdk_queue *queue)
     uint32_t used = queue->lanes_used;
     queue->lanes_used = 0;
     for (; used; used &= used - 1)
-        tx_flush(queue, &queue->lane[__builtin_ctz(used)]);
+        tx_flush(queue, (size_t)__builtin_ctz(used));
 }
 
 static void tx_checksum(const struct dpdk_queue *queue, struct rte_mbuf *packet, uint8_t *payload,
@@ -133,25 +135,29 @@ static inline void tx_prepare(
 static inline struct dpdk_slot *tx_one(
     struct dpdk_queue *queue, const struct torc_tx *tx, uint64_t now_ns, struct dpdk_slot *last)
 {
-    struct rte_mbuf *packet = tx_packet(tx->data);
+    uint8_t *const payload = tx->data;
+    struct rte_mbuf *packet = tx_packet(payload);
     struct dpdk_slot *slot = tx_slot(queue, tx->to.ip, now_ns, last);
-    TORC_ASSERT(tx->bytes <= tx->capacity);
+    const uint32_t bytes = tx->bytes;
+    TORC_ASSERT(bytes <= tx->capacity);
     if (TORC_UNLIKELY(!slot)) {
         DPDK_COUNT(queue->counters.stats.tx_unresolved, 1);
         rte_mempool_put(queue->pool, packet);
         return NULL;
     }
-    memcpy(tx->data - offsetof(struct dpdk_slot, until_ns), slot,
-        offsetof(struct dpdk_slot, until_ns));
-    frame_template_fill(&slot->template, tx->data, tx->bytes, tx->to.port);
-    tx_prepare(queue, packet, queue->header_bytes + tx->bytes);
-    if (queue->flags || queue->software_udp)
-        tx_checksum(queue, packet, tx->data, tx->bytes);
-    struct dpdk_lane *lane = &queue->lane[slot->lane];
-    if (TORC_UNLIKELY(lane->count == TORC_TX_BURST))
-        tx_flush(queue, lane);
-    lane->packet[lane->count++] = packet;
-    queue->lanes_used |= 1u << slot->lane;
+    memcpy(
+        payload - offsetof(struct dpdk_slot, until_ns), slot, offsetof(struct dpdk_slot, until_ns));
+    frame_template_fill(&slot->template, payload, bytes, tx->to.port);
+    tx_prepare(queue, packet, queue->header_bytes + bytes);
+    if ((queue->flags | queue->software_udp) != 0)
+        tx_checksum(queue, packet, payload, bytes);
+    const size_t number = slot->lane;
+    struct dpdk_lane *lane = &queue->lane[number];
+    queue->lanes_used |= 1u << number;
+    const size_t count = lane->count++;
+    queue->waiting[number][count] = packet;
+    if (TORC_UNLIKELY(count + 1 == TORC_TX_BURST))
+        tx_flush(queue, number);
     return slot;
 }
 

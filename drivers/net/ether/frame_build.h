@@ -44,11 +44,12 @@ static inline void frame_template_fill(const struct frame_template *template, ui
     uint16_t raw_total = __builtin_bswap16((uint16_t)(payload_bytes + FRAME_IP_UDP_BYTES));
     uint16_t sum;
     memcpy(&sum, template->bytes + FRAME_TEMPLATE_IP + 10, sizeof sum);
-    uint32_t folded = (uint32_t)sum + raw_total;
-    sum = (uint16_t) ~(folded + (folded >> 16));
+    sum = (uint16_t)(sum + raw_total);
+    sum = (uint16_t) ~(sum + (sum < raw_total)); /* the carry goes round */
     memcpy(ip + 2, &raw_total, sizeof raw_total);
     memcpy(ip + 10, &sum, sizeof sum);
-    frame_store32(udp + 2, (uint32_t)to_port << 16 | (uint16_t)(payload_bytes + FRAME_UDP_BYTES));
+    frame_store16(udp + 2, to_port);
+    frame_store16(udp + 4, (uint16_t)(payload_bytes + FRAME_UDP_BYTES));
 }
 
 /*

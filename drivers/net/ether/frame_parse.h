@@ -45,22 +45,19 @@ enum frame_kind frame_parse(const struct frame_self *self, const uint8_t *data, 
 /* Does the frame carry our tag, or none if we have none? Of at least l2_bytes. */
 static inline bool frame_tag_is_ours(const struct frame_self *self, const uint8_t *data)
 {
-    if (self->vlan == 0)
+    if (__builtin_expect(self->vlan == 0, 1))
         return true;
     return frame_load16(data + 12) == FRAME_TYPE_VLAN &&
            (frame_load16(data + 14) & 0xfffu) == self->vlan;
 }
 
 #if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
-#error "the masks below are those of a little-endian machine"
+#error "the code below is for a little-endian machine"
 #endif
 
-/* Of the header's first 8 bytes: version and length are 4 and 5 words, and it is no fragment. */
-#define FRAME_FAST_MASK0 0xff3f0000000000ffull
-#define FRAME_FAST_WORD0 0x45ull
-/* Of the next 8: the protocol. */
-#define FRAME_FAST_MASK1 0xff00ull
-#define FRAME_FAST_WORD1 (FRAME_PROTO_UDP << 8)
+#define FRAME_FAST_FIRST 0x45u /* the IPv4 header's first byte: version 4, 5 words */
+#define FRAME_FAST_FRAGMENT                                                                        \
+    0x3fffu /* of its flags and offset: any of these bits marks a fragment */
 
 static inline uint64_t frame_load_raw64(const uint8_t *p)
 {
@@ -70,21 +67,24 @@ static inline uint64_t frame_load_raw64(const uint8_t *p)
 }
 
 /*
- * Is the checksum of an IPv4 header, given as its words, right? In ones' complement a sum that is
- * not 0 is -0 if 0xffff divides it, however many words were added at once.
+ * Is the checksum of an IPv4 header without options right? In ones' complement a sum that is not 0
+ * is -0 if 0xffff divides it, however many words were added at once.
  */
-static inline bool frame_sum_ok(uint64_t word0, uint64_t word1, uint32_t word2)
+static inline bool frame_sum_ok(const uint8_t *ip)
 {
-    uint64_t sum = (uint32_t)word0 + (word0 >> 32) + (uint32_t)word1 + (word1 >> 32) + word2;
+    const uint64_t middle = frame_load_raw64(ip + 8);
+    uint32_t last;
+    memcpy(&last, ip + 16, sizeof last);
+    uint64_t sum = frame_load_raw64(ip) + middle;
+    sum += sum < middle; /* the carry goes round */
+    sum += last;
+    sum += sum < last;
     return sum % 0xffff == 0;
 }
 
 /*
  * True, and the view, if the frame is UDP for us in an IPv4 header without options and all is
  * right; false says only that frame_parse is to look at it. Never reads past data + bytes.
- *
- *   word0: version, length, ... fragment | word1: TTL, protocol, checksum, source
- *   word2: destination, UDP ports        | UDP length, checksum
  */
 static inline bool frame_udp_fast(const struct frame_self *self, const uint8_t *data,
     uint32_t bytes, unsigned checked, struct frame_view *view)
@@ -93,36 +93,35 @@ static inline bool frame_udp_fast(const struct frame_self *self, const uint8_t *
     const uint8_t *udp = ip + FRAME_IPV4_BYTES;
     if (__builtin_expect(bytes < self->l2_bytes + FRAME_IP_UDP_BYTES, 0))
         return false;
-    uint64_t word0 = frame_load_raw64(ip);
-    uint64_t word1 = frame_load_raw64(ip + 8);
-    uint64_t word2 = frame_load_raw64(ip + 16);
-    uint64_t wrong =
-        ((frame_load_raw64(data) & FRAME_MAC_MASK) ^ self->mac) |
-        (frame_load16(ip - 2) ^ FRAME_TYPE_IPV4) | ((word0 & FRAME_FAST_MASK0) ^ FRAME_FAST_WORD0) |
-        ((word1 & FRAME_FAST_MASK1) ^ FRAME_FAST_WORD1) | ((uint32_t)word2 ^ self->ip_raw);
-    if (__builtin_expect(wrong != 0, 0) || !frame_tag_is_ours(self, data))
+    uint32_t to_ip;
+    memcpy(&to_ip, ip + 16, sizeof to_ip);
+    if (__builtin_expect((frame_load_raw64(data) ^ self->mac) << 16 != 0, 0) ||
+        __builtin_expect(frame_load16(ip - 2) != FRAME_TYPE_IPV4, 0) ||
+        __builtin_expect(ip[0] != FRAME_FAST_FIRST, 0) ||
+        __builtin_expect((frame_load16(ip + 6) & FRAME_FAST_FRAGMENT) != 0, 0) ||
+        __builtin_expect(ip[9] != FRAME_PROTO_UDP, 0) ||
+        __builtin_expect(to_ip != self->ip_raw, 0) || !frame_tag_is_ours(self, data))
         return false;
-    uint32_t total = __builtin_bswap16((uint16_t)(word0 >> 16));
+    uint32_t total = frame_load16(ip + 2);
     uint32_t udp_bytes = frame_load16(udp + 4);
-    uint16_t to_port = __builtin_bswap16((uint16_t)(word2 >> 48));
+    uint16_t to_port = frame_load16(udp + 2);
     if (__builtin_expect((uint16_t)(to_port - self->base_port) >= self->ports, 0) ||
         __builtin_expect(udp_bytes < FRAME_UDP_BYTES, 0) ||
         __builtin_expect(udp_bytes + FRAME_IPV4_BYTES > total, 0) ||
         __builtin_expect(total > bytes - self->l2_bytes, 0))
         return false;
-    if (!(checked & FRAME_IPV4_CHECKED) &&
-        __builtin_expect(!frame_sum_ok(word0, word1, (uint32_t)word2), 0))
+    if (!(checked & FRAME_IPV4_CHECKED) && __builtin_expect(!frame_sum_ok(ip), 0))
         return false;
     if (frame_load16(udp + 6) && !(checked & FRAME_UDP_CHECKED) &&
         !frame_udp_ok(ip, udp, udp_bytes, self->accept_partial))
         return false;
     view->payload = udp + FRAME_UDP_BYTES;
     view->payload_bytes = udp_bytes - FRAME_UDP_BYTES;
-    view->from.ip = __builtin_bswap32((uint32_t)(word1 >> 32));
-    view->from.port = __builtin_bswap16((uint16_t)(word2 >> 32));
+    view->from.ip = frame_load32(ip + 12);
+    view->from.port = frame_load16(udp);
     view->from_mac = frame_load_raw64(data + FRAME_MAC_BYTES) & FRAME_MAC_MASK;
     view->to_port = to_port;
-    view->ecn = (uint8_t)(word0 >> 8) & TORC_ECN_MASK;
+    view->ecn = ip[1] & TORC_ECN_MASK;
     return true;
 }
 

@@ -29,8 +29,8 @@ static struct wire_reply *reply_add(
     return vnode_reply_frame(builder, epoch, caller, bytes);
 }
 
-void vnode_reply(struct vnode_set *set, const struct vnode_caller *caller, uint16_t status,
-    uint64_t version, uint32_t delay_us)
+__attribute__((noinline)) void vnode_reply(struct vnode_set *set, const struct vnode_caller *caller,
+    uint16_t status, uint64_t version, uint32_t delay_us)
 {
     struct wire_reply *reply = reply_add(set, vnode_reply_epoch(set, caller), caller, 0);
 
@@ -41,8 +41,8 @@ void vnode_reply(struct vnode_set *set, const struct vnode_caller *caller, uint1
     reply->delay_us = delay_us;
 }
 
-void vnode_reply_answer(struct vnode_set *set, uint64_t epoch, const struct vnode_caller *caller,
-    const struct torc_answer *answer)
+__attribute__((noinline)) void vnode_reply_answer(struct vnode_set *set, uint64_t epoch,
+    const struct vnode_caller *caller, const struct torc_answer *answer)
 {
     const uint16_t bytes = answer->bytes != 0 ? sizeof answer->result : 0;
     struct wire_reply *reply = reply_add(set, epoch, caller, bytes);
@@ -94,8 +94,8 @@ void vnode_refuse_frame(struct vnode_set *set, const struct wire_frame *frame,
     vnode_reply(set, &caller, status, version, delay_us);
 }
 
-void vnode_refuse_packet(struct vnode_set *set, const struct wire_view *view,
-    struct torc_addr client, uint16_t status, uint32_t delay_us)
+__attribute__((noinline)) void vnode_refuse_packet(struct vnode_set *set,
+    const struct wire_view *view, struct torc_addr client, uint16_t status, uint32_t delay_us)
 {
     const uint8_t *cursor = view->frames;
     const struct wire_frame *frame;

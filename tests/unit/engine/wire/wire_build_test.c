@@ -187,6 +187,26 @@ static void peeking_finds_the_worker_of_a_packet_only(void **state)
     assert_int_equal(wire_peek_worker(packet, bytes), 0);
 }
 
+static void a_copy_of_any_length_changes_only_its_bytes(void **state)
+{
+    (void)state;
+    uint8_t from[300], to[302], wanted[302];
+    for (size_t i = 0; i < sizeof from; i++)
+        from[i] = (uint8_t)(1 + i % 251);
+    for (size_t bytes = 0; bytes <= sizeof from; bytes++) {
+        memset(wanted, 0, sizeof wanted);
+        memcpy(wanted + 1, from, bytes);
+        memset(to, 0, sizeof to);
+        wire_copy_any(to + 1, from, bytes);
+        assert_memory_equal(to, wanted, sizeof to);
+        if (bytes < 32)
+            continue;
+        memset(to, 0, sizeof to);
+        wire_copy(to + 1, from, bytes);
+        assert_memory_equal(to, wanted, sizeof to);
+    }
+}
+
 TEST_GROUP(wire_build)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +216,7 @@ TEST_GROUP(wire_build)
         cmocka_unit_test(a_frame_beyond_the_room_is_our_own_fault),
         cmocka_unit_test(a_packet_without_frames_is_our_own_fault),
         cmocka_unit_test(sealing_again_makes_a_changed_packet_whole),
+        cmocka_unit_test(a_copy_of_any_length_changes_only_its_bytes),
         cmocka_unit_test(seeds_follow_the_rule),
         cmocka_unit_test(another_version_is_refused_by_name_and_number),
         cmocka_unit_test(only_questions_are_refused_and_none_shorter_than_the_answer),
