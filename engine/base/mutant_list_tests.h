@@ -87,6 +87,11 @@
     X(record_put_in_place, "the store overwrites a record without asking its service")             \
     X(frozen_put_in_place, "a put overwrites a value that a snapshot needs")                       \
     X(expiring_put_in_place, "a put in a burst frees no expired keys, but one alone does")         \
+    X(expiries_overlooked, "small puts never look for expired keys")                               \
+    X(due_by_cluster_time, "a put in a burst compares expiries with the cluster time")             \
+    X(due_floor_stays, "a new expiry that is the earliest frees its key late")                     \
+    X(due_outlives_put, "a key that was overwritten still expires at its former time")             \
+    X(due_match_skipped, "a home bucket that wins a match again does not play the next one")       \
     X(moved_put_in_place, "a put overwrites an item that an earlier entry of its burst has freed") \
     X(service_mistaken, "the key-value store executes the writes of a bucket with a service")      \
     X(service_not_asked, "a bucket is made although a member lacks its service")                   \

@@ -46,8 +46,8 @@ uint64_t kv_blocks_kept(const struct kv_store *kv)
 #define KV_ENDS_COMMAND 4u   /* keys whose memory each command gives back, if their time is over */
 #define KV_ENDS_TIME    256u /* the same of a command that does nothing else */
 
-void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
-    uint64_t sequence)
+__attribute__((noinline)) void kv_take_out(struct kv_store *kv, uint32_t vnode,
+    struct kv_bucket *home, struct kv_slot slot, uint64_t sequence)
 {
     struct kv_vnode *owner = &kv->vnode[vnode];
     const uint32_t home_number = (uint32_t)((size_t)(home - kv->home) % kv->homes);
@@ -71,8 +71,10 @@ static bool kv_end_one(struct kv_store *kv, uint32_t vnode, const struct torc_co
 {
     struct kv_bucket *home;
     const struct kv_due due = kv_due_next(kv, vnode, &home);
-    if (due.expiry == 0 || due.expiry > command->time_ms)
+    if (due.expiry == 0 || due.expiry > command->time_ms) {
+        kv->due_floor[vnode] = due.expiry != 0 ? due.expiry : UINT64_MAX;
         return false;
+    }
     kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), command->sequence);
     return true;
 }
@@ -87,8 +89,8 @@ static __attribute__((noinline)) void kv_end_some(
 
 /* Removes a key so that `blocks` may fit: an expired one, or by eviction any but `item`, which is
  * to be replaced and may be NULL. False: there is none. */
-static bool kv_free_one(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
-    uint32_t blocks, const struct torc_command *command)
+static __attribute__((noinline)) bool kv_free_one(struct kv_store *kv, uint32_t vnode,
+    const struct kv_item *item, uint32_t blocks, const struct torc_command *command)
 {
     if (kv->expiring[vnode] != 0 && kv_end_one(kv, vnode, command))
         return true;
@@ -134,21 +136,10 @@ static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_com
     kv_segments_look(kv, vnode);
     const uint32_t number = kv_item_create(kv, command);
     kv_index_add(kv, vnode, command->hash, number);
-    if (TORC_UNLIKELY((command->flags & TORC_COMMAND_EXPIRES) != 0))
+    if (kv_command_expires(command))
         kv_due_add(kv, vnode, kv_home(kv, vnode, command->hash), kv_item_at(kv, number));
     kv->vnode[vnode].keys++;
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
-}
-
-/* Call when a replaced item had or has an expiry: another item may expire next now. */
-static __attribute__((noinline)) void kv_replaced(struct kv_store *kv, uint32_t vnode,
-    const struct torc_command *command, bool expired, uint64_t version)
-{
-    struct kv_bucket *home = kv_home(kv, vnode, command->hash);
-    if ((command->flags & TORC_COMMAND_EXPIRES) != 0)
-        kv_due_add(kv, vnode, home, kv_index_find(kv, vnode, command, NULL));
-    if (expired)
-        kv_due_drop(kv, vnode, home, version);
 }
 
 static void kv_replace(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
@@ -162,8 +153,10 @@ static void kv_replace(struct kv_store *kv, uint32_t vnode, struct kv_item *item
     }
     if (TORC_LIKELY(kv->vnode[vnode].frozen == 0) || !kv_frozen_replace(kv, vnode, command))
         kv_item_set(kv, item, command);
-    if (TORC_UNLIKELY(expired || command->flags != 0))
-        kv_replaced(kv, vnode, command, expired, version);
+    else
+        item = kv_index_find(kv, vnode, command, NULL);
+    if (expired || kv_command_expires(command))
+        kv_due_replaced(kv, vnode, item, command, expired, version);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
 }
 
@@ -272,18 +265,10 @@ static void kv_add(struct kv_store *kv, uint32_t vnode, const struct torc_comman
 
 /* ---- the service ---- */
 
-static void kv_apply_any(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
-    struct torc_answer *answer)
+static __attribute__((noinline)) void kv_apply_other(struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
 {
-    struct kv_slot slot;
-    if (command->operation == TORC_OPERATION_TIME)
-        kv_answer(answer, TORC_STATUS_OK, 0);
-    else if (command->key_bytes == 0 || command->key_bytes > TORC_KEY_BYTES_MAX ||
-             command->value_bytes > TORC_VALUE_BYTES_MAX)
-        kv_answer(answer, TORC_STATUS_INVALID, 0);
-    else if (command->operation == KV_PUT)
-        kv_write(kv, vnode, kv_find(kv, vnode, command, &slot), command, answer);
-    else if (command->operation == KV_DELETE)
+    if (command->operation == KV_DELETE)
         kv_delete(kv, vnode, command, answer);
     else if (command->operation == KV_CAS)
         kv_cas(kv, vnode, command, answer);
@@ -295,18 +280,23 @@ static void kv_apply_any(struct kv_store *kv, uint32_t vnode, const struct torc_
         kv_answer(answer, TORC_STATUS_NO_SERVICE, 0);
 }
 
-static void kv_apply(struct torc_service *service, uint32_t vnode,
+/* A put is compiled into this function. */
+static __attribute__((flatten)) void kv_apply(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
     struct kv_store *kv = kv_of(service);
-    const bool special = kv->special != 0;
-    if (special && kv->expiring[vnode] != 0)
+    struct kv_slot slot;
+    if (TORC_UNLIKELY(kv_may_be_due(kv, vnode, command->time_ms)))
         kv_end_some(kv, vnode, command);
-    struct kv_item *item = kv_bucket_guess(kv, kv_home(kv, vnode, command->hash), command->hash);
-    if ((!special || kv->vnode[vnode].frozen == 0) && kv_is_in_place(item, command))
-        kv_put_in_place(item, command, answer);
+    if (command->operation == TORC_OPERATION_TIME)
+        kv_answer(answer, TORC_STATUS_OK, 0);
+    else if (command->key_bytes == 0 || command->key_bytes > TORC_KEY_BYTES_MAX ||
+             command->value_bytes > TORC_VALUE_BYTES_MAX)
+        kv_answer(answer, TORC_STATUS_INVALID, 0);
+    else if (TORC_LIKELY(command->operation == KV_PUT))
+        kv_write(kv, vnode, kv_find(kv, vnode, command, &slot), command, answer);
     else
-        kv_apply_any(kv, vnode, command, answer);
+        kv_apply_other(kv, vnode, command, answer);
 }
 
 static uint16_t kv_accepts(uint16_t operation, uint64_t argument)
@@ -426,6 +416,7 @@ struct kv_store *kv_create(
     made.due = ARENA_ARRAY(arena, struct kv_due, homes);
     made.due_first = ARENA_ARRAY(arena, uint32_t, homes);
     made.expiring = ARENA_ARRAY(arena, uint32_t, vnodes);
+    made.due_floor = ARENA_ARRAY(arena, uint64_t, vnodes);
     made.value = ARENA_ARRAY(arena, uint8_t, TORC_VALUE_BYTES_MAX);
     made.vnode = ARENA_ARRAY(arena, struct kv_vnode, vnodes);
     made.restoring = ARENA_ARRAY(arena, struct kv_restoring, vnodes);

@@ -41,6 +41,7 @@
 #include "engine/base/arena.h"
 
 #define KV_BLOCK_BYTES 128u
+#define KV_SMALL_BYTES 104u /* of key and value that take one block, without an expiry */
 
 struct kv_store;
 
@@ -85,10 +86,20 @@ struct kv_item;
 void kv_keys_ahead(
     const struct kv_store *kv, const struct torc_ahead *key, size_t count, struct kv_item **item);
 
-/* Executes a committed command as `apply` would, if it only writes a value into that item. False:
- * nothing happened; call `apply`. */
-bool kv_put_at(
-    struct kv_item *item, const struct torc_command *command, struct torc_answer *answer);
+/* Starts loading the further blocks of these items. Call it soon after kv_keys_ahead. */
+void kv_blocks_ahead(const struct kv_store *kv, struct kv_item *const *item, size_t count);
+
+/* False if a command at that time has no expired keys to free. The first says so for all vnodes and
+ * times. */
+bool kv_has_expiries(const struct kv_store *kv);
+bool kv_may_be_due(const struct kv_store *kv, uint32_t vnode, uint64_t time_ms);
+
+/*
+ * Executes a committed command as `apply` would, if it is a put that keeps the blocks of that item.
+ * False: nothing happened; call `apply`. One of the two functions above must have returned false.
+ */
+bool kv_put_at(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer);
 
 /* The operations, by the numbers they have on the wire. */
 enum kv_operation {

@@ -8,7 +8,7 @@
  *   ...
  *   home buckets            number h wins match homes + h; the winner of m plays in m / 2
  *
- * So a change costs as many comparisons as there are rounds, and nothing is moved. Keys end in the
+ * So a change costs at most one comparison for each round, and nothing is moved. Keys end in the
  * order of (expiry, version), whatever a member's index looks like: the space that they had is free
  * on all members after the same entry.
  */
@@ -23,28 +23,34 @@ static bool kv_due_before(const struct kv_due *one, const struct kv_due *other)
 }
 
 /* Returns 1 + the home bucket that won a match, or 0 if none played. `first` is the segment's. */
-static uint32_t kv_due_winner(const struct kv_store *kv, const uint32_t *first, uint32_t match)
+static uint32_t kv_due_winner(uint32_t homes, const uint32_t *first, uint32_t match)
 {
-    return match >= kv->homes ? 1 + match - kv->homes : first[match];
+    return match >= homes ? 1 + match - homes : first[match];
 }
 
-static void kv_due_set(struct kv_store *kv, const struct kv_bucket *bucket, struct kv_due next)
+/* Plays the matches of a home bucket again, up to the first one that another bucket wins again. */
+static __attribute__((noinline)) void kv_due_set(
+    struct kv_store *kv, const struct kv_bucket *bucket, struct kv_due next)
 {
     const uint32_t number = (uint32_t)(bucket - kv->home);
-    const uint32_t segment = number / kv->homes;
-    const struct kv_due *due = &kv->due[(size_t)segment * kv->homes];
-    uint32_t *first = &kv->due_first[(size_t)segment * kv->homes];
+    const uint32_t homes = kv->homes, own = 1 + number % homes;
+    const struct kv_due *due = &kv->due[number + 1 - own];
+    uint32_t *first = &kv->due_first[number + 1 - own];
+    uint32_t winner = own;
     kv->due[number] = next;
-    for (uint32_t match = (number % kv->homes + kv->homes) / 2; match > 0; match /= 2) {
-        const uint32_t one = kv_due_winner(kv, first, 2 * match);
-        const uint32_t other = kv_due_winner(kv, first, 2 * match + 1);
-        const bool other_wins =
-            one == 0 || (other != 0 && kv_due_before(&due[other - 1], &due[one - 1]));
-        first[match] = other_wins ? other : one;
+    for (uint32_t match = own - 1 + homes; match > 1; match /= 2) {
+        const uint32_t other = kv_due_winner(homes, first, match ^ 1);
+        if (other != 0 && kv_due_before(&due[other - 1], &next)) {
+            winner = other;
+            next = due[other - 1];
+        }
+        if (first[match / 2] == winner && (winner != own || MUTANT(due_match_skipped)))
+            return;
+        first[match / 2] = winner;
     }
 }
 
-void kv_due_look(struct kv_store *kv, const struct kv_bucket *home)
+__attribute__((noinline)) void kv_due_look(struct kv_store *kv, const struct kv_bucket *home)
 {
     struct kv_due next = {0};
     for (const struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket))
@@ -61,21 +67,25 @@ void kv_due_add(
     struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct kv_item *item)
 {
     const struct kv_due due = {.expiry = kv_item_expiry(item), .version = item->version};
-    kv->special += kv->expiring[vnode]++ == 0;
+    if (kv->expiring[vnode]++ == 0)
+        kv->expiring_vnodes++;
+    if (due.expiry < kv->due_floor[vnode] && !MUTANT(due_floor_stays))
+        kv->due_floor[vnode] = due.expiry;
     if (kv_due_before(&due, &kv->due[home - kv->home]))
         kv_due_set(kv, home, due);
 }
 
 void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t version)
 {
-    kv->special -= --kv->expiring[vnode] == 0;
+    if (--kv->expiring[vnode] == 0)
+        kv->expiring_vnodes--;
     if (kv->due[home - kv->home].version == version)
         kv_due_look(kv, home);
 }
 
 void kv_due_clear(struct kv_store *kv, uint32_t vnode)
 {
-    kv->special -= kv->expiring[vnode] != 0;
+    kv->expiring_vnodes -= kv->expiring[vnode] != 0;
     kv->expiring[vnode] = 0;
 }
 
@@ -86,7 +96,7 @@ struct kv_due kv_due_next(const struct kv_store *kv, uint32_t vnode, struct kv_b
     struct kv_due next = {0};
     for (uint32_t i = 0; i < count && kv->expiring[vnode] != 0; i++) {
         const size_t segment = (size_t)(i == 0 ? vnode : segments->segment[i]) * kv->homes;
-        const uint32_t winner = kv_due_winner(kv, &kv->due_first[segment], 1);
+        const uint32_t winner = kv_due_winner(kv->homes, &kv->due_first[segment], 1);
         const size_t number = segment + winner - 1;
         if (winner == 0 || !kv_due_before(&kv->due[number], &next))
             continue;

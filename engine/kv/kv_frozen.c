@@ -196,7 +196,8 @@ bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t
     return true;
 }
 
-bool kv_frozen_replace(struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+__attribute__((noinline)) bool kv_frozen_replace(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
 {
     struct kv_slot slot;
     const struct kv_item *item = kv_index_find(kv, vnode, command, &slot);

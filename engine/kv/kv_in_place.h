@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Puts that need nothing but a value written, as most do: the rule for them, and what they do. One
- * at a time they come to kv.c, many to kv_burst.c.
+ * What the common path (kv_burst.c) shares with the path of any command: how keys are compared, and
+ * how a value is written into the blocks that its key has.
  */
 #ifndef KV_KV_IN_PLACE_H
 #define KV_KV_IN_PLACE_H
@@ -34,17 +34,19 @@ static inline bool kv_halves_same(const uint8_t *one, const uint8_t *other)
 }
 
 /*
- * Are two keys alike that are both so long, and not empty? Without a call or a loop over bytes, for
- * the sake of kv_is_in_place: what is compared last may overlap what was compared before.
+ * Are two keys alike that are both so long, and not empty? It needs no call and no loop over bytes:
+ * words may overlap.
  */
-static inline bool kv_key_same(const uint8_t *one, const uint8_t *other, uint32_t bytes)
+static inline bool kv_key_same(const uint8_t *one, const uint8_t *other, size_t bytes)
 {
     if (TORC_LIKELY(bytes >= 8)) {
-        const uint32_t last = bytes - 8;
-        for (uint32_t i = 0; i < last; i += 8)
-            if (!kv_words_same(one + i, other + i))
+        if (TORC_UNLIKELY(!kv_words_same(one + bytes - 8, other + bytes - 8)) ||
+            TORC_UNLIKELY(!kv_words_same(one, other)))
+            return false;
+        for (; TORC_UNLIKELY(bytes > 16); bytes -= 8)
+            if (!kv_words_same(one + bytes - 16, other + bytes - 16))
                 return false;
-        return kv_words_same(one + last, other + last);
+        return true;
     }
     if (bytes >= 4)
         return kv_halves_same(one, other) && kv_halves_same(one + bytes - 4, other + bytes - 4);
@@ -52,26 +54,57 @@ static inline bool kv_key_same(const uint8_t *one, const uint8_t *other, uint32_
            one[bytes - 1] == other[bytes - 1];
 }
 
-/*
- * Is this such a put? Its key has that item, which takes one block before and after. `item` is the
- * first with the key's tag, or NULL; no snapshot looks at its vnode. False: it may be otherwise, as
- * always for an empty key, which no item has.
- */
-static inline bool kv_is_in_place(const struct kv_item *item, const struct torc_command *command)
+/* Has the item this key? */
+static inline bool kv_item_is(
+    const struct kv_store *kv, const struct kv_item *item, const uint8_t *key, uint32_t key_bytes)
 {
-    return command->operation == KV_PUT && command->flags == 0 && item != NULL && item->next == 0 &&
-           command->key_bytes + command->value_bytes <= KV_ITEM_PAYLOAD &&
-           item->key_bytes == command->key_bytes && item->bucket == command->bucket &&
-           kv_key_same(item->bytes, command->key, command->key_bytes) && !MUTANT(kv_keeps_tail);
+    if (item->key_bytes != key_bytes && item->key_bytes != (key_bytes | KV_EXPIRES))
+        return false;
+    if (TORC_UNLIKELY(key_bytes > KV_SHORT_KEY))
+        return kv_item_is_long(kv, item, key);
+    return kv_key_same(item->bytes, key, key_bytes);
 }
 
-static inline void kv_put_in_place(
-    struct kv_item *item, const struct torc_command *command, struct torc_answer *answer)
+/* Returns key_bytes as the item of that command has it. */
+static inline uint16_t kv_command_key_bytes(const struct torc_command *command)
+{
+    return command->key_bytes | (kv_command_expires(command) ? KV_EXPIRES : 0);
+}
+
+/* True if the command's item would have the same blocks, with its value at the same offset. */
+static inline bool kv_item_fits(const struct kv_item *item, const struct torc_command *command)
+{
+    if (item->key_bytes != kv_command_key_bytes(command))
+        return false;
+    if (TORC_LIKELY(kv_command_bytes(command) <= KV_ITEM_PAYLOAD))
+        return TORC_LIKELY(item->next == 0);
+    return kv_item_blocks(item) == kv_command_blocks(command);
+}
+
+/* Gives an item that fits the command its version, expiry and value. */
+static inline void kv_item_overwrite(
+    const struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
 {
     item->version = command->sequence;
-    item->value_bytes = command->value_bytes;
-    kv_answer(answer, TORC_STATUS_OK, command->sequence);
-    wire_copy_any(item->bytes + command->key_bytes, command->value, command->value_bytes);
+    if (!MUTANT(kv_keeps_tail) || command->value_bytes > item->value_bytes)
+        item->value_bytes = command->value_bytes;
+    if (kv_command_expires(command))
+        memcpy(item->bytes + KV_SHORT_KEY, &command->expiry_ms, sizeof command->expiry_ms);
+    if (TORC_LIKELY(kv_command_bytes(command) <= KV_ITEM_PAYLOAD))
+        wire_copy_short(item->bytes + command->key_bytes, command->value, command->value_bytes);
+    else
+        kv_item_fill(kv, item, command->key_bytes, command->value, command->value_bytes);
+}
+
+/* Call when a command has replaced an item that had this version and an expiry, or none. */
+static inline void kv_due_replaced(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
+    const struct torc_command *command, bool had_expiry, uint64_t version)
+{
+    struct kv_bucket *home = kv_home(kv, vnode, command->hash);
+    if (kv_command_expires(command))
+        kv_due_add(kv, vnode, home, item);
+    if (had_expiry && !MUTANT(due_outlives_put))
+        kv_due_drop(kv, vnode, home, version);
 }
 
 #endif

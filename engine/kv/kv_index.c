@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_in_place.h"
 
 struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
     const struct torc_command *command, struct kv_slot *slot)
@@ -47,10 +47,7 @@ struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uin
 
 static uint32_t kv_bucket_used(const struct kv_bucket *bucket)
 {
-    uint32_t used = 0;
-    while (used < KV_BUCKET_SLOTS && bucket->tag[used] != 0)
-        used++;
-    return used;
+    return (uint32_t)__builtin_ctz(kv_bucket_match(bucket, 0) | 1u << KV_BUCKET_SLOTS);
 }
 
 static struct kv_bucket *kv_overflow_take(struct kv_store *kv, struct kv_bucket *after)

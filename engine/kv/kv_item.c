@@ -4,11 +4,17 @@
  * first of n. Where jumps lead is Myers' applicative random-access stack (1983): write the depth as
  * a sum of terms 2^k - 1, the largest that fits first; the jump goes past the smallest term. From
  * the first block any other is then O(log n) jumps and steps away, with one more word a block.
+ *
+ * The pool hands out a freed chain in its former order, and fresh blocks in ascending order. So the
+ * blocks of an item mostly follow each other in memory, and are prefetched on that guess.
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_in_place.h"
+
+#define KV_AHEAD_BLOCKS 10u /* of an item that are prefetched at a time */
+#define KV_TERMS_MAX    32u /* of a depth */
 
 uint32_t kv_blocks(uint32_t key_bytes, uint32_t value_bytes)
 {
@@ -53,36 +59,72 @@ static uint32_t kv_jump_depth(uint32_t depth)
     return depth - term;
 }
 
-/* Where a block of depth `depth` jumps to, with `next` of depth - 1 after it. */
-static uint32_t kv_jump(const struct kv_store *kv, uint32_t depth, uint32_t next)
+/* Puts depth - 1 new blocks behind the first one of an item. */
+static __attribute__((noinline)) void kv_chain_make(
+    struct kv_store *kv, struct kv_item *item, uint32_t depth)
 {
-    uint32_t to = kv_jump_depth(depth);
-    if (to == depth - 1)
-        return next;
-    if (to == 0)
-        return 0;
-    return kv_block_at(kv, kv_block_at(kv, next)->jump)->jump;
-}
-
-/* Puts depth - 1 new blocks behind the first one of an item, from the end on. */
-static void kv_chain_make(struct kv_store *kv, struct kv_item *item, uint32_t depth)
-{
-    uint32_t next = 0;
-    for (uint32_t i = 1; i < depth; i++) {
-        uint32_t number = kv_block_take(kv);
-        struct kv_block *block = kv_block_at(kv, number);
-        block->jump = kv_jump(kv, i, next);
-        block->next = next;
-        next = number;
+    uint32_t number = (uint32_t)((struct kv_block *)item - kv->block);
+    for (uint32_t i = 1; i < depth; i++) { /* for now, `next` leads backwards */
+        const uint32_t taken = kv_block_take(kv);
+        kv_block_at(kv, taken)->next = number;
+        number = taken;
     }
-    item->jump = kv_jump(kv, depth, next);
-    item->next = next;
+    /* The terms of the depth so far, the smallest last, each with the block behind it. Two equal
+     * terms and one more block are the next larger term. */
+    struct {
+        uint32_t blocks, behind;
+    } term[KV_TERMS_MAX];
+    uint32_t terms = 0, next = 0;
+    for (uint32_t i = 0; i < depth; i++) {
+        if (terms >= 2 && term[terms - 1].blocks == term[terms - 2].blocks) {
+            terms--;
+            term[terms - 1].blocks += term[terms].blocks + 1;
+        } else {
+            term[terms].blocks = 1;
+            term[terms++].behind = next;
+        }
+        struct kv_block *block = kv_block_at(kv, number);
+        const uint32_t before = block->next;
+        block->next = next;
+        block->jump = term[terms - 1].behind;
+        next = number;
+        number = before;
+    }
 }
 
+/* Gives back a whole chain, in O(log n). `first` may be 0. */
 static void kv_chain_free(struct kv_store *kv, uint32_t first)
 {
-    while (first != 0)
-        first = kv_chain_shorten(kv, first);
+    if (first == 0)
+        return;
+    struct kv_block *last = kv_block_at(kv, first);
+    while (last->next != 0)
+        last = kv_block_at(kv, last->jump != 0 ? last->jump : last->next);
+    last->next = kv->blocks.unused;
+    kv->blocks.unused = first;
+}
+
+/* Starts loading the block that lies so many blocks further on in memory. It need not exist. */
+static inline void kv_block_ahead(const struct kv_block *block, size_t blocks)
+{
+    const uintptr_t at = (uintptr_t)block + blocks * KV_BLOCK_BYTES;
+    __builtin_prefetch((const void *)at, 1);
+    __builtin_prefetch((const void *)(at + 64), 1);
+}
+
+/* Starts loading the first blocks for so many bytes, from block `number` on. */
+static inline void kv_chain_ahead(const struct kv_store *kv, uint32_t number, uint32_t bytes)
+{
+    const struct kv_block *block = kv_block_at(kv, number);
+    for (size_t i = 0; i < KV_AHEAD_BLOCKS && i * KV_BLOCK_PAYLOAD < bytes; i++)
+        kv_block_ahead(block, i);
+}
+
+void kv_item_ahead(const struct kv_store *kv, const struct kv_item *item)
+{
+    kv_chain_ahead(
+        kv, item->next, kv_item_key_bytes(item) + item->value_bytes - kv_item_payload(item));
+    __asm__ volatile(""); /* gcc drops the call of a function that only prefetches */
 }
 
 /* ---- bytes ---- */
@@ -100,15 +142,9 @@ static struct kv_cursor kv_cursor_first(struct kv_item *item, uint32_t from)
         .at = item->bytes + from, .left = kv_item_payload(item) - from, .next = item->next};
 }
 
-static void kv_cursor_next(const struct kv_store *kv, struct kv_cursor *cursor)
-{
-    struct kv_block *block = kv_block_at(kv, cursor->next);
-    *cursor = (struct kv_cursor){.at = block->bytes, .left = KV_BLOCK_PAYLOAD, .next = block->next};
-    __builtin_prefetch(kv_block_at(kv, block->next));
-}
-
 /* The cursor of byte `from`, which the item has. */
-static struct kv_cursor kv_item_seek(const struct kv_store *kv, struct kv_item *item, uint32_t from)
+static inline struct kv_cursor kv_item_seek(
+    const struct kv_store *kv, struct kv_item *item, uint32_t from)
 {
     const uint32_t first = kv_item_payload(item);
     if (TORC_LIKELY(from < first))
@@ -127,118 +163,58 @@ static struct kv_cursor kv_item_seek(const struct kv_store *kv, struct kv_item *
         .at = block->bytes + within, .left = KV_BLOCK_PAYLOAD - within, .next = block->next};
 }
 
-/* The next piece of at most `bytes` within one block, stepped over; its length in *piece. */
-static uint8_t *kv_cursor_piece(
-    const struct kv_store *kv, struct kv_cursor *cursor, uint32_t bytes, uint32_t *piece)
+enum kv_direction { KV_INTO_ITEM, KV_OUT_OF_ITEM };
+
+static inline __attribute__((always_inline)) void kv_move_piece(
+    uint8_t *inside, uint8_t *outside, uint32_t bytes, enum kv_direction direction)
 {
-    if (cursor->left == 0)
-        kv_cursor_next(kv, cursor);
-    uint8_t *at = cursor->at;
-    *piece = bytes < cursor->left ? bytes : cursor->left;
-    cursor->at += *piece;
-    cursor->left -= *piece;
-    return at;
+    if (direction == KV_INTO_ITEM)
+        wire_copy_short(inside, outside, bytes);
+    else
+        wire_copy_short(outside, inside, bytes);
 }
 
-static void kv_cursor_write(
-    const struct kv_store *kv, struct kv_cursor *cursor, const uint8_t *from, uint32_t bytes)
+/* Copies bytes of key and value as one, from byte `first` on. The item is that long. */
+static inline __attribute__((always_inline)) void kv_item_move(const struct kv_store *kv,
+    struct kv_item *item, uint32_t first, uint8_t *outside, uint32_t bytes,
+    enum kv_direction direction)
 {
-    while (bytes != 0) {
-        uint32_t piece;
-        uint8_t *at = kv_cursor_piece(kv, cursor, bytes, &piece);
-        memcpy(at, from, piece);
-        from += piece;
-        bytes -= piece;
+    if (bytes == 0) /* from behind its end: there is no such block */
+        return;
+    const struct kv_cursor cursor = kv_item_seek(kv, item, first);
+    if (bytes <= cursor.left) {
+        kv_move_piece(cursor.at, outside, bytes, direction);
+        return;
     }
+    bytes -= cursor.left;
+    if (direction == KV_OUT_OF_ITEM) /* before a write, kv_blocks_ahead has done so */
+        kv_chain_ahead(kv, cursor.next, bytes);
+    kv_move_piece(cursor.at, outside, cursor.left, direction);
+    outside += cursor.left;
+    struct kv_block *const blocks = kv->block;
+    struct kv_block *block = &blocks[cursor.next];
+    for (; bytes > KV_BLOCK_PAYLOAD; bytes -= KV_BLOCK_PAYLOAD, outside += KV_BLOCK_PAYLOAD) {
+        struct kv_block *next = &blocks[block->next];
+        if (bytes > KV_AHEAD_BLOCKS * KV_BLOCK_PAYLOAD)
+            kv_block_ahead(block, KV_AHEAD_BLOCKS);
+        kv_move_piece(block->bytes, outside, KV_BLOCK_PAYLOAD, direction);
+        block = next;
+    }
+    kv_move_piece(block->bytes, outside, bytes, direction);
 }
 
 /* ---- items ---- */
 
-bool kv_item_is_long(const struct kv_store *kv, const struct kv_item *item, const uint8_t *key)
+__attribute__((noinline)) void kv_item_fill(const struct kv_store *kv, struct kv_item *item,
+    uint32_t first, const uint8_t *from, uint32_t bytes)
 {
-    struct kv_cursor cursor = kv_cursor_first((struct kv_item *)item, 0);
-    uint32_t bytes = kv_item_key_bytes(item);
-    while (bytes != 0) {
-        uint32_t piece;
-        const uint8_t *at = kv_cursor_piece(kv, &cursor, bytes, &piece);
-        if (memcmp(at, key, piece) != 0)
-            return false;
-        key += piece;
-        bytes -= piece;
-    }
-    return true;
+    kv_item_move(kv, item, first, (uint8_t *)(uintptr_t)from, bytes, KV_INTO_ITEM);
 }
 
-/* Lengths and expiry as the command says them. */
-static void kv_item_head(struct kv_item *item, const struct torc_command *command)
+void kv_item_copy(const struct kv_store *kv, const struct kv_item *item, uint32_t first,
+    uint8_t *out, uint32_t bytes)
 {
-    item->version = command->sequence;
-    item->value_bytes = command->value_bytes;
-    item->key_bytes = command->key_bytes;
-    if (TORC_LIKELY((command->flags & TORC_COMMAND_EXPIRES) == 0))
-        return;
-    item->key_bytes |= KV_EXPIRES;
-    memcpy(item->bytes + KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES, &command->expiry_ms,
-        sizeof command->expiry_ms);
-}
-
-uint32_t kv_item_begin(struct kv_store *kv, const struct torc_command *command)
-{
-    uint32_t number = kv_block_take(kv);
-    struct kv_item *item = kv_item_at(kv, number);
-    kv_item_head(item, command);
-    item->bucket = command->bucket;
-    kv_chain_make(kv, item, kv_item_blocks(item));
-    struct kv_cursor cursor = kv_cursor_first(item, 0);
-    kv_cursor_write(kv, &cursor, command->key, command->key_bytes);
-    return number;
-}
-
-uint32_t kv_item_create(struct kv_store *kv, const struct torc_command *command)
-{
-    uint32_t number = kv_item_begin(kv, command);
-    kv_item_fill(
-        kv, kv_item_at(kv, number), command->key_bytes, command->value, command->value_bytes);
-    return number;
-}
-
-void kv_item_fill(const struct kv_store *kv, struct kv_item *item, uint32_t first,
-    const uint8_t *from, uint32_t bytes)
-{
-    if (bytes == 0) /* from behind its end: there is no such block */
-        return;
-    struct kv_cursor cursor = kv_item_seek(kv, item, first);
-    kv_cursor_write(kv, &cursor, from, bytes);
-}
-
-void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
-{
-    uint32_t before = kv_item_blocks(item);
-    const bool expired = kv_item_expires(item);
-    uint32_t keeps_bytes = MUTANT(kv_keeps_tail) ? item->value_bytes : 0;
-    kv_item_head(item, command);
-    if (keeps_bytes > item->value_bytes && kv_item_blocks(item) == before)
-        item->value_bytes = keeps_bytes;
-    if (TORC_LIKELY(kv_item_blocks(item) == before && kv_item_expires(item) == expired)) {
-        /* The key and the blocks stay. */
-        const uint32_t key_bytes = kv_item_key_bytes(item);
-        if (TORC_LIKELY(key_bytes + command->value_bytes <= kv_item_payload(item)))
-            memcpy(item->bytes + key_bytes, command->value, command->value_bytes);
-        else
-            kv_item_fill(kv, item, key_bytes, command->value, command->value_bytes);
-        return;
-    }
-    kv_chain_free(kv, item->next);
-    kv_chain_make(kv, item, kv_item_blocks(item));
-    struct kv_cursor cursor = kv_cursor_first(item, 0);
-    kv_cursor_write(kv, &cursor, command->key, command->key_bytes);
-    kv_cursor_write(kv, &cursor, command->value, command->value_bytes);
-}
-
-void kv_item_destroy(struct kv_store *kv, uint32_t number)
-{
-    kv_chain_free(kv, kv_item_at(kv, number)->next);
-    kv_chain_shorten(kv, number);
+    kv_item_move(kv, (struct kv_item *)item, first, out, bytes, KV_OUT_OF_ITEM);
 }
 
 void kv_item_read(const struct kv_store *kv, const struct kv_item *item, uint32_t from,
@@ -247,21 +223,57 @@ void kv_item_read(const struct kv_store *kv, const struct kv_item *item, uint32_
     kv_item_copy(kv, item, kv_item_key_bytes(item) + from, out, bytes);
 }
 
-void kv_item_copy(const struct kv_store *kv, const struct kv_item *item, uint32_t first,
-    uint8_t *out, uint32_t bytes)
+__attribute__((noinline)) bool kv_item_is_long(
+    const struct kv_store *kv, const struct kv_item *item, const uint8_t *key)
 {
-    if (TORC_LIKELY(first + bytes <= kv_item_payload(item))) {
-        memcpy(out, item->bytes + first, bytes);
-        return;
+    uint8_t own[TORC_KEY_BYTES_MAX];
+    kv_item_copy(kv, item, 0, own, kv_item_key_bytes(item));
+    return memcmp(own, key, kv_item_key_bytes(item)) == 0;
+}
+
+/* Gives a first block the lengths, the expiry, the further blocks and the key of a command. */
+static inline void kv_item_shape(
+    struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
+{
+    item->version = command->sequence;
+    item->value_bytes = command->value_bytes;
+    item->key_bytes = kv_command_key_bytes(command);
+    item->bucket = command->bucket;
+    item->next = item->jump = 0;
+    if (kv_command_expires(command))
+        memcpy(item->bytes + KV_SHORT_KEY, &command->expiry_ms, sizeof command->expiry_ms);
+    if (kv_command_bytes(command) > KV_ITEM_PAYLOAD)
+        kv_chain_make(kv, item, kv_command_blocks(command));
+    if (TORC_LIKELY(command->key_bytes <= KV_SHORT_KEY))
+        wire_copy_short(item->bytes, command->key, command->key_bytes);
+    else
+        kv_item_fill(kv, item, 0, command->key, command->key_bytes);
+}
+
+uint32_t kv_item_begin(struct kv_store *kv, const struct torc_command *command)
+{
+    const uint32_t number = kv_block_take(kv);
+    kv_item_shape(kv, kv_item_at(kv, number), command);
+    return number;
+}
+
+uint32_t kv_item_create(struct kv_store *kv, const struct torc_command *command)
+{
+    const uint32_t number = kv_item_begin(kv, command);
+    kv_item_overwrite(kv, kv_item_at(kv, number), command);
+    return number;
+}
+
+void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
+{
+    if (!kv_item_fits(item, command)) {
+        kv_chain_free(kv, item->next);
+        kv_item_shape(kv, item, command);
     }
-    if (bytes == 0) /* from behind its end: there is no such block */
-        return;
-    struct kv_cursor cursor = kv_item_seek(kv, (struct kv_item *)item, first);
-    while (bytes != 0) {
-        uint32_t piece;
-        const uint8_t *at = kv_cursor_piece(kv, &cursor, bytes, &piece);
-        memcpy(out, at, piece);
-        out += piece;
-        bytes -= piece;
-    }
+    kv_item_overwrite(kv, item, command);
+}
+
+void kv_item_destroy(struct kv_store *kv, uint32_t number)
+{
+    kv_chain_free(kv, number);
 }

@@ -59,7 +59,7 @@ static void kv_segments_give(struct kv_store *kv, uint32_t vnode, uint32_t count
     }
 }
 
-void kv_segments_grow(struct kv_store *kv, uint32_t vnode)
+__attribute__((noinline)) void kv_segments_grow(struct kv_store *kv, uint32_t vnode)
 {
     struct kv_segments *segments = &kv->segments[vnode];
     const uint32_t count = segments->count;

@@ -49,8 +49,9 @@ struct kv_item {
     uint8_t bytes[104]; /* with KV_EXPIRES, the last 8 hold the expiry instead */
 } __attribute__((aligned(128)));
 static_assert(sizeof(struct kv_item) == KV_BLOCK_BYTES, "item");
-#define KV_ITEM_PAYLOAD 104u
+#define KV_ITEM_PAYLOAD KV_SMALL_BYTES
 #define KV_EXPIRY_BYTES 8u
+#define KV_SHORT_KEY    (KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES) /* always lies in the first block */
 static_assert(TORC_KEY_BYTES_MAX < KV_EXPIRES, "the length of a key leaves the bit alone");
 
 /*
@@ -173,11 +174,13 @@ struct kv_store {
     /* The vnode that was restored last, and the blocks that were left for it. */
     const struct kv_vnode *restored;
     uint64_t restore_free;
-    uint32_t special;   /* counts vnodes that are frozen, borrow segments, or have keys that expire;
-                           while it is 0, commands skip these cases */
-    uint32_t *expiring; /* per vnode: items with an expiry */
-    struct kv_due *due; /* per home bucket, of all segments */
-    uint32_t *due_first;            /* per segment: homes; the tournament of kv_due.c */
+    uint32_t special;         /* counts vnodes that are frozen or borrow segments; while it is 0,
+                                 commands skip these cases */
+    uint32_t expiring_vnodes; /* that have items with an expiry */
+    uint32_t *expiring;       /* per vnode: items with an expiry */
+    uint64_t *due_floor;      /* per vnode: no item expires earlier */
+    struct kv_due *due;       /* per home bucket, of all segments */
+    uint32_t *due_first;      /* per segment: homes; the tournament of kv_due.c */
     struct kv_evictions *evictions; /* per vnode */
     uint8_t *value;                 /* buffer for one value, for kv_expire */
     struct kv_pool blocks;
@@ -251,28 +254,25 @@ static inline uint32_t kv_item_blocks(const struct kv_item *item)
         KV_ITEM_PAYLOAD - kv_item_payload(item) + kv_item_key_bytes(item) + item->value_bytes);
 }
 
-/* Blocks of the item that a command writes. */
+static inline bool kv_command_expires(const struct torc_command *command)
+{
+    return (command->flags & TORC_COMMAND_EXPIRES) != 0;
+}
+
+/* Bytes of expiry, key and value of the item that a command writes, and its blocks. */
+static inline uint32_t kv_command_bytes(const struct torc_command *command)
+{
+    const uint32_t expiry = kv_command_expires(command) ? KV_EXPIRY_BYTES : 0;
+    return expiry + command->key_bytes + command->value_bytes;
+}
+
 static inline uint32_t kv_command_blocks(const struct torc_command *command)
 {
-    const uint32_t expiry = (command->flags & TORC_COMMAND_EXPIRES) != 0 ? KV_EXPIRY_BYTES : 0;
-    return kv_blocks_of(expiry + command->key_bytes + command->value_bytes);
+    return kv_blocks_of(kv_command_bytes(command));
 }
 
 /* Has the item this key, which is longer than a first block? */
 bool kv_item_is_long(const struct kv_store *kv, const struct kv_item *item, const uint8_t *key);
-
-/* Has the item this key? */
-static inline bool kv_item_is(
-    const struct kv_store *kv, const struct kv_item *item, const uint8_t *key, uint32_t key_bytes)
-{
-    if (item->key_bytes != key_bytes && item->key_bytes != (key_bytes | KV_EXPIRES))
-        return false;
-    if (TORC_UNLIKELY(key_bytes > KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES))
-        return kv_item_is_long(kv, item, key);
-    if (key_bytes == sizeof(uint64_t)) /* the most common length, without a call */
-        return memcmp(item->bytes, key, sizeof(uint64_t)) == 0;
-    return memcmp(item->bytes, key, key_bytes) == 0;
-}
 
 /* A new item with a key and value, and its number. The caller has counted its blocks. */
 uint32_t kv_item_create(struct kv_store *kv, const struct torc_command *command);
@@ -281,6 +281,8 @@ uint32_t kv_item_begin(struct kv_store *kv, const struct torc_command *command);
 /* Fills in bytes of key and value as one, from byte `first` on: the item is that long. */
 void kv_item_fill(const struct kv_store *kv, struct kv_item *item, uint32_t first,
     const uint8_t *from, uint32_t bytes);
+/* Starts loading the blocks that follow an item's first one. */
+void kv_item_ahead(const struct kv_store *kv, const struct kv_item *item);
 /* Gives an item the command's value and number. The caller has counted its blocks. */
 void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command);
 void kv_item_destroy(struct kv_store *kv, uint32_t number);

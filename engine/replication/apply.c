@@ -5,62 +5,102 @@
  * Entries of many vnodes are collected: from the log or, at a tail, from the packets in which they
  * came. Then their sessions and keys are loaded together, and the entries are applied one by one.
  */
+#include "engine/replication/apply.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/session/session_table.h"
-#include "engine/replication/tail.h"
 
 /* ---- entries that were collected ---- */
 
+/* The common case is compiled once for each of these, so that none pays for the others. */
+enum apply_kind {
+    APPLY_SMALL,    /* no flags, and one block */
+    APPLY_PLAIN,    /* no flags */
+    APPLY_EXPIRING, /* an expiry, and no other flag */
+};
+
 /*
- * Applies the common case: the next request of its session, whose value the store can write into
- * `item`. False: nothing happened.
+ * Applies the common case to entry `i`: the next request of its session, whose value the store can
+ * write into the item that was found ahead. No key is due. False: nothing happened.
  */
-static inline __attribute__((always_inline)) bool apply_in_place(struct vnode_set *set,
-    struct chain *chain, const struct wire_entry *entry, struct session *home, struct kv_item *item)
+static inline __attribute__((always_inline)) bool apply_in_place(
+    struct vnode_set *set, size_t i, enum apply_kind kind)
 {
+    struct chain *chain = set->burst.of[i];
+    const struct wire_entry *entry = set->burst.entry[i];
     const struct wire_request *request = &entry->request;
-    struct session_table *sessions = set->sessions;
-    struct session *session = session_find_from(sessions, chain->vnode, home, &request->session);
+    struct session *session =
+        session_find_from(set->sessions, chain->vnode, set->burst.home[i], &request->session);
     if (TORC_UNLIKELY(session == NULL || !session_is_next(session, request)))
         return false;
-    const struct torc_command command =
+    struct torc_command command =
         vnode_command(request, entry->hash, entry->sequence + chain->ahead, wire_entry_time(entry));
-    struct torc_answer answer;
-    if (TORC_UNLIKELY(!kv_put_at(item, &command, &answer)))
+    if (TORC_UNLIKELY(command.flags != (kind == APPLY_EXPIRING ? WIRE_EXPIRES : 0)) ||
+        (kind == APPLY_SMALL &&
+            TORC_UNLIKELY(command.key_bytes + command.value_bytes > KV_SMALL_BYTES)))
         return false;
+    if (kind == APPLY_EXPIRING) {
+        vnode_command_time(set, chain->vnode, &command);
+        vnode_command_expiry(request, &command);
+    }
+    struct torc_answer answer;
+    if (TORC_UNLIKELY(
+            !kv_put_at(set->services.store, chain->vnode, set->burst.item[i], &command, &answer)))
+        return false;
+    if (kind == APPLY_EXPIRING)
+        vnode_command_due(set, chain->vnode, &command);
     chain->time_ms = wire_entry_time(entry);
-    session_applied_next(sessions, chain->vnode, session, request, &answer);
+    session_applied_next(set->sessions, chain->vnode, session, request, &answer);
     tail_answer(set, chain, entry, &request->session, &answer);
     return true;
 }
 
-/* Returns how many of the first entries it has applied. */
-static __attribute__((noinline)) size_t apply_all_in_place(struct vnode_set *set, size_t count)
+/* True if entry `i` may have to free expired keys, which the common case does not. */
+static inline bool apply_is_due(const struct vnode_set *set, size_t i)
 {
-    const struct vnode_burst *burst = &set->burst;
+    const uint32_t vnode = set->burst.key[i].vnode;
+    const uint64_t time_ms = vnode_log_time(set, vnode, wire_entry_time(set->burst.entry[i]));
+    return TORC_UNLIKELY(kv_may_be_due(set->services.store, vnode, time_ms)) &&
+           !MUTANT(expiring_put_in_place);
+}
+
+/* Applies the first entries while they are small puts, and returns their number. */
+static __attribute__((noinline)) size_t apply_small(struct vnode_set *set, size_t count)
+{
+    const struct kv_store *store = set->services.store;
+    if (store == NULL)
+        return 0;
+    if (kv_has_expiries(store)) {
+        if (set->burst.entry[0]->request.flags != 0)
+            return 0;
+        for (size_t i = 0; i < count; i++)
+            if (apply_is_due(set, i))
+                count = i;
+    }
     size_t i = 0;
-    while (i < count &&
-           apply_in_place(set, burst->of[i], burst->entry[i], burst->home[i], burst->item[i]))
+    while (i < count && apply_in_place(set, i, APPLY_SMALL))
         i++;
     return i;
 }
 
 /* Applies the entries from `first` on. An entry that is not applied in place may move the items of
  * its vnode, so those that were found ahead are void for that vnode, but not for others. */
-static __attribute__((noinline)) void apply_mixed(struct vnode_set *set, size_t first, size_t count)
+static __attribute__((noinline, flatten)) void apply_mixed(
+    struct vnode_set *set, size_t first, size_t count)
 {
     const struct vnode_burst *burst = &set->burst;
     uint64_t moved = 0; /* bit (vnode % 64) */
+    kv_blocks_ahead(set->services.store, burst->item + first, count - first);
     for (size_t i = first; i < count; i++) {
-        struct chain *chain = burst->of[i];
-        const uint64_t bit = UINT64_C(1) << chain->vnode % 64;
-        if (burst->item[i] != NULL && ((moved & bit) == 0 || MUTANT(moved_put_in_place)) &&
-            apply_in_place(set, chain, burst->entry[i], burst->home[i], burst->item[i]))
+        const bool is_moved = (moved >> burst->key[i].vnode % 64 & 1) != 0;
+        if (burst->item[i] != NULL && (!is_moved || MUTANT(moved_put_in_place)) &&
+            !apply_is_due(set, i) &&
+            (burst->entry[i]->request.flags == 0 ? apply_in_place(set, i, APPLY_PLAIN)
+                                                 : apply_in_place(set, i, APPLY_EXPIRING)))
             continue;
-        moved |= bit;
-        vnode_apply_alone(set, chain, burst->entry[i]);
+        moved |= UINT64_C(1) << burst->key[i].vnode % 64;
+        vnode_apply_alone(set, burst->of[i], burst->entry[i]);
     }
 }
 
@@ -69,13 +109,14 @@ __attribute__((noinline)) void vnode_apply_burst(struct vnode_set *set)
     struct vnode_burst *burst = &set->burst;
     const size_t count = burst->entries;
     const struct session_places places = session_places_of(set->sessions);
+#pragma GCC unroll 2
     for (size_t i = 0; i < count; i++) {
         burst->home[i] =
-            session_at_home(places, burst->of[i]->vnode, &burst->entry[i]->request.session);
+            session_at_home(places, burst->key[i].vnode, &burst->entry[i]->request.session);
         __builtin_prefetch(burst->home[i], 1);
     }
     services_keys_ahead(&set->services, burst->key, count, burst->item);
-    const size_t done = apply_all_in_place(set, count);
+    const size_t done = apply_small(set, count);
     if (done < count)
         apply_mixed(set, done, count);
     COUNT_ADD(set->counters->entries_applied, count);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Applies any entry, also those that the common path (apply.c) leaves alone: entries of the engine
- * itself, requests that were answered before, and writes that change the service's index.
+ * itself, requests that were answered before, and writes that change the service's index or
+ * the blocks of a key.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/replication/tail.h"
+#include "engine/replication/apply.h"
 #include "engine/wire/operations.h"
 
 _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
@@ -13,22 +14,6 @@ _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
                    TORC_COMMAND_KEEPS_EXPIRY == (int)WIRE_KEEPS_EXPIRY &&
                    TORC_COMMAND_RESTORES == (int)WIRE_RESTORES,
     "services get them as they are on the wire");
-
-/* Completes the command of a request with flags, and notes when its key expires. */
-static void vnode_command_flags(struct vnode_set *set, uint32_t vnode,
-    const struct wire_entry *entry, struct torc_command *command)
-{
-    const struct wire_request *request = &entry->request;
-    command->key = wire_request_key(request);
-    command->value = wire_request_value(request);
-    command->value_bytes = wire_request_value_bytes(request);
-    if ((request->flags & WIRE_RESTORES) != 0)
-        vnode_restores(set, vnode, entry, command);
-    if ((request->flags & WIRE_EXPIRES) == 0)
-        return;
-    command->expiry_ms = wire_request_expiry(request, command->time_ms, command->day_ahead_ms);
-    vnode_due_at(set, vnode_cluster_time(set, vnode, command->expiry_ms));
-}
 
 __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const struct chain *chain,
     const struct wire_entry *entry, const struct wire_session *session,
@@ -68,8 +53,12 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
     struct torc_command command =
         vnode_command(request, entry->hash, entry->sequence + chain->ahead, chain->time_ms);
     vnode_command_time(set, vnode, &command);
-    if (TORC_UNLIKELY(request->flags != 0))
-        vnode_command_flags(set, vnode, entry, &command);
+    if (TORC_UNLIKELY((request->flags & WIRE_RESTORES) != 0))
+        vnode_restores(set, vnode, entry, &command);
+    if ((request->flags & WIRE_EXPIRES) != 0) {
+        vnode_command_expiry(request, &command);
+        vnode_command_due(set, vnode, &command);
+    }
     if (MUTANT(deletes_at_tail_only) && !chain_is_tail(chain) &&
         command.operation == WIRE_OP_DELETE)
         command.operation = WIRE_OP_NOOP;

@@ -16,13 +16,22 @@ static inline bool head_service_accepts(
            head_accepts(set, vnode, request) == TORC_STATUS_OK;
 }
 
-static inline bool head_write(
-    struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client)
+/* The common case is compiled once for each. */
+enum head_kind { HEAD_PLAIN, HEAD_EXPIRING };
+
+static inline __attribute__((always_inline)) bool head_write(struct vnode_set *set,
+    const struct wire_frame *frame, const struct vnode_client *client, enum head_kind kind)
 {
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
-    if (TORC_UNLIKELY(!wire_request_is_usual(request) || set->writes_are_unusual != 0))
+    const bool is_of_kind = kind == HEAD_PLAIN
+                                ? wire_request_is_usual(request)
+                                : request->bucket == 0 && (request->flags & WIRE_EXPIRES) != 0 &&
+                                      head_knows_flags(set, request);
+    if (TORC_UNLIKELY(!is_of_kind || set->writes_are_unusual != 0))
         return false;
-    const uint64_t hash = ring_hash_quick(wire_usual_key(request), request->key_bytes);
+    const uint64_t hash =
+        ring_hash_quick(kind == HEAD_PLAIN ? wire_usual_key(request) : wire_request_key(request),
+            request->key_bytes);
 
     /* Is this the head of the key's chain, in the client's epoch (rules 1 and 3)? */
     const uint32_t partition = vnode_frame_word(frame);
@@ -42,19 +51,28 @@ static inline bool head_write(
     /* Can it be executed and stored, and is it new (rule 11)? */
     if (TORC_UNLIKELY(
             !head_service_accepts(set, vnode, request) ||
+            (kind == HEAD_EXPIRING && vnode_time_refusal(set, vnode, request) != TORC_STATUS_OK) ||
             !chain_log_accepts(&set->chains, chain, head_entry_bytes(request)) ||
             !session_take(set->sessions, vnode, request, client->life, set->chains.now_ns)))
         return false;
 
-    head_create(set, chain, request, client->address, hash, position, 0);
+    head_create(set, chain, request, client->address, hash, position,
+        kind == HEAD_EXPIRING ? head_margin_ms(set, request) : 0);
     vnode_advance_soon(set, chain);
     return true;
+}
+
+static __attribute__((noinline, flatten)) void head_write_other(
+    struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client)
+{
+    if (!head_write(set, frame, client, HEAD_EXPIRING))
+        head_write_rare(set, frame, *client);
 }
 
 __attribute__((flatten)) void vnode_write(
     struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client)
 {
     COUNT(set->counters->client_requests);
-    if (TORC_UNLIKELY(!head_write(set, frame, client)))
-        head_write_rare(set, frame, *client);
+    if (TORC_UNLIKELY(!head_write(set, frame, client, HEAD_PLAIN)))
+        head_write_other(set, frame, client);
 }

@@ -68,6 +68,23 @@ static inline __attribute__((always_inline)) void head_create(struct vnode_set *
         &set->chains, chain, request, client, hash, vnode_stamp(set, chain, position), margin_ms);
 }
 
+/* The entry gets the earliest possible time, but a time to live begins at the latest. */
+static inline uint64_t head_margin_ms(
+    const struct vnode_set *set, const struct wire_request *request)
+{
+    const bool expires = (request->flags & WIRE_EXPIRES) != 0 && !MUTANT(margin_left_out);
+    return expires ? set->clock.margin_ms : 0;
+}
+
+/* True if the services can execute a write with these flags: some, but not WIRE_RESTORES. Clients
+ * add their bucket's time to live with both flags, whatever its service is. */
+static inline bool head_knows_flags(const struct vnode_set *set, const struct wire_request *request)
+{
+    const uint8_t both = WIRE_EXPIRES | WIRE_KEEPS_EXPIRY;
+    return request->flags <= both && request->operation >= WIRE_OP_PUT &&
+           (set->service->ops->due != NULL || request->flags == both);
+}
+
 /* ---- head_request.c ---- */
 
 /* head_create, and applies the entry if it is committed at once. */

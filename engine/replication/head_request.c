@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Requests that the common path (head.c) leaves alone: those with a bucket or flags, those that are
- * repeated or refused, and those of the engine itself.
+ * Requests that the common path (head.c) leaves alone: those with a bucket or rare flags, those
+ * that are repeated or refused, and those of the engine itself.
  */
 #include <string.h>
 
@@ -133,10 +133,8 @@ void head_create_rare(struct vnode_set *set, uint32_t vnode, const struct wire_r
     struct torc_addr client, uint64_t hash, uint16_t position)
 {
     TORC_ASSERT(wire_operations[request->operation].level <= set->ring->level); /* U1, U2 */
-    /* The entry gets the earliest possible time, but a time to live begins at the latest. */
-    const bool expires = (request->flags & WIRE_EXPIRES) != 0 && !MUTANT(margin_left_out);
     head_create(set, &set->chains.chain[vnode], request, client, hash, position,
-        expires ? set->clock.margin_ms : 0);
+        head_margin_ms(set, request));
     vnode_advance(set, vnode);
 }
 
@@ -214,7 +212,6 @@ static bool vnode_refused(
 static uint16_t vnode_unknown(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
-    const struct torc_service *service = set->service;
     if (!vnode_has_bucket(set->ring, vnode_class(set, vnode), request))
         return TORC_STATUS_NO_BUCKET;
     if (request->bucket != 0 && request->operation < WIRE_OP_PUT)
@@ -225,13 +222,8 @@ static uint16_t vnode_unknown(
         return TORC_STATUS_UPGRADE;
     if ((request->flags & WIRE_RESTORES) != 0)
         return vnode_restores_refusal(set, request);
-    if (request->flags != 0) {
-        /* Clients add their bucket's time to live with both flags, whatever its service is. */
-        const uint8_t both = WIRE_EXPIRES | WIRE_KEEPS_EXPIRY;
-        if (request->flags > both || request->operation < WIRE_OP_PUT ||
-            (service->ops->due == NULL && request->flags != both))
-            return TORC_STATUS_INVALID;
-    }
+    if (request->flags != 0 && !head_knows_flags(set, request))
+        return TORC_STATUS_INVALID;
     if (request->operation < WIRE_OP_PUT)
         return wire_operation_is_reserved(request->operation) ? TORC_STATUS_NO_SERVICE
                                                               : TORC_STATUS_OK;
@@ -308,7 +300,8 @@ uint32_t head_find(struct vnode_set *set, const struct wire_frame *frame,
     return vnode;
 }
 
-__attribute__((noinline)) void head_write_rare(
+/* Flattened for writes with a bucket, which all come this way. */
+__attribute__((noinline, flatten)) void head_write_rare(
     struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
 {
     vnode_apply_all(set);

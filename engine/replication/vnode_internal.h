@@ -283,6 +283,13 @@ static inline uint64_t vnode_cluster_time(
         return log_ms;
     return wire_time_moved(log_ms, -(int64_t)set->time_base[vnode].lead_ms);
 }
+/* The reverse. */
+static inline uint64_t vnode_log_time(const struct vnode_set *set, uint32_t vnode, uint64_t time_ms)
+{
+    if (TORC_LIKELY(!set->clock.has_bases) || MUTANT(due_by_cluster_time))
+        return time_ms;
+    return wire_time_moved(time_ms, (int64_t)set->time_base[vnode].lead_ms);
+}
 /* Completes the times of a command from vnode_command. */
 static inline void vnode_command_time(
     const struct vnode_set *set, uint32_t vnode, struct torc_command *command)

@@ -448,6 +448,40 @@ static void a_service_sees_the_time_of_day_and_it_never_goes_back(void **state)
     world_destroy(scene.world);
 }
 
+/* While puts follow each other closely, the head appends no TIME entry. The puts free the key. */
+static void overwrite_until_a_key_is_freed(struct scene *scene, const char *value, uint8_t flags)
+{
+    const uint64_t end_ns = put_for(scene, scene->other, 30);
+    scene->hand.flags = flags;
+    scene->hand.expiry = WIRE_EXPIRY_IN | DAY_MS;
+    while (world_now_ns(scene->world) < end_ns + 30 * MS) {
+        assert_int_equal(
+            hand_do(&scene->hand, 0, WIRE_OP_PUT, scene->key, value, 0).status, TORC_STATUS_OK);
+        world_run(scene->world, MS);
+    }
+    for (unsigned id = 1; id <= NODES; id++) {
+        const struct vnode_set *set = &world_node(scene->world, id)->worker[0]->vnodes;
+        assert_int_equal(kv_keys(set->services.store, vnode_find(set, 0, 0)), 1);
+    }
+}
+
+static void each_kind_of_put_frees_expired_keys(void **state)
+{
+    (void)state;
+    char long_value[200] = "";
+    memset(long_value, 'v', sizeof long_value - 1);
+    struct scene scene = on_disk(21);
+    overwrite_until_a_key_is_freed(&scene, "v", 0);
+    overwrite_until_a_key_is_freed(&scene, long_value, 0);
+    overwrite_until_a_key_is_freed(&scene, "v", WIRE_EXPIRES);
+    kill_all(&scene);
+    all_ahead(scene.world, -DAY_MS); /* so the log's time is ahead of the cluster's */
+    start_all(&scene);
+    durable_whole(scene.world);
+    overwrite_until_a_key_is_freed(&scene, "v", 0);
+    world_destroy(scene.world);
+}
+
 TEST_GROUP(clocks)
 {
     const struct CMUnitTest tests[] = {
@@ -466,6 +500,7 @@ TEST_GROUP(clocks)
         cmocka_unit_test(time_passes_while_all_nodes_are_down),
         cmocka_unit_test(a_key_that_ended_in_an_outage_is_never_seen),
         cmocka_unit_test(clocks_that_were_ahead_are_corrected_in_an_outage),
+        cmocka_unit_test(each_kind_of_put_frees_expired_keys),
         cmocka_unit_test(an_upgrade_repairs_a_log_that_is_ahead),
         cmocka_unit_test(a_leader_that_pauses_often_still_settles_the_time),
         cmocka_unit_test(a_service_sees_no_record_that_ended_in_an_outage),

@@ -114,7 +114,7 @@ bool vnode_sessions_replay(
            session_count(set->sessions, vnode) + opens_in_flight(set, vnode) < capacity;
 }
 
-void head_close_session(
+__attribute__((noinline)) void head_close_session(
     struct vnode_set *set, uint32_t vnode, const struct wire_request *request, uint64_t life)
 {
     if (set->chains.chain[vnode].refuses != 0 || !vnode_may_append(set, vnode) ||
@@ -169,8 +169,8 @@ static bool ensure_session_fits(struct vnode_set *set, uint32_t vnode, uint16_t 
 }
 
 /* Appends a SESSION_OPEN, unless it is a retry or no session is free. */
-void head_open_session(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
-    struct vnode_caller caller)
+__attribute__((noinline)) void head_open_session(struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, struct vnode_caller caller)
 {
     struct wire_session session;
     if (session_by_opener(set->sessions, vnode, session_opener(request), &session)) {

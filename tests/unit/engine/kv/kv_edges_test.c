@@ -296,6 +296,63 @@ static void a_long_life_leaves_nothing_behind(void **state)
     fixture_kv_free(&store);
 }
 
+/* The prefetches rely on it. The value grows and shrinks, so its blocks are freed each time. */
+static void the_blocks_of_a_value_follow_each_other_in_memory(void **state)
+{
+    (void)state;
+    struct kv_fixture store = fixture_kv(1, 1000);
+    const uint64_t key = 1, hash = fixture_hash((const uint8_t *)&key, sizeof key);
+    for (uint32_t i = 0; i < 20; i++) {
+        const uint32_t bytes = 1000 + i * 7919 % 100000;
+        EXPECT(
+            fixture_write(&store, 0, KV_PUT, &key, sizeof key, hash, bytes, 0), OK, store.sequence);
+        const uint32_t blocks = kv_blocks(sizeof key, bytes);
+        for (uint32_t number = 1; number <= blocks; number++)
+            assert_int_equal(kv_block_at(store.kv, number)->next, number < blocks ? number + 1 : 0);
+        if (i % 3 == 0)
+            EXPECT(fixture_write(&store, 0, KV_DELETE, &key, sizeof key, hash, 0, 0), OK,
+                store.sequence);
+    }
+    fixture_kv_free(&store);
+}
+
+/* Each length around the ends of the first blocks, over each other, with short and long keys. */
+static void a_put_that_keeps_its_blocks_takes_the_common_path(void **state)
+{
+    (void)state;
+    static const uint16_t key_bytes[] = {1, 7, 8, 16, 17, 41, KV_SHORT_KEY, KV_SHORT_KEY + 1};
+    uint8_t key[KV_SHORT_KEY + 1];
+    memset(key, 'k', sizeof key);
+    for (size_t k = 0; k < sizeof key_bytes / sizeof *key_bytes; k++) {
+        struct kv_fixture store = fixture_kv(1, 10);
+        struct torc_command put = {
+            .operation = KV_PUT, .key = key, .key_bytes = key_bytes[k], .value = store.value};
+        uint32_t before = 0;
+        for (uint32_t i = 0; i < 1000; i++) {
+            struct torc_answer answer;
+            put.sequence++;
+            put.value_bytes = i < 500 ? i : 999 - i;
+            fixture_value(store.value, put.sequence, put.value_bytes);
+            const uint32_t blocks = kv_blocks(put.key_bytes, put.value_bytes);
+            assert_int_equal(fixture_apply_ahead(&store, 0, &put, &answer),
+                blocks == before && (blocks == 1 || put.key_bytes <= KV_SHORT_KEY));
+            before = blocks;
+            answer = fixture_get(&store, 0, key, put.key_bytes, 0, 0, 1000);
+            assert_true(answer.version == put.sequence && answer.total == put.value_bytes);
+            fixture_check_out(&store, put.sequence, 0, put.value_bytes);
+        }
+        for (uint32_t at = 0; at < put.key_bytes; at++) { /* other keys with the same hash */
+            struct torc_answer answer;
+            key[at] = 'x';
+            assert_int_equal(
+                fixture_get(&store, 0, key, put.key_bytes, 0, 0, 10).status, TORC_STATUS_NOT_FOUND);
+            assert_false(kv_put_at(store.kv, 0, kv_item_at(store.kv, 1), &put, &answer));
+            key[at] = 'k';
+        }
+        fixture_kv_free(&store);
+    }
+}
+
 /* 100 million of them fit 15 GB. */
 static void a_small_key_takes_at_most_150_bytes(void **state)
 {
@@ -323,6 +380,8 @@ TEST_GROUP(kv_edges)
         cmocka_unit_test(any_part_of_a_value_is_few_steps_away),
         cmocka_unit_test(what_is_outside_the_limits_is_invalid),
         cmocka_unit_test(a_long_life_leaves_nothing_behind),
+        cmocka_unit_test(the_blocks_of_a_value_follow_each_other_in_memory),
+        cmocka_unit_test(a_put_that_keeps_its_blocks_takes_the_common_path),
         cmocka_unit_test(a_small_key_takes_at_most_150_bytes),
     };
     return GROUP_RUN(tests);

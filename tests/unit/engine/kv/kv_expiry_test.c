@@ -3,7 +3,8 @@
  * Keys that end, against a list that is searched from end to end. Two stores with the same quota
  * but different indexes get the same commands: after each they hold the same, ended keys included
  * whose memory is not free yet, or members would refuse different writes as FULL. Now and then one
- * of them is replaced by one that was restored from the other's snapshot.
+ * of them is replaced by one that was restored from the other's snapshot. The second one takes the
+ * common path where it can.
  */
 #include "engine/base/prng.h"
 #include "engine/kv/kv_store.h"
@@ -25,6 +26,7 @@ struct model {
     struct prng prng;
     uint64_t time_ms, sequence;
     uint32_t ended, full, restored;
+    uint32_t in_place[2]; /* puts of the second store without and with an expiry */
 };
 
 static uint64_t hash_of(uint16_t bucket, const void *key, size_t bytes)
@@ -240,7 +242,10 @@ static void step(struct model *model)
         struct torc_answer answer;
         given.value = store->value;
         fixture_value(store->value, command.sequence, command.value_bytes);
-        store->service->ops->apply(store->service, 0, &given, &answer);
+        if (i == 0)
+            store->service->ops->apply(store->service, 0, &given, &answer);
+        else if (fixture_apply_ahead(store, 0, &given, &answer))
+            model->in_place[given.flags]++;
         assert_int_equal(answer.status, wanted);
         assert_int_equal(kv_blocks_used(store->kv, 0), list_used(model));
         assert_true(store->service->ops->due(store->service, 0) == due_of(model));
@@ -270,12 +275,14 @@ static void all_members_end_the_same_keys_at_the_same_entries(void **state)
                 restore(model, prng_below(&model->prng, STORES));
         }
         assert_true(model->ended > 1000 && model->full > 100 && model->restored > 30);
+        assert_true(model->in_place[0] > 100 && model->in_place[1] > 100);
         for (unsigned i = 0; i < STORES; i++) {
             const struct torc_service_ops *ops = model->store[i].service->ops;
             while (!ops->clear(model->store[i].service, 0, 50))
                 ;
             assert_true(ops->due(model->store[i].service, 0) == 0);
             assert_int_equal(model->store[i].kv->special, 0);
+            assert_false(kv_has_expiries(model->store[i].kv));
             fixture_kv_free(&model->store[i]);
         }
         free(model);

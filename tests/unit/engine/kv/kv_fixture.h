@@ -68,6 +68,21 @@ static inline void fixture_value(uint8_t *value, uint64_t sequence, uint32_t byt
             bytes - at < 256 ? bytes - at : 256);
 }
 
+/* Applies a command as a burst does. True if the common path took it. */
+static inline bool fixture_apply_ahead(struct kv_fixture *fixture, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    struct kv_store *kv = fixture->kv;
+    struct kv_item *item;
+    kv_keys_ahead(kv, &(struct torc_ahead){.hash = command->hash, .vnode = vnode}, 1, &item);
+    kv_blocks_ahead(kv, &item, 1);
+    const bool is_due = kv_has_expiries(kv) && kv_may_be_due(kv, vnode, command->time_ms);
+    if (!is_due && kv_put_at(kv, vnode, item, command, answer))
+        return true;
+    fixture->service->ops->apply(fixture->service, vnode, command, answer);
+    return false;
+}
+
 /* A write with the next number. */
 static inline struct torc_answer fixture_write(struct kv_fixture *fixture, uint32_t vnode,
     uint16_t operation, const void *key, uint32_t key_bytes, uint64_t hash, uint32_t value_bytes,
@@ -85,6 +100,10 @@ static inline struct torc_answer fixture_write(struct kv_fixture *fixture, uint3
         .argument = argument,
         .sequence = ++fixture->sequence};
     fixture_value(fixture->value, command.sequence, value_bytes);
+    if (command.sequence % 2 == 0) {
+        fixture_apply_ahead(fixture, vnode, &command, &answer);
+        return answer;
+    }
     const struct torc_ahead ahead = {.hash = hash, .vnode = vnode};
     fixture->service->ops->prefetch(fixture->service, &ahead, 1);
     fixture->service->ops->apply(fixture->service, vnode, &command, &answer);

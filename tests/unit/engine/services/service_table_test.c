@@ -83,7 +83,7 @@ static unsigned puts_in_place(void)
     services_keys_ahead(&services, key, VNODES, item);
     for (uint32_t i = 0; i < VNODES; i++) {
         const struct torc_command put = put_of("key");
-        in_place |= (unsigned)kv_put_at(item[i], &put, &answer) << i;
+        in_place |= (unsigned)kv_put_at(services.store, i, item[i], &put, &answer) << i;
     }
     return in_place;
 }
@@ -119,14 +119,19 @@ static void a_snapshot_costs_only_its_vnode_the_put_in_place(void **state)
     assert_int_equal(puts_in_place(), 0xd);
 }
 
-static void an_expiry_costs_only_its_vnode_the_put_in_place(void **state)
+static void an_expiry_concerns_only_its_vnode_and_only_from_its_time_on(void **state)
 {
     (void)state;
     struct torc_command put = put_of("other");
     put.flags = TORC_COMMAND_EXPIRES;
     put.expiry_ms = 1000;
+    assert_false(kv_has_expiries(services.store));
     apply(3, put);
-    assert_int_equal(puts_in_place(), 0x7);
+    assert_true(kv_has_expiries(services.store));
+    assert_int_equal(puts_in_place(), 0xf);
+    assert_false(kv_may_be_due(services.store, 3, 999));
+    assert_true(kv_may_be_due(services.store, 3, 1000));
+    assert_false(kv_may_be_due(services.store, 2, 1000));
 }
 
 #define WITH_SERVICES(test) cmocka_unit_test_setup_teardown(test, create, destroy)
@@ -137,7 +142,7 @@ TEST_GROUP(service_table)
         WITH_SERVICES(services_are_found_by_name),
         WITH_SERVICES(a_service_costs_only_its_vnodes_the_put_in_place),
         WITH_SERVICES(a_snapshot_costs_only_its_vnode_the_put_in_place),
-        WITH_SERVICES(an_expiry_costs_only_its_vnode_the_put_in_place),
+        WITH_SERVICES(an_expiry_concerns_only_its_vnode_and_only_from_its_time_on),
     };
     return GROUP_RUN(tests);
 }
