@@ -13,6 +13,7 @@
 
 #define CHAIN_ROUNDS_MAX 100u
 #define CHAIN_SLICES     41u
+#define CHAIN_ADDED_MAX  200000000u
 #define CHAIN_EAL_MIB    256u
 
 /* What one round measured. */
@@ -33,6 +34,14 @@ struct chain_bench {
     struct chain_round round[CHAIN_ROUNDS_MAX];
 };
 
+/* Turns of the engine in a round; 0: by time. New keys end where they have doubled the store. */
+static uint64_t chain_turns(const struct options *options)
+{
+    if (options->loops != 0 || options->kind != KIND_NEW)
+        return options->loops;
+    return options->keys / options->rounds / options->window + 1;
+}
+
 static bool chain_prepare(struct chain_bench *bench)
 {
     const struct options *options = &bench->options;
@@ -41,14 +50,27 @@ static bool chain_prepare(struct chain_bench *bench)
         .batch = options->batch,
         .keys = options->keys,
         .log_bytes = (uint64_t)options->floor_log_mib << 20};
+    const uint32_t expiring = options->beside == BESIDE_EXPIRING ? options->keys / 8 + 1 : 0;
+    const uint64_t added =
+        options->kind == KIND_NEW ? chain_turns(options) * options->rounds * options->window : 0;
+    if (added > CHAIN_ADDED_MAX ||
+        (added != 0 && options->loops == 0 && options->protect != SEAL_NONE)) {
+        (void)fprintf(stderr,
+            "bench-chain: --kind new adds at most %u keys, and needs --loops with --protect\n",
+            CHAIN_ADDED_MAX);
+        return false;
+    }
     const struct cluster_config cluster = {.partitions = options->partitions,
         .keys = options->keys,
+        .more_keys = expiring + (uint32_t)added,
+        .expiries = expiring != 0 || options->kind == KIND_EXPIRING,
         .value_bytes = options->value_bytes,
         .key_bytes = sizeof(uint64_t),
         .window = options->window,
         .batch = options->batch,
         .protect = (enum seal_mode)options->protect,
-        .service = options->service,
+        .service = options->service || options->beside == BESIDE_SERVICE,
+        .service_bucket = options->beside == BESIDE_SERVICE,
         .step_ns = options->loops != 0 ? 1000 : 0};
     bench->floor = floor_create(&floor, &why);
     if (bench->floor == NULL) {
@@ -57,7 +79,12 @@ static bool chain_prepare(struct chain_bench *bench)
     }
     bench->cluster = cluster_start(&cluster);
     bench->load = bench->cluster != NULL ? load_create(&bench->cluster->core[0]) : NULL;
-    return bench->load != NULL && load_fill(bench->load);
+    if (bench->load == NULL)
+        return false;
+    load_mix(bench->load, &(struct load_mix){.reads = options->kind == KIND_GET ? 100 : 0,
+                              .adds = options->kind == KIND_NEW,
+                              .expires = options->kind == KIND_EXPIRING});
+    return (expiring == 0 || load_add_expiring(bench->load, expiring)) && load_fill(bench->load);
 }
 
 static int chain_compare(const void *left, const void *right)
@@ -98,7 +125,8 @@ static bool chain_measure(struct chain_bench *bench, struct chain_round *round)
         (void)fprintf(stderr, "bench-chain: floor: an entry came damaged\n");
         return false;
     }
-    if (!load_run(bench->load, seconds, options->loops, &round->engine))
+    if (!load_run(bench->load, chain_turns(options) != 0 ? 0 : seconds, chain_turns(options),
+            &round->engine))
         return false;
     round->engine_ns = (double)round->engine.ns / (double)round->engine.calls;
     return options->protect == SEAL_NONE || options->loops != 0 ||

@@ -8,6 +8,7 @@
 #include "bench/memory.h"
 #include "drivers/net/dpdk/dpdk.h"
 #include "engine/kv/kv.h"
+#include "engine/ring/image.h"
 
 #define CLUSTER_ID           0x70726f62u
 #define CLUSTER_IP           0x0a000001u /* of node 1; the others, and the client, follow */
@@ -18,6 +19,7 @@
 /* Control is not what is measured, and each core leaves out other gaps of its time. */
 #define CLUSTER_HEARTBEAT_NS 10000000u
 #define CLUSTER_LEASE_NS     LEASE_NS_MAX
+#define CLUSTER_DAY_MS       1800000000000u /* the time of day when the clock read 0 */
 #define CLUSTER_SESSIONS     16u
 #define CLUSTER_IDLE_MS      3600000u
 #define CLUSTER_WINDOW_MIN   8u
@@ -67,11 +69,12 @@ static inline void cluster_steer(const struct cluster *cluster, struct torc_tx *
  */
 static uint32_t cluster_blocks(const struct cluster_config *config)
 {
-    const uint64_t mean = config->keys / config->partitions + 1;
+    const uint64_t mean = ((uint64_t)config->keys + config->more_keys) / config->partitions + 1;
+    const uint32_t key_bytes = config->key_bytes + (config->expiries ? WIRE_EXPIRY_BYTES : 0);
     uint64_t root = 1;
     while (root * root < mean)
         root++;
-    return (uint32_t)(mean + 6 * root + 16) * kv_blocks(config->key_bytes, config->value_bytes);
+    return (uint32_t)(mean + 6 * root + 16) * kv_blocks(key_bytes, config->value_bytes);
 }
 
 /*
@@ -165,7 +168,8 @@ static bool cluster_nodes(struct cluster *cluster)
         .config_hash = 1,
         .receive_packets = CLUSTER_DESCRIPTORS,
         .members_max = spec.members,
-        .vnodes_max = spec.partitions,
+        .vnodes_max = spec.partitions + cluster->config.service_bucket,
+        .places_max = spec.partitions + cluster->config.service_bucket,
         .membership = {.heartbeat_ns = CLUSTER_HEARTBEAT_NS, .lease_ns = CLUSTER_LEASE_NS}};
     config.plan = ring_build(&spec, bench_memory(ring_bytes(&spec)), &why);
     if (config.plan == NULL)
@@ -184,7 +188,7 @@ static bool cluster_client(struct cluster *cluster, struct cluster_core *core)
         .seed = {{.ip = CLUSTER_IP, .port = CLUSTER_PORT}},
         .random = core->number + 1,
         .requests = wanted->window,
-        .partitions_max = wanted->partitions,
+        .partitions_max = wanted->partitions + wanted->service_bucket,
         .members_max = wanted->nodes,
         .destinations_max = wanted->nodes * wanted->cores,
         .session_window = cluster_window(wanted, 4, CLIENT_SESSION_MAX),
@@ -287,6 +291,7 @@ static void cluster_control_turn(struct cluster_core *core, uint32_t number)
     const struct cluster_host *host = cluster->config.host;
     if (host != NULL)
         host->before_control(host->context, number, core->now_ns);
+    node_time_of_day(cluster->node[number], core->now_ns, CLUSTER_DAY_MS + core->now_ns / 1000000);
     const uint64_t wake_ns = node_control_step(cluster->node[number], core->now_ns);
     const uint64_t look_ns = core->now_ns + CLUSTER_CONTROL_NS;
     cluster->control_ns[number] = wake_ns < look_ns ? wake_ns : look_ns;
@@ -392,6 +397,44 @@ static bool cluster_wait(struct cluster *cluster)
     return true;
 }
 
+static void cluster_bucket_answered(
+    void *context, enum torc_status status, const struct wire_answer *answer)
+{
+    (void)context;
+    if (status != TORC_STATUS_OK)
+        (void)cluster_complain("bucket", answer != NULL ? answer->text : torc_status_text(status));
+}
+
+static bool cluster_has_bucket(const struct cluster *cluster)
+{
+    const struct ring *ring = client_core_ring(cluster->core[0].client);
+    return ring != NULL && ring->buckets == 2 &&
+           ring->chain_length[ring->class[1].first] == cluster->config.nodes;
+}
+
+/* Creates a bucket of idle_service, as an operator would. */
+static bool cluster_add_bucket(struct cluster *cluster)
+{
+    const struct cluster_core *core = &cluster->core[0];
+    const struct ring_bucket bucket = {.name = "idle"};
+    const struct ring_image_class class = {.partitions = 1,
+        .hash = TORC_HASH_XXH3,
+        .replicas = (uint16_t)cluster->config.nodes,
+        .service = "idle"};
+    struct wire_admin question = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    memcpy(question.bucket, &bucket, sizeof bucket);
+    memcpy(question.class, &class, sizeof class);
+    const uint64_t until_ns = core->now_ns + CLUSTER_START_NS;
+    for (bool asked = false; !cluster_has_bucket(cluster); cluster_turn(cluster)) {
+        client_core_look(core->client);
+        asked = asked || client_core_admin(
+                             core->client, &question, until_ns, cluster_bucket_answered, NULL) == 0;
+        if (core->now_ns > until_ns)
+            return cluster_complain("bucket", "it was not created in time");
+    }
+    return true;
+}
+
 struct cluster *cluster_start(const struct cluster_config *config)
 {
     struct cluster *cluster = bench_memory(sizeof *cluster);
@@ -401,7 +444,8 @@ struct cluster *cluster_start(const struct cluster_config *config)
     if (config->cores == 0)
         cluster->config.cores = 1;
     const bool started = cluster_ports(cluster) && cluster_nodes(cluster) &&
-                         cluster_cores(cluster) && cluster_wait(cluster);
+                         cluster_cores(cluster) && cluster_wait(cluster) &&
+                         (!config->service_bucket || cluster_add_bucket(cluster));
     return started ? cluster : NULL;
 }
 

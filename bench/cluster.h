@@ -45,6 +45,7 @@ struct cluster_config {
     uint32_t cores; /* workers of a node, and clients; 0: 1 */
     uint32_t partitions;
     uint32_t keys;        /* that the stores must hold */
+    uint32_t more_keys;   /* that the load may add */
     uint32_t value_bytes; /* of each, and key_bytes */
     uint32_t key_bytes;
     uint32_t window;                 /* calls of a client at once */
@@ -53,6 +54,8 @@ struct cluster_config {
     bool spread_reads;               /* over all members of a chain; else its tail answers them */
     bool threads;                    /* more than one thread will use it */
     bool service;                    /* nodes also load a service of records */
+    bool service_bucket;             /* and hold a bucket of it, with one partition */
+    bool expiries;                   /* items need room for an expiry */
     enum seal_mode protect;          /* of all packets */
     const struct cluster_host *host; /* NULL: packets are all they have */
 };

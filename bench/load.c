@@ -19,6 +19,7 @@
 #define LOAD_WARM     2000u /* puts before the end of the filling: they warm callgrind's caches */
 #define LOAD_CALL_NS  10000000000u
 #define LOAD_AFTER_NS 2000000u /* for acknowledgements that are still due when all is answered */
+#define LOAD_TTL_MS   3600000u
 #define LOAD_GOLDEN   UINT64_C(0x9E3779B97F4A7C15)
 #define LOAD_PIECE                                                                                 \
     64u /* bytes: values are written in whole pieces, which takes no loop over words */
@@ -30,6 +31,8 @@ struct load {
     struct load_window window;
     uint32_t value_bytes;
     uint32_t keys;
+    uint64_t added;    /* keys above `keys` */
+    bool is_plain;     /* the mix has only overwrites without an expiry */
     uint64_t *staying; /* [staying_keys] */
     uint32_t staying_keys;
     uint64_t sequence; /* puts submitted */
@@ -50,6 +53,7 @@ struct load *load_create(struct cluster_core *core)
     load->core = core;
     load->value_bytes = config->value_bytes;
     load->keys = config->keys;
+    load->is_plain = true;
     struct load_call *call = bench_memory(config->window * sizeof *call);
     uint32_t stride = (config->value_bytes + LOAD_PIECE - 1) & ~(LOAD_PIECE - 1);
     uint8_t *values = bench_memory((size_t)config->window * stride);
@@ -116,7 +120,7 @@ static void load_get_done(void *context, const struct client_result *result)
 }
 
 static inline void load_submit(
-    struct load *load, struct load_call *call, uint16_t operation, uint8_t level)
+    struct load *load, struct load_call *call, uint16_t operation, uint8_t level, uint8_t flags)
 {
     const bool put = operation == WIRE_OP_PUT;
     const struct client_call wanted = {.key = &call->key,
@@ -125,6 +129,8 @@ static inline void load_submit(
         .key_bytes = sizeof call->key,
         .operation = operation,
         .level = level,
+        .flags = flags,
+        .expiry = flags != 0 ? WIRE_EXPIRY_IN | LOAD_TTL_MS : 0,
         .deadline_ns = load->core->now_ns + LOAD_CALL_NS,
         .done = put ? load_put_done : load_get_done,
         .context = call};
@@ -135,7 +141,7 @@ static inline void load_submit(
     }
 }
 
-static inline void load_put(struct load *load, uint64_t key)
+static inline void load_put_with(struct load *load, uint64_t key, uint8_t flags)
 {
     struct load_call *call = load_window_take(&load->window);
     call->key = key;
@@ -144,7 +150,12 @@ static inline void load_put(struct load *load, uint64_t key)
     uint8_t *value = call->value;
     for (size_t at = 0, bytes = load->value_bytes; at < bytes; at += LOAD_PIECE)
         load_value_write(LOAD_REPEATED, number, value + at, LOAD_PIECE);
-    load_submit(load, call, WIRE_OP_PUT, 0);
+    load_submit(load, call, WIRE_OP_PUT, 0, flags);
+}
+
+static void load_put(struct load *load, uint64_t key)
+{
+    load_put_with(load, key, load->mix.expires ? WIRE_EXPIRES : 0);
 }
 
 /* `number`: the sequence number of the put whose value the get must find; 0: any put. */
@@ -153,7 +164,7 @@ static void load_get(struct load *load, uint64_t key, uint64_t number)
     struct load_call *call = load_window_take(&load->window);
     call->key = key;
     call->number = number;
-    load_submit(load, call, WIRE_OP_GET, load->mix.level);
+    load_submit(load, call, WIRE_OP_GET, load->mix.level, 0);
 }
 
 /* Keys 1..keys, or those that stay, in an order without a pattern. */
@@ -204,6 +215,17 @@ bool load_fill(struct load *load)
     return load_complain(load, "filling the store");
 }
 
+bool load_add_expiring(struct load *load, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        while (load->window.idle == NULL)
+            cluster_turn(load->cluster);
+        load_put_with(load, load->keys + ++load->added, WIRE_EXPIRES);
+    }
+    load_drain(load);
+    return load_complain(load, "adding keys that expire");
+}
+
 /* ---- the run ---- */
 
 static bool load_stays(const struct load *load, const struct ring *ring, uint64_t key)
@@ -229,6 +251,7 @@ bool load_find_staying(struct load *load, const struct ring *ring)
 void load_mix(struct load *load, const struct load_mix *mix)
 {
     load->mix = *mix;
+    load->is_plain = mix->reads == 0 && !mix->adds && !mix->expires;
 }
 
 uint64_t load_done(const struct load *load)
@@ -245,13 +268,13 @@ void load_put_one(struct load *load)
 static inline void load_next(struct load *load)
 {
     const uint64_t key = load_random_key(load, load->sequence);
-    if (__builtin_expect(load->mix.reads == 0, 1)) {
-        load_put(load, key);
+    if (__builtin_expect(load->is_plain, 1)) {
+        load_put_with(load, key, 0);
         return;
     }
     load->credit += load->mix.reads;
     if (load->credit < 100) {
-        load_put(load, key);
+        load_put(load, load->mix.adds ? load->keys + ++load->added : key);
         return;
     }
     load->credit -= 100;

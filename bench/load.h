@@ -23,10 +23,15 @@ struct load *load_create(struct cluster_core *core);
 /* Puts each key once. Turns all cores. False, with a line on stderr, if one was not done. */
 bool load_fill(struct load *load);
 
+/* Puts `count` keys with a time to live, which no other call names. Otherwise as load_fill. */
+bool load_add_expiring(struct load *load, uint32_t count);
+
 /* What to do. All 0: puts alone. */
 struct load_mix {
     uint32_t reads;             /* of 100 calls */
     uint8_t level;              /* of those: enum wire_read_level */
+    bool adds;                  /* each put has a new key */
+    bool expires;               /* each put has a time to live of an hour */
     bool stays;                 /* only keys that load_find_staying found */
     bool charged;               /* cluster_core_turn_charged */
     bool exact;                 /* durations to the nanosecond; else by the loops' readings */

@@ -82,6 +82,12 @@ if get_option('dpdk')
              '--verify', '2000', '--floor-log', '16'],
       suite: 'bench', is_parallel: false, timeout: 60)
   endforeach
+  foreach kind : ['new', 'expiring']
+    test('bench-chain-' + kind, bench_chain,
+      args: ['--kind', kind, '--value', '256', '--keys', '4000', '--seconds', '0.05', '--rounds', '2',
+             '--verify', '1000', '--floor-log', '1'],
+      suite: 'bench', is_parallel: false, timeout: 60)
+  endforeach
   test('bench-chain-encrypted', bench_chain,
     args: ['--protect', 'encrypt', '--batch', '8', '--keys', '4000', '--loops', '200', '--verify', '2000'],
     suite: 'bench', is_parallel: false, timeout: 60)
@@ -102,6 +108,9 @@ if get_option('dpdk')
                guard[2]],
         suite: ['bench', 'guard'], timeout: 120)
     endforeach
+    test('bench-instructions-kinds', instructions,
+      args: ['--kinds', '--check', bench_chain, '--keys', '4000', '--loops', '60'],
+      suite: ['bench', 'guard'], timeout: 240)
     test('bench-instructions-service', instructions,
       args: ['--same-with', '--service', bench_chain, '--keys', '4000', '--loops', '20'],
       suite: ['bench', 'guard'], timeout: 120)

@@ -18,6 +18,8 @@ static const char options_help[] =
     "core,\n"
     "over DPDK's ring ports. In turns with it, it measures the floor: the same packets and copies\n"
     "without the replication protocol.\n\n"
+    "  --kind KIND         overwrite, new (keys), expiring (overwrites with a time to live), get\n"
+    "  --beside WHAT       nodes also hold expiring (keys), or a bucket of a service\n"
     "  --value BYTES       size of each value (64)\n"
     "  --batch N           requests in a packet (1)\n"
     "  --window N          puts in flight (128, or 32 full packets if that is more)\n"
@@ -35,6 +37,8 @@ static const char options_help[] =
 
 enum options_name {
     OPTION_VALUE = 1,
+    OPTION_KIND,
+    OPTION_BESIDE,
     OPTION_BATCH,
     OPTION_WINDOW,
     OPTION_KEYS,
@@ -53,6 +57,8 @@ enum options_name {
 
 static const struct option options_known[] = {
     {"value", required_argument, NULL, OPTION_VALUE},
+    {"kind", required_argument, NULL, OPTION_KIND},
+    {"beside", required_argument, NULL, OPTION_BESIDE},
     {"batch", required_argument, NULL, OPTION_BATCH},
     {"window", required_argument, NULL, OPTION_WINDOW},
     {"keys", required_argument, NULL, OPTION_KEYS},
@@ -108,12 +114,29 @@ static bool options_protect(const char *text, uint32_t *mode)
     return false;
 }
 
+/* `words` ends with NULL. */
+static bool options_word(int option, const char *text, const char *const *words, uint32_t *index)
+{
+    for (*index = 0; words[*index] != NULL; (*index)++)
+        if (strcmp(text, words[*index]) == 0)
+            return true;
+    (void)fprintf(
+        stderr, "bench-chain: --%s cannot be '%s'; see --help\n", options_name(option), text);
+    return false;
+}
+
 static bool options_set(struct options *options, int option, const char *text)
 {
+    static const char *const kinds[] = {"overwrite", "new", "expiring", "get", NULL};
+    static const char *const besides[] = {"nothing", "expiring", "service", NULL};
     double loops;
     switch (option) {
     case OPTION_VALUE:
         return options_whole(option, text, 0, 1300, &options->value_bytes);
+    case OPTION_KIND:
+        return options_word(option, text, kinds, &options->kind);
+    case OPTION_BESIDE:
+        return options_word(option, text, besides, &options->beside);
     case OPTION_BATCH:
         return options_whole(option, text, 1, 64, &options->batch);
     case OPTION_WINDOW:

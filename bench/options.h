@@ -8,7 +8,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* What the measured calls are, and what else the nodes hold. */
+enum options_kind { KIND_OVERWRITE, KIND_NEW, KIND_EXPIRING, KIND_GET };
+enum options_beside { BESIDE_NOTHING, BESIDE_EXPIRING, BESIDE_SERVICE };
+
 struct options {
+    uint32_t kind;   /* enum options_kind */
+    uint32_t beside; /* enum options_beside */
     uint32_t value_bytes;
     uint32_t batch;
     uint32_t window;

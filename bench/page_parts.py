@@ -14,6 +14,9 @@ PROGRAMS = ["tools/torc", "tools/torcd", "tools/torc-redis", "bench/bench-chain"
 PEERS = ["udp", "disk", "door", "redis", "etcd", "memcached"]
 BATCHES = [1, 8]
 VALUES = [64, 1024]
+# The kinds of bench/instructions that are also timed, with their options of bench-chain.
+KINDS = {"overwrite": "", "value-104": "--value 104", "value-256": "--value 256", "value-1024": "--value 1024",
+         "new": "--kind new", "expiring": "--kind expiring"}
 SLOW_SYNC_US = 500
 SCALE_PUTS = [1, 4, 16]
 WINDOWS = [1, 16, 256]
@@ -56,7 +59,7 @@ def parts(quick: bool) -> dict[str, Part]:
 
     def chain(options: str, length: str) -> Part:
         length = size(length, "--keys 20000 --seconds 0.1 --rounds 2 --floor-log 16")
-        return Part(f"build/bench/bench-chain {options} {length}", "--json --verify 1000")
+        return Part(" ".join(f"build/bench/bench-chain {options} {length}".split()), "--json --verify 1000")
 
     def cluster(case: str, options: str) -> Part:
         return Part(f"build/bench/bench-cluster {case} {size(options, '--keys 4000 --seconds 0.1 --rounds 1')}")
@@ -67,6 +70,10 @@ def parts(quick: bool) -> dict[str, Part]:
         found[f"sign-{batch}"] = chain(f"--batch {batch} --protect sign", "--seconds 1 --rounds 5")
         found[f"instructions-{batch}"] = Part(f"bench/instructions build/bench/bench-chain --batch {batch} " +
                                               size("--keys 20000 --loops 200", "--keys 4000 --loops 20"))
+    found["kinds"] = Part("bench/instructions --kinds build/bench/bench-chain " +
+                          size("--keys 20000 --loops 200", "--keys 4000 --loops 20"))
+    for kind, options in KINDS.items():
+        found[f"kind-{kind}"] = chain(options, "--keys 100000 --seconds 0.3 --rounds 15 --floor-log 16")
     found["partitions"] = chain("--partitions 65536", "--seconds 1 --rounds 50")
     found["unloaded"] = cluster("unloaded", "--keys 1000 --seconds 2 --rounds 20")
     found["reads"] = cluster("reads", "--seconds 1")

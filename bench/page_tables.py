@@ -16,6 +16,10 @@ PLANS = {"no_chains": "first plan", "one_added": "1 node added", "one_lost": "1 
          "50_lost": "50 lost", "50_added": "50 added"}
 PHASES = {"at rest": "at rest", "elects, leases": "all nodes restart", "a member dies": "a member is declared down",
           "its replicas move": "its replicas move", "it returns, and joins": "it returns and gets them back"}
+CALLS = {"overwrite": "overwrite, 64 bytes", "value-104": "104 bytes", "value-256": "256 bytes",
+         "value-1024": "1,024 bytes", "new": "new key", "expiring": "overwrite with a time to live",
+         "beside-expiring": "overwrite beside keys that expire", "beside-service": "overwrite beside a service",
+         "get": "get"}
 DPDK = "torc, client and 3 nodes in one process on one core, DPDK ring ports"
 
 
@@ -106,6 +110,17 @@ def instructions(run: Run) -> str:
             f"Commands: {run.commands('instructions-1', 'instructions-8')}.")
 
 
+def kinds(run: Run) -> str:
+    counts, rows = run["kinds"]["kinds"], []
+    for kind, name in CALLS.items():
+        timed = run.results.get(f"kind-{kind}")
+        times = [f"{timed['ns_per_put']:,.0f}", f"{timed['correct_ratio']:.1f}"] if timed else ["-", "-"]
+        rows.append([name, f"{counts[kind]:,.0f}", f"{counts[kind] / counts['overwrite']:.2f}", *times])
+    heads = ["Call", "instructions", "relative to the first", "ns", "relative to the correct floor"]
+    return (f"{table(heads, rows)}\n\n"
+            f"Commands: {run.commands('kinds', 'kind-overwrite')}, and the latter with `--value` or `--kind`.")
+
+
 def engine(run: Run) -> str:
     unloaded, keys = run["unloaded"], run["keys"]
     rows = [["One put at a time, from call to answer, in the best round", run.commands("unloaded"),
@@ -183,6 +198,6 @@ def control(run: Run) -> str:
 
 DOCUMENTS: dict[str, dict[str, Callable[[Run], str]]] = {
     "docs/reference/performance.md": {block.__name__: block for block in (
-        machine, peers, put, instructions, engine, cores, disk, recovery, join, scale, syscalls, plan, control)},
+        machine, peers, put, instructions, kinds, engine, cores, disk, recovery, join, scale, syscalls, plan, control)},
     "README.md": {"headline": headline},
 }
