@@ -127,13 +127,8 @@ endif
 # Executable only where it is built: beside its source there is no torc to run.
 configure_file(input: 'torc-bench.sh', output: 'torc-bench',
   command: ['install', '-m', '755', '@INPUT@', '@OUTPUT@'])
-# torc, whose verb bench can also use DPDK ports (--device).
-if get_option('dpdk')
-  torc_dpdk = executable('torc-dpdk', torc_main, files('../tools/cli/bench_device.c'), c_args: torc_args,
-    dependencies: [torc_verbs_dep, net_dpdk_dep])
-  test('lab-dpdk-client', files('../tests/nic/lab_dpdk_client'), env: {'TORC_BUILD': meson.project_build_root()},
-    depends: [torcd, torc, torc_dpdk], suite: 'bench', is_parallel: false, timeout: 120)
-endif
+# The name under which earlier releases built torc with DPDK.
+executable('torc-dpdk', torc_main, c_args: torc_args, build_rpath: libtorc_rpath, dependencies: torc_verbs_dep)
 
 # What others do with the same writes: bench/peers.
 executable('peer-redis-wait', files('peer/redis_wait.c'), c_args: '-D_GNU_SOURCE',

@@ -3,5 +3,4 @@
 #
 # torc bench under the name that scripts may know: build/bench/torc-bench.
 here=$(dirname "$0")
-[ -x "$here/torc-dpdk" ] && exec "$here/torc-dpdk" bench "$@"
 exec "$here/../tools/torc" bench "$@"

@@ -66,9 +66,12 @@ disk:                         # used with durability: disk
   scrub: 8MiB                 # default; bytes read per second to find damage; 0KiB: none
 
 net:
-  driver: socket              # default; or dpdk
+  driver: socket              # default; or xdp (docs/operating/xdp.md), or dpdk
   queues: 2                   # default: one for each worker; with fewer, workers pass packets on to each other
   join_percent: 50            # default; share of its time that a worker may use to fetch missing data
+  xdp:                        # only with driver: xdp, which uses the card that has this node's address
+    mode: auto                # default: the first that the card has of zero_copy, copy and generic
+    first_queue: 0            # default; the card's queues before this one are left to the kernel
   dpdk:                       # only with driver: dpdk
     device: net_af_packet0,iface=eth0   # as for EAL's --vdev or --allow, such as 0000:03:00.0
     hugepages: false          # default; true: faster, needs free hugepages; required for a card without an IOMMU

@@ -29,7 +29,7 @@ NO_SUCH_MUTANT = 99
 CPU_S, WALL_S = 300, 1800  # a program that needs more does not end
 MORE_CPU = 5  # nor does one that needs so many times what it needs without the bug, and 10 s
 LIVE_MINUTES = "0.05"
-PASSES, HANGS = "", "does not end"
+PASSES, HANGS, NEEDS_ROOT = "", "does not end", "exit 77"
 
 
 def named_in(header: str) -> list[str]:
@@ -102,6 +102,8 @@ class Hunt:
         notes = []
         for program in programs:
             without, cpu_s = self.sound(program)  # the outcome without a bug
+            if without == NEEDS_ROOT and os.geteuid() != 0:
+                return f"{name:34} skipped: {program} needs root", True
             if without != PASSES:
                 notes.append(f"{program} fails without it, too ({without})")
                 continue

@@ -46,7 +46,7 @@ want_time() {
 set_option() {
     case $1 in
     --nodes) want_number "$1" "$2" 1 "$lab_nodes_max" && lab_nodes=$2 ;;
-    --net) want_one "$1" "$2" dpdk socket && lab_net=$2 ;;
+    --net) want_one "$1" "$2" dpdk socket xdp && lab_net=$2 ;;
     --protect) want_one "$1" "$2" none sign encrypt && lab_protect=$2 ;;
     --workers) want_workers "$1" "$2" && lab_workers=$2 ;;
     --queues) want_number "$1" "$2" 1 64 && lab_queues=$2 ;;
@@ -112,7 +112,7 @@ most_workers() {
 }
 
 node_ip() {
-    if [ "$lab_net" = dpdk ]; then echo "$lab_subnet.$1"; else echo 127.0.0.1; fi
+    if [ "$lab_net" != socket ]; then echo "$lab_subnet.$1"; else echo 127.0.0.1; fi
 }
 
 node_address() {
@@ -131,8 +131,8 @@ config_net() { # NODE
     local queues=${lab_queues:-1} workers
     workers=$(node_workers "$1")
     ((queues <= workers)) || queues=$workers
-    if [ "$lab_net" = socket ]; then
-        printf 'net:\n  driver: socket\n'
+    if [ "$lab_net" != dpdk ]; then
+        printf 'net:\n  driver: %s\n' "$lab_net"
         [ -z "$lab_queues" ] || printf '  queues: %d\n' "$queues"
         return
     fi

@@ -10,9 +10,11 @@
 #            namespace TAG-nI      eth0, without a kernel address: the engine owns 10.77.0.I
 #            namespace TAG-client  eth0 with 10.77.0.250, where exec runs
 #
+#   xdp      the same, but the kernel has each node's address, and each veth has two queues
+#
 # These eth0 are called torc0, too: a command that names torc0 cannot take a card of the machine by mistake.
 #
-# A kernel address or IPv6 on a node's veth would answer beside the engine.
+# A kernel address or IPv6 on a DPDK node's veth would answer beside the engine.
 
 lab_subnet=10.77.0
 lab_client_ip=$lab_subnet.250
@@ -40,7 +42,9 @@ add_namespace() {
 
 # add_port NAME NAMESPACE: a veth between the bridge and eth0 of a namespace.
 add_port() {
-    in_namespace "$lab_tag" ip link add "$1" type veth peer name eth0 netns "$2" &&
+    local queues=()
+    [ "$lab_net" = xdp ] && queues=(numrxqueues 2 numtxqueues 2)
+    in_namespace "$lab_tag" ip link add "$1" "${queues[@]}" type veth peer name eth0 "${queues[@]}" netns "$2" &&
         in_namespace "$lab_tag" ip link set "$1" master br0 up &&
         in_namespace "$2" ip link property add dev eth0 altname torc0 &&
         in_namespace "$2" ip link set eth0 up
@@ -60,10 +64,13 @@ add_client() {
 }
 
 add_node_namespace() {
-    add_namespace "$lab_tag-n$1" && add_port "n$1" "$lab_tag-n$1"
+    add_namespace "$lab_tag-n$1" && add_port "n$1" "$lab_tag-n$1" || return 1
+    [ "$lab_net" = xdp ] || return 0
+    in_namespace "$lab_tag-n$1" ip link set lo up &&
+        in_namespace "$lab_tag-n$1" ip address add "$lab_subnet.$1/24" dev eth0
 }
 
-dpdk_create() {
+namespaces_create() {
     local node
     add_bridge && add_client || return 1
     for ((node = 1; node <= lab_nodes; node++)); do
@@ -71,15 +78,15 @@ dpdk_create() {
     done
 }
 
-# Why there can be no dpdk lab here; empty where there can.
-dpdk_obstacle() {
+# Why there can be no lab of dpdk or xdp here; empty where there can.
+bypass_obstacle() {
     local name
     [ "$(id -u)" -eq 0 ] || { echo "not root"; return; }
     for name in ip nsenter; do
         command -v "$name" >/dev/null || { echo "$name is missing: tools/deps installs it"; return; }
     done
-    "$lab_build/tools/torcd" --help | grep -q 'Drivers of this build:.*dpdk' ||
-        { echo "torcd was built without DPDK"; return; }
+    "$lab_build/tools/torcd" --help | grep -q "Drivers of this build:.*$lab_net" ||
+        { echo "torcd was built without ${lab_net^^}"; return; }
     unshare --net true 2>/dev/null || echo "no rights for network namespaces"
 }
 
@@ -115,7 +122,7 @@ END
 
 # ports_choose NODES: extends lab_ports to so many nodes.
 ports_choose() {
-    while [ "$lab_net" = dpdk ] && ((${#lab_ports[@]} < $1)); do
+    while [ "$lab_net" != socket ] && ((${#lab_ports[@]} < $1)); do
         lab_ports+=("$lab_dpdk_port")
     done
     ((${#lab_ports[@]} == $1)) || mapfile -t lab_ports < <(free_ports "$1" "$(most_workers)" "${lab_ports[@]}")
@@ -125,17 +132,15 @@ ports_choose() {
 # Sets lab_net to what it became.
 net_create() {
     local why
+    [ "$lab_net" = auto ] && lab_net=dpdk
     if [ "$lab_net" != socket ]; then
-        why=$(dpdk_obstacle)
+        why=$(bypass_obstacle)
         if [ -z "$why" ]; then
-            if dpdk_create 2>"$lab_dir/network.log"; then
-                lab_net=dpdk
-                return
-            fi
+            namespaces_create 2>"$lab_dir/network.log" && return
             why=$(tail -n 1 "$lab_dir/network.log")
             net_remove
         fi
-        say "DPDK cannot be used here ($why): using sockets instead"
+        say "${lab_net^^} cannot be used here ($why): using sockets instead"
     fi
     lab_net=socket
 }
@@ -153,7 +158,7 @@ net_remove() {
 
 # Replaces this script by a command that can reach the cluster.
 net_enter_client() {
-    if [ "$lab_net" = dpdk ]; then
+    if [ "$lab_net" != socket ]; then
         exec nsenter --net="/run/netns/$lab_tag-client" -- "$@"
     fi
     exec "$@"

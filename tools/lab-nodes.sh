@@ -30,7 +30,7 @@ node_state() {
 
 node_start() {
     local node=$1 log=$lab_dir/n$1.log launch=() pid
-    [ "$lab_net" = dpdk ] && launch=(nsenter --net="/run/netns/$lab_tag-n$node" --)
+    [ "$lab_net" != socket ] && launch=(nsenter --net="/run/netns/$lab_tag-n$node" --)
     setsid "${launch[@]}" "$lab_build/tools/torcd" --config "$lab_dir/n$node.yaml" \
         {lock_fd}>&- </dev/null >>"$log" 2>&1 &
     pid=$!
@@ -167,7 +167,7 @@ status_table() {
 
 status_json() {
     local node separator= namespace=null
-    [ "$lab_net" = dpdk ] && namespace=\"$lab_tag\"
+    [ "$lab_net" != socket ] && namespace=\"$lab_tag\"
     printf '{"net":"%s","namespace":%s,"protect":"%s","nodes":[' "$lab_net" "$namespace" "$lab_protect"
     for ((node = 1; node <= lab_nodes; node++)); do
         printf '%s{"node":%d,"state":"%s","pid":%s,"address":"%s","log":"%s"}' "$separator" \

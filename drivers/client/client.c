@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 
 #include "drivers/client/client_host.h"
+#include "drivers/client/port.h"
 #include "drivers/config/endpoint.h"
 #include "drivers/crypt/crypt.h"
 #include "drivers/keys/account.h"
@@ -15,9 +16,10 @@
 #include "drivers/net/socket/socket.h"
 #include "drivers/os.h"
 
-#define SEED_BYTES 256u
-#define LOOK_NS    1000000000u /* between two checks of the key file */
-#define REFRESH_NS 1000000000u /* between two looks for a newer ring, while calls are made */
+#define SEED_BYTES   256u
+#define LOOK_NS      1000000000u /* between two checks of the key file */
+#define REFRESH_NS   1000000000u /* between two looks for a newer ring, while calls are made */
+#define IDLE_POLL_NS 1000000u    /* between two polls of an idle port that has no descriptor */
 #define ACCOUNT_LOOK_NS                                                                            \
     20000000u /* of an account's file: a renewal ends the former secret at once */
 
@@ -140,6 +142,10 @@ static void open_with(struct torc_client *client, void *context)
 {
     struct opening *opening = context;
     opening->status = read_policy(client, opening->options, opening->error, opening->error_bytes);
+    client->is_on_port = opening->status == 0 && port_has_queues(opening->options->port);
+    if (client->is_on_port)
+        opening->status = port_lend(opening->options->port, &client->net, &client->descriptor,
+            opening->error, opening->error_bytes);
     if (opening->status == 0)
         opening->status = open_client(client, opening->error, opening->error_bytes);
 }
@@ -187,6 +193,8 @@ int client_create(const char *seeds, const struct torc_client_options *options,
     if (!client_guard(client, open_with, &opening))
         opening.status = refuse(error, error_bytes, -TORC_EIO, client->failure);
     if (opening.status != 0) {
+        if (client->is_on_port)
+            client_close_socket(client);
         free_client(client);
         return opening.status;
     }
@@ -443,6 +451,15 @@ static void refresh_ring(struct torc_client *client, uint64_t now_ns)
     client_core_look(client->core);
 }
 
+/* Returns the MTU of a path for which a packet was too long, and its end; 0: there was none. */
+static uint32_t too_long(const struct torc_client *client, struct torc_addr *to)
+{
+    if (client->is_on_port)
+        return port_too_long(client->net, to);
+    return client->descriptor >= 0 && torc_socket_too_long(client->net, to) ? torc_path_mtu(*to)
+                                                                            : 0;
+}
+
 static void turn(struct torc_client *client, void *unused)
 {
     (void)unused;
@@ -470,10 +487,15 @@ static void turn(struct torc_client *client, void *unused)
     ops->release(client->net, 0);
     /* A full burst: there may be more. */
     client->wake_ns = full ? burst.now_ns : burst.wake_ns;
+    /* No packet wakes a client without a descriptor. */
+    if (client->is_on_port && client->descriptor < 0) {
+        const uint64_t poll_ns =
+            burst.now_ns + (client_core_pending(client->core) > 0 ? 0 : IDLE_POLL_NS);
+        client->wake_ns = poll_ns < client->wake_ns ? poll_ns : client->wake_ns;
+    }
     /* A packet that was too long for its path is sent again at once, shorter. */
     struct torc_addr to;
-    const bool was_too_long = client->descriptor >= 0 && torc_socket_too_long(client->net, &to);
-    const uint32_t mtu = was_too_long ? torc_path_mtu(to) : 0;
+    const uint32_t mtu = too_long(client, &to);
     if (mtu != 0) {
         client_core_mtu(client->core, to, mtu);
         client->wake_ns = 0;

@@ -67,6 +67,7 @@ struct torc_client {
     void *memory;
     size_t memory_bytes;
     struct torc_net *net;
+    bool is_on_port;        /* `net` is a queue of a torc_port */
     int descriptor;         /* readable when packets came; -1: the port has none */
     uint64_t inode;         /* of that descriptor */
     struct torc_addr local; /* as the options say */
@@ -148,10 +149,11 @@ void client_give_slot(struct client_call_slot *slot);
 struct client_extras {
     uint32_t packet_requests; /* at most so many in one packet; 0: as many as fit */
     /*
-     * A port with one queue, in place of a socket: DPDK's. The client closes it; if client_create
+     * A driver with one queue, in place of a socket. The client closes it; if client_create
      * fails, the caller does. torc_client_fd is then -1.
      */
     struct torc_net *net;
+    struct torc_port *port; /* of the command line's clients, as in torc_client_options */
 };
 
 /* torc_client_create, for programs linked with the internal archive. */

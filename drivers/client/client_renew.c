@@ -100,7 +100,8 @@ static uint64_t inode_of(int descriptor)
 void client_close_socket(struct torc_client *client)
 {
     /* A child may have closed all descriptors, and got the same number for a file of its own. */
-    if (client->descriptor >= 0 && inode_of(client->descriptor) != client->inode)
+    if (!client->is_on_port && client->descriptor >= 0 &&
+        inode_of(client->descriptor) != client->inode)
         torc_socket_disown(client->net, 0);
     if (client->net != NULL)
         client->net->ops->close(client->net);
@@ -115,6 +116,7 @@ static int open_socket(struct torc_client *client, char *error, size_t error_byt
         return status;
     client_close_socket(client);
     client->net = net;
+    client->is_on_port = false;
     memset(client->tx, 0, sizeof client->tx); /* buffers of the former socket */
     client->descriptor = torc_socket_descriptor(net, 0);
     client->inode = inode_of(client->descriptor);

@@ -76,6 +76,11 @@ struct host_tls {
     char key[HOST_PATH_BYTES];
 };
 
+struct host_xdp {
+    uint64_t mode;        /* enum torc_xdp_mode */
+    uint64_t first_queue; /* of the card */
+};
+
 struct host_dpdk {
     char device[HOST_DEVICE_BYTES]; /* as EAL's --vdev or --allow takes it */
     uint64_t hugepages;             /* 0 or 1 */
@@ -103,6 +108,7 @@ struct host_config {
     char driver_name[HOST_DRIVER_NAME_BYTES];
     uint64_t queues;       /* 1 to workers */
     uint64_t join_percent; /* of a worker's time, that all its joins may fetch */
+    struct host_xdp xdp;
     struct host_dpdk dpdk;
     struct ring_member *member; /* [members], in the order of the file; freed by host_config_free */
     uint32_t members;

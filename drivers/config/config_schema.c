@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "drivers/net/xdp/xdp.h"
+
 #define MIB  (1ull << 20)
 #define TIB  (1ull << 40)
 #define SEC  1000000000ull
@@ -25,6 +27,9 @@ static const struct config_choice losses[] = {
     {"wait", RING_ON_LOSS_WAIT}, {"empty", RING_ON_LOSS_EMPTY}, {NULL, 0}};
 static const struct config_choice idles[] = {
     {"adaptive", HOST_IDLE_ADAPTIVE}, {"poll", HOST_IDLE_POLL}, {NULL, 0}};
+static const struct config_choice xdp_modes[] = {{"auto", TORC_XDP_AUTO},
+    {"zero_copy", TORC_XDP_ZERO_COPY}, {"copy", TORC_XDP_COPY}, {"generic", TORC_XDP_GENERIC},
+    {NULL, 0}};
 static const struct config_choice forms[] = {{"auto", 0}, {"never", 1}, {NULL, 0}};
 static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
 
@@ -104,6 +109,11 @@ static const struct config_field net_fields[] = {
     {"join_percent", AT(join_percent), CONFIG_NUMBER, 1, 100, NULL, "50"},
     {0},
 };
+static const struct config_field xdp_fields[] = {
+    {"mode", AT(xdp.mode), CONFIG_CHOICE, 0, 0, xdp_modes, "auto"},
+    {"first_queue", AT(xdp.first_queue), CONFIG_NUMBER, 0, 65535, NULL, "0"},
+    {0},
+};
 static const struct config_field dpdk_fields[] = {
     {"device", AT(dpdk.device), CONFIG_TEXT, 1, HOST_DEVICE_BYTES - 1, NULL, NULL},
     {"hugepages", AT(dpdk.hugepages), CONFIG_SWITCH, 0, 0, NULL, "false"},
@@ -121,6 +131,7 @@ const struct config_section config_sections[] = {
     {.path = "memory", .fields = memory_fields},
     {.path = "disk", .fields = disk_fields},
     {.path = "net", .fields = net_fields},
+    {.path = "net.xdp", .fields = xdp_fields},
     {.path = "net.dpdk", .fields = dpdk_fields},
     {.path = "tls", .fields = tls_fields},
     {0},

@@ -7,6 +7,7 @@
 #include "drivers/config/config_internal.h"
 #include "drivers/net/dpdk/dpdk_device.h"
 #include "drivers/net/socket/socket.h"
+#include "drivers/net/xdp/xdp.h"
 
 #ifdef TORC_HAVE_DPDK
 /* Without a gateway, a node with DPDK reaches only its own subnet. */
@@ -43,6 +44,11 @@ static const struct net_driver drivers[] = {
     {.name = "socket",
         .id = NET_DRIVER_SOCKET,
         .receive_packets = 2 * SOCKET_BUFFER_BYTES / SOCKET_TRUESIZE, /* the kernel doubles it */
+        .socket_bytes = SOCKET_BUFFER_BYTES,
+        .steers = true},
+    {.name = "xdp",
+        .id = NET_DRIVER_XDP,
+        .receive_packets = XDP_RX_PACKETS,
         .socket_bytes = SOCKET_BUFFER_BYTES,
         .steers = true},
 #ifdef TORC_HAVE_DPDK

@@ -13,7 +13,7 @@
 struct config_report;
 struct host_config;
 
-enum net_driver_id { NET_DRIVER_SOCKET, NET_DRIVER_DPDK, NET_DRIVERS };
+enum net_driver_id { NET_DRIVER_SOCKET, NET_DRIVER_XDP, NET_DRIVER_DPDK, NET_DRIVERS };
 
 struct net_driver {
     const char *name; /* the value of net.driver */
@@ -34,7 +34,7 @@ static inline bool net_driver_needs_mailboxes(
 
 /* NULL if this build has no such driver. */
 const struct net_driver *net_driver_find(const char *name);
-/* Writes the names that this build has, such as "socket or dpdk". */
+/* Writes the names that this build has, such as "socket, xdp or dpdk". */
 void net_driver_names(char *text, size_t bytes);
 
 #endif

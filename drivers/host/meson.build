@@ -28,8 +28,8 @@ host_storage_dep = declare_dependency(link_with: host_storage, dependencies: eng
 dl = cc.find_library('dl', required: false)
 host_deps = [yaml, xxhash, threads, liburing, dl]
 host_args = ['-D_GNU_SOURCE']
-host_nets = [net_dep]
-node_parts = [engine, net_socket, net_frame, crypt]
+host_nets = [net_dep, net_xdp_dep]
+node_parts = [engine, net_socket, net_xdp, net_frame, crypt]
 if has_dpdk
   host_args += '-DTORC_HAVE_DPDK'
   host_nets += net_dpdk_dep
@@ -54,7 +54,7 @@ install_data('../../docs/torc.yaml', install_dir: get_option('datadir') / 'doc' 
 # libtorc-node: a node to embed; all it needs of us is inside.
 node_map = meson.current_source_dir() / 'node.map'
 libtorc_node = shared_library('torc-node', link_whole: [host] + node_parts,
-  dependencies: [engine_deps, host_deps, crypt_deps, host_nets.length() > 1 ? net_dpdk_dep.partial_dependency(link_args: true, links: true) : []],
+  dependencies: [engine_deps, host_deps, crypt_deps, has_dpdk ? net_dpdk_dep.partial_dependency(link_args: true, links: true) : []],
   link_args: ['-Wl,--version-script=' + node_map, '-Wl,--as-needed'], link_depends: node_map,
   version: meson.project_version(), soversion: '0', install: true)
 libtorc_node_dep = declare_dependency(link_with: libtorc_node,
@@ -64,23 +64,32 @@ import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-no
 
 # libtorc (../client), shared and static; the engine's parts that it needs are inside. Programs look for
 # it in this folder of the build. Our own link the internal archive, which shows all names.
+libtorc_deps = [engine_deps, crypt_deps, threads, dl]
 libtorc_internal = static_library('torc_client', client_sources, c_args: '-D_GNU_SOURCE', pic: true,
-  include_directories: [include, root], dependencies: [engine_deps, crypt_deps],
-  link_whole: [engine, net_socket, host_text, host_seal, crypt])
+  include_directories: [include, root], dependencies: libtorc_deps, objects: net_xdp_frame,
+  link_whole: [engine, net_socket, net_xdp, host_text, host_seal, crypt])
 libtorc_dep = declare_dependency(link_with: libtorc_internal,
-  include_directories: [include, root], dependencies: [engine_deps, crypt_deps])
-libtorc = shared_library('torc', link_whole: libtorc_internal, dependencies: [engine_deps, crypt_deps],
+  include_directories: [include, root], dependencies: libtorc_deps)
+libtorc = shared_library('torc', link_whole: libtorc_internal, dependencies: libtorc_deps, build_rpath: '$ORIGIN',
   link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed'], link_depends: client_map,
   version: meson.project_version(), soversion: '0', install: true)
+# libtorc loads this one when a program asks for a DPDK port. In the build, our programs find it by libtorc_rpath.
+libtorc_dpdk = []
+libtorc_rpath = '$ORIGIN/../drivers/host'
+if has_dpdk
+  libtorc_dpdk = shared_library('torc-dpdk', link_whole: net_dpdk_client, dependencies: [net_dpdk_dep, threads],
+    link_args: ['-Wl,--version-script=' + net_dpdk_client_map, '-Wl,--as-needed'], link_depends: net_dpdk_client_map,
+    version: meson.project_version(), soversion: '0', install: true)
+endif
 libtorc_static = custom_target('libtorc.a', input: [libtorc_internal, libtorc], output: 'libtorc.a',
   command: [client_archive, '@INPUT@', '@OUTPUT@', find_program('nm'), find_program('objcopy'), find_program('ar'),
     cc.cmd_array(), no_lto_args],
   install: true, install_dir: get_option('libdir'), install_tag: 'devel')
-import('pkgconfig').generate(libtorc, name: 'torc', filebase: 'torc', libraries_private: [engine_deps, crypt_deps],
+import('pkgconfig').generate(libtorc, name: 'torc', filebase: 'torc', libraries_private: libtorc_deps,
   description: 'Client library of the torc replication engine')
 
 # For a project that has torc as a subproject.
 meson.override_dependency('torc', declare_dependency(link_with: libtorc_static,
-  include_directories: include, dependencies: [engine_deps, crypt_deps], version: meson.project_version()))
+  include_directories: include, dependencies: libtorc_deps, version: meson.project_version()))
 meson.override_dependency('torc-node', declare_dependency(link_with: libtorc_node,
   include_directories: include, version: meson.project_version()))

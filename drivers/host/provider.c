@@ -13,6 +13,7 @@
 #endif
 #include "drivers/host/host.h"
 #include "drivers/net/socket/socket.h"
+#include "drivers/net/xdp/xdp.h"
 #include "engine/wire/messages.h"
 
 static int socket_provider_open(struct torc_node *node, char *error, size_t error_bytes)
@@ -30,6 +31,37 @@ static int socket_provider_open(struct torc_node *node, char *error, size_t erro
     if (result == 0)
         node->port.receive_packets = torc_socket_receive_packets(node->port.net);
     return result;
+}
+
+static int xdp_provider_open(struct torc_node *node, char *error, size_t error_bytes)
+{
+    const struct host_config *config = &node->config;
+    const struct ring_member *self = &config->member[config->self];
+    const struct torc_xdp_config xdp = {
+        .address = self->address,
+        .ports = self->workers,
+        .queues = (uint32_t)config->queues,
+        .packet_bytes = WIRE_PACKET_BYTES,
+        .first_queue = (uint32_t)config->xdp.first_queue,
+        .mode = (enum torc_xdp_mode)config->xdp.mode,
+        .gathers = true,
+    };
+    char how[160];
+    const int result = torc_xdp_open(&xdp, &node->port.net, error, error_bytes);
+    if (result != 0)
+        return result;
+    /* Workers that share a queue share what it holds. */
+    node->port.receive_packets =
+        torc_xdp_receive_packets(node->port.net) * node->port.net->queues / self->workers;
+    torc_xdp_describe(node->port.net, how, sizeof how);
+    host_trace(&node->trace, "xdp: %s", how);
+    return 0;
+}
+
+static void xdp_provider_report(struct torc_node *node)
+{
+    const struct torc_xdp_kernel packets = torc_xdp_kernel_packets(node->port.net);
+    node_kernel_stats(node->engine, packets.received, packets.sent);
 }
 
 #ifdef TORC_HAVE_DPDK
@@ -140,6 +172,7 @@ static void dpdk_provider_close(struct torc_net *net)
 
 const struct host_provider host_providers[NET_DRIVERS] = {
     [NET_DRIVER_SOCKET] = {.wakes = true, .open = socket_provider_open},
+    [NET_DRIVER_XDP] = {.wakes = true, .open = xdp_provider_open, .report = xdp_provider_report},
 #ifdef TORC_HAVE_DPDK
     [NET_DRIVER_DPDK] = {.open = dpdk_provider_open,
         .close = dpdk_provider_close,

@@ -26,6 +26,9 @@ struct host_provider {
      * for which the first fails is only slower. */
     bool (*thread_start)(void);
     void (*thread_stop)(void);
+    /* Control's thread, periodically: reports the driver's own counters without waiting. May be
+     * NULL. */
+    void (*report)(struct torc_node *node);
 };
 
 extern const struct host_provider host_providers[NET_DRIVERS];

@@ -83,6 +83,8 @@ void *host_control_main(void *argument)
         if (now_ns >= watch_ns || node_state(node->engine) != node->logged_state) {
             host_port_tick(node);
             watch_state(node);
+            if (node->provider->report != NULL)
+                node->provider->report(node);
             host_data_dir_tick(node, now_ns);
             host_protect_tick(node, now_ns);
             host_disk_watch(node);

@@ -20,6 +20,13 @@ net_frame = static_library('torc_net_frame',
   include_directories: [include, root], pic: true)
 net_frame_dep = declare_dependency(link_with: net_frame, include_directories: [include, root])
 
+# AF_XDP, by system calls alone.
+net_xdp = static_library('torc_net_xdp',
+  files('xdp/netlink.c', 'xdp/xdp.c', 'xdp/xdp_channel.c', 'xdp/xdp_hops.c', 'xdp/xdp_interface.c', 'xdp/xdp_program.c',
+        'xdp/xdp_queue.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
+net_xdp_frame = net_frame.extract_objects('ether/frame.c', 'ether/frame_build.c', 'ether/frame_checksum.c')
+net_xdp_dep = declare_dependency(link_with: [net_xdp, net_frame, net_socket], dependencies: [engine_dep, threads])
+
 # Any DPDK port. DPDK's own flags name an old -march: ours, given again behind them, wins. Its
 # headers are not ours to warn about. Users of the driver see no DPDK header and need no such flag.
 has_dpdk = get_option('dpdk') and dependency('libdpdk', version: '>=22.11', required: is_whole).found()
@@ -35,4 +42,9 @@ if has_dpdk
   net_dpdk_dep = declare_dependency(link_with: [net_dpdk, net_frame],
     include_directories: [include, root],
     dependencies: [libdpdk.partial_dependency(link_args: true, links: true), net_ring, engine_dep])
+  # Built as a part of libtorc-dpdk (../host/meson.build).
+  net_dpdk_client = static_library('torc_net_dpdk_client', files('dpdk/dpdk_client.c'),
+    c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
+    include_directories: [include, root], dependencies: libdpdk, pic: true)
+  net_dpdk_client_map = meson.current_source_dir() / 'dpdk/dpdk_client.map'
 endif

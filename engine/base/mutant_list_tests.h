@@ -490,6 +490,13 @@
     X(control_beside_a_worker, "control stays on an isolated processor on which a worker polls")   \
     X(passed_packet_wakes_nobody, "a packet that is passed on leaves its worker asleep")           \
     X(rss_bits_in_order, "the RSS table ignores that the hash reverses the bits of the port")      \
+    /* the driver xdp */                                                                           \
+    X(xdp_takes_any_address, "the program takes packets for other addresses")                      \
+    X(xdp_takes_any_port, "the program takes packets for other ports")                             \
+    X(xdp_hop_kept_for_ever, "a next hop is never asked for again")                                \
+    X(xdp_ignores_gateway, "a peer behind a router counts as a neighbour")                         \
+    X(xdp_use_not_told, "the kernel never checks a neighbour that only AF_XDP sends to")           \
+    X(xdp_frames_of_others, "a queue keeps sent frames of other queues")                           \
     /* accounts (engine/seal/account.h) */                                                         \
     X(account_as_member, "an account's key signs packets of any type")                             \
     X(account_sets_time, "nodes take over the time of an account's packets")                       \

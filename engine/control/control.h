@@ -134,6 +134,7 @@ struct control {
     char renewal[24]; /* text: the number of the last request for snapshots */
     struct torc_net_stats net;
     enum torc_link_state link;
+    uint64_t rx_kernel, tx_kernel;              /* see node_kernel_stats */
     uint64_t store_refused;                     /* writes refused as FULL so far, */
     uint64_t store_refused_ns;                  /* and when the last of them was seen */
     struct usage_totals totals, cluster_totals; /* this node's, and as leader the sum of all, */

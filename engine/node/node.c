@@ -340,6 +340,12 @@ void node_net_stats(
     node->control->link = link;
 }
 
+void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent)
+{
+    node->control->rx_kernel = received;
+    node->control->tx_kernel = sent;
+}
+
 void node_disk_stats(struct node *node, const struct control_disk *stats)
 {
     node->control->disk = *stats;

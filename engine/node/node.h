@@ -247,6 +247,8 @@ enum shared_left node_left(const struct node *node);
 /* The host tells control what the driver counts: appended to the node's stats. Control's thread. */
 void node_net_stats(
     struct node *node, const struct torc_net_stats *stats, enum torc_link_state link);
+/* The same for packets that a driver which bypasses the kernel had to leave to it. */
+void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent);
 /* The same for the host's disk (engine/control/control.h). */
 struct control_disk;
 void node_disk_stats(struct node *node, const struct control_disk *stats);

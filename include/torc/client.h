@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * libtorc: the client library of a torc cluster, over kernel UDP. A client knows the ring and sends
+ * libtorc: the client library of a torc cluster. A client knows the ring and sends
  * each request directly to the worker that serves its key. Requests in flight share packets.
  *
  *   struct torc_client *client;
@@ -38,6 +38,7 @@
 
 #include <torc/admin.h>
 #include <torc/error.h>
+#include <torc/port.h>
 #include <torc/ring.h>
 #include <torc/types.h>
 
@@ -65,7 +66,9 @@ struct torc_client_options {
     /* In place of a file: the name and the secret of an account (torc/account.h). Both or none; the
      * client keeps no pointer to them. */
     const char *account, *secret;
-    uint64_t reserved[5]; /* 0 */
+    /* For kernel bypass (torc/port.h); must stay open as long as the client. NULL: a socket. */
+    struct torc_port *port;
+    uint64_t reserved[4]; /* 0 */
 };
 
 /*
@@ -73,10 +76,10 @@ struct torc_client_options {
  * names; one of them must answer. Returns at once: the first calls fetch the ring. The client
  * allocates memory here, and again after a fork. On an error, `error` (may be NULL) gets one line
  * of text. -TORC_EINVAL: a seed is no address, or an option is out of range; -TORC_ENOMEM;
- * -TORC_EINUSE, -TORC_ENODEV, -TORC_EIO: the socket cannot be opened; -TORC_ENOTFOUND, -TORC_EPERM,
- * -TORC_ECONFIG: the key file is missing, not for this user to read or not safe from others, or
- * wrong; -TORC_EPERM also: `account` or `secret` does not have the form of one; -TORC_ECONFIG also:
- * OpenSSL lacks the algorithms.
+ * -TORC_EINUSE, -TORC_ENODEV, -TORC_EIO: the socket cannot be opened, or the port has all its
+ * clients; -TORC_ENOTFOUND, -TORC_EPERM, -TORC_ECONFIG: the key file is missing, not for this user
+ * to read or not safe from others, or wrong; -TORC_EPERM also: `account` or `secret` does not have
+ * the form of one; -TORC_ECONFIG also: OpenSSL lacks the algorithms.
  */
 int torc_client_create(const char *seeds, const struct torc_client_options *options,
     struct torc_client **client, char *error, size_t error_bytes);
@@ -315,7 +318,8 @@ uint32_t torc_client_pending(const struct torc_client *client);
 /*
  * For an event loop of your own. Call torc_client_poll with timeout 0 when this descriptor is
  * readable, after submitting calls, and after torc_client_wake_ns nanoseconds at the latest. The
- * client owns the descriptor.
+ * client owns the descriptor. A client on a port of dpdk has none, and returns -1: its
+ * torc_client_wake_ns is 0 while calls are in flight, so that the loop polls without sleeping.
  */
 int torc_client_fd(const struct torc_client *client);
 uint64_t torc_client_wake_ns(const struct torc_client *client);

@@ -136,8 +136,8 @@ uint32_t torc_node_id(const struct torc_node *node);
 const char *torc_node_name(const struct torc_node *node);
 uint16_t torc_node_port(const struct torc_node *node);
 
-/* Writes the network drivers of this build, such as "socket or dpdk"; at most `bytes`, with the
- * final 0. */
+/* Writes the network drivers of this build, such as "socket, xdp or dpdk"; at most `bytes`, with
+ * the final 0. */
 void torc_node_drivers(char *text, size_t bytes);
 
 #ifdef __cplusplus

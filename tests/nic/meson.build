@@ -1,6 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# DPDK's ports as far as a machine without a NIC has them. What needs root is skipped without.
+# AF_XDP and DPDK's ports as far as a machine without a NIC has them. What needs root is skipped without.
+test_xdp = executable('test-xdp', 'xdp_test.c', dependencies: [group_dep, libtorc_dep])
+test('nic-xdp', test_xdp, args: 'xdp', suite: 'nic', timeout: 120)
+test('lab-matrix-xdp', lab_matrix, args: 'xdp', env: lab_env, depends: [torcd, torc], suite: 'nic',
+  is_parallel: false, timeout: 300)
+test('nic-xdp-cards', files('xdp_cards'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
+  is_parallel: false, timeout: 440)
+test('lab-servers', files('lab_servers'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
+  is_parallel: false, timeout: 180)
+test('lab-ports', files('lab_ports'), env: lab_env, suite: 'nic', is_parallel: false, timeout: 180,
+  depends: [torcd, torc, libtorc, libtorc_dpdk, lua.found() ? torc_redis : [],
+    executable('example-bypass', '../../examples/bypass.c', include_directories: include, link_with: libtorc)])
 if get_option('dpdk')
   foreach name : ['mesh', 'af_packet', 'memif', 'tap']
     test('nic-dpdk-' + name.replace('_', '-'),

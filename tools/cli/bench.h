@@ -4,15 +4,14 @@
  *
  *   cmd_bench.c       which measurements are made, one after the other
  *   bench_options.c   the options
- *   bench_clients.c   opens the clients
- *   bench_device.c    their DPDK ports, in build/bench/torc-dpdk; torc has bench_socket.c
+ *   bench_clients.c   opens the clients and their ports
  *   bench_trial.c     one measurement: threads, and the progress
  *   bench_report.c    text, JSON and plots
  */
 #ifndef CLI_BENCH_H
 #define CLI_BENCH_H
 
-#include <torc/driver.h>
+#include <torc/port.h>
 
 #include "tools/cli/cli.h"
 #include "tools/load/run.h"
@@ -32,9 +31,12 @@ struct bench_options {
     uint64_t search_us, steps; /* 0: not asked for */
     bool spin, together;
     const char *latency_svg, *curve_svg;
+    const char *net; /* the driver */
+    bool hugepages;
     const char *device[BENCH_DEVICES_MAX];
-    uint32_t devices; /* 0: sockets */
-    uint32_t ip, gateway;
+    uint32_t devices;
+    const char *gateway;
+    uint32_t ip;
     uint8_t ip_bits;
     int server[BENCH_SERVERS_MAX]; /* processes whose processor time is told, too */
     uint32_t servers;
@@ -63,6 +65,7 @@ struct bench {
     const struct bench_options *options;
     struct torc_client **client;
     uint32_t clients;
+    struct torc_port *port[BENCH_DEVICES_MAX]; /* xdp: one; dpdk: one for each device */
     uint64_t random;
     uint64_t values; /* numbers given out, in units of 2^32 */
     char prefix[LOAD_KEY_BYTES - 24];
@@ -72,17 +75,6 @@ struct bench {
     unsigned best;             /* of a search; BENCH_TRIALS_MAX: none passed */
     struct load_result result; /* of the last trial, or the best */
 };
-
-/* ---- bench_device.c and bench_socket.c ---- */
-
-/* Starts DPDK; opens the port of one client. The exit status, after a line on stderr if it fails.
- */
-int bench_devices_start(const struct bench_options *options);
-int bench_device_open(const struct bench_options *options, uint32_t number, struct torc_net **net);
-void bench_devices_stop(void);
-/* In each thread that uses clients over DPDK, before and after. */
-void bench_device_thread_start(void);
-void bench_device_thread_stop(void);
 
 /* ---- bench_clients.c ---- */
 

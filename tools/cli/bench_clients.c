@@ -1,32 +1,49 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
+#include <arpa/inet.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "drivers/client/client_host.h"
 #include "tools/cli/bench.h"
 
-static int connect_one(struct bench *bench, uint32_t number)
+/* Opens the port of device `number`. What to exit with, after a line on stderr. */
+static int open_port(struct bench *bench, uint32_t number, uint32_t clients)
 {
     const struct bench_options *options = bench->options;
-    struct client_extras extras = {.packet_requests = (uint32_t)options->batch};
-    int status = CLI_DONE;
-    if (options->devices != 0)
-        status = bench_device_open(options, number, &extras.net);
-    if (status != CLI_DONE)
-        return status;
-    bench->client[number] = cli_connect_with(options->cli, &extras, &status);
-    bench->clients += bench->client[number] != NULL;
-    return status;
+    char ip[INET_ADDRSTRLEN], address[sizeof ip + 4], error[512];
+    inet_ntop(AF_INET, &(struct in_addr){htonl(options->ip + number)}, ip, sizeof ip);
+    snprintf(address, sizeof address, "%s/%u", ip, options->ip_bits);
+    const struct torc_port_options port = {.driver = options->net,
+        .device = options->device[number],
+        .address = options->ip != 0 ? address : NULL,
+        .gateway = options->gateway,
+        .clients = clients,
+        .hugepages = options->hugepages};
+    const int code = torc_port_open(&port, &bench->port[number], error, sizeof error);
+    if (code == 0)
+        return CLI_DONE;
+    cli_say(options->cli, "%s", error);
+    return code == -TORC_EINVAL ? CLI_USAGE : CLI_UNREACHABLE;
 }
 
 int bench_connect(struct bench *bench)
 {
     const struct bench_options *options = bench->options;
-    int status = options->devices != 0 ? bench_devices_start(options) : CLI_DONE;
-    bench->client = calloc(options->cli->clients, sizeof(struct torc_client *));
+    const uint32_t clients = (uint32_t)options->cli->clients;
+    const uint32_t ports = options->devices > 1 ? options->devices : 1;
+    const uint32_t each = strcmp(options->net, "xdp") == 0 ? clients : 1;
+    int status = CLI_DONE;
+    bench->client = calloc(clients, sizeof(struct torc_client *));
     if (bench->client == NULL)
         return CLI_NO;
-    for (uint32_t i = 0; i < options->cli->clients && status == CLI_DONE; i++)
-        status = connect_one(bench, i);
+    for (uint32_t i = 0; i < ports && status == CLI_DONE; i++)
+        status = open_port(bench, i, each);
+    for (uint32_t i = 0; i < clients && status == CLI_DONE; i++) {
+        const struct client_extras extras = {
+            .packet_requests = (uint32_t)options->batch, .port = bench->port[i % ports]};
+        bench->client[i] = cli_connect_with(options->cli, &extras, &status);
+        bench->clients += bench->client[i] != NULL;
+    }
     return status;
 }
 
@@ -35,6 +52,6 @@ void bench_disconnect(struct bench *bench)
     for (uint32_t i = 0; i < bench->clients; i++)
         torc_client_close(bench->client[i]);
     free(bench->client);
-    if (bench->clients != 0 && bench->options->devices != 0)
-        bench_devices_stop();
+    for (uint32_t i = 0; i < BENCH_DEVICES_MAX; i++)
+        torc_port_close(bench->port[i]);
 }

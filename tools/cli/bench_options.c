@@ -126,6 +126,21 @@ static const char *take_servers(struct cli *cli, const char *value)
     return "must be the numbers of at most 16 processes, such as 812,815";
 }
 
+static const char *take_net(struct cli *cli, const char *value)
+{
+    all(cli)->net = value;
+    const bool is_known =
+        strcmp(value, "socket") == 0 || strcmp(value, "xdp") == 0 || strcmp(value, "dpdk") == 0;
+    return is_known ? NULL : "must be socket, xdp or dpdk";
+}
+
+static const char *take_hugepages(struct cli *cli, const char *value)
+{
+    (void)value;
+    all(cli)->hugepages = true;
+    return NULL;
+}
+
 static const char *take_device(struct cli *cli, const char *value)
 {
     struct bench_options *options = all(cli);
@@ -164,7 +179,9 @@ static const char *take_address(struct cli *cli, const char *value)
 
 static const char *take_gateway(struct cli *cli, const char *value)
 {
-    return take_ip(value, &all(cli)->gateway, NULL) ? NULL : "must be an IPv4 address";
+    uint32_t ip;
+    all(cli)->gateway = value;
+    return take_ip(value, &ip, NULL) ? NULL : "must be an IPv4 address";
 }
 
 const struct cli_row bench_rows[] = {
@@ -195,27 +212,38 @@ const struct cli_row bench_rows[] = {
         "draw the latencies of the last measurement, or of the one that --search found", 0,
         take_latency_svg},
     {"--curve-svg", "FILE", "draw the latencies of all measurements by rate", 0, take_curve_svg},
-    {"--device", "DEVICE", "use this DPDK device instead of a socket; repeat it for more clients",
+    {"--net", "DRIVER",
+        "how the clients send and receive: socket, xdp or dpdk (socket; dpdk with --device)", 0,
+        take_net},
+    {"--device", "DEVICE", "xdp: the interface; dpdk: the device, and repeat it for more clients",
         0, take_device},
     {"--address", "IP/BITS",
-        "with --device: address of the first device; further devices have the next addresses", 0,
-        take_address},
-    {"--gateway", "IP", "with --device: the router to other subnets", 0, take_gateway}, {0}};
+        "dpdk: address of the first device; further devices have the next addresses. xdp: an "
+        "address of the interface",
+        0, take_address},
+    {"--gateway", "IP", "dpdk: the router to other subnets", 0, take_gateway},
+    {"--hugepages", NULL, "dpdk: use hugepages", 0, take_hugepages}, {0}};
 
 const struct bench_options *bench_options_of(struct cli *cli)
 {
     struct bench_options *options = all(cli);
     if (cli->seconds_ns == 0)
         cli->seconds_ns = SECONDS_NS;
-    if (options->devices != 0)
+    if (options->net == NULL)
+        options->net = options->devices != 0 ? "dpdk" : "socket";
+    const bool is_dpdk = strcmp(options->net, "dpdk") == 0,
+               is_socket = strcmp(options->net, "socket") == 0;
+    if (is_dpdk && options->devices != 0)
         cli->clients = options->devices;
     if (options->threads > cli->clients)
         cli_say(cli, "--threads %llu: more than the %llu clients; raise --clients",
             (unsigned long long)options->threads, (unsigned long long)cli->clients);
-    else if (options->devices != 0 && options->ip == 0)
+    else if (is_dpdk && options->devices != 0 && options->ip == 0)
         cli_say(cli,
             "--device: needs --address as well, an address that no interface of the kernel has");
-    else if (options->devices == 0 && (options->ip != 0 || options->gateway != 0))
+    else if (!is_dpdk && options->devices > 1)
+        cli_say(cli, "--device: only --net dpdk takes several");
+    else if (is_socket && options->devices == 0 && (options->ip != 0 || options->gateway != NULL))
         cli_say(cli, "--address and --gateway work only with --device; a socket uses the addresses "
                      "of the system");
     else if (options->search_us != 0 && options->steps != 0)

@@ -76,7 +76,7 @@ static void print_json(const struct bench *bench)
     json_object_set_new(json, "distribution", json_string(distribution[options->distribution]));
     json_object_set_new(
         json, "arrivals", json_string(options->pace == LOAD_POISSON ? "poisson" : "constant"));
-    json_object_set_new(json, "port", json_string(options->devices != 0 ? "dpdk" : "socket"));
+    json_object_set_new(json, "port", json_string(options->net));
     json_object_set_new(json, "trials", trials);
     json_object_set_new(
         json, "found", found ? trial_json(&bench->trial[bench->best]) : json_null());

@@ -64,12 +64,7 @@ static void *thread_main(void *argument)
 {
     struct bench_thread *thread = argument;
     prctl(PR_SET_TIMERSLACK, 1); /* calls are due when they are due */
-    const bool on_device = thread->bench->options->devices != 0;
-    if (on_device)
-        bench_device_thread_start();
     load_run_go(thread->run, &thread->result);
-    if (on_device)
-        bench_device_thread_stop();
     return NULL;
 }
 

@@ -6,6 +6,7 @@
  *   check_host.c    processors, clock, memory, limits
  *   check_net.c     the port: address, buffers
  *   check_device.c  the port's device for DPDK: IOMMU, rights, NUMA node, hugepages
+ *   check_xdp.c     the card, rights and rules for xdp
  *   check_facts.c   what the kernel says of this process and machine
  */
 #ifndef CLI_CHECK_H
@@ -87,6 +88,7 @@ void check_port(struct check *check);
 void check_host(struct check *check);
 void check_net(struct check *check);
 void check_device(struct check *check); /* part of check_net */
+void check_xdp(struct check *check);    /* the same, for that driver */
 /* Has the card a kernel driver with which DPDK can use it? */
 bool check_card_is_bound(const struct check *check, const char *card);
 

@@ -147,6 +147,7 @@ const struct cli_verb cli_verbs_bench[] = {
             {"put, get", "figures of the last measurement, or of the one that --search found"}),
         .examples = CLI_ITEMS({"bench --reads 0", "writes, with 256 always in flight"},
             {"bench --rate 50000 --clients 4", "50,000 calls a second, as from many users"},
+            {"bench --net xdp --device eth1 --spin", "without the kernel's network stack"},
             {"bench --search 2000", "the highest rate with a p99 of up to 2 ms"}),
         .also = "benchmark stress measure",
         .options = CLI_CLUSTER | CLI_LOAD | CLI_LEVEL,

@@ -96,7 +96,7 @@ bool cli_find_bucket(
 struct torc_client *cli_connect_with(
     const struct cli *cli, const struct client_extras *extras, int *status)
 {
-    struct torc_client_options options = {.keys = cli->keys_file};
+    struct torc_client_options options = {.keys = cli->keys_file, .port = extras->port};
     struct torc_client *client = NULL;
     struct torc_ring_info info;
     char error[256];

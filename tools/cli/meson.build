@@ -7,12 +7,12 @@ cli_parts = static_library('torc_cli', files('common.c', 'options.c',
   include_directories: [include, root], dependencies: jansson)
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
   dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
-# All but main and the ports of bench: torc has sockets, build/bench/torc-dpdk has DPDK, too.
+# All but main.
 torc_verbs = static_library('torc_verbs',
   files('backup_cluster.c', 'backup_directories.c', 'backup_read.c', 'backup_replicas.c', 'backup_summary.c',
   'backup_write.c', 'restore_buckets.c', 'stopped_node.c',
   'bench_clients.c', 'bench_options.c', 'bench_report.c', 'bench_trial.c', 'bucket_view.c',
-  'change.c', 'check_device.c', 'check_facts.c', 'check_host.c', 'check_net.c', 'cmd_account.c', 'cmd_backup.c',
+  'change.c', 'check_device.c', 'check_facts.c', 'check_host.c', 'check_net.c', 'check_xdp.c', 'cmd_account.c', 'cmd_backup.c',
   'cmd_bench.c', 'cmd_bucket.c', 'cmd_call.c', 'cmd_check.c', 'cmd_cluster.c', 'cmd_compare.c', 'cmd_key.c', 'cmd_kv.c',
   'cmd_load.c', 'cmd_log.c', 'cmd_member.c', 'cmd_ring.c', 'cmd_scan.c', 'cmd_snapshot.c', 'cmd_stats.c',
   'cmd_status.c', 'cmd_transfers.c', 'cmd_upgrade.c', 'differences.c', 'frozen.c', 'load_mix.c', 'log.c', 'log_raft.c', 'log_records.c',

@@ -95,8 +95,9 @@ static bool is_within_limits(const struct door *door, uint64_t origin)
 static struct login *create(struct door *door, const struct login *wanted, int *error)
 {
     char seeds[SEEDS_MAX * SEED_BYTES];
-    const struct torc_client_options options = {.requests = CALLS_MAX,
+    struct torc_client_options options = {.requests = CALLS_MAX,
         .large_values = LARGE_VALUES,
+        .port = door->settings->net,
         .keys = "",
         .account = wanted->name,
         .secret = wanted->secret};
@@ -107,6 +108,10 @@ static struct login *create(struct door *door, const struct login *wanted, int *
     }
     *login = *wanted;
     *error = torc_client_create(find_seeds(door, seeds), &options, &login->client, NULL, 0);
+    if (*error == -TORC_EINUSE && options.port != NULL) {
+        options.port = NULL;
+        *error = torc_client_create(find_seeds(door, seeds), &options, &login->client, NULL, 0);
+    }
     if (*error != 0) {
         OPENSSL_cleanse(login->secret, sizeof login->secret);
         free(login);

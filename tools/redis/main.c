@@ -76,6 +76,9 @@ static const char *check(const struct redis_settings *settings)
                "file: \"password: ...\"; or \"login: required\", for the cluster's accounts";
     if (!cluster_read(settings->cluster, &cluster))
         return "cluster: expected addresses such as 10.0.0.1:6379,10.0.0.2:6379, or true";
+    if (strcmp(settings->net, "socket") != 0 && strcmp(settings->net, "xdp") != 0 &&
+        strcmp(settings->net, "dpdk") != 0)
+        return "net: expected socket, xdp or dpdk";
     if (settings->port == settings->tls_port)
         return settings->port == 0
                    ? "port: 0 leaves no port for clients; set tls_port"
@@ -131,6 +134,26 @@ static bool open_ports(const struct redis_settings *settings, struct listeners *
            (tls == 0 || listen_open(settings->listen, tls, LISTEN_TLS, out, error));
 }
 
+static const char *text_or_null(const char *text)
+{
+    return *text != 0 ? text : NULL;
+}
+
+static bool open_net(const struct redis_settings *settings, struct torc_port **port, char *error)
+{
+    const struct torc_port_options options = {.driver = settings->net,
+        .device = text_or_null(settings->net_device),
+        .address = text_or_null(settings->net_address),
+        .gateway = text_or_null(settings->net_gateway),
+        .clients = (uint32_t)settings->net_clients,
+        .hugepages = settings->net_hugepages != 0};
+    if (torc_port_open(&options, port, error, ERROR_BYTES) != 0)
+        return false;
+    if (strcmp(settings->net, "socket") != 0)
+        redis_say("%s", torc_port_text(*port));
+    return true;
+}
+
 static void tell_ready(const struct redis_settings *settings)
 {
     char plain[16] = "", tls[24] = "", line[2 * REDIS_TEXT_BYTES + 80];
@@ -147,7 +170,8 @@ static void tell_ready(const struct redis_settings *settings)
     notify_send(&notify, "READY=1");
 }
 
-static int run(const struct redis_settings *settings, struct tls *tls, struct sandbox *sandbox)
+static int run(const struct redis_settings *settings, struct tls *tls, struct sandbox *sandbox,
+    struct torc_port *net)
 {
     char seeds[REDIS_TEXT_BYTES], error[ERROR_BYTES];
     struct door_settings door = {.order = (enum door_order)settings->order,
@@ -156,13 +180,16 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
         .needs_login = settings->login != 0,
         .password = settings->password,
         .seeds = seeds,
+        .net = net,
         .clients_max = (uint32_t)settings->clients,
         .memory_max = settings->memory,
         .port = (uint16_t)settings->port,
         .version = TORC_VERSION,
         .sandbox = sandbox};
-    const struct torc_client_options options = {
-        .requests = CALLS_MAX, .large_values = LARGE_VALUES, .keys = find_keys(settings)};
+    const struct torc_client_options options = {.requests = CALLS_MAX,
+        .large_values = LARGE_VALUES,
+        .keys = find_keys(settings),
+        .port = net};
     const bool has_default_user = !door.needs_login || settings->password[0] != 0;
     struct listeners listeners = {0};
     struct torc_client *client = NULL;
@@ -202,7 +229,13 @@ int main(int argc, char **argv)
         return complain(error);
     if (settings.is_check != 0)
         puts("torc-redis: the settings are valid");
-    result = settings.is_check != 0 ? EXIT_SUCCESS : run(&settings, &tls, &sandbox);
+    struct torc_port *net = NULL;
+    if (settings.is_check != 0)
+        result = EXIT_SUCCESS;
+    else
+        result = open_net(&settings, &net, error) ? run(&settings, &tls, &sandbox, net)
+                                                  : complain(error);
+    torc_port_close(net);
     sandbox_close(&sandbox);
     tls_close(&tls);
     return result;

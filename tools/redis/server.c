@@ -140,6 +140,7 @@ static void poll_logins(const struct server *server)
     for (struct login *i = server->door.logins; i != NULL; i = i->next) {
         if (!i->is_watched)
             i->is_watched =
+                torc_client_fd(i->client) == -1 || /* DPDK: its timer polls it */
                 watch(server, EPOLL_CTL_ADD, torc_client_fd(i->client), EPOLLIN, SOURCE_TORC);
         if (i->is_readable || torc_client_wake_ns(i->client) == 0)
             torc_client_poll(i->client, 0);

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <torc/port.h>
+
 #include "drivers/config/config.h"
 #include "drivers/config/config_seeds.h"
 #include "drivers/config/config_syntax.h"
@@ -74,6 +76,19 @@ static const struct setting settings_table[] = {
         "maximum number of connections"},
     {{"memory", OUT(memory), CONFIG_SIZE, 16 << 20, UINT64_C(1) << 40, NULL, "256MiB"}, "SIZE",
         "memory for requests and answers in progress"},
+    {{"net", OUT(net), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, "socket"}, "DRIVER",
+        "how packets reach the cluster: socket, xdp or dpdk"},
+    {{"net_device", OUT(net_device), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "DEVICE",
+        "xdp: the interface, such as eth1; dpdk: the device, such as 0000:03:00.0"},
+    {{"net_address", OUT(net_address), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "IP/BITS",
+        "dpdk: the device's address, which nothing else has; xdp: an address of the interface"},
+    {{"net_gateway", OUT(net_gateway), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "IP",
+        "dpdk: the router to other subnets"},
+    {{"net_hugepages", OUT(net_hugepages), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
+        "dpdk: use hugepages"},
+    {{"net_clients", OUT(net_clients), CONFIG_NUMBER, 1, TORC_PORT_CLIENTS_MAX, NULL, "1"}, "N",
+        "how many users at a time get xdp or dpdk, the user default first; further accounts use "
+        "sockets"},
     {{"password", OUT(password), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, NULL,
         "that clients give with AUTH; only in the file"},
 };
@@ -111,7 +126,7 @@ static bool parse_file(
     const char *path, const char *text, size_t bytes, struct redis_settings *settings, char *error)
 {
     yaml_document_t document;
-    char keys[256] = "the keys ";
+    char keys[384] = "the keys ";
     size_t used = strlen(keys);
     for (unsigned i = 0; i < SETTINGS; i++)
         used += (size_t)snprintf(keys + used, sizeof keys - used, "%s%s", i == 0 ? "" : ", ",

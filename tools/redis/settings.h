@@ -24,6 +24,11 @@ struct redis_settings {
     char tls_certificate[REDIS_TEXT_BYTES];
     char tls_key[REDIS_TEXT_BYTES];
     char tls_clients[REDIS_TEXT_BYTES];
+    char net[REDIS_TEXT_BYTES];
+    char net_device[REDIS_TEXT_BYTES];
+    char net_address[REDIS_TEXT_BYTES];
+    char net_gateway[REDIS_TEXT_BYTES];
+    uint64_t net_hugepages, net_clients;
     uint64_t port, tls_port; /* 0: none */
     uint64_t login;          /* 1: required */
     uint64_t flush;          /* 1: allowed */

@@ -114,6 +114,8 @@ void control_stats_write(struct control *control)
     control_store_write(control, &text);
     stats_control(&text, control);
     stats_net(&text, &control->net, control->link);
+    stats_line(&text, "net.", "rx_kernel", control->rx_kernel);
+    stats_line(&text, "net.", "tx_kernel", control->tx_kernel);
 #define STATS_DISK(field) stats_line(&text, "disk.", #field, control->disk.field);
     if (control->disk.is_present) {
         text_format(&text, "disk.driver %s\n", control->disk.driver);

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/net/dpdk/dpdk_client.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <rte_dev.h>
+#include <rte_lcore.h>
+
+#include <torc/error.h>
+#include <torc/version.h>
+
+#include "drivers/net/dpdk/dpdk_device.h"
+#include "drivers/os.h"
+
+#define WATCH_NS 500000000u
+
+struct dpdk_client_port {
+    struct torc_net *net;
+    pthread_t watcher;
+    sem_t stop;
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* for opening and closing */
+static pthread_once_t once = PTHREAD_ONCE_INIT;
+static pthread_key_t registered; /* set in threads that this library has made known to DPDK */
+
+/* ---- threads ---- */
+
+static void leave(void *unused)
+{
+    (void)unused;
+    torc_dpdk_thread_stop();
+}
+
+static void make_key(void)
+{
+    (void)pthread_key_create(&registered, leave);
+}
+
+/* A thread that DPDK cannot count any more is only slower. */
+static void enter(void)
+{
+    static _Thread_local bool has_entered;
+    if (has_entered)
+        return;
+    has_entered = true;
+    if (rte_lcore_id() == LCORE_ID_ANY && torc_dpdk_thread_start())
+        (void)pthread_setspecific(registered, &registered);
+}
+
+/* The question for the link also runs the card's timers, and recovers it after a reset. */
+static void *watch(void *argument)
+{
+    struct dpdk_client_port *port = argument;
+    struct timespec until;
+    enter();
+    do {
+        (void)port->net->ops->link(port->net);
+        until = os_timespec(os_clock_ns(CLOCK_MONOTONIC) + WATCH_NS);
+    } while (sem_clockwait(&port->stop, CLOCK_MONOTONIC, &until) != 0);
+    return NULL;
+}
+
+/* ---- opening and closing ---- */
+
+/* DPDK may run already, for another port or for the program itself. It then knows no PCI card that
+ * it was not told of. */
+static int start_dpdk(const char *name, bool hugepages, char *error, size_t error_bytes)
+{
+    const struct torc_dpdk_eal_config eal = {
+        .device = &name, .devices = 1, .hugepages = hugepages, .no_telemetry = true};
+    struct dpdk_device device;
+    if (rte_lcore_count() == 0) {
+        sigset_t all, before; /* DPDK's threads must leave signals to those of the program */
+        (void)sigfillset(&all);
+        (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+        const int result = torc_dpdk_eal_start(&eal, error, error_bytes);
+        (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+        return result;
+    }
+    if (dpdk_device_parse(&device, name) == NULL && device.driver[0] == 0)
+        (void)rte_dev_probe(name); /* torc_dpdk_open says why a card is missing */
+    return 0;
+}
+
+static int open_card(struct dpdk_client_port *port, const struct torc_dpdk_config *config,
+    char *error, size_t error_bytes)
+{
+    int result = torc_dpdk_open(config, &port->net, error, error_bytes);
+    if (result != 0)
+        return result;
+    if (port->net->queues < config->ports || !port->net->steers)
+        result = FAIL_WITH(-TORC_ENODEV, error, error_bytes,
+            "%s: the card does not deliver each of %u UDP ports to a queue of its own; give each "
+            "client a device, such as a virtual function, or use the driver xdp",
+            config->device, config->ports);
+    else if (os_thread_start(&port->watcher, NULL, "torc-port", watch, port) != 0)
+        result = FAIL_WITH(
+            -TORC_ENOMEM, error, error_bytes, "the thread that watches the card cannot be started");
+    if (result != 0)
+        port->net->ops->close(port->net);
+    return result;
+}
+
+static int open_port(const struct torc_dpdk_config *config, bool hugepages,
+    struct dpdk_client_port **out, struct torc_net **net, char *error, size_t error_bytes)
+{
+    struct dpdk_client_port *port = calloc(1, sizeof *port);
+    if (port == NULL)
+        return FAIL_WITH(-TORC_ENOMEM, error, error_bytes, "not enough memory for a port");
+    (void)pthread_once(&once, make_key);
+    (void)sem_init(&port->stop, 0, 0);
+    pthread_mutex_lock(&lock);
+    int result = start_dpdk(config->device, hugepages, error, error_bytes);
+    if (result == 0)
+        result = open_card(port, config, error, error_bytes);
+    pthread_mutex_unlock(&lock);
+    if (result != 0) {
+        free(port);
+        return result;
+    }
+    *out = port;
+    *net = port->net;
+    return 0;
+}
+
+static void close_port(struct dpdk_client_port *port)
+{
+    (void)sem_post(&port->stop);
+    pthread_join(port->watcher, NULL);
+    pthread_mutex_lock(&lock);
+    port->net->ops->close(port->net);
+    pthread_mutex_unlock(&lock);
+    free(port);
+}
+
+const struct dpdk_client torc_dpdk_client = {
+    .version = TORC_VERSION, .open = open_port, .close = close_port, .enter = enter};
