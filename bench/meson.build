@@ -74,6 +74,12 @@ if get_option('dpdk')
   bench_port = executable('bench-port', files('port.c'),
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: [net_dpdk_dep, libdpdk, net_ring])
+  bench_switch = executable('bench-switch', files('switch.c'),
+    c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
+    include_directories: [include, root], dependencies: libdpdk)
+  test('bench-memif', files('peers'), args: ['--quick', '--build', meson.project_build_root(), 'memif'],
+    env: {'LD_LIBRARY_PATH': meson.project_build_root() / 'drivers/host'},
+    depends: [torcd, torc, libtorc_dpdk, bench_disk, bench_switch], suite: ['bench', 'long'], is_parallel: false, timeout: 120)
   test('bench-port', bench_port, args: ['--json', '--seconds', '0.05'], suite: 'bench',
     is_parallel: false)
   foreach batch : ['1', '8']

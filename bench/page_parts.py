@@ -9,9 +9,9 @@ from typing import Any
 
 PROGRAMS = ["tools/torc", "tools/torcd", "tools/torc-redis", "bench/bench-chain", "bench/bench-cluster",
             "bench/bench-control", "bench/bench-disk", "bench/bench-micro", "bench/bench-syncs",
-            "bench/bench-scale", "bench/bench-syscalls",
+            "bench/bench-scale", "bench/bench-syscalls", "bench/bench-switch", "drivers/host/libtorc-dpdk.so",
             "bench/peer-redis-wait", "bench/slow_sync.so"]
-PEERS = ["udp", "disk", "door", "redis", "etcd", "memcached"]
+PEERS = ["udp", "disk", "memif", "door", "redis", "etcd", "memcached"]
 BATCHES = [1, 8]
 VALUES = [64, 1024]
 # The kinds of bench/instructions that are also timed, with their options of bench-chain.

@@ -70,13 +70,14 @@ def peers(run: Run) -> str:
 
 
 def headline(run: Run) -> str:
-    def pipelined(name: str, part: str, word: str = "") -> list[str]:
-        row = [one for one in run[part]["rows"] if one["load"].endswith("x 16") and word in one["name"]][0]
+    def pipelined(name: str, part: str, word: str = "", load: str = "x 16") -> list[str]:
+        row = [one for one in run[part]["rows"] if one["load"].endswith(load) and word in one["name"]][0]
         calls = math.prod(int(factor) for factor in row["load"].split(" x "))
         return [name.format(row["name"]), str(calls), *figures(row, "ops_per_s", "servers_cpu_us", "p50_us", "p99_us")]
 
     rows = [pipelined("**torc**, 3 nodes, UDP sockets", "peers-udp"),
             pipelined("**torc**, 3 nodes, UDP sockets, all sync to one disk", "peers-disk"),
+            pipelined("**torc**, 3 nodes and a client as processes, DPDK over shared memory", "peers-memif", load=""),
             [DPDK.replace("torc", "**torc**"), str(run["put-1"]["window"]), *one_core(run, 1), "-", "-"],
             pipelined("{}", "peers-redis", "WAIT"),
             pipelined("{}, all sync to one disk", "peers-etcd")]
