@@ -35,6 +35,7 @@ lab_tests = {
   'lab-backup-incomplete': files('lab_backup_incomplete'),
   'lab-services': files('lab_services'),
   'lab-compare': files('lab_compare'),
+  'lab-distance': files('lab_distance'),
   'lab-keys': files('lab_keys'),
   'lab-full': files('lab_full'),
   'lab-histories': files('lab_histories'),

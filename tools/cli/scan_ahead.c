@@ -27,7 +27,7 @@ struct scan_ahead {
     struct lane lane[SCAN_AHEAD_MAX]; /* by partition, modulo their number */
     uint64_t first, end; /* partitions that have a lane; the first one is handed over */
     uint32_t partitions_max;
-    uint64_t round_trip_ns; /* the shortest time that a piece took; 0: none came yet */
+    uint64_t round_trip_ns; /* the mean time of recent pieces */
     uint64_t waiting;       /* bytes in all lanes */
     uint8_t *given;         /* the keys of the last piece that was handed over */
     bool no_memory;
@@ -68,8 +68,7 @@ static void take_piece(void *context, const struct torc_scanned *piece)
         return;
     }
     const uint64_t took_ns = cli_now_ns() - lane->asked_ns;
-    if (ahead->round_trip_ns == 0 || took_ns < ahead->round_trip_ns)
-        ahead->round_trip_ns = took_ns;
+    ahead->round_trip_ns += took_ns / 4 - ahead->round_trip_ns / 4;
     const uint64_t keys = (lane->has_news ? lane->news.keys : 0) + piece->keys;
     ahead->no_memory |= !keep(lane, piece->result.value, piece->result.value_bytes);
     lane->news = *piece;
