@@ -9,10 +9,8 @@
 #define MS     UINT64_C(1000000)
 #define DAY_MS UINT64_C(1700000000000)
 
-void lockstep_must(bool holds, const char *why)
+void lockstep_fail(const char *why)
 {
-    if (holds)
-        return;
     (void)fprintf(stderr, "%s: %s\n", program_invocation_short_name, why);
     exit(1);
 }

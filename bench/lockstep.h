@@ -21,8 +21,14 @@ struct lockstep {
     uint64_t control_ns; /* when the controls make their next step */
 };
 
-/* Ends the program with that message, unless `holds`. */
-void lockstep_must(bool holds, const char *why);
+/* Ends the program with that message. */
+_Noreturn void lockstep_fail(const char *why);
+
+static inline void lockstep_must(bool holds, const char *why)
+{
+    if (!holds)
+        lockstep_fail(why);
+}
 
 /* Returns zeroed memory that is aligned to a page, and that costs nothing until it is used. */
 void *lockstep_memory(size_t bytes);

@@ -465,6 +465,7 @@ static void link_shift_bitmap(struct link *link, uint64_t number)
         link->received_bitmap[0] = link->received_bitmap[0] << 1 | (number > 1);
         return;
     }
+    TORC_ASSERT(by > 1);
     unsigned __int128 bits =
         (unsigned __int128)link->received_bitmap[1] << 64 | link->received_bitmap[0];
     bits = by >= WIRE_LINK_ACK_BITS ? 0 : bits << by;

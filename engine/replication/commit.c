@@ -36,7 +36,9 @@ void chain_commit(struct chain_set *set, uint32_t vnode)
         return;
     chain->committed = committed;
     if (!chain_is_head(chain))
-        chain_pend(set, vnode, CHAIN_UP);
+        chain_list(set, chain, CHAIN_UP);
+    if ((chain->special & CHAIN_DISK) != 0)
+        chain_hurry(set, chain); /* a sync commits many entries, whose frames came long ago */
     if (set->cold[vnode].agreed && (chain->special & CHAIN_JOINED) != 0)
         chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
 }
