@@ -89,7 +89,7 @@ uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
             rx[kept++] = rx[i];
             continue;
         }
-        passed += mailbox_put(in_box(steer, worker, to), rx[i].data, rx[i].bytes, rx[i].from);
+        passed += mailbox_put_received(in_box(steer, worker, to), &rx[i]);
         receivers |= 1ull << to;
     }
     if (passed > 0) {
@@ -111,8 +111,10 @@ uint32_t steer_take(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
         struct mailbox *box = in_box(steer, queue, worker);
         const struct mailbox_packet *packet = NULL;
         while (used < max && (packet = mailbox_peek_at(box, own->taken[queue])) != NULL) {
-            rx[used++] = (struct torc_rx){
-                .data = packet->data, .bytes = packet->bytes, .from = packet->address};
+            rx[used++] = (struct torc_rx){.data = packet->data,
+                .bytes = packet->bytes,
+                .from = packet->address,
+                .ecn = (uint8_t)packet->ecn};
             own->taken[queue]++;
         }
     }

@@ -16,22 +16,29 @@ void mailbox_init(struct mailbox *mailbox, struct arena *arena, uint32_t slots)
     mailbox->mask = slots - 1;
 }
 
-bool mailbox_put(
-    struct mailbox *mailbox, const void *data, uint32_t bytes, struct torc_addr address)
+bool mailbox_put_received(struct mailbox *mailbox, const struct torc_rx *rx)
 {
     uint64_t put = mailbox->put;
     if (put - mailbox->taken_seen > mailbox->mask)
         mailbox->taken_seen = __atomic_load_n(&mailbox->taken, __ATOMIC_ACQUIRE);
-    if (put - mailbox->taken_seen > mailbox->mask || bytes > MAILBOX_PACKET_BYTES) {
+    if (put - mailbox->taken_seen > mailbox->mask || rx->bytes > MAILBOX_PACKET_BYTES) {
         __atomic_store_n(&mailbox->full, mailbox->full + 1, __ATOMIC_RELAXED);
         return false;
     }
     struct mailbox_packet *slot = &mailbox->slot[put & mailbox->mask];
-    slot->address = address;
-    slot->bytes = bytes;
-    memcpy(slot->data, data, bytes);
+    slot->address = rx->from;
+    slot->bytes = rx->bytes;
+    slot->ecn = rx->ecn;
+    memcpy(slot->data, rx->data, rx->bytes);
     __atomic_store_n(&mailbox->put, put + 1, __ATOMIC_RELEASE);
     return true;
+}
+
+bool mailbox_put(
+    struct mailbox *mailbox, const void *data, uint32_t bytes, struct torc_addr address)
+{
+    return mailbox_put_received(
+        mailbox, &(struct torc_rx){.data = data, .bytes = bytes, .from = address});
 }
 
 const struct mailbox_packet *mailbox_peek_at(struct mailbox *mailbox, uint32_t ahead)

@@ -11,14 +11,14 @@
 #include <stdbool.h>
 
 #include "engine/base/arena.h"
-#include <torc/types.h>
+#include <torc/driver.h>
 
 #define MAILBOX_PACKET_BYTES 1488u
 
 struct mailbox_packet {
     struct torc_addr address; /* from whom, or to whom */
     uint32_t bytes;
-    uint32_t reserved;
+    uint32_t ecn; /* enum torc_ecn, of a packet that was received */
     uint8_t data[MAILBOX_PACKET_BYTES];
 };
 
@@ -38,6 +38,9 @@ void mailbox_init(struct mailbox *mailbox, struct arena *arena, uint32_t slots);
 /* Producer. False, counted, if there is no room or the packet is longer than a slot. */
 bool mailbox_put(
     struct mailbox *mailbox, const void *data, uint32_t bytes, struct torc_addr address);
+
+/* Producer. The same for a received packet, which keeps its ECN bits. */
+bool mailbox_put_received(struct mailbox *mailbox, const struct torc_rx *rx);
 
 /* Producer. Returns the number of packets that were not taken yet. */
 static inline uint64_t mailbox_used(const struct mailbox *mailbox)

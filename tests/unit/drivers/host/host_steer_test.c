@@ -75,6 +75,7 @@ static void test_what_belongs_to_others_is_passed_on_and_gaps_closed(void **stat
         packets[i] = packet_for(to[i], i);
         rx[i] = received(&packets[i]);
     }
+    rx[3].ecn = TORC_ECN_CONGESTED;
     assert_int_equal(steer_pass(&s.steer, 0, rx, 5), 2);
     assert_int_equal(number_of(&rx[0]), 1);
     assert_int_equal(number_of(&rx[1]), 4);
@@ -83,6 +84,8 @@ static void test_what_belongs_to_others_is_passed_on_and_gaps_closed(void **stat
     assert_int_equal(number_of(&got[0]), 0);
     assert_int_equal(number_of(&got[1]), 3);
     assert_int_equal(got[0].from.port, 9);
+    assert_int_equal(got[0].ecn, TORC_ECN_NONE);
+    assert_int_equal(got[1].ecn, TORC_ECN_CONGESTED);
     assert_int_equal(steer_take(&s.steer, 2, got, 8), 1);
     assert_int_equal(number_of(&got[0]), 2);
     struct torc_net_stats stats = {0};
