@@ -103,7 +103,7 @@ static struct torc_client *start(void)
     struct torc_client *client;
     for (uint32_t i = 0; i < NODES; i++) {
         const struct torc_socket_config config = {
-            .address = {LOOPBACK}, .ports = 1, .gathers = true};
+            .address = {LOOPBACK, 0}, .ports = 1, .gathers = true};
         worker[i] = (struct host_worker){.provider = &provider,
             .queue = true,
             .control_fd = eventfd(0, EFD_NONBLOCK),
