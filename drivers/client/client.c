@@ -172,6 +172,10 @@ int client_create(const char *seeds, const struct torc_client_options *options,
     *out = NULL;
     if (options == NULL)
         options = &defaults;
+    if (memcmp(options->reserved, defaults.reserved, sizeof defaults.reserved) != 0)
+        return refuse(error, error_bytes, -TORC_EINVAL,
+            "options.reserved is not 0: clear the options before setting fields, or use a newer "
+            "libtorc");
     struct client_config config = {.requests = options->requests,
         .large = options->large_values,
         .packet_window = options->packet_window,

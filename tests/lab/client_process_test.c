@@ -394,12 +394,21 @@ static void running_clients_follow_a_cluster_that_was_created_again(void **state
     torc_client_close(client);
 }
 
+static void options_of_a_later_release_are_refused(void **state)
+{
+    (void)state;
+    const struct torc_client_options options = {.reserved = {0, 1}};
+    struct torc_client *client;
+    assert_int_equal(torc_client_create("127.0.0.1", &options, &client, NULL, 0), -TORC_EINVAL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_waiting_write_is_settled_with_its_result),
         cmocka_unit_test(another_call_gives_an_unknown_write_up),
         cmocka_unit_test(a_callback_settles_its_write),
+        cmocka_unit_test(options_of_a_later_release_are_refused),
         cmocka_unit_test(children_are_new_clients_and_leave_the_parent_alone),
         cmocka_unit_test(a_failed_assertion_ends_calls_and_not_the_program),
         cmocka_unit_test(a_callback_that_closes_its_client_stops_it),
