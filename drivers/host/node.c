@@ -304,7 +304,7 @@ static int start(struct torc_node *node, char *error)
     config->incarnation = host_random();
     config->packet_bytes = WIRE_PACKET_BYTES;
     config->receive_packets = node->port.receive_packets;
-    config->retire = ring_retire;
+    config->retire = host_ring_retire;
     host_services_config(node, config);
     log_start(node);
     result = host_data_dir_open(node, error, TORC_NODE_ERROR_BYTES);

@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 
 #include "drivers/os.h"
+#include "engine/shared/publish.h"
 
 #define ADOPT_SLEEP_NS   50000u /* until control looks again whether workers use a new ring */
 #define SLEW_READING_NS  50000u
@@ -63,6 +64,15 @@ static void tell_slew(struct torc_node *node, int64_t *first_ns)
     node_clock_slewed(node->engine, slewed_ns - *first_ns);
 }
 
+/* liburcu asks that the caller of call_rcu is a registered reader, and online. */
+void host_ring_retire(
+    struct ring *ring, void (*release)(struct ring *ring, void *context), void *context)
+{
+    ring_online();
+    ring_retire(ring, release, context);
+    ring_offline();
+}
+
 void *host_control_main(void *argument)
 {
     struct torc_node *node = argument;
@@ -71,6 +81,8 @@ void *host_control_main(void *argument)
     uint64_t sleep_ns = CONTROL_SLEEP_NS;
     if (node->engine_config.membership.heartbeat_ns / 4 < sleep_ns)
         sleep_ns = node->engine_config.membership.heartbeat_ns / 4;
+    ring_reader_register();
+    ring_offline();
     while (!__atomic_load_n(&node->stop_control, __ATOMIC_RELAXED)) {
         tell_slew(node, &first_slew_ns);
         /* Read first, since a delay must not make the time of day look ahead. */
@@ -96,6 +108,7 @@ void *host_control_main(void *argument)
         const uint64_t pause_ns = next_ns > now_ns ? next_ns - now_ns : soon_ns;
         control_sleep(node, pause_ns < sleep_ns ? pause_ns : sleep_ns);
     }
+    ring_reader_unregister();
     host_disk_watch(node);
     watch_state(node); /* so that the log is complete, also of a short run */
     return NULL;
