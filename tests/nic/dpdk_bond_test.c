@@ -33,8 +33,9 @@ static void await_link(enum torc_link_state wanted)
     const uint64_t end_ns = nic_now() + PATIENCE_NS;
     do {
         assert_true(nic_now() < end_ns);
-        for (unsigned i = 0; i < 2 && bond[i].net != NULL; i++)
-            nic_receive(&bond[i], 0);
+        nic_receive(&bond[0], 0);
+        if (bond[1].net != NULL)
+            nic_receive(&bond[1], 0);
         usleep(20000);
     } while (bond[0].net->ops->link(bond[0].net) != wanted);
 }

@@ -79,7 +79,8 @@ static int start_make_queue(struct dpdk_net *net, uint16_t number, char *error, 
 /* Each queue keeps its object and its pool through further attempts and resets. */
 static int start_queues(struct dpdk_net *net, char *error, size_t bytes)
 {
-    for (uint16_t i = 0; i < net->net.queues; i++) {
+    const uint16_t queues = (uint16_t)net->net.queues;
+    for (uint16_t i = 0; i < queues; i++) {
         int result = net->queue[i] == NULL ? start_make_queue(net, i, error, bytes) : 0;
         if (result != 0)
             return result;
@@ -87,7 +88,7 @@ static int start_queues(struct dpdk_net *net, char *error, size_t bytes)
             net->queue[i]->rx = dpdk_steer_queue(net, i);
     }
     /* In the card's order, on which some drivers rely. */
-    for (uint16_t rx = 0; rx < net->net.queues; rx++) {
+    for (uint16_t rx = 0; rx < queues; rx++) {
         struct dpdk_queue **reader = net->queue;
         while ((*reader)->rx != rx)
             reader++;
