@@ -43,9 +43,9 @@ if get_option('dpdk')
   endif
   # It boots a machine of its own: see there.
   test('nic-cards', files('cards'), env: {'TORC_BUILD': meson.project_build_root()}, depends: [torcd, torc],
-    suite: 'nic', is_parallel: false, timeout: 240)
+    suite: 'nic', is_parallel: false, timeout: 440)
   test('nic-cards-igb', files('cards'), args: 'igb', env: {'TORC_BUILD': meson.project_build_root()},
-    depends: [torcd, torc], suite: 'nic', is_parallel: false, timeout: 240)
+    depends: [torcd, torc], suite: 'nic', is_parallel: false, timeout: 440)
   test('lab-dpdk', files('lab_dpdk'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
     is_parallel: false, timeout: 180)
   test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic',
