@@ -77,6 +77,9 @@ endforeach
 foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach
+test('sim-recover', torc_sim, args: ['--recover', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
+test('sim-recover-disk', torc_sim, args: ['--recover', '--disk', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'],
+  suite: ['sim', 'long'], timeout: 300)
 test('sim-unequal', torc_sim, args: ['--unequal', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-trains', torc_sim, args: ['--trains', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'], suite: 'sim',
   timeout: 300)

@@ -195,6 +195,14 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
 int client_change_submit(struct torc_client *client, const struct wire_admin *question,
     uint64_t timeout_ns, torc_changed_callback callback, void *context);
 
+/* Asks the node at an address for the report of a forced recovery, as torc_client_status. It needs
+ * no ring, since a node that has restarted gets none without a leader. */
+int client_recovery_report(struct torc_client *client, struct torc_addr node, uint64_t timeout_ns,
+    char *text, size_t bytes);
+/* Tells that node to carry out its report, which names `incarnation` and `number`. */
+int client_recovery_accept(struct torc_client *client, struct torc_addr node, uint64_t incarnation,
+    uint32_t number, uint64_t timeout_ns, struct torc_changed *result);
+
 /* torc_client_locate of a key of that bucket. */
 int client_locate(const struct torc_client *client, uint16_t bucket, const void *key,
     size_t key_bytes, char hash[TORC_DECIMAL_BYTES], uint32_t *partition);

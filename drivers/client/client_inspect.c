@@ -359,6 +359,37 @@ int torc_client_limit_transfers(struct torc_client *client,
     return client_change_ask(client, &question, timeout_ns, result);
 }
 
+int client_recovery_report(struct torc_client *client, struct torc_addr node, uint64_t timeout_ns,
+    char *text, size_t bytes)
+{
+    struct stats_wait wait = {0};
+    int status = client_ready(client);
+    if (status == 0)
+        status = client_core_info_at(client->core, node, WIRE_INFO_RECOVERY, (uint8_t *)text,
+            (uint32_t)(bytes - 1), client_deadline(timeout_ns), stats_ended, &wait);
+    if (status != 0)
+        return status;
+    client_poll_until(client, &wait.ended, UINT64_MAX);
+    const int length = stats_error(&wait);
+    text[length > 0 ? length : 0] = 0;
+    return length;
+}
+
+int client_recovery_accept(struct torc_client *client, struct torc_addr node, uint64_t incarnation,
+    uint32_t number, uint64_t timeout_ns, struct torc_changed *result)
+{
+    const struct wire_admin question = {.verb = WIRE_VERB_RECOVER, .first = number};
+    struct change_wait wait = {.result = result};
+    int status = client_ready(client);
+    if (status == 0)
+        status = client_core_admin_at(client->core, node, incarnation, &question,
+            client_deadline(timeout_ns), change_ended, &wait);
+    if (status != 0)
+        return status;
+    client_poll_until(client, &wait.ended, UINT64_MAX);
+    return change_error(result);
+}
+
 bool client_ring_look(struct torc_client *client, uint64_t until_ns)
 {
     const uint64_t epoch = client_ring_table(client)->epoch;

@@ -208,6 +208,20 @@
     X(slow_disk_never_needed, "a member stays isolated though writes are refused without it")      \
     X(second_copy_waits, "a member waits for its chains although only one other has their data")   \
     X(place_taken, "who takes a member's place is not looked at")                                  \
+    X(forced_vote_for_shorter_log, "a forced election is won without the newest log")              \
+    X(recovery_without_votes, "a forced election does not wait for the survivors' votes")          \
+    X(forced_voter_campaigns, "a survivor campaigns before it has the winner's snapshot")          \
+    X(recovery_takes_fenced, "a forced election takes in a node that an earlier one left out")     \
+    X(recovery_of_applied, "a forced election drops the entries that are not known as committed")  \
+    X(forced_snapshot_unwritten, "the snapshot of a forced election does not reach the disk")      \
+    X(recovery_keeps_epoch, "a forced election skips no epochs")                                   \
+    X(recovery_keeps_ids, "a forced election skips no ids of buckets and accounts")                \
+    X(recovery_keeps_versions, "a forced election skips no versions")                              \
+    X(recovery_safe_until_now, "the report calls all writes up to the survey safe")                \
+    X(recovery_of_any_report, "a command for an earlier report begins a forced election")          \
+    X(recovered_cluster_ignored, "a client never returns to a cluster that was recovered")         \
+    X(leader_takes_forced_voter, "a leader takes up a node that has voted in a forced election")   \
+    X(fenced_node_serves, "a node that a forced election left out goes on serving")                \
     X(generation_zero, "every new cluster has generation 0")                                       \
     X(generation_alone, "a first voter begins a generation although another cannot")               \
     X(generation_unchecked, "a node of another generation is taken in")                            \

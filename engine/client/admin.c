@@ -26,6 +26,8 @@ static void admin_end(
 static uint64_t receiver(const struct client_core *core, struct torc_addr to)
 {
     const struct ring *ring = core->ring;
+    if (core->admin.pinned != 0)
+        return core->admin.pinned;
     for (uint16_t i = 0; core->config.is_signed && i < ring->members; i++)
         if (ring->member[i].address.ip == to.ip && ring->member[i].address.port == to.port)
             return ring->member[i].incarnation;
@@ -54,7 +56,7 @@ static void admin_send(struct client_core *core)
     memcpy(frame + 1, &admin->question.frame + 1, sizeof admin->question - sizeof *frame);
     memcpy(
         (uint8_t *)frame + sizeof admin->question, admin->account, used - sizeof admin->question);
-    tx->bytes = wire_seal(&builder, core->ring->cluster);
+    tx->bytes = wire_seal(&builder, 0); /* the frame names the cluster */
     tx->to = admin->to;
 }
 
@@ -83,6 +85,27 @@ int client_core_admin(struct client_core *core, const struct wire_admin *questio
     return 0;
 }
 
+int client_core_admin_at(struct client_core *core, struct torc_addr to, uint64_t incarnation,
+    const struct wire_admin *question, uint64_t deadline_ns, client_admin_done done, void *context)
+{
+    if (core->stopped)
+        return -TORC_ESTOPPED;
+    if (incarnation == 0 || done == NULL || wire_admin_bytes(question) != sizeof *question)
+        return -TORC_EINVAL;
+    if (core->admin.active)
+        return -TORC_EAGAIN;
+    core->admin = (struct client_admin){.active = true,
+        .pinned = incarnation,
+        .question = *question,
+        .to = to,
+        .due_ns = core->now_ns,
+        .deadline_ns = deadline_ns,
+        .done = done,
+        .context = context};
+    core->admin.question.request = client_random(core) | 1;
+    return 0;
+}
+
 void client_admin_step(struct client_core *core)
 {
     struct client_admin *admin = &core->admin;
@@ -95,7 +118,7 @@ void client_admin_step(struct client_core *core)
     }
     if (core->now_ns < admin->due_ns)
         return;
-    if (admin->asked) {
+    if (admin->asked && admin->pinned == 0) {
         admin->to = client_draw_member(core);
         if (core->config.is_signed) /* it may have restarted with another incarnation */
             client_ring_want(core);
@@ -123,7 +146,8 @@ void client_answer(struct client_core *core, const struct wire_answer *answer)
     const bool leader = answer->status == TORC_STATUS_WRONG_NODE && answer->leader_port != 0;
     if (answer->status == TORC_STATUS_MISMATCH) /* the operator may have seen an old ring */
         client_ring_want(core);
-    if (answer->status != TORC_STATUS_NOT_READY && answer->status != TORC_STATUS_WRONG_NODE) {
+    if (admin->pinned != 0 ||
+        (answer->status != TORC_STATUS_NOT_READY && answer->status != TORC_STATUS_WRONG_NODE)) {
         admin_end(core, (enum torc_status)answer->status, answer);
     } else if (!admin->awaiting) {
         core->counters.drop_unasked++; /* a duplicate */

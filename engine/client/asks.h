@@ -70,6 +70,7 @@ struct client_admin {
     bool awaiting; /* no answer came since it was last sent */
     uint8_t hint;
     uint32_t redirects;
+    uint64_t pinned; /* incarnation of the only node to ask; 0: the leader is searched */
     struct wire_admin question;
     uint8_t account[WIRE_ACCOUNT_BYTES]; /* follows it, with WIRE_VERB_ACCOUNT */
     struct torc_addr to;

@@ -218,6 +218,12 @@ typedef void (*client_info_done)(void *context, enum torc_status status, uint32_
 int client_core_info(struct client_core *core, uint16_t member, enum wire_info_kind kind,
     uint8_t *text, uint32_t capacity, uint64_t deadline_ns, client_info_done done, void *context);
 
+/* client_core_info and client_core_admin for one node, with or without a ring. */
+int client_core_info_at(struct client_core *core, struct torc_addr to, enum wire_info_kind kind,
+    uint8_t *text, uint32_t capacity, uint64_t deadline_ns, client_info_done done, void *context);
+int client_core_admin_at(struct client_core *core, struct torc_addr to, uint64_t incarnation,
+    const struct wire_admin *question, uint64_t deadline_ns, client_admin_done done, void *context);
+
 /* X(name, what a person reads) */
 #define CLIENT_COUNTERS(X)                                                                         \
     X(calls, "calls begun")                                                                        \

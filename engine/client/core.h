@@ -46,6 +46,7 @@ struct client_history {
     uint64_t silence_ns; /* for which this one was asked in vain meanwhile */
     uint64_t *former;    /* [members_max] incarnations in the cluster that the client has left */
     uint32_t formers;
+    uint32_t recoveries; /* forced elections in that cluster, when the client left it */
 };
 
 /* A bucket's number for the program, once numbers are no longer the cluster's ids (bucket.c). */

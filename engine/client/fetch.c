@@ -91,6 +91,9 @@ static uint32_t question_bytes(const struct client_core *core)
 static void restart(struct client_core *core, struct client_fetch *fetch)
 {
     fetch->packet_bytes = question_bytes(core);
+    /* Without a ring, the MTU is searched only on the paths to seeds. */
+    if (core->ring == NULL && fetch == &core->info_fetch)
+        fetch->packet_bytes = client_mtu_packet_bytes(core, WIRE_MTU_MIN);
     fetch->first = true;
     fetch->tries = 0;
     fetch->slow_ns = 0;
@@ -320,17 +323,29 @@ static void info_end(struct client_core *core, enum torc_status status, uint32_t
 int client_core_info(struct client_core *core, uint16_t member, enum wire_info_kind kind,
     uint8_t *text, uint32_t capacity, uint64_t deadline_ns, client_info_done done, void *context)
 {
+    if (core->ring == NULL || member >= core->ring->members)
+        return core->stopped ? -TORC_ESTOPPED : -TORC_EINVAL;
+    const int error = client_core_info_at(
+        core, core->ring->member[member].address, kind, text, capacity, deadline_ns, done, context);
+    if (error == 0)
+        core->info_fetch.incarnation = core->ring->member[member].incarnation;
+    return error;
+}
+
+int client_core_info_at(struct client_core *core, struct torc_addr to, enum wire_info_kind kind,
+    uint8_t *text, uint32_t capacity, uint64_t deadline_ns, client_info_done done, void *context)
+{
     struct client_fetch *fetch = &core->info_fetch;
     if (core->stopped)
         return -TORC_ESTOPPED;
-    if (core->ring == NULL || member >= core->ring->members || text == NULL || done == NULL)
+    if (text == NULL || done == NULL)
         return -TORC_EINVAL;
     if (fetch->active)
         return -TORC_EAGAIN;
     fetch->active = true;
     fetch->kind = kind;
-    fetch->to = core->ring->member[member].address;
-    fetch->incarnation = core->ring->member[member].incarnation;
+    fetch->to = to;
+    fetch->incarnation = 0;
     fetch->buffer = text;
     fetch->capacity = capacity < CLIENT_INFO_BYTES_MAX ? capacity : CLIENT_INFO_BYTES_MAX;
     fetch->deadline_ns = deadline_ns;

@@ -9,7 +9,8 @@
  *
  * A node that an operator emptied and started by itself is such a cluster, too. So the client
  * follows only if the new cluster has most addresses of the old one, or no old member answers for a
- * while. Afterwards it never takes a ring from survivors of the old cluster, whose epoch is higher.
+ * while. Afterwards it never takes a ring from survivors of the old cluster, whose epoch is higher,
+ * unless an operator has chosen them since by a forced recovery.
  */
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
@@ -68,6 +69,16 @@ static bool has_most_addresses(const struct ring *ring, const struct ring *old)
     return 2 * taken > members;
 }
 
+static void leave(struct client_core *core)
+{
+    struct client_history *history = &core->history;
+    history->recoveries = wire_epoch_recoveries(core->ring->epoch);
+    history->formers = core->ring->members;
+    for (uint32_t i = 0; i < core->ring->members; i++)
+        history->former[i] = core->ring->member[i].incarnation;
+    core->counters.clusters_followed++;
+}
+
 /* True if the client leaves its cluster for that of a ring with a lower epoch. */
 static bool follows(struct client_core *core, const struct ring *ring)
 {
@@ -83,19 +94,29 @@ static bool follows(struct client_core *core, const struct ring *ring)
         !MUTANT(new_cluster_at_once))
         return false;
     history->seen_ns = history->silence_ns = 0;
-    history->formers = core->ring->members;
-    for (uint32_t i = 0; i < core->ring->members; i++)
-        history->former[i] = core->ring->member[i].incarnation;
-    core->counters.clusters_followed++;
+    leave(core);
     return true;
+}
+
+/* True if the ring is of the cluster that the client has left. */
+static bool is_former(const struct client_history *history, const struct ring *ring)
+{
+    for (uint32_t i = 0; i < history->formers; i++)
+        if (has_incarnation(ring, history->former[i]))
+            return true;
+    return false;
 }
 
 bool client_history_accepts(struct client_core *core, const struct ring *ring)
 {
     if (ring->cluster != core->ring->cluster)
         return false;
-    for (uint32_t i = 0; i < core->history.formers && !MUTANT(old_cluster_again); i++)
-        if (has_incarnation(ring, core->history.former[i]))
+    if (is_former(&core->history, ring) && !MUTANT(old_cluster_again)) {
+        if (wire_epoch_recoveries(ring->epoch) <= core->history.recoveries ||
+            MUTANT(recovered_cluster_ignored))
             return false;
+        leave(core);
+        return true;
+    }
     return ring->epoch >= core->ring->epoch || follows(core, ring) || MUTANT(ring_older_taken);
 }

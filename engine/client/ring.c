@@ -69,6 +69,9 @@ static bool is_another_life(const struct ring *old, const struct ring *new)
     if (old->classes > new->classes || old->epoch > new->epoch ||
         old->class[0].session_window != new->class[0].session_window)
         return true;
+    if (wire_epoch_recoveries(old->epoch) != wire_epoch_recoveries(new->epoch) &&
+        client_rings_are_disjoint(old, new))
+        return true; /* the old ring may be of a cluster that lost voters had formed */
     for (uint16_t i = 0; i < old->classes; i++)
         if (old->class[i].partitions != new->class[i].partitions ||
             old->class[i].hash != new->class[i].hash)

@@ -12,7 +12,7 @@
  *   state_accounts.c accounts
  *   state_plan.c     changes of members that are staged, and committed together
  *   state_transfers.c  limits on transfers
- *   state_level.c    the level
+ *   state_level.c    the level                   state_recover.c  a forced election
  *   state_quotas.c   quotas of classes and chains, and the limit of sessions
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
@@ -188,6 +188,10 @@ void state_create(struct state *state, struct arena *arena, uint32_t partitions,
  * or needs more memory is refused and changes nothing. */
 void state_apply(
     struct state *state, const void *command, size_t bytes, struct state_result *result);
+
+/* Makes the state with which the cluster goes on after so many forced elections. `is_lost` is by
+ * slot. */
+void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost);
 
 /* What a commit of the staged changes makes of a member. */
 struct state_member state_member_committed(const struct state_member *member);

@@ -170,6 +170,7 @@ static void install(struct membership *m, const struct raft_install *install)
         consensus_fail(m, FAULT_RELEASE);
     levels_dismiss_older(m);
     look_at_shape(m);
+    history_installed(m);
     m->consensus.applied = install->index;
     m->consensus.has_state = true;
     peers_update(m);
@@ -284,6 +285,15 @@ bool consensus_propose(struct membership *m, const void *command)
         return false;
     TORC_ASSERT(m->leader.leading);
     return consensus_event(m, &event) == 0;
+}
+
+bool consensus_hears_leader(struct membership *m)
+{
+    struct raft_event event = {.kind = RAFT_EVENT_TICK}; /* a learner has no timer of its own */
+    if (m->consensus.phase != PHASE_RUNNING)
+        return false;
+    (void)consensus_event(m, &event);
+    return raft_hears_leader(m->consensus.raft);
 }
 
 struct peer *consensus_leader(struct membership *m)

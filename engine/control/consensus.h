@@ -31,6 +31,7 @@ enum membership_fault {
     FAULT_STORAGE, /* lost, or from another node */
     FAULT_CONFIG,  /* the cluster differs from this node's configuration: `misfit` */
     FAULT_RELEASE, /* the log has a command of a later release */
+    FAULT_FENCED,  /* a forced election has left this node out */
 };
 
 struct consensus {
@@ -64,6 +65,8 @@ struct heartbeat {
     uint64_t kept_to;      /* the leader that gets this, and whether it knows this incarnation */
     struct lease_keep lease;
     uint64_t granted_ns; /* length of the leases that the leader grants; 0: none yet */
+    /* The state has every command that was committed before this time; 0: not known. */
+    uint64_t current_ns;
 };
 
 /* ---- consensus.c ---- */
@@ -83,6 +86,8 @@ int consensus_event(struct membership *m, struct raft_event *event);
 void consensus_poll(struct membership *m);
 /* The leader proposes a command. False: another one is still under way, or Raft refused it. */
 bool consensus_propose(struct membership *m, const void *command);
+/* True if this node leads, or has heard a leader within the shortest election timeout. */
+bool consensus_hears_leader(struct membership *m);
 /* The peer that leads, as far as known; NULL: none, or this node. */
 struct peer *consensus_leader(struct membership *m);
 /* The leader's member id, which may be this node's; 0: not known. */

@@ -19,6 +19,11 @@ void heartbeat_granted(struct membership *m, const struct wire_grant *grant)
     clocks_granted(m, grant);
     if (grant->length_ns == 0)
         return;
+    /* The leader had confirmed its term after the request, and named its newest epoch. */
+    uint64_t age_ns;
+    if (grant->epoch <= m->state.epoch &&
+        lease_keep_age(&m->heartbeat.lease, grant->serial, &age_ns) && age_ns < membership_now(m))
+        m->heartbeat.current_ns = membership_now(m) - age_ns;
     const uint64_t length_ns = lease_length_take(m, grant->length_ns);
     if (lease_keep_granted(&m->heartbeat.lease, grant->serial, grant->epoch, length_ns))
         shared_lease_write(&shared->lease, m->heartbeat.lease.epoch, m->heartbeat.lease.until_ns);
@@ -183,7 +188,7 @@ static bool reports_moved(struct membership *m)
 static const struct peer *heartbeat_to(struct membership *m)
 {
     const struct peer *leader = consensus_leader(m);
-    if (m->outside.removed_epoch != 0)
+    if (m->outside.removed_epoch != 0 || raft_awaits_generation(m->consensus.raft))
         return NULL;
     if (leader == NULL && !m->leader.leading && m->consensus.hint != 0)
         leader = peer_find(m, m->consensus.hint);

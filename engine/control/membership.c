@@ -87,6 +87,7 @@ static void take(struct membership *m, struct arena *arena)
     m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
     isolated_create(m, arena);
     clocks_create(m, arena);
+    recovery_create(m, arena);
     take_raft(m, arena);
     m->plan.member = ARENA_ARRAY(arena, struct plan_member, members);
     m->plan.chain = ARENA_ARRAY(arena, struct plan_chain, places);
@@ -155,6 +156,8 @@ uint64_t membership_step(struct membership *m)
     if (m->consensus.phase == PHASE_RUNNING) {
         consensus_poll(m);
         history_refuse_all(m);
+        if (m->consensus.phase == PHASE_RUNNING)
+            wake_ns = earlier(wake_ns, recovery_step(m));
         wake_ns = earlier(wake_ns, heartbeat_step(m));
         if (m->leader.leading)
             wake_ns = earlier(wake_ns, leader_step(m));

@@ -13,7 +13,7 @@
 #ifndef CONTROL_MEMBERSHIP_H
 #define CONTROL_MEMBERSHIP_H
 
-#include "engine/control/admin/types.h"
+#include "engine/control/admin/recovery.h"
 #include "engine/control/consensus.h"
 #include "engine/control/leader/types.h"
 #include "engine/control/levels.h"
@@ -98,6 +98,7 @@ struct membership {
     struct clocks clocks;
     struct levels levels;
     struct leave leave;
+    struct recovery recovery;
     struct silence silence; /* of this node's workers, as of the last check (isolated.c) */
     uint64_t silence_ns;    /* the next check */
     struct ring_source ring;

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 engine_sources += files('build_ring.c', 'clocks.c', 'consensus.c', 'control.c', 'fixed_config.c', 'heartbeat.c',
   'lease_length.c', 'levels.c', 'membership.c', 'publish.c')
-engine_sources += files('admin/accounts.c', 'admin/admin.c', 'admin/bucket_request.c', 'admin/settings_request.c',
-  'admin/staged.c')
+engine_sources += files('admin/accounts.c', 'admin/admin.c', 'admin/bucket_request.c', 'admin/recovery.c',
+  'admin/recovery_survey.c', 'admin/settings_request.c', 'admin/staged.c')
 engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes.c',
   'leader/clock_vote.c', 'leader/copies.c', 'leader/digests.c',
   'leader/digests_member.c', 'leader/disks.c', 'leader/isolated.c', 'leader/leader.c', 'leader/leader_chains.c',
@@ -12,6 +12,7 @@ engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes
 engine_sources += files('peers/address_change.c', 'peers/history.c', 'peers/non_members.c', 'peers/packets.c',
   'peers/presence.c')
 engine_sources += files('report/diagnosis.c', 'report/digests_text.c', 'report/health.c', 'report/info.c',
+  'report/recovery_text.c',
   'report/ring_image.c', 'report/settings_text.c',
   'report/staged_text.c', 'report/stats.c', 'report/status.c', 'report/transfers_text.c',
   'report/usage.c')

@@ -326,7 +326,7 @@ static inline bool receive_is_ready(
             &worker->vnodes, view, from, TORC_STATUS_NOT_READY, 100 * VNODE_BUSY_DELAY_US);
         return false;
     }
-    if (view->header.receiver_incarnation != worker->incarnation &&
+    if (view->header.receiver_incarnation != worker->serves_as &&
         !MUTANT(request_incarnation_unchecked)) {
         COUNT(counters->drop_stale_receiver);
         vnode_refuse_packet(&worker->vnodes, view, from, TORC_STATUS_WRONG_EPOCH, 0);

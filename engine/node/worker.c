@@ -197,7 +197,7 @@ struct worker *worker_create(
     struct chain_set *chains = &worker->vnodes.chains;
     worker->shared = shared;
     worker->side = &shared->worker[number];
-    worker->incarnation = config->incarnation;
+    worker->incarnation = worker->serves_as = config->incarnation;
     worker->cluster = config->plan->cluster;
     worker->self_id = config->self;
     worker->number = number;
@@ -327,6 +327,8 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker_digests(worker);
     if (worker->vnodes.disk != NULL)
         worker_share_disk(worker);
+    if (__atomic_load_n(&worker->shared->fenced, __ATOMIC_RELAXED) != 0)
+        worker->serves_as = ~worker->incarnation; /* clients then look for another ring */
     worker->vnodes.draining = __atomic_load_n(&worker->shared->draining, __ATOMIC_RELAXED) != 0;
     if (worker->vnodes.draining)
         __atomic_store_n(&worker->side->quiet, worker_quiet(worker), __ATOMIC_RELAXED);

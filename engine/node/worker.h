@@ -56,6 +56,7 @@ struct worker {
     uint64_t revision;    /* of the ring that was adopted last */
     uint64_t epoch;       /* and its epoch */
     uint64_t incarnation; /* of this node */
+    uint64_t serves_as;   /* which clients must name: the same, unless the node is fenced */
     uint64_t cluster;
     uint32_t self_id;
     uint16_t number;      /* of this worker */

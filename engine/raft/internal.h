@@ -211,7 +211,10 @@ void raft_election_timer(struct raft *r);
 void raft_count_votes(struct raft *r);
 /* True if a log with this last entry is at least as up to date as this member's. */
 bool raft_up_to_date(const struct raft *r, uint64_t last_index, uint64_t last_term);
-bool raft_hears_leader(const struct raft *r);
+
+/* forced.c */
+int raft_forced_vote(struct raft *r, const struct raft_event *event);
+int raft_forced_win(struct raft *r, const struct raft_event *event);
 
 /* leader.c */
 void raft_become_leader(struct raft *r);
@@ -252,6 +255,8 @@ void raft_image_members(struct raft *r, const struct raft_snapshot *snapshot);
 struct raft_install raft_image_state(const struct raft_snapshot *snapshot);
 /* Makes the spare the present snapshot. Call when it is complete and sound. */
 void raft_snapshot_install(struct raft *r);
+/* Makes and installs the snapshot of a RAFT_EVENT_FORCED_WIN. The spare must be free. */
+void raft_snapshot_force(struct raft *r, const struct raft_event *event);
 
 /* recv_*.c: the message is of the present term, unless noted */
 void raft_recv_vote(struct raft *r, const struct raft_message *message); /* any term */

@@ -174,6 +174,10 @@ static int dispatch(struct raft *r, const struct raft_event *event)
         return 0;
     case RAFT_EVENT_SNAPSHOT_MADE:
         return raft_snapshot_made(r, event->index, event->data, event->bytes);
+    case RAFT_EVENT_FORCED_VOTE:
+        return raft_forced_vote(r, event);
+    case RAFT_EVENT_FORCED_WIN:
+        return raft_forced_win(r, event);
     case RAFT_EVENT_STORAGE_LOST:
         r->role = RAFT_SILENT;
         r->leader = 0;
@@ -194,7 +198,7 @@ int raft_step(struct raft *r, const struct raft_event *event, struct raft_update
         return -TORC_ESTOPPED;
     const int error = dispatch(r, event);
     TORC_ASSERT(term == 0 || raft_generation_of(r->term) == raft_generation_of(term) ||
-                MUTANT(raft_generations_mix));
+                event->kind == RAFT_EVENT_FORCED_VOTE || MUTANT(raft_generations_mix));
     if (r->role != RAFT_SILENT) {
         follow_up(r);
         hand_out(r, update);

@@ -64,12 +64,19 @@ struct raft_config {
 
 /*
  * The upper half of a term is its generation. Elections raise only the lower half, so a group keeps
- * the generation that it began with. Terms of two generations are never compared: a member that has
- * a term drops the messages of other generations.
+ * its generation until a forced election. Terms of two generations are never compared: a member
+ * that has a term drops the messages of other generations.
  */
 static inline uint32_t raft_generation_of(uint64_t term)
 {
     return (uint32_t)(term >> 32);
+}
+
+/* The upper bits of a generation count its forced elections. */
+#define RAFT_RECOVERIES_SHIFT 21u
+static inline uint32_t raft_recoveries_of(uint32_t generation)
+{
+    return generation >> RAFT_RECOVERIES_SHIFT;
 }
 
 /* raft_config_check returns 0, or -TORC_ECONFIG for a config that raft_create would assert on.
@@ -102,6 +109,12 @@ enum raft_event_kind {
     RAFT_EVENT_ROUND,         /* start a heartbeat round now */
     RAFT_EVENT_SNAPSHOT_MADE, /* index, data, bytes: of the state machine, by its owner */
     RAFT_EVENT_STORAGE_LOST,  /* a sync failed: this member is silent from now on, for good */
+    /* member, term: a candidate, perhaps this member, and its term in a new generation; index,
+     * last_term: the end of its log */
+    RAFT_EVENT_FORCED_VOTE,
+    /* survivor, survivors: all have voted for this member; data, bytes: the state that they are to
+     * have, which includes the whole log */
+    RAFT_EVENT_FORCED_WIN,
 };
 
 struct raft_event {
@@ -114,6 +127,9 @@ struct raft_event {
     uint64_t index;
     const uint8_t *data; /* copied */
     const struct raft_message *message;
+    uint64_t term, last_term;
+    const uint32_t *survivor; /* [survivors] ids in rising order, this member's included */
+    uint32_t survivors;
 };
 
 /* ---- the update ---- */
@@ -165,7 +181,8 @@ void raft_start(struct raft *raft, uint64_t now_ns, struct raft_update *update);
  *   0              done (for PROPOSE and CHANGE: in the log, not yet committed; see `proposed`)
  *   -TORC_EINVAL   no such event, or it makes no sense (a snapshot of what is not applied)
  *   -TORC_EREFUSED PROPOSE, CHANGE, TRANSFER, ROUND: not the leader; a change that would leave no
- *                  voter; PROPOSE and CHANGE while leadership is being transferred
+ *                  voter; PROPOSE and CHANGE while leadership is being transferred. FORCED_VOTE:
+ *                  this member hears a leader, or has a newer log or generation
  *   -TORC_EAGAIN   PROPOSE: the log is full. CHANGE: not yet committed in this term, or another
  *                  change is not committed, or the learner to promote is not caught up.
  * SNAPSHOT_MADE: the one before is still being written or sent, keep to raft_snapshot_wanted
@@ -196,6 +213,13 @@ enum raft_role raft_role(const struct raft *raft);
 uint64_t raft_term(const struct raft *raft);
 uint32_t raft_leader(const struct raft *raft); /* of this term; 0: not known */
 
+/* True for a leader, and for a member that has heard one within the shortest election timeout. */
+bool raft_hears_leader(const struct raft *raft);
+/* The member that got the vote of this term, once that is on disk; else 0. */
+uint32_t raft_durable_vote(const struct raft *raft);
+/* True from a forced vote until the winner's snapshot is installed. */
+bool raft_awaits_generation(const struct raft *raft);
+
 /* True for a leader that has committed an entry of its term. Only then does it know all committed
  * entries (rule 6). */
 bool raft_may_lead(const struct raft *raft);
@@ -213,6 +237,7 @@ uint64_t raft_round_confirmed(const struct raft *raft, uint64_t *sent_ns);
 uint64_t raft_commit(const struct raft *raft);
 uint64_t raft_first(const struct raft *raft); /* oldest entry held; last + 1: none */
 uint64_t raft_last(const struct raft *raft);
+uint64_t raft_last_term(const struct raft *raft);
 uint64_t raft_durable(const struct raft *raft); /* of the log, on this member's disk */
 /* The entry of an index in first .. last. */
 struct raft_entry raft_entry(const struct raft *raft, uint64_t index);

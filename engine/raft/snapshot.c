@@ -126,6 +126,19 @@ static uint32_t write_members(const struct raft *r, uint64_t index, struct image
     return count;
 }
 
+/* Completes an image that has so many members. */
+static void complete(
+    struct raft_snapshot *snapshot, uint32_t members, const uint8_t *state, uint64_t bytes)
+{
+    uint8_t *end = (uint8_t *)(members_of(snapshot) + members);
+    *head_of(snapshot) =
+        (struct image_head){.magic = IMAGE_MAGIC, .members = members, .state_bytes = bytes};
+    if (bytes > 0)
+        memcpy(end, state, bytes);
+    snapshot->image.bytes = (uint64_t)(end - snapshot->bytes) + bytes;
+    snapshot->image.crc = crc_of(snapshot);
+}
+
 int raft_snapshot_made(struct raft *r, uint64_t index, const uint8_t *data, uint64_t bytes)
 {
     struct raft_snapshot *snapshot = raft_spare(r);
@@ -135,18 +148,25 @@ int raft_snapshot_made(struct raft *r, uint64_t index, const uint8_t *data, uint
         return -TORC_ETOOBIG;
     if (!raft_spare_free(r) || raft_snapshot_incoming(r))
         return -TORC_EAGAIN;
-    const uint32_t count = write_members(r, index, members_of(snapshot));
-    *head_of(snapshot) =
-        (struct image_head){.magic = IMAGE_MAGIC, .members = count, .state_bytes = bytes};
-    uint8_t *end = (uint8_t *)(members_of(snapshot) + count);
-    if (bytes > 0)
-        memcpy(end, data, bytes);
-    snapshot->image = (struct raft_image){.index = index,
-        .term = raft_log_term(&r->log, index),
-        .bytes = (uint64_t)(end - snapshot->bytes) + bytes};
-    snapshot->image.crc = crc_of(snapshot);
+    snapshot->image = (struct raft_image){.index = index, .term = raft_log_term(&r->log, index)};
+    complete(snapshot, write_members(r, index, members_of(snapshot)), data, bytes);
     make_current(r);
     return 0;
+}
+
+void raft_snapshot_force(struct raft *r, const struct raft_event *event)
+{
+    struct raft_snapshot *snapshot = raft_spare(r);
+    for (uint32_t i = 0; i < event->survivors; i++) {
+        const uint32_t id = event->survivor[i];
+        members_of(snapshot)[i] =
+            (struct image_member){.id = id, .role = id == r->config.id ? RAFT_VOTER : RAFT_LEARNER};
+    }
+    snapshot->image = (struct raft_image){.index = r->log.last + 1, .term = r->term};
+    complete(snapshot, event->survivors, event->data, event->bytes);
+    raft_snapshot_install(r);
+    if (MUTANT(forced_snapshot_unwritten))
+        r->snapshot_dirty = false;
 }
 
 void raft_snapshot_install(struct raft *r)

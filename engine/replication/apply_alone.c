@@ -103,6 +103,9 @@ static __attribute__((noinline)) void vnode_apply_own(
     case WIRE_OP_CLOCK:
         vnode_clock_apply(set, vnode, entry, before_ms);
         break;
+    case WIRE_OP_RAISE:
+        vnode_raise_apply(set, vnode, entry);
+        break;
     case WIRE_OP_CLEAR:
         vnode_clear_apply(set, vnode, entry);
         break;

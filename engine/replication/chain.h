@@ -60,6 +60,7 @@ enum chain_due {
 
 /* Why a head takes no writes: bits of chain.refuses. */
 enum chain_refuses {
+    CHAIN_REFUSES_UNRAISED = 1,  /* it has yet to apply a RAISE entry: raise.c */
     CHAIN_REFUSES_TOO_FEW = 2,   /* the chain is shorter than min_members */
     CHAIN_REFUSES_UNLEASED = 4,  /* it takes writes only under a lease (on_loss: empty) */
     CHAIN_REFUSES_DISK_FULL = 8, /* the disk of a later member is full: disk_full.c */

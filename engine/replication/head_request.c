@@ -196,6 +196,9 @@ static bool vnode_refused(
     } else if ((refuses & CHAIN_REFUSES_DISK_FULL) != 0) {
         COUNT(set->counters->refused_no_space);
         vnode_reply(set, caller, TORC_STATUS_NO_SPACE, nonce, 100 * VNODE_BUSY_DELAY_US);
+    } else if ((refuses & CHAIN_REFUSES_UNRAISED) != 0) {
+        vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
+        vnode_raise_append(set, vnode);
     } else if ((refuses & CHAIN_REFUSES_NO_QUOTA) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
     } else if (!set->chains.lease) {

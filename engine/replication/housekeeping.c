@@ -50,6 +50,8 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_close_idle(set, vnode, (uint64_t)set->ring->class[0].session_idle_ms * 1000000);
         if (set->ring != NULL && chain_is_head(chain))
             vnode_sessions_shrink(set, vnode);
+        if (TORC_UNLIKELY((chain->refuses & CHAIN_REFUSES_UNRAISED) != 0))
+            vnode_raise_append(set, vnode);
         if (TORC_UNLIKELY(set->scan_rare != 0) && set->ring != NULL)
             vnode_scan_rare(set, vnode);
         if (TORC_UNLIKELY((chain->special & CHAIN_JOINED) != 0))

@@ -26,10 +26,12 @@ int vnode_piece_read(
         uint64_t limits = MUTANT(limit_of_later) ? set->limits[frozen->vnode] : frozen->limits;
         if (MUTANT(eviction_order_not_given))
             limits &= ~WIRE_LIMITS_BY_AGE;
+        const uint64_t ahead = frozen->ahead | (uint64_t)frozen->recoveries
+                                                   << WIRE_RECORD_RAISE_SHIFT;
         const struct wire_vnode_record record = {
             .time = MUTANT(time_not_given) ? 0 : frozen->time_ms,
             .limits = MUTANT(limit_not_given) ? 0 : limits,
-            .ahead = MUTANT(raise_not_given) ? 0 : frozen->ahead,
+            .ahead = MUTANT(raise_not_given) ? 0 : ahead,
             .raised = frozen->raised};
 
         piece->read.bytes = (uint32_t)sizeof record;

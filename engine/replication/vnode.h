@@ -56,6 +56,7 @@ struct vnode {
     bool differs;           /* its state differs from that of the other replicas: digest.c */
     bool refused_full;      /* as tail, it answered FULL since its last report */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
+    uint16_t recoveries;    /* forced elections for which it has skipped versions: raise.c */
     uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
     uint64_t read_asked;    /* number of the newest read index request */
     uint64_t read_answered; /* number of the newest one that was answered */
@@ -99,6 +100,7 @@ struct vnode_frozen {
     uint64_t ahead;                  /* likewise */
     uint64_t raised;                 /* likewise */
     struct wire_time_base time_base; /* likewise */
+    uint16_t recoveries;             /* likewise */
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;

@@ -126,6 +126,7 @@ void vnode_change(
     vnode_disk_follow(set, vnode, place);
     chain_change(&set->chains, vnode, place);
     chain->refuses = vnode_refusals(set, vnode, place);
+    vnode_raise_check(set, vnode);
     state->gave_up = 0;
     state->tail_link = tail_link;
     state->read_answered = state->read_asked;
@@ -233,6 +234,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
             return false;
         vnode_limits_set(set, vnode, 0);
         set->chains.chain[vnode].ahead = set->raised[vnode] = 0;
+        set->vnode[vnode].recoveries = 0;
         set->time_base[vnode] = (struct wire_time_base){0};
         if (!MUTANT(cleared_keeps_time)) /* a log's first entry may be a CLOCK, which reads it */
             set->chains.chain[vnode].time_ms = 0;

@@ -80,6 +80,16 @@ uint16_t vnode_restores_refusal(const struct vnode_set *set, const struct wire_r
 bool vnode_raise_taken(
     struct vnode_set *set, uint32_t vnode, uint64_t number, const struct wire_vnode_record *record);
 
+/* ---- operations/raise.c ---- */
+
+/* Sets or clears CHAIN_REFUSES_UNRAISED. Call when the chain has a new epoch. */
+void vnode_raise_check(struct vnode_set *set, uint32_t vnode);
+/* Call while that is set. A head appends the entry, unless it has or cannot. */
+void vnode_raise_append(struct vnode_set *set, uint32_t vnode);
+void vnode_raise_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
+/* False while the chain takes no writes, for another reason than the bits of `ignored`. */
+bool vnode_takes_writes(const struct vnode_set *set, uint32_t vnode, uint8_t ignored);
+
 /* The service's view of a request that is usual. */
 static inline struct torc_command vnode_command(
     const struct wire_request *request, uint64_t hash, uint64_t sequence, uint64_t time_ms)

@@ -159,6 +159,7 @@ struct shared {
     struct mailbox from_control; /* packets that worker 0 is to send */
     uint64_t draining;           /* set by any thread, once */
     uint64_t stopping;           /* likewise: the node leaves its chains, and then stops */
+    uint64_t fenced;             /* set by control, once: a forced election left this node out */
     uint64_t left;               /* written by control: enum shared_left */
     struct shared_lease lease;   /* written by control */
     uint64_t renew;              /* written by control: grows when snapshots of all are wanted */

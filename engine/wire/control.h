@@ -26,7 +26,9 @@ enum wire_present_flag {
     WIRE_PRESENT_LOGS = 0x1000,   /* the sender keeps logs of partitions on its disk */
     WIRE_PRESENT_ALWAYS = 0x8c80, /* four bits that release 0.1 requires of its peers */
 };
-#define WIRE_SERVICES 14u
+/* In `generation`: the sender has voted in a forced election, and its log is still older. */
+#define WIRE_GENERATION_VOTED (UINT32_C(1) << 31)
+#define WIRE_SERVICES         14u
 /* Later releases use what is 0 here, and older ones ignore it. */
 struct WIRE_PACKED wire_present {
     struct wire_frame frame;
@@ -48,8 +50,8 @@ struct WIRE_PACKED wire_present {
     uint32_t kv_blocks;  /* of each worker, for keys and values, in blocks of 128 bytes; likewise */
     uint32_t kv_fullest; /* blocks that the fullest of its vnodes holds */
     uint16_t level;      /* the highest that the sender supports (level.h) */
-    uint16_t reserved;
-    uint64_t kv_used; /* blocks that all its vnodes hold */
+    uint16_t members_max; /* that the sender has memory for; 0: not given */
+    uint64_t kv_used;     /* blocks that all its vnodes hold */
     /* The services that the sender has beside the key-value store: XXH3 of the name in the lower 48
      * bits, the service's revision in the upper 16; 0 behind the last. */
     uint64_t service[14];
@@ -182,6 +184,25 @@ struct WIRE_PACKED wire_digest {
 static_assert(sizeof(struct wire_digest) == 56, "digest");
 #define WIRE_DIGEST_PLACE(comparison) ((uint32_t)(uint16_t)(comparison))
 
+/* RECOVERY: between the candidate of a forced election and another member. It is sent only to nodes
+ * that support LEVEL_RECOVERY, whatever the cluster's level is. */
+enum wire_recovery_what { WIRE_RECOVERY_ASK = 1, WIRE_RECOVERY_VOTE = 2, WIRE_RECOVERY_ANSWER = 3 };
+struct WIRE_PACKED wire_recovery {
+    struct wire_frame frame;
+    uint64_t asked_ns;   /* by the candidate's clock; an answer repeats it */
+    uint64_t term;       /* VOTE: of the election; ANSWER: the sender's, 0 without state */
+    uint64_t last_index; /* of the sender's Raft log */
+    uint64_t last_term;
+    /* The rest is 0 in requests. */
+    uint64_t current_ago_ns; /* so long ago, the sender had every committed command; all bits set:
+                                not known */
+    uint32_t vote;           /* Raft's id of the node that has its durable vote in `term`, or 0 */
+    uint8_t what;            /* enum wire_recovery_what */
+    uint8_t hears_leader;
+    uint16_t reserved;
+};
+static_assert(sizeof(struct wire_recovery) == 64, "recovery");
+
 /* RAFT: this, then a message of engine/raft/message.h. */
 struct WIRE_PACKED wire_raft {
     struct wire_frame frame;
@@ -205,9 +226,10 @@ enum wire_verb {
     WIRE_VERB_PLAN_CLEAR = 11,
     WIRE_VERB_TRANSFER_LIMITS = 12, /* `bucket` holds a struct wire_transfer_limits */
     WIRE_VERB_COMPARE = 15,  /* the replicas of partitions first..last, now; `id`: the member whose
-                                replicas count as right; 0: the majority's */
+                                    replicas count as right; 0: the majority's */
     WIRE_VERB_ACCOUNT = 16,  /* `first`: enum wire_account_verb; a struct account follows */
     WIRE_VERB_UPGRADE = 17,  /* raises the level to the highest that all members support */
+    WIRE_VERB_RECOVER = 20,  /* to the node that wrote the report with the number `first` */
     WIRE_VERB_SETTINGS = 24, /* of the bucket `name`; `bucket` holds a struct wire_settings */
 };
 enum wire_admin_flag {

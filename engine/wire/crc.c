@@ -23,7 +23,7 @@ uint64_t wire_seed(const void *packet, size_t bytes, uint64_t cluster)
     if (bytes < WIRE_PACKET_MIN + sizeof(struct wire_info))
         return cluster;
     const struct wire_info *info = (const struct wire_info *)(header + 1);
-    return info->kind == WIRE_INFO_RING ? 0 : cluster;
+    return info->kind == WIRE_INFO_RING || info->kind == WIRE_INFO_RECOVERY ? 0 : cluster;
 }
 
 enum wire_drop wire_packet_crc(const void *packet, size_t bytes, uint64_t cluster, uint32_t *crc)

@@ -205,6 +205,16 @@ static enum wire_drop check_digest(const struct wire_frame *frame)
                : WIRE_DROP_bad_request;
 }
 
+static enum wire_drop check_recovery(const struct wire_frame *frame)
+{
+    const struct wire_recovery *recovery = (const struct wire_recovery *)frame;
+    if (recovery->reserved != 0 || recovery->hears_leader > 1)
+        return WIRE_DROP_bad_flags;
+    return recovery->what >= WIRE_RECOVERY_ASK && recovery->what <= WIRE_RECOVERY_ANSWER
+               ? WIRE_TAKEN
+               : WIRE_DROP_bad_request;
+}
+
 static enum wire_drop check_admin(const struct wire_frame *frame)
 {
     const struct wire_admin *admin = (const struct wire_admin *)frame;
@@ -273,6 +283,8 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
         return check_zeros(frame, sizeof *frame);
     case WIRE_FRAME_DIGEST:
         return check_digest(frame);
+    case WIRE_FRAME_RECOVERY:
+        return check_recovery(frame);
     case WIRE_FRAME_HEARTBEAT:
         return check_heartbeat(frame);
     case WIRE_FRAME_GRANT:

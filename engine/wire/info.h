@@ -18,12 +18,13 @@ enum wire_info_kind {
     WIRE_INFO_TRANSFERS =
         6, /* replicas that are copied, or wait for it (control/leader/transfers.c) */
     WIRE_INFO_ACCOUNTS = 8, /* a struct account (engine/seal/account.h) for each slot */
+    WIRE_INFO_RECOVERY = 9, /* what a forced election would keep (control/admin/recovery.c) */
 };
 
 /*
  * Requests a piece of a text or table from control. The sender pads it with zeros to the longest
- * answer that it accepts, since no answer is longer than its request. For the ring it is sealed
- * with cluster 0, since a new client does not know the cluster yet.
+ * answer that it accepts, since no answer is longer than its request. For the ring and for a
+ * recovery it is sealed with cluster 0, since a client without a ring does not know the cluster.
  */
 struct WIRE_PACKED wire_info {
     struct wire_frame frame;

@@ -99,8 +99,10 @@ struct WIRE_PACKED wire_vnode_record {
     uint64_t time;   /* of the last applied entry, in ms */
     uint64_t limits; /* argument of the last LIMITS entry; 0: there was none yet */
     uint64_t ahead;  /* versions are so much higher than the numbers of their entries, */
-    uint64_t raised; /* since this entry, which had WIRE_RESTORES; 0, both: since none */
+    uint64_t raised; /* since this entry: RAISE, or one with WIRE_RESTORES; 0, both: since none */
 };
+/* From this bit on, `ahead` has the forced elections that RAISE entries have named. */
+#define WIRE_RECORD_RAISE_SHIFT 48u
 static_assert(sizeof(struct wire_vnode_record) == 32, "vnode record");
 /* Behind it, unless all is 0: how the vnode's times convert, by its CLOCK entries. */
 struct WIRE_PACKED wire_time_base {

@@ -22,6 +22,8 @@
     X(LONG_FETCHES, 2, "fast joins over long round trips")                                         \
     X(SESSIONS, 2, "more clients per partition")                                                   \
     X(OWN_QUOTAS, 2, "partitions that borrow memory")                                              \
+    X(RECOVERY, 2, "forced recovery")                                                              \
+    X(MEMBERS_MAX, 2, "more members than the cluster began with")                                  \
     X(SETTINGS, 2, "settings that change in place")
 
 enum level_feature {

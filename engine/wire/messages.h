@@ -137,8 +137,20 @@ enum wire_frame_type {
     WIRE_FRAME_WELCOME = 36,
     WIRE_FRAME_COOKIE = 37,
     WIRE_FRAME_WHO = 38,
-    WIRE_FRAME_DIGEST = 39, /* leader and member: a comparison of replicas */
+    WIRE_FRAME_DIGEST = 39,   /* leader and member: a comparison of replicas */
+    WIRE_FRAME_RECOVERY = 41, /* between members without a leader: a forced election */
 };
+
+/* The upper half of an epoch counts the cluster's forced elections. */
+#define WIRE_RECOVERIES_MAX 1023u
+static inline uint32_t wire_epoch_recoveries(uint64_t epoch)
+{
+    return (uint32_t)(epoch >> 32);
+}
+static inline uint64_t wire_epoch_first(uint32_t recoveries)
+{
+    return (uint64_t)recoveries << 32 | 1;
+}
 
 /* Head of every frame. Frames of no vnode, such as LINK_ACK, have class, partition and epoch 0. */
 struct WIRE_PACKED wire_frame {
@@ -180,6 +192,7 @@ enum wire_operation {
     WIRE_OP_CLEAR = 12, /* written by the head: removes some keys of the request's bucket, which
                            goes. Argument: engine/replication/operations/removed_buckets.c */
     WIRE_OP_CLOCK = 13, /* written by the head: the argument is the offset of the time of day */
+    WIRE_OP_RAISE = 14, /* written by the head: skips versions. Argument: the forced elections */
     /* the key-value store's; a service of your own numbers 16 to 127 itself */
     WIRE_OP_PUT = 16,
     WIRE_OP_DELETE = 17, /* argument: the version that the key must have, 0: any */

@@ -45,6 +45,12 @@ static bool clock_is_sound(const struct wire_request *request)
     return has_no_session(request) && wire_day_offset_is_sane((int64_t)request->argument);
 }
 
+static bool raise_is_sound(const struct wire_request *request)
+{
+    return has_no_session(request) && request->argument != 0 &&
+           request->argument <= WIRE_RECOVERIES_MAX;
+}
+
 static bool always(const struct wire_request *request)
 {
     (void)request;
@@ -76,6 +82,10 @@ const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
         .sender = WIRE_SENDER_HEAD,
         .is_sound = clock_is_sound,
         .holds_reads = always},
+    [WIRE_OP_RAISE] = {.name = "raise",
+        .level = LEVEL_RECOVERY,
+        .sender = WIRE_SENDER_HEAD,
+        .is_sound = raise_is_sound},
     [WIRE_OP_PUT] = {.name = "put"},
     [WIRE_OP_DELETE] = {.name = "delete"},
     [WIRE_OP_CAS] = {.name = "cas"},

@@ -79,8 +79,8 @@ enum wire_drop wire_open(
 /*
  * The cluster id that a packet is sealed with: 0 for HELLO, REFUSE, PRESENT, ADMIN, ANSWER (those
  * that need it name their cluster), and those INFO and CHUNK whose
- * (only) frame has the kind WIRE_INFO_RING; `cluster` for all others. Reads the packet's type and,
- * where there are so many bytes, that kind: `bytes` at least WIRE_PACKET_MIN. wire_open and
+ * (only) frame has the kind RING or RECOVERY; `cluster` for all others. Reads the packet's type
+ * and, where there are so many bytes, that kind: `bytes` at least WIRE_PACKET_MIN. wire_open and
  * wire_seal apply it themselves.
  */
 uint64_t wire_seed(const void *packet, size_t bytes, uint64_t cluster);

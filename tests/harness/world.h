@@ -136,6 +136,8 @@ uint16_t world_level_max(const struct world *world, unsigned id);
 
 /* The disk of a node that is down is another, and empty. */
 void world_wipe(struct world *world, unsigned id);
+/* From its next start on, the node has `cluster.form: never`. */
+void world_never_forms(struct world *world, unsigned id);
 /* Whatever it is asked for next fails, or finds no space: `full`. */
 void world_disk_fails(struct world *world, unsigned id, bool full);
 /* It holds so many bytes, and its node is told what is left. */

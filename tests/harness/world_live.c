@@ -165,6 +165,11 @@ void world_wipe(struct world *world, unsigned id)
     world->node[id].config.disk.identity = world->node[id].disk->identity;
 }
 
+void world_never_forms(struct world *world, unsigned id)
+{
+    world->node[id].config.membership.never_forms = true;
+}
+
 void world_disk_fails(struct world *world, unsigned id, bool full)
 {
     disk_sim_fail(world->node[id].disk, 0, 0, 0, full ? TORC_DISK_NO_SPACE : TORC_DISK_FAILED);

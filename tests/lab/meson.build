@@ -39,13 +39,15 @@ lab_tests = {
   'lab-keys': files('lab_keys'),
   'lab-full': files('lab_full'),
   'lab-histories': files('lab_histories'),
+  'lab-recover': [files('lab_recover'), 'memory'],
+  'lab-recover-disk': [files('lab_recover'), 'disk'],
   'lab-http': files('../http/lab_http'),
   'client-cli': files('client_cli'),
   'client-scan': files('client_scan'),
   'client-bucket': files('client_bucket'),
 }
 # The matrix and shorter labs cover the main paths of these.
-long_labs = ['lab-socket', 'lab-members', 'lab-backup', 'lab-disk-trouble']
+long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble']
 foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []), timeout: 300)

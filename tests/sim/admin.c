@@ -82,7 +82,8 @@ static bool is_lost(const struct admin *admin, uint32_t place)
 {
     const struct state *state = fate_state(admin->fate);
     const struct state_chain *chain = &state->chain[place];
-    if (state_class_of(state, place)->durability == RING_DURABILITY_DISK)
+    if (state_class_of(state, place)->durability == RING_DURABILITY_DISK &&
+        (chain->length > 0 || fate_recoveries(admin->fate) == 0))
         return admin->mending && waits_for_lost_disk(state, place);
     for (unsigned i = 0; i < chain->length; i++) {
         const struct state_member *member = &state->member[state_replicas(state, place)[i].member];

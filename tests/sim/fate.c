@@ -15,6 +15,12 @@
 struct fate_loss {
     uint32_t place;
     uint64_t at_ns;
+    uint64_t begun; /* its epoch */
+};
+
+/* An entry of Raft changed the ring. */
+struct fate_change {
+    uint64_t index, term, at_ns;
 };
 
 struct fate {
@@ -31,6 +37,10 @@ struct fate {
     bool is_memory_short; /* so chains may give up replicas for each other */
     struct fate_loss *loss;
     unsigned losses, capacity;
+    struct fate_change *change;
+    size_t changes, change_capacity;
+    uint32_t recoveries;
+    bool *is_doomed; /* [places] a forced election left out all full members of the chain */
     void (*watch)(void *, const void *, size_t);
     void *watch_context;
     char broken[256];
@@ -41,6 +51,7 @@ static void take(struct fate *fate, struct arena *arena, const struct world_conf
     const uint32_t places = plan_places(config);
     state_create(&fate->state, arena, places, TORC_REPLICAS_MAX, WORLD_NODES_MAX + 1);
     fate->before = ARENA_ARRAY(arena, struct state_chain, places);
+    fate->is_doomed = ARENA_ARRAY(arena, bool, places);
     fate->alone = ARENA_ARRAY(arena, uint16_t, places);
 }
 
@@ -65,6 +76,7 @@ void fate_destroy(struct fate *fate)
 {
     free(fate->memory);
     free(fate->loss);
+    free(fate->change);
     free(fate);
 }
 
@@ -99,15 +111,28 @@ static void remember(struct fate *fate)
 static void began_anew(struct fate *fate, uint32_t place)
 {
     char name[STORY_NAME_BYTES];
-    if (state_class_of(&fate->state, place)->durability == RING_DURABILITY_DISK)
+    if (state_class_of(&fate->state, place)->durability == RING_DURABILITY_DISK &&
+        !fate->is_doomed[place])
         broken(fate, "partition %s: the chain begins anew although disks have all of it",
             fate_partition(fate, place, name));
+    fate->is_doomed[place] = false;
     if (fate->losses == fate->capacity) {
         fate->capacity = fate->capacity * 2 + 16;
         fate->loss = realloc(fate->loss, fate->capacity * sizeof *fate->loss);
     }
-    fate->loss[fate->losses++] =
-        (struct fate_loss){.place = place, .at_ns = world_now_ns(fate->world)};
+    fate->loss[fate->losses++] = (struct fate_loss){.place = place,
+        .at_ns = world_now_ns(fate->world),
+        .begun = fate->state.chain[place].begun};
+}
+
+static void note_change(struct fate *fate, uint64_t index, uint64_t term)
+{
+    if (fate->changes == fate->change_capacity) {
+        fate->change_capacity = fate->change_capacity * 2 + 64;
+        fate->change = realloc(fate->change, fate->change_capacity * sizeof *fate->change);
+    }
+    fate->change[fate->changes++] =
+        (struct fate_change){.index = index, .term = term, .at_ns = world_now_ns(fate->world)};
 }
 
 /*
@@ -188,6 +213,7 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
     if (!result.ring)
         return;
     fate->changed_ns = world_now_ns(fate->world);
+    note_change(fate, entry->index, entry->term);
     look(fate, command_type(entry->data), members);
 }
 
@@ -203,6 +229,45 @@ static void copy(struct fate *fate, const struct membership *live)
     fate->applied = live->consensus.applied;
     if (fate->watch != NULL)
         fate->watch(fate->watch_context, NULL, 0);
+}
+
+/* The state goes back to that of a forced election's winner. */
+static void rewind_to(struct fate *fate, const struct membership *live)
+{
+    const struct state *state = &fate->state;
+    const uint32_t places = state->places;
+    unsigned kept = 0;
+    remember(fate);
+    copy(fate, live);
+    fate->changed_ns = world_now_ns(fate->world);
+    for (unsigned i = 0; i < fate->losses; i++)
+        if (fate->loss[i].begun <= state->chain[fate->loss[i].place].begun)
+            fate->loss[kept++] = fate->loss[i];
+    fate->losses = kept;
+    for (uint32_t p = 0; p < state->places; p++) {
+        if (p < places && state->chain[p].begun > fate->before[p].begun)
+            began_anew(fate, p); /* by an entry that was not committed before */
+        fate->is_doomed[p] = true;
+        for (unsigned i = 0; i < state->chain[p].length; i++)
+            fate->is_doomed[p] &= state->member[state_replicas(state, p)[i].member].disk == 0;
+    }
+}
+
+uint32_t fate_recoveries(const struct fate *fate)
+{
+    return fate->recoveries;
+}
+
+uint64_t fate_first_lacked_ns(const struct fate *fate, const struct raft *raft)
+{
+    for (size_t i = 0; i < fate->changes; i++) {
+        const struct fate_change *change = &fate->change[i];
+        if (change->index > raft_last(raft) ||
+            (change->index >= raft_first(raft) &&
+                raft_entry(raft, change->index).term != change->term))
+            return change->at_ns;
+    }
+    return UINT64_MAX;
 }
 
 void fate_watch(struct fate *fate, void (*watch)(void *, const void *, size_t), void *context)
@@ -226,8 +291,15 @@ void fate_follow(struct fate *fate, unsigned id)
     const struct membership *live = node->control->membership;
     if (wants_to_go(node->control->shared))
         fate->goes[id] = world_incarnation(fate->world, id);
-    if (live->consensus.raft == NULL || live->consensus.phase == PHASE_FAILED ||
-        live->consensus.applied <= fate->applied)
+    if (live->consensus.raft == NULL || live->consensus.phase == PHASE_FAILED)
+        return;
+    const uint32_t recoveries =
+        raft_recoveries_of(raft_generation_of(raft_last_term(live->consensus.raft)));
+    if (recoveries > fate->recoveries) {
+        fate->recoveries = recoveries;
+        rewind_to(fate, live);
+    }
+    if (recoveries < fate->recoveries || live->consensus.applied <= fate->applied)
         return;
     if (raft_first(live->consensus.raft) > fate->applied + 1) {
         copy(fate, live);

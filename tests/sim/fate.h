@@ -22,6 +22,7 @@
 #include "tests/sim/history.h"
 
 struct fate;
+struct raft;
 
 /* Each command is printed to `trace`, unless that is NULL. */
 struct fate *fate_create(struct world *world, const struct world_config *config, FILE *trace);
@@ -45,6 +46,11 @@ const char *fate_partition(const struct fate *fate, uint32_t place, char name[ST
 
 /* When a command last changed the ring. */
 uint64_t fate_changed_ns(const struct fate *fate);
+
+/* Forced elections so far. From each one on, only nodes of its generation are followed. */
+uint32_t fate_recoveries(const struct fate *fate);
+/* When a command first changed the ring that this log lacks; UINT64_MAX: it has all. */
+uint64_t fate_first_lacked_ns(const struct fate *fate, const struct raft *raft);
 
 /* How often chains began anew. */
 unsigned fate_losses(const struct fate *fate);

@@ -9,6 +9,7 @@
 #include "tests/sim/buckets.h"
 #include "tests/sim/crowds.h"
 #include "tests/sim/digests.h"
+#include "tests/sim/disaster.h"
 #include "tests/sim/settings.h"
 #include "tests/sim/upgrades.h"
 
@@ -332,6 +333,8 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     plan.orders = is_fresh;
     settings_draw(&plan, options->settings, is_fresh && !is_rough(seed, options));
     upgrades_draw(&plan, options->upgrades, is_fresh);
+    if (options->recover)
+        disaster_draw(&plan);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;

@@ -68,6 +68,7 @@ struct plan {
     uint64_t sever_every_ns, sever_for_ns; /* no data to a node, or from it; control's passes */
     uint64_t hang_every_ns, hang_for_ns;   /* a disk hangs or is slow, without an error */
     uint64_t loop_every_ns;                /* one node goes down so long after each start */
+    bool recovers;                         /* most voters are lost once: disaster.h */
     bool sick_alone;                       /* nothing else befalls anybody */
     unsigned drift_ppm;
     bool tight; /* chains wait for each other's memory, also a while after everything healed */
@@ -88,6 +89,7 @@ struct plan_options {
     bool settings;  /* settings change, whatever the seed draws */
     bool crowds;    /* more clients than windows, whatever the seed draws */
     bool skew;      /* keys gather in a few partitions, likewise */
+    bool recover;   /* most voters are lost, and an operator recovers the cluster */
     bool digests;   /* replicas are compared, whatever the seed draws */
     bool plans;     /* an operator more, who plans changes and limits transfers */
     bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */

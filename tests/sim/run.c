@@ -63,6 +63,8 @@ void run_look(struct run *run)
 static void run_watch(void *context, unsigned id, unsigned worker)
 {
     struct run *run = context;
+    if (disaster_ignores(&run->disaster, id))
+        return;
     rules_check(run->rules, id, worker);
     run_look(run);
 }
@@ -70,7 +72,16 @@ static void run_watch(void *context, unsigned id, unsigned worker)
 static void run_watch_control(void *context, unsigned id)
 {
     struct run *run = context;
+    if (disaster_ignores(&run->disaster, id))
+        return;
     fate_follow(run->fate, id);
+    if (fate_recoveries(run->fate) != run->disaster.recoveries) {
+        /* The lost side may have committed other entries. */
+        run->disaster.recoveries = fate_recoveries(run->fate);
+        run_look(run);
+        rules_destroy(run->rules);
+        run->rules = rules_create(run->world, &run->plan.world, run->fate);
+    }
     upgrades_look(run->upgrades, id);
     days_follow(&run->days, id);
     planner_look(run->planner);
@@ -101,7 +112,7 @@ static void run_hear(void *context, const struct world_heard *heard)
     transfer_rules_hear(run->transfers, heard);
 }
 
-static void run_story(void *context, const char *what)
+void run_story(void *context, const char *what)
 {
     struct run *run = context;
     if (run->options->trace != NULL)
@@ -152,6 +163,21 @@ static void run_weather(struct run *run, uint64_t ns)
     }
 }
 
+/* The disaster comes at any moment, and the weather goes on after it. */
+static void run_with_disaster(struct run *run)
+{
+    struct prng prng = {run->plan.seed ^ 0x3034e27ull};
+    const uint64_t before_ns = prng_next(&prng) % run->plan.length_ns;
+    run_weather(run, before_ns);
+    if (run->result.passed)
+        disaster_strike(run);
+    if (!run->result.passed)
+        return;
+    weather_destroy(run->weather);
+    run->weather = weather_create(run->world, &run->plan, run->crew, run_story, run);
+    run_weather(run, run->plan.length_ns - before_ns);
+}
+
 static void run_tell_verdict(
     struct run *run, const struct history *history, const struct checker_verdict *verdict)
 {
@@ -198,6 +224,7 @@ static struct history run_lives(const struct run *run)
 
 static void run_check_history(struct run *run)
 {
+    disaster_judge(run);
     struct history lives = run_lives(run);
     char why[200];
     buckets_add_evictions(&run->plan, &lives);
@@ -292,7 +319,11 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     if (run.plan.scans)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
-    run_weather(&run, run.plan.length_ns);
+    if (run.plan.recovers)
+        run_with_disaster(&run);
+    else
+        run_weather(&run, run.plan.length_ns);
+    run.result.is_recovered = run.disaster.recovered_ns != 0;
     run.result.is_upgraded = run.plan.world.older != 0 && fate_state(run.fate)->level > 0;
     if (run.result.passed)
         run_finish(&run);
@@ -300,6 +331,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run_check_history(&run);
     run_count(&run);
     weather_destroy(run.weather);
+    disaster_end(&run.disaster);
     scans_destroy(run.scans);
     crew_destroy(run.crew);
     run_end_checks(&run);

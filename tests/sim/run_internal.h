@@ -8,6 +8,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/days.h"
 #include "tests/sim/digests.h"
+#include "tests/sim/disaster.h"
 #include "tests/sim/echo.h"
 #include "tests/sim/fate.h"
 #include "tests/sim/planner.h"
@@ -41,6 +42,7 @@ struct run {
     struct planner *planner; /* NULL, both: nobody plans */
     struct transfer_rules *transfers;
     struct stranger stranger;
+    struct disaster disaster;
     struct sim_digests digests;
     uint64_t whole_ns; /* all chains were at full strength for the first time */
     uint64_t few_ns;   /* from then on the planner had left too few members to survive a crash */
@@ -53,6 +55,9 @@ struct run {
 
 /* Records a broken invariant, unless another one broke before. */
 void run_fail(struct run *run, const char *invariant, const char *why);
+
+/* Writes an event to the trace. `context` is the run. */
+void run_story(void *context, const char *what);
 
 /* Fails the run if any actor or check has found something. */
 void run_look(struct run *run);

@@ -54,6 +54,7 @@ static void usage(FILE *out)
         "  --crowds      more clients than windows, and nodes differ in their memory for sessions\n"
         "  --skew        keys gather in a few partitions, which borrow memory\n"
         "  --settings    an operator changes replicas, durability and on_loss\n"
+        "  --recover     most voters are lost at some moment, and an operator recovers the rest\n"
         "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
         "                10000 on, a quarter of the worlds have that anyway\n"
         "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
@@ -191,6 +192,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --settings");
     if (options->run.plan.upgrades)
         printf(" --upgrades");
+    if (options->run.plan.recover)
+        printf(" --recover");
     if (options->run.plan.unequal)
         printf(" --unequal");
     if (options->run.plan.trains)
@@ -214,6 +217,7 @@ static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
     uint64_t compared = 0, repaired = 0, upgraded = 0;
+    uint64_t recovered = 0;
     uint64_t plans = 0, stalls = 0, trains = 0;
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
@@ -227,6 +231,7 @@ static int run_all(const struct options *options)
         compared += r.compared;
         repaired += r.repaired;
         upgraded += r.is_upgraded;
+        recovered += r.is_recovered;
         plans += r.plans;
         stalls += r.stalls;
         trains += r.trains;
@@ -245,6 +250,8 @@ static int run_all(const struct options *options)
             compared, repaired);
     if (!options->json && options->run.plan.upgrades)
         printf("%" PRIu64 " clusters were upgraded under load\n", upgraded);
+    if (!options->json && options->run.plan.recover)
+        printf("%" PRIu64 " clusters were recovered by a forced election\n", recovered);
     if (!options->json && options->run.plan.plans)
         printf("%" PRIu64 " plans compared with their results, %" PRIu64 " transfers stood still\n",
             plans, stalls);
@@ -278,6 +285,7 @@ enum {
     OPTION_SKEW,
     OPTION_SETTINGS,
     OPTION_UPGRADES,
+    OPTION_RECOVER,
     OPTION_UNEQUAL,
     OPTION_TRAINS,
     OPTION_TOPOLOGY,
@@ -307,6 +315,54 @@ static int take_protect(struct options *options, const char *text)
     return options->run.plan.protect != 0
                ? 0
                : bad("--protect", "offer, sign, encrypt or changes is wanted");
+}
+
+static int take_plan_flag(struct plan_options *plan, int option)
+{
+    switch (option) {
+    case OPTION_DISK:
+        plan->disk = true;
+        return 0;
+    case OPTION_PLANS:
+        plan->plans = true;
+        return 0;
+    case OPTION_SCANS:
+        plan->scans = true;
+        return 0;
+    case OPTION_DIGESTS:
+        plan->digests = true;
+        return 0;
+    case OPTION_CROWDS:
+        plan->crowds = true;
+        return 0;
+    case OPTION_SKEW:
+        plan->skew = true;
+        return 0;
+    case OPTION_SETTINGS:
+        plan->settings = true;
+        return 0;
+    case OPTION_UPGRADES:
+        plan->upgrades = true;
+        return 0;
+    case OPTION_RECOVER:
+        plan->recover = true;
+        return 0;
+    case OPTION_UNEQUAL:
+        plan->unequal = true;
+        return 0;
+    case OPTION_TRAINS:
+        plan->trains = true;
+        return 0;
+    case OPTION_TOPOLOGY:
+        plan->topology = true;
+        return 0;
+    case OPTION_UNIFORM:
+        plan->uniform = true;
+        return 0;
+    default:
+        usage(stderr);
+        return 2;
+    }
 }
 
 static int take_option(struct options *options, int option, const char *text)
@@ -344,50 +400,13 @@ static int take_option(struct options *options, int option, const char *text)
         return 0;
     case OPTION_LIVE:
         return 0; /* every world is one */
-    case OPTION_DISK:
-        options->run.plan.disk = true;
-        return 0;
-    case OPTION_PLANS:
-        options->run.plan.plans = true;
-        return 0;
-    case OPTION_SCANS:
-        options->run.plan.scans = true;
-        return 0;
-    case OPTION_DIGESTS:
-        options->run.plan.digests = true;
-        return 0;
-    case OPTION_CROWDS:
-        options->run.plan.crowds = true;
-        return 0;
-    case OPTION_SKEW:
-        options->run.plan.skew = true;
-        return 0;
-    case OPTION_SETTINGS:
-        options->run.plan.settings = true;
-        return 0;
-    case OPTION_UPGRADES:
-        options->run.plan.upgrades = true;
-        return 0;
-    case OPTION_UNEQUAL:
-        options->run.plan.unequal = true;
-        return 0;
-    case OPTION_TRAINS:
-        options->run.plan.trains = true;
-        return 0;
-    case OPTION_TOPOLOGY:
-        options->run.plan.topology = true;
-        return 0;
-    case OPTION_UNIFORM:
-        options->run.plan.uniform = true;
-        return 0;
     case OPTION_PROTECT:
         return take_protect(options, text);
     case OPTION_HELP:
         usage(stdout);
         exit(0);
     default:
-        usage(stderr);
-        return 2;
+        return take_plan_flag(&options->run.plan, option);
     }
 }
 
@@ -428,7 +447,7 @@ int main(int argc, char **argv)
         {"settings", 0, NULL, OPTION_SETTINGS}, {"upgrades", 0, NULL, OPTION_UPGRADES},
         {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
         {"topology", 0, NULL, OPTION_TOPOLOGY}, {"uniform", 0, NULL, OPTION_UNIFORM},
-        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"recover", 0, NULL, OPTION_RECOVER}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

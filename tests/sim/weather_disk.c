@@ -82,7 +82,7 @@ void weather_disk_crash(
         disk->settled_ns = disk->return_ns[id] + DISK_SETTLED_NS;
         return;
     }
-    const bool damages = prng_below(prng, 4) == 0 && spared;
+    const bool damages = prng_below(prng, 4) == 0 && spared && !plan->recovers;
     disk_kill(disk, world, id, plan, prng);
     if (damages)
         weather_ails_log(disk, world, plan, id, prng);

@@ -8,6 +8,7 @@
 
 #include "tools/cli/change.h"
 #include "tools/cli/plan.h"
+#include "tools/cli/recover.h"
 
 /* ---- staging ---- */
 
@@ -121,10 +122,14 @@ static int run_cluster(struct cli *cli)
     } words[] = {{"join", 1}, {"leave", 1}, {"remove", 1}, {"replace", 2}};
     const char *word = cli->argument[0];
     uint32_t node[2] = {0};
+    if (strcmp(word, "recover") != 0 && recover_has_options(cli))
+        return CLI_FAIL(cli, CLI_USAGE, "--lost and --accept-loss are only for recover");
     if (strcmp(word, "commit") == 0 && cli->arguments <= 2)
         return run_commit(cli);
     if (cli->force)
         return CLI_FAIL(cli, CLI_USAGE, "--force is only for commit: leave it out");
+    if (strcmp(word, "recover") == 0 && cli->arguments == 1)
+        return recover_run(cli);
     if (strcmp(word, "plan") == 0 && cli->arguments == 1)
         return run_plan(cli);
     if (strcmp(word, "clear") == 0 && cli->arguments == 1)
@@ -141,19 +146,23 @@ static int run_cluster(struct cli *cli)
         return stage_all(cli, node[1], node[0], i == 1 ? TORC_PLAN_DRAIN : TORC_PLAN_REMOVE);
     }
     return CLI_FAIL(cli, CLI_USAGE,
-        "expected join N, leave N, remove N, replace N M, plan, commit NUMBER or clear");
+        "expected join N, leave N, remove N, replace N M, plan, commit NUMBER, clear or recover");
 }
 
 const struct cli_verb cli_verbs_cluster[] = {
     {.name = "cluster",
         .usage = "join N --address ADDRESS[:PORT]\nleave N\nremove N\nreplace N M --address "
-                 "ADDRESS[:PORT]\nplan\ncommit NUMBER [--force]\nclear",
-        .what = "add and remove several nodes in one planned step",
+                 "ADDRESS[:PORT]\nplan\ncommit NUMBER [--force]\nclear\nrecover [--lost NODES] "
+                 "[--accept-loss]",
+        .what = "add and remove several nodes in one planned step, or recover without lost ones",
         .more = "First stage the changes: they are only queued, as after MULTI in Redis. Then look "
                 "at the "
                 "plan, and commit it. No data moves before the "
                 "commit, and then it moves once, not once for each node that comes or goes. "
-                "Every operator sees what is staged. torc member changes one node, without a plan.",
+                "Every operator sees what is staged. torc member changes one node, without a "
+                "plan.\n\nrecover is for a cluster that has no leader, since most voters are lost "
+                "for good. No surviving node has to restart, and the command can be repeated after "
+                "any failure. --seed must name a node that runs.",
         .words = CLI_ITEMS(
             {"join", "stages a change: node N gets data; --address, --name, --workers, --rack and "
                      "--capacity "
@@ -168,7 +177,10 @@ const struct cli_verb cli_verbs_cluster[] = {
             {"commit", "carries out the plan with that number. If the plan has changed meanwhile, "
                        "nothing is done, and the new plan is shown. While a member is down, a plan "
                        "that leaves one copy needs --force"},
-            {"clear", "drops what is staged; nodes that were to join are no longer members"}),
+            {"clear", "drops what is staged; nodes that were to join are no longer members"},
+            {"recover",
+                "shows what survives and what may be lost. With --accept-loss, the survivors elect "
+                "a leader without the lost members, which may return only with an empty data_dir"}),
         .fields = CLI_ITEMS({"plan", "plan: its number, for commit"},
             {"fault", "plan: why it cannot be committed; null: it can"},
             {"plan.may_force", "plan: present and true if --force overrules the fault"},
@@ -181,13 +193,25 @@ const struct cli_verb cli_verbs_cluster[] = {
                 "whether the time is based on measured copies, and partitions that will have too "
                 "few "
                 "replicas"},
+            {"survivors, lost, recovered", "recover: ids of nodes; true after --accept-loss"},
+            {"members", "recover: node, name, address, fate (survives, silent, empty, failed or "
+                        "other_history)"},
+            {"epoch, level, safe_until_ms", "recover: of the newest state, which `node` has; the "
+                                            "time since 1970 up to which writes are safe, or null"},
+            {"partitions.served, partitions.on_disk, partitions.lost, partitions.start_empty, "
+             "lost_partitions, served",
+                "recover: how many have a running replica, only a log, or nothing; those of the "
+                "last kind that on_loss starts empty; the first 64 of that kind (partition, "
+                "class); how many were served when the command ended"},
             {"node, status, text",
                 "all others: the node, OK or the reason of the refusal, and an explanation"}),
         .examples = CLI_ITEMS({"cluster join 4 --address 10.0.0.4", "then start torcd there"},
             {"cluster plan", "shows the plan and its number"},
-            {"cluster commit 1a2b3c4d", "carries it out"}),
-        .also = "plan stage commit leave replace",
+            {"cluster commit 1a2b3c4d", "carries it out"},
+            {"cluster recover --lost 2,3", "reports what is left without nodes 2 and 3"}),
+        .also = "plan stage commit leave replace recover quorum",
         .options = CLI_CLUSTER | CLI_MEMBER | CLI_FORCE,
+        .own = recover_rows,
         .arguments_min = 1,
         .arguments_max = 3,
         .run = run_cluster},

@@ -76,6 +76,25 @@ static void add_unformed(struct line *line, const struct status *status)
                                                    : " do not answer: start them");
 }
 
+/* The command that recovers without the members that do not answer, or have lost their state. */
+static void add_recover(struct line *line, const struct status *status)
+{
+    json_t *lost = json_array(), *member;
+    size_t i;
+    json_array_foreach(json_object_get(status->json, "members"), i, member)
+    {
+        const long long node = status_number(member, "node");
+        if (status_lists(status->silent, node) || status_lists(status->forgot, node) ||
+            json_object_get(member, "excluded") != NULL)
+            json_array_append(lost, json_object_get(member, "node"));
+    }
+    add(line, "torc cluster recover");
+    for (i = 0; i < json_array_size(lost) && json_array_size(lost) <= NAMED_MAX; i++)
+        add(line, "%s%lld", i == 0 ? " --lost " : ",",
+            (long long)json_integer_value(json_array_get(lost, i)));
+    json_decref(lost);
+}
+
 void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES])
 {
     struct line line = {.text = text};
@@ -86,7 +105,11 @@ void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES])
     const size_t votes = voters - json_array_size(forgot);
     text[0] = 0;
     if (status_number(status->json, "cluster.foreign_nodes") > 0) {
-        add(&line, "no leader is known: " STATUS_TWO_HISTORIES);
+        add(&line, "no leader is known: " STATUS_TWO_HISTORIES ". If the old data_dirs are lost: ");
+        add_recover(&line, status);
+    } else if (json_object_get(status->json, "node.recovering") != NULL) {
+        add(&line, "no leader is known: a forced election has begun. If it does not end, repeat ");
+        add_recover(&line, status);
     } else if (voters == 0) {
         add_unformed(&line, status);
     } else {
@@ -103,14 +126,15 @@ void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES])
         }
         if (votes < needed)
             add(&line,
-                "%zu of %zu voters are needed, and only %zu can still vote: see \"When no "
-                "leader is left\" in troubleshooting.md",
+                "%zu of %zu voters are needed, and only %zu can still vote. To see what survives: ",
                 needed, voters, votes);
         else if (votes - away < needed)
-            add(&line, "start %s: %zu of %zu voters are needed", away == 1 ? "it" : "them", needed,
-                voters);
+            add(&line, "start %s: %zu of %zu voters are needed. If too many are lost for good: ",
+                away == 1 ? "it" : "them", needed, voters);
         else
             add(&line, "enough voters answer, so one of them should lead soon: ask again");
+        if (votes - away < needed || votes < needed)
+            add_recover(&line, status);
     }
     json_decref(silent);
     json_decref(forgot);
@@ -163,6 +187,8 @@ static const struct cli_item exclusions[] = {
         "it runs at another address: put that into cluster.members of every node, or "
         "restart them if it is a host name; with an empty data_dir, remove and add it"},
     {"other_history", "it runs, but has the data of another cluster of this name"},
+    {"fenced", "it runs, but has the data from before a forced recovery: stop it, empty its "
+               "data_dir, and start it again"},
     {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
     {"older_release", "it runs, but its release does not support the cluster's level: upgrade it"},
     {0},

@@ -422,6 +422,8 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
     else if (admin->cluster != 0 && admin->cluster != m->control->cluster)
         operator_answer(
             m, &to, TORC_STATUS_INVALID, "this node belongs to another cluster: check --seed");
+    else if (admin->verb == WIRE_VERB_RECOVER)
+        recovery_request(m, &to, admin->first);
     else if (!m->leader.leading || m->consensus.phase == PHASE_FAILED)
         answer_elsewhere(m, &to);
     else if (!raft_may_lead(m->consensus.raft) || !m->state.formed)

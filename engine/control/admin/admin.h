@@ -40,6 +40,30 @@ struct account_table accounts_seen_by(const struct control *control, uint32_t id
 /* Checks a request with WIRE_VERB_ACCOUNT. True if it was refused. */
 bool accounts_request_answered(struct membership *m, const struct operator_request *from);
 
+/* ---- recovery.c ---- */
+
+void recovery_create(struct membership *m, struct arena *arena);
+/* Call when an operator asks for the report. Begins a survey, unless one is under way or recent. */
+void recovery_asked(struct membership *m);
+/* Handles an operator's command to carry out the report with that number. */
+void recovery_request(struct membership *m, const struct operator_request *from, uint32_t number);
+void recovery_receive(struct membership *m, struct peer *peer, const struct wire_recovery *frame);
+/* Returns when to call it again. */
+uint64_t recovery_step(struct membership *m);
+void recovery_enter(struct membership *m, enum recovery_phase phase);
+/* Ends a survey or an election, with a text for the operator. */
+FORMAT_AT(2) void recovery_refuse(struct membership *m, const char *format, ...);
+
+/* ---- recovery_survey.c ---- */
+
+/* Allocates the copy of the cluster state. */
+void survey_take_state(struct membership *m, struct arena *arena);
+void survey_begin(struct membership *m);
+/* True if the peer has answered in this phase, as the process that runs now. */
+bool survey_has_answer(const struct membership *m, const struct peer *peer);
+/* Call when all members have had time to answer. */
+void survey_end(struct membership *m);
+
 /* ---- staged.c ---- */
 
 /* Allocates the leader's records. */

@@ -161,7 +161,7 @@ static bool voters_learn(struct membership *m)
 {
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        if (is_lasting(member) && role_of(m, member) == RAFT_NO_MEMBER)
+        if (is_lasting(member) && member->disk != 0 && role_of(m, member) == RAFT_NO_MEMBER)
             return change(m, state_raft_id(member->disk), RAFT_LEARNER);
     }
     return false;

@@ -18,14 +18,24 @@
  *
  * Such a peer is not proven (presence.c). So it is not taken up, and gets no entries and no lease.
  * It still gets answers, from which it draws the same conclusion.
+ *
+ * A forced election begins a generation that has the lineage of the one before:
+ *
+ *   a new cluster       0 (10 bits) | hash of the first voters' disks (21 bits)
+ *   a forced election   count       | the candidate's slot (10 bits) | lineage: the low 11 bits
+ *
+ * While an election is under way, nodes of one lineage stay proven for each other. Afterwards a
+ * node that was left out stops serving (R8 in docs/internals/recovery.md).
  */
 #include <xxhash.h>
 
 #include "engine/base/mutant.h"
 #include "engine/control/peers/peers.h"
 
-/* Generations of new clusters are 1 to this. Higher bits are reserved for forced elections. */
-#define GENERATION_HASH_MAX ((1u << 21) - 1)
+/* Generations of new clusters are 1 to this. */
+#define GENERATION_HASH_MAX ((1u << RAFT_RECOVERIES_SHIFT) - 1)
+#define LINEAGE_BITS        11u
+static_assert(TORC_NODES_MAX << LINEAGE_BITS <= GENERATION_HASH_MAX + 1, "room for each slot");
 
 uint32_t history_begin(struct membership *m)
 {
@@ -51,6 +61,52 @@ uint32_t history_generation(const struct membership *m)
     return has_history(m) ? raft_generation_of(raft_term(m->consensus.raft)) : 0;
 }
 
+static uint32_t lineage_of(uint32_t generation)
+{
+    return generation & ((1u << LINEAGE_BITS) - 1);
+}
+
+uint32_t history_forced(const struct membership *m, uint32_t recoveries, uint16_t slot)
+{
+    return recoveries << RAFT_RECOVERIES_SHIFT | (uint32_t)slot << LINEAGE_BITS |
+           lineage_of(history_generation(m));
+}
+
+/* Every survivor has voted, so a node with fewer forced elections than the peer's log is none. */
+static bool supersedes(const struct membership *m, const struct peer_history *history)
+{
+    const uint32_t own = history_generation(m);
+    return has_history(m) && history->is_given && !history->has_voted &&
+           lineage_of(history->generation) == lineage_of(own) &&
+           raft_recoveries_of(history->generation) > raft_recoveries_of(own);
+}
+
+bool history_is_superseded(const struct membership *m, const struct wire_present *present)
+{
+    const struct peer_history history = history_of(present, 0);
+    return supersedes(m, &history);
+}
+
+bool history_was_left_out(const struct membership *m, const struct peer_history *history)
+{
+    const uint32_t own = history_generation(m);
+    return history->is_given && lineage_of(history->generation) == lineage_of(own) &&
+           raft_recoveries_of(history->generation) < raft_recoveries_of(own) &&
+           !raft_awaits_generation(m->consensus.raft);
+}
+
+/* Raft's members have all voted, whatever their last PRESENT said. */
+void history_installed(struct membership *m)
+{
+    const uint32_t own = history_generation(m);
+    for (uint16_t i = 0; i < m->peers.count && raft_recoveries_of(own) != 0; i++) {
+        struct peer *peer = &m->peers.list[i];
+        if (peer->state && peer->history.generation < own &&
+            raft_member_role(m->consensus.raft, state_raft_id(peer->disk)) != RAFT_NO_MEMBER)
+            peer->history.generation = own;
+    }
+}
+
 /* A node that has restarted applies its log only once it has a leader, but knows Raft's members. */
 static bool knows_disk(const struct membership *m, uint64_t disk)
 {
@@ -69,6 +125,8 @@ void history_tell(
     const bool has_state = answered != NULL && (answered->flags & WIRE_PRESENT_STATE) != 0;
     present->flags |= WIRE_PRESENT_GENERATION;
     present->generation = history_generation(m);
+    if (has_history(m) && raft_awaits_generation(m->consensus.raft))
+        present->generation |= WIRE_GENERATION_VOTED;
     if (has_state && has_history(m) && present->generation == 0 && !knows_disk(m, answered->disk))
         present->flags |= WIRE_PRESENT_UNKNOWN_DISK;
 }
@@ -78,13 +136,23 @@ struct peer_history history_of(const struct wire_present *present, uint32_t send
     return (struct peer_history){.is_given = (present->flags & WIRE_PRESENT_GENERATION) != 0,
         .leads = present->leader == sender,
         .lacks_disk = (present->flags & WIRE_PRESENT_UNKNOWN_DISK) != 0,
-        .generation = present->generation};
+        .has_voted = (present->generation & WIRE_GENERATION_VOTED) != 0,
+        .generation = present->generation & ~WIRE_GENERATION_VOTED};
+}
+
+/* True if one of the two nodes is in a forced election. A leader makes no exception for that: the
+ * peer would be in chains, and get no rings. */
+static bool is_undecided(const struct membership *m, const struct peer_history *history)
+{
+    return (history->has_voted || raft_awaits_generation(m->consensus.raft)) &&
+           lineage_of(history->generation) == lineage_of(history_generation(m)) &&
+           !supersedes(m, history) && (!m->leader.leading || MUTANT(leader_takes_forced_voter));
 }
 
 bool history_differs(const struct membership *m, const struct peer_history *history)
 {
     return has_history(m) && history->is_given && history->generation != history_generation(m) &&
-           !MUTANT(generation_unchecked);
+           !is_undecided(m, history) && !MUTANT(generation_unchecked);
 }
 
 bool history_is_foreign(const struct membership *m, const struct peer *peer)
@@ -105,6 +173,10 @@ bool history_refuse(struct membership *m, struct peer *peer)
 {
     if (peer->incarnation == 0 || !history_is_foreign(m, peer))
         return false;
+    if (supersedes(m, &peer->history) && !MUTANT(fenced_node_serves)) {
+        consensus_fail(m, FAULT_FENCED);
+        __atomic_store_n(&m->control->shared->fenced, 1, __ATOMIC_RELAXED);
+    }
     peer->incarnation = 0;
     peer->foreign_ns = membership_now(m);
     if (m->consensus.hint == peer->id)

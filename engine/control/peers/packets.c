@@ -4,6 +4,7 @@
  * incarnation, and comes from the incarnation that the sender has proven (presence.c).
  */
 #include "engine/base/mutant.h"
+#include "engine/control/admin/admin.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
 
@@ -58,8 +59,7 @@ static void receive_report(struct membership *m, uint32_t id, const struct wire_
         leader_note_fact(m, id, &fact[i]);
 }
 
-static void receive_frame(
-    struct membership *m, const struct peer *peer, const struct wire_frame *frame)
+static void receive_frame(struct membership *m, struct peer *peer, const struct wire_frame *frame)
 {
     switch ((enum wire_frame_type)frame->type) {
     case WIRE_FRAME_RAFT:
@@ -76,6 +76,9 @@ static void receive_frame(
         break;
     case WIRE_FRAME_DIGEST:
         digests_receive(m, peer, (const struct wire_digest *)frame);
+        break;
+    case WIRE_FRAME_RECOVERY:
+        recovery_receive(m, peer, (const struct wire_recovery *)frame);
         break;
     default:
         break; /* wire_open lets no others through */

@@ -49,6 +49,14 @@ void cluster_form(struct membership *m);
 
 /* The generation of the cluster that the first voters are about to form. All must be proven. */
 uint32_t history_begin(struct membership *m);
+/* The generation of a forced election, for the candidate in that slot. */
+uint32_t history_forced(const struct membership *m, uint32_t recoveries, uint16_t slot);
+/* Call when a snapshot was installed, which may be that of a forced election. */
+void history_installed(struct membership *m);
+/* True if a PRESENT says that a forced election has left this node out. */
+bool history_is_superseded(const struct membership *m, const struct wire_present *present);
+/* True if a forced election has left the node with that history out. */
+bool history_was_left_out(const struct membership *m, const struct peer_history *history);
 /* The generation of this node's state; 0 if it has none. */
 uint32_t history_generation(const struct membership *m);
 /* Fills in this node's history. `answered`: the request that is answered, or NULL. */

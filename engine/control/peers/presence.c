@@ -159,6 +159,7 @@ static bool present_send(struct membership *m, const struct peer *peer, struct t
         .sessions = m->config.sessions,
         .version_max = WIRE_VERSION,
         .level = level_own(m),
+        .members_max = m->config.members_max,
         .slots = memory.slots,
         .kv_blocks = memory.kv_blocks,
         .kv_fullest = memory.kv_fullest,
@@ -220,7 +221,7 @@ static bool is_wanted(struct membership *m, const struct peer *peer)
 {
     const struct ring_spec *spec = &m->control->config.spec;
     bool lost = m->consensus.raft == NULL || raft_leader(m->consensus.raft) == 0;
-    if (m->leader.leading || (lost && is_turn(m, peer)))
+    if (m->leader.leading || ((lost || m->peers.asks_all) && is_turn(m, peer)))
         return true; /* a leader asks all; a node without a leader searches for one */
     if (m->consensus.raft != NULL && peer->incarnation != 0 &&
         raft_member_role(m->consensus.raft, state_raft_id(peer->disk)) == RAFT_VOTER)
@@ -344,6 +345,7 @@ static void prove(struct membership *m, struct peer *peer, const struct wire_vie
     peer->workers = present->workers;
     peer->lease = present->lease;
     peer->level = present->level;
+    peer->members_max = present->members_max;
     peer->state = (present->flags & WIRE_PRESENT_STATE) != 0;
     peer->logs = (present->flags & WIRE_PRESENT_LOGS) != 0;
     peer->memory = (struct member_memory){.slots = present->slots,
@@ -378,6 +380,7 @@ static void present_fine(
         if (present->epoch > m->outside.removed_epoch && !history_was_refused(m, peer))
             m->outside.removed_epoch = 0; /* only members are asked: this node was added again */
         bool unknown = peer->incarnation != view->header.sender_incarnation;
+        unknown |= history_is_superseded(m, present); /* only an answer proves that */
         (void)present_send(m, peer, from, unknown, present);
         if (unknown && peer->nonce_ns == 0)
             peer->nonce_ns = membership_now(m);
@@ -396,6 +399,7 @@ static struct peer *newcomer(
     bool away =
         m->consensus.raft != NULL && (raft_leader(m->consensus.raft) == 0 ||
                                          m->heartbeat.lease.until_ns <= m->heartbeat.lease.now_ns);
+    away |= history_is_superseded(m, present); /* this node's side may have removed the sender */
     if (!away || present->cluster != m->control->cluster || view->header.sender == 0 ||
         view->header.sender == own_id(m) || !fixed_config_is_shared(m, present))
         return NULL;
@@ -436,7 +440,9 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
     peer->fault = PEER_FINE;
     address_found(peer, from);
     if ((present->flags & WIRE_PRESENT_FAILED) != 0 && !MUTANT(failed_disk_heard)) {
-        peer->fault = PEER_NO_DISK; /* it counts as silent, so it goes down */
+        const struct peer_history history = history_of(present, peer->id);
+        /* It counts as silent, so it goes down. */
+        peer->fault = history_was_left_out(m, &history) ? PEER_FENCED : PEER_NO_DISK;
         return;
     }
     if (refusal == PEER_FINE) /* a peer that refuses this node proves nothing */

@@ -22,6 +22,7 @@ enum peer_fault {
     PEER_OTHER_VERSION,
     PEER_OLDER_RELEASE,     /* it does not support the cluster's level */
     PEER_OTHER_HISTORY,     /* its state is that of another cluster with the same name */
+    PEER_FENCED,            /* a forced election has left it out, and it has stopped serving */
     PEER_ISOLATED,          /* packets of data do not reach the member */
     PEER_NO_DISK,           /* the member reports that it has failed */
     PEER_SLOW_DISK,         /* the member is isolated for its disk */
@@ -72,7 +73,15 @@ struct peer_history {
     bool is_given;   /* the sender's release fills in the other fields */
     bool leads;      /* the sender is the leader */
     bool lacks_disk; /* its state lacks this node's disk */
+    bool has_voted;  /* in the forced election of that generation; its log is still older */
     uint32_t generation;
+};
+
+/* A peer's last answer to the candidate of a forced election: see struct wire_recovery. */
+struct peer_survey {
+    uint64_t incarnation, asked_ns, term, last_index, last_term, current_ago_ns;
+    uint32_t vote;
+    bool hears_leader;
 };
 
 struct peer {
@@ -90,16 +99,18 @@ struct peer {
     uint64_t epoch;         /* of the ring that it has adopted, by its heartbeats */
     uint64_t foreign_ns;    /* when it was last found to have another history; 0: it has none */
     struct peer_kept kept;
+    struct peer_survey survey;
     /* From its last answer. */
     uint64_t incarnation; /* 0: none is proven yet */
     uint64_t disk;
     struct peer_history history;
     struct usage_totals totals;
     uint16_t workers;
-    uint16_t lease; /* ms: the longest that it accepts */
-    uint16_t level; /* the highest that it supports */
-    bool state;     /* its disk holds state of a cluster */
-    bool logs;      /* it keeps logs of partitions */
+    uint16_t lease;       /* ms: the longest that it accepts */
+    uint16_t level;       /* the highest that it supports */
+    uint16_t members_max; /* that it has memory for; 0: not known */
+    bool state;           /* its disk holds state of a cluster */
+    bool logs;            /* it keeps logs of partitions */
     struct member_memory memory;
     uint64_t service[WIRE_SERVICES]; /* marks, as in a PRESENT */
 };
@@ -113,6 +124,7 @@ struct peers {
     uint16_t count;       /* 1 + the highest index in use */
     uint16_t capacity;
     uint16_t voters; /* so many of the configured members form the cluster */
+    bool asks_all;   /* for a forced election, even if a leader is known */
 };
 
 /* A node that is no member, or has the id of another one. */

@@ -17,6 +17,9 @@ static const char *fault_text(enum peer_fault fault)
         return " has the data of another cluster of this name, so the two are kept apart. One was "
                "formed from empty data_dirs: is a volume not mounted? See \"Two histories\" in "
                "troubleshooting.md";
+    case PEER_FENCED:
+        return " has the data from before a forced recovery that left it out: stop it, empty its "
+               "data_dir, and start it again";
     case PEER_OTHER_CONFIG:
         return " has another cluster configuration: the cluster section must be the same on every "
                "node, and its service must have the same revision";
@@ -115,6 +118,9 @@ static const char *own_fault(struct membership *m)
     if (m->consensus.fault == FAULT_RELEASE)
         return "the cluster uses commands of a later release than this node's, so it has stopped "
                "serving: install the release that the other members have, and start it again";
+    if (m->consensus.fault == FAULT_FENCED)
+        return "the cluster was recovered without this node, so it has stopped serving: stop it, "
+               "empty its data_dir, and start it again";
     if (m->consensus.misfit[0] != 0)
         return m->consensus.misfit;
     if (m->consensus.phase == PHASE_FAILED)
@@ -165,6 +171,10 @@ static const char *leaderless_text(const struct membership *m)
 {
     if (m->consensus.raft == NULL)
         return "waiting for the first voters (the first nodes in cluster.members): start them";
+    if (raft_awaits_generation(m->consensus.raft))
+        return "no leader is known: this node has voted in a forced election. If that lasts, "
+               "repeat "
+               "torc cluster recover; if the cluster has a leader again, empty this data_dir";
     if (m->consensus.has_state)
         return "no leader is known: more than half of the voters must be up and reach each other";
     if (m->config.never_forms)
@@ -193,6 +203,9 @@ static bool report_leaderless(struct membership *m)
     if (m->consensus.raft != NULL && !m->state.claimed && text.bytes == bytes && !lasts)
         return false;
     health_report(&m->control->facts, buffer, 0);
+    if (lasts && m->consensus.has_state)
+        health_report(&m->control->facts,
+            "if most voters are lost for good, torc cluster recover shows what survives", 0);
     return true;
 }
 
@@ -223,6 +236,13 @@ static const char *refusal_text(enum peer_fault why)
 
 /* ---- others ---- */
 
+/* True if the peer runs with the state that it had when a forced election left it out. */
+static bool is_fenced(const struct membership *m, const struct peer *peer)
+{
+    return peer->fault == PEER_FENCED ||
+           (history_was_refused(m, peer) && history_was_left_out(m, &peer->history));
+}
+
 /* Reports the faults of peers, except the kind that was reported of this node. True if there are
  * any. */
 static bool report_peers(struct membership *m, enum peer_fault said)
@@ -230,8 +250,9 @@ static bool report_peers(struct membership *m, enum peer_fault said)
     bool any = false;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
-        const enum peer_fault fault =
-            history_was_refused(m, peer) ? PEER_OTHER_HISTORY : (enum peer_fault)peer->fault;
+        const enum peer_fault fault = is_fenced(m, peer)             ? PEER_FENCED
+                                      : history_was_refused(m, peer) ? PEER_OTHER_HISTORY
+                                                                     : (enum peer_fault)peer->fault;
         if (peer->id == 0 || fault == PEER_FINE || fault == said)
             continue;
         any = true;
@@ -272,6 +293,8 @@ const char *diagnosis_exclusion(struct membership *m, uint32_t id)
     const struct peer *peer = peer_find(m, id);
     if (peer == NULL)
         return NULL;
+    if (is_fenced(m, peer))
+        return "fenced";
     if (history_was_refused(m, peer))
         return "other_history";
     if (is_refused_for(m, peer, PEER_OTHER_ADDRESS))
@@ -355,7 +378,8 @@ void diagnosis_update(struct membership *m)
     if (refusal != NULL)
         report_about(m, refusal->by, peer_find(m, refusal->by)->name, refusal_text(refusal->why),
             HEALTH_QUIET_NS);
-    const bool others = report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
+    const bool others = m->consensus.fault != FAULT_FENCED &&
+                        report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     report_unsigned(m);
     report_isolated(m);
     report_non_members(m);

@@ -145,6 +145,13 @@ static struct info_source info_source(
         follow_commands(m, &m->transfers);
         return info_text(m, &m->transfers, transfers_text_write, info->offset);
     }
+    if (info->kind == WIRE_INFO_RECOVERY) {
+        if (info->offset == 0)
+            recovery_asked(m);
+        return info_text(m, &m->recovery.info, recovery_text_write, info->offset);
+    }
+    if (info->kind == WIRE_INFO_RING && m->consensus.fault == FAULT_FENCED)
+        return (struct info_source){.bytes = (const uint8_t *)""};
     if (info->kind == WIRE_INFO_SNAPSHOT)
         return info_snapshot(control, info->offset);
     if (info->kind == WIRE_INFO_RING) {

@@ -15,6 +15,11 @@ void settings_tell(struct membership *m, struct text *text);
 /* Reports a setting of this node's configuration that is not in force. */
 void settings_diagnose(struct membership *m);
 
+/* ---- recovery_text.c ---- */
+
+/* Writes the report of the last survey to m->recovery.info. */
+void recovery_text_write(struct membership *m);
+
 /* ---- info.c, stats.c, ring_image.c ---- */
 
 /* Answers an INFO. */

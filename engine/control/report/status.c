@@ -367,10 +367,18 @@ static void status_lines(struct membership *m, struct text *text)
         status_counters(m, text);
         return;
     }
+    if (m->consensus.fault == FAULT_FENCED) {
+        text_add(text, "cluster.leader 0\nnode.fenced yes\n");
+        status_counters(m, text);
+        return;
+    }
     text_add_line(text, "cluster.leader ", consensus_leader_id(m));
     text_add_line(text, "cluster.term ",
         m->consensus.raft != NULL ? (uint32_t)raft_term(m->consensus.raft) : 0);
     text_add_line(text, "cluster.generation ", history_generation(m));
+    text_add_line(text, "cluster.recoveries ", wire_epoch_recoveries(state->epoch));
+    if (m->consensus.raft != NULL && raft_awaits_generation(m->consensus.raft))
+        text_add(text, "node.recovering yes\n");
     text_add_line(text, "cluster.foreign_nodes ", history_count_refused(m));
     text_add_line(text, "cluster.epoch ", state->epoch);
     text_add_line(text, "cluster.partitions ", state->class[0].partitions);

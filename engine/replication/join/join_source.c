@@ -119,6 +119,7 @@ struct vnode_frozen *vnode_frozen_begin(
         .time_ms = set->chains.chain[vnode].time_ms,
         .ahead = set->chains.chain[vnode].ahead,
         .raised = set->raised[vnode],
+        .recoveries = set->vnode[vnode].recoveries,
         .time_base = set->time_base[vnode]};
     history_cut(&frozen->history, number);
     if (for_whom == VNODE_FOR_JOINER)

@@ -37,10 +37,13 @@ uint16_t vnode_restores_refusal(const struct vnode_set *set, const struct wire_r
 bool vnode_raise_taken(
     struct vnode_set *set, uint32_t vnode, uint64_t number, const struct wire_vnode_record *record)
 {
-    if (record->ahead > WIRE_RESTORED_MAX || record->raised > number ||
-        (record->ahead == 0) != (record->raised == 0))
+    const uint64_t recoveries = record->ahead >> WIRE_RECORD_RAISE_SHIFT;
+    const uint64_t ahead = record->ahead - (recoveries << WIRE_RECORD_RAISE_SHIFT);
+    if (ahead > WIRE_RESTORED_MAX || recoveries > WIRE_RECOVERIES_MAX || record->raised > number ||
+        (ahead == 0) != (record->raised == 0))
         return MUTANT(raise_not_given);
-    set->chains.chain[vnode].ahead = record->ahead;
+    set->chains.chain[vnode].ahead = ahead;
+    set->vnode[vnode].recoveries = (uint16_t)recoveries;
     set->raised[vnode] = record->raised;
     return true;
 }

@@ -9,8 +9,7 @@
 
 #define VNODE_TIME_MS 10u
 
-/* False while the chain takes no writes. */
-static bool chain_takes_writes(const struct vnode_set *set, uint32_t vnode, uint8_t ignored)
+bool vnode_takes_writes(const struct vnode_set *set, uint32_t vnode, uint8_t ignored)
 {
     const uint8_t refuses = set->chains.chain[vnode].refuses & (uint8_t)~ignored;
     return set->vnode[vnode].gave_up == 0 &&
@@ -19,7 +18,7 @@ static bool chain_takes_writes(const struct vnode_set *set, uint32_t vnode, uint
 
 bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
 {
-    return chain_takes_writes(set, vnode, 0) && vnode_may_append(set, vnode);
+    return vnode_takes_writes(set, vnode, 0) && vnode_may_append(set, vnode);
 }
 
 /* The cluster time at which the vnode's next key expires; UINT64_MAX: none does. */
@@ -50,7 +49,7 @@ static uint64_t head_look(struct vnode_set *set, uint32_t vnode, uint64_t due_ms
     const bool under_way = log_last(set->chains.log, vnode) > chain->applied;
     if (vnode_clock_is_needed(set, vnode)) {
         if (!vnode_log_has(set, vnode, WIRE_OP_CLOCK) && head_has_room(set, vnode) &&
-            chain_takes_writes(set, vnode, CHAIN_REFUSES_NO_QUOTA))
+            vnode_takes_writes(set, vnode, CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_UNRAISED))
             vnode_clock_append(set, vnode);
         return again_ms;
     }

@@ -83,6 +83,22 @@ static void a_survivor_does_not_draw_the_client_back(void **state)
     assert_int_equal(epoch_after(fake, 3000 * MS), 2);
 }
 
+static void a_forced_recovery_draws_the_client_back(void **state)
+{
+    const uint64_t recovered = (UINT64_C(1) << 32) + 1;
+    struct fake *fake = *state;
+    struct fake_result sent;
+    serve(fake, 2, NEW, 7);
+    assert_int_equal(epoch_after(fake, 200 * MS), 2);
+    assert_int_equal(fake_submit(fake, WIRE_OP_PUT, "key", "v", 1, 0, 9000 * MS, &sent), 0);
+    fake_settle(fake);
+    serve(fake, recovered, OLD, 4);
+    assert_int_equal(epoch_after(fake, 3000 * MS), recovered);
+    assert_int_equal(sent.status, TORC_STATUS_UNKNOWN_SESSION);
+    serve(fake, recovered + 1, OLD, 4);
+    assert_int_equal(epoch_after(fake, 3000 * MS), recovered + 1);
+}
+
 /* The client knows no process at that node's address, so the node may have run there for long. */
 static void an_old_ring_of_a_removed_node_is_no_new_cluster(void **state)
 {
@@ -212,6 +228,7 @@ TEST_GROUP(client_history)
         cmocka_unit_test_setup_teardown(
             a_new_cluster_is_followed_and_gets_no_write_of_the_old_one, setup, teardown),
         cmocka_unit_test_setup_teardown(a_survivor_does_not_draw_the_client_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_forced_recovery_draws_the_client_back, setup, teardown),
         cmocka_unit_test_setup_teardown(
             an_old_ring_of_a_removed_node_is_no_new_cluster, setup, teardown),
         cmocka_unit_test_setup_teardown(

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What a forced election does to the cluster state (docs/internals/recovery.md). The lost members
+ * may have gone on for a while, and clients may know what they decided. So all numbers that could
+ * have been used meanwhile are skipped (R6).
+ */
+#include "engine/base/mutant.h"
+#include "engine/cluster/state_internal.h"
+
+#define SKIPPED_IDS     256u /* of buckets, and of accounts, for each forced election */
+#define SKIPPED_CHANGES 65536u
+
+static void skip_ids(struct state *state, uint32_t elections)
+{
+    const uint32_t bucket = state->bucket_next + elections * SKIPPED_IDS;
+    state->bucket_next = (uint16_t)(bucket < UINT16_MAX ? bucket : UINT16_MAX);
+    state->account_last = (uint16_t)(state->account_last + elections * SKIPPED_IDS);
+    state->accounts.changes += elections * SKIPPED_CHANGES;
+}
+
+void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost)
+{
+    const struct command_raise raise = {
+        .head = command_head(COMMAND_LEVEL, 0), .level = LEVEL_RECOVERY};
+    const uint32_t before = wire_epoch_recoveries(state->epoch);
+    struct state_result result;
+    TORC_ASSERT(state->formed && recoveries > before);
+    state_apply(state, &raise, sizeof raise, &result);
+    if (!MUTANT(recovery_keeps_ids))
+        skip_ids(state, recoveries - before);
+    state->epoch = MUTANT(recovery_keeps_epoch) ? state->epoch + 1 : wire_epoch_first(recoveries);
+    state->changes++;
+    for (uint32_t p = 0; p < state->places; p++)
+        state->chain[p].epoch = state->epoch;
+    /* The leader takes them down when their leases have ended. Their disks never count again. */
+    for (uint16_t i = 0; i < state->slots; i++)
+        if (is_lost[i])
+            state->member[i].disk = 0;
+    TORC_ASSERT(state->level >= LEVEL_RECOVERY && state_sound(state));
+}
