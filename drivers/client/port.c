@@ -220,6 +220,10 @@ static int open_dpdk(struct torc_port *port, const struct torc_port_options *opt
             "dpdk: needs a device, such as 0000:03:00.0, and an address that nothing else has, "
             "such "
             "as 10.0.0.9/24");
+    if (config->ports > 1)
+        return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
+            "dpdk: a port has one client; give each client a device, such as a virtual function, "
+            "or use the driver xdp");
     void *library = dlopen(DPDK_CLIENT_LIBRARY, RTLD_NOW | RTLD_NODELETE);
     port->dpdk = library != NULL ? dlsym(library, DPDK_CLIENT_SYMBOL) : NULL;
     if (port->dpdk == NULL)

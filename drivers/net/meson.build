@@ -34,12 +34,13 @@ if has_dpdk
   libdpdk = dependency('libdpdk').as_system('system')
   net_ring = cc.find_library('rte_net_ring') # makes ports from rings: the only driver called by name
   net_dpdk = static_library('torc_net_dpdk',
-    files('dpdk/dpdk.c', 'dpdk/dpdk_eal.c', 'dpdk/dpdk_link.c', 'dpdk/dpdk_mesh.c', 'dpdk/dpdk_queue.c', 'dpdk/dpdk_route.c',
+    files('dpdk/dpdk_af_xdp.c',
+          'dpdk/dpdk.c', 'dpdk/dpdk_eal.c', 'dpdk/dpdk_link.c', 'dpdk/dpdk_mesh.c', 'dpdk/dpdk_queue.c', 'dpdk/dpdk_route.c',
           'dpdk/dpdk_events.c', 'dpdk/dpdk_find.c', 'dpdk/dpdk_start.c', 'dpdk/dpdk_steer.c',
           'dpdk/dpdk_rx.c', 'dpdk/dpdk_telemetry.c', 'dpdk/dpdk_tx.c', 'dpdk/dpdk_wait.c'),
     c_args: ['-D_GNU_SOURCE', '-DALLOW_EXPERIMENTAL_API'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: [libdpdk, net_ring], pic: true)
-  net_dpdk_dep = declare_dependency(link_with: [net_dpdk, net_frame],
+  net_dpdk_dep = declare_dependency(link_with: [net_dpdk, net_xdp, net_frame],
     include_directories: [include, root],
     dependencies: [libdpdk.partial_dependency(link_args: true, links: true), net_ring, engine_dep])
   # Built as a part of libtorc-dpdk (../host/meson.build).

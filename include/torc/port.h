@@ -51,8 +51,7 @@ struct torc_port_options {
      * one that nothing else has, with the bits of its subnet: "10.0.0.9/24". */
     const char *address;
     const char *gateway; /* dpdk: router to other subnets; default: none */
-    /* Most clients at a time; default 1. With dpdk, more need a card that delivers each UDP port to
-     * a queue of its own. */
+    /* Most clients at a time; default 1, and with dpdk no more. */
     uint32_t clients;
     uint16_t vlan;        /* dpdk: 802.1Q tag; default: untagged */
     bool hugepages;       /* dpdk: use them. The first port of a process decides */

@@ -13,7 +13,7 @@ test('lab-ports', files('lab_ports'), env: lab_env, suite: 'nic', is_parallel: f
   depends: [torcd, torc, libtorc, libtorc_dpdk, lua.found() ? torc_redis : [],
     executable('example-bypass', '../../examples/bypass.c', include_directories: include, link_with: libtorc)])
 if get_option('dpdk')
-  foreach name : ['mesh', 'af_packet', 'memif', 'tap']
+  foreach name : ['mesh', 'af_packet', 'af_xdp', 'memif', 'tap']
     test('nic-dpdk-' + name.replace('_', '-'),
       executable('nic-test-dpdk-' + name.replace('_', '-'), 'dpdk_@0@_test.c'.format(name),
         c_args: '-D_GNU_SOURCE', dependencies: [net_dpdk_dep, cmocka, threads]),

@@ -426,6 +426,8 @@ static void wrong_options_of_a_port_are_named(void **state)
         {{.driver = "xdp", .device = "e0", .vlan = 5}, -TORC_EINVAL, "leave out gateway, vlan"},
         {{.driver = "xdp", .device = "e0", .clients = 65}, -TORC_EINVAL, "at most 64 clients"},
         {{.driver = "dpdk", .device = "net_null0"}, -TORC_EINVAL, "an address"},
+        {{.driver = "dpdk", .device = "net_null0", .address = "10.77.0.9", .clients = 2},
+            -TORC_EINVAL, "one client"},
         {{.driver = "dpdk", .address = "10.77.0.9/33"}, -TORC_EINVAL, "must be an IPv4 address"},
         {{.driver = "dpdk", .gateway = "10.77.0.9/8"}, -TORC_EINVAL, "gateway must be"},
     };

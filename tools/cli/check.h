@@ -88,7 +88,7 @@ void check_port(struct check *check);
 void check_host(struct check *check);
 void check_net(struct check *check);
 void check_device(struct check *check); /* part of check_net */
-void check_xdp(struct check *check);    /* the same, for that driver */
+void check_xdp(struct check *check);    /* part of check_device, for that driver */
 /* Has the card a kernel driver with which DPDK can use it? */
 bool check_card_is_bound(const struct check *check, const char *card);
 

@@ -326,10 +326,16 @@ static void check_hugepages(struct check *check)
 
 void check_device(struct check *check)
 {
-    check_port_device(check);
-    check_rights(check);
+    const bool is_xdp = check->config->driver->id == NET_DRIVER_XDP;
+    if (is_xdp) {
+        check_xdp(check);
+    } else {
+        check_port_device(check);
+        check_rights(check);
+    }
     check_numa(check);
     check_hugepages(check);
     check_say(check, "hugetlbfs", CHECK_SKIPPED, "hugepages need not be mounted");
-    check_steering(check);
+    if (!is_xdp || check->config->queues < check->self->workers)
+        check_steering(check);
 }

@@ -101,10 +101,7 @@ void check_net(struct check *check)
     check_mtu(check);
     check_buffer(check, "receive_buffers", "rmem_max");
     check_buffer(check, "send_buffers", "wmem_max");
-    if (check->config->driver->id == NET_DRIVER_XDP)
-        check_xdp(check);
-    else
-        check_device(check);
+    check_device(check);
 }
 
 void check_port(struct check *check)

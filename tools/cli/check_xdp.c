@@ -112,5 +112,6 @@ void check_xdp(struct check *check)
     else
         check_say(check, "device", CHECK_OK, "xdp reads %u queues of %s", interface.channels,
             interface.card.name);
-    check_steering(check, &interface);
+    if (config->queues == check->self->workers) /* else check_device advises more queues */
+        check_steering(check, &interface);
 }

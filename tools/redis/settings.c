@@ -87,7 +87,7 @@ static const struct setting settings_table[] = {
     {{"net_hugepages", OUT(net_hugepages), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
         "dpdk: use hugepages"},
     {{"net_clients", OUT(net_clients), CONFIG_NUMBER, 1, TORC_PORT_CLIENTS_MAX, NULL, "1"}, "N",
-        "how many users at a time get xdp or dpdk, the user default first; further accounts use "
+        "xdp: how many users at a time get it, the user default first; further accounts use "
         "sockets"},
     {{"password", OUT(password), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, NULL,
         "that clients give with AUTH; only in the file"},

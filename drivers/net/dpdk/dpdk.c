@@ -104,6 +104,8 @@ static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
 {
     int result = dpdk_check(net, error, bytes);
     if (result == 0)
+        result = dpdk_af_xdp_prepare(net, error, bytes);
+    if (result == 0)
         result = dpdk_find(net, error, bytes);
     if (result == 0)
         result = dpdk_address(net, error, bytes);
@@ -111,6 +113,8 @@ static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
         return result;
     dpdk_events_watch(net);
     result = dpdk_start(net, error, bytes);
+    if (result == 0)
+        result = dpdk_af_xdp_start(net, error, bytes);
     if (result != 0)
         return result;
     net->net.packet_bytes = net->config.packet_bytes;
@@ -128,6 +132,7 @@ static void dpdk_close(struct torc_net *base)
     struct dpdk_net *net = (struct dpdk_net *)base;
     dpdk_events_unwatch(net);
     dpdk_steer_remove_rules(net);
+    dpdk_af_xdp_close(net);
     if (net->configured) {
         rte_eth_dev_stop(net->port);
         rte_eth_dev_close(net->port);

@@ -88,20 +88,14 @@ static int start_dpdk(const char *name, bool hugepages, char *error, size_t erro
 static int open_card(struct dpdk_client_port *port, const struct torc_dpdk_config *config,
     char *error, size_t error_bytes)
 {
-    int result = torc_dpdk_open(config, &port->net, error, error_bytes);
+    const int result = torc_dpdk_open(config, &port->net, error, error_bytes);
     if (result != 0)
         return result;
-    if (port->net->queues < config->ports || !port->net->steers)
-        result = FAIL_WITH(-TORC_ENODEV, error, error_bytes,
-            "%s: the card does not deliver each of %u UDP ports to a queue of its own; give each "
-            "client a device, such as a virtual function, or use the driver xdp",
-            config->device, config->ports);
-    else if (os_thread_start(&port->watcher, NULL, "torc-port", watch, port) != 0)
-        result = FAIL_WITH(
-            -TORC_ENOMEM, error, error_bytes, "the thread that watches the card cannot be started");
-    if (result != 0)
-        port->net->ops->close(port->net);
-    return result;
+    if (os_thread_start(&port->watcher, NULL, "torc-port", watch, port) == 0)
+        return 0;
+    port->net->ops->close(port->net);
+    return FAIL_WITH(
+        -TORC_ENOMEM, error, error_bytes, "the thread that watches the card cannot be started");
 }
 
 static int open_port(const struct torc_dpdk_config *config, bool hugepages,

@@ -15,7 +15,7 @@ struct dpdk_client_port;
 
 struct dpdk_client {
     const char *version; /* TORC_VERSION; first in every release */
-    /* Starts DPDK if it does not run yet, and opens a port with a queue for each UDP port. Errors
+    /* Starts DPDK if it does not run yet, and opens a port. Errors
      * as those of torc_dpdk_open. Any thread. */
     int (*open)(const struct torc_dpdk_config *config, bool hugepages,
         struct dpdk_client_port **port, struct torc_net **net, char *error, size_t error_bytes);

@@ -166,5 +166,5 @@ void dpdk_stats(struct torc_net *base, struct torc_net_stats *stats)
         net->missed += missed >= net->missed_seen ? missed - net->missed_seen : missed;
         net->missed_seen = missed;
     }
-    stats->rx_missed = net->missed;
+    stats->rx_missed = net->missed + dpdk_af_xdp_missed(net);
 }

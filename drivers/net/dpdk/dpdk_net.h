@@ -9,6 +9,7 @@
 #include "drivers/net/dpdk/dpdk_queue.h"
 #include "drivers/net/dpdk/dpdk_rss.h"
 
+struct dpdk_af_xdp;
 struct dpdk_mesh;
 
 /* Sets of ports have a bit for each port id. The watcher is the thread that calls link. */
@@ -35,8 +36,9 @@ struct dpdk_net {
     enum torc_dpdk_steering steering; /* without rules */
     struct frame_self self;
     struct dpdk_events events;
-    uint64_t members;       /* the ports in a bond, a bit for each */
-    struct dpdk_mesh *mesh; /* NULL, or what ports of one mesh share */
+    uint64_t members;           /* the ports in a bond, a bit for each */
+    struct dpdk_mesh *mesh;     /* NULL, or what ports of one mesh share */
+    struct dpdk_af_xdp *af_xdp; /* NULL: the port has another driver */
     uint32_t receive_packets;
     uint16_t port;
     uint16_t descriptors_rx; /* of one queue, as the port gave them */
@@ -101,6 +103,16 @@ int dpdk_start(struct dpdk_net *net, char *error, size_t bytes);
 int dpdk_restart(struct dpdk_net *net, uint64_t ports, char *error, size_t bytes);
 /* Silences DPDK for a call that may fail. Returns the level for rte_log_set_global_level. */
 uint32_t dpdk_log_mute(void);
+
+/* dpdk_af_xdp.c. Before dpdk_find: sets af_xdp, and completes such a device's arguments. */
+int dpdk_af_xdp_prepare(struct dpdk_net *net, char *error, size_t bytes);
+/* As dpdk_pool_create, with the buffers that this driver needs besides. */
+struct rte_mempool *dpdk_af_xdp_pool(const struct dpdk_net *net, uint32_t packets);
+/* After dpdk_start: lets the queues read the rest of the interface's, too. */
+int dpdk_af_xdp_start(struct dpdk_net *net, char *error, size_t bytes);
+/* Packets that those have dropped. */
+uint64_t dpdk_af_xdp_missed(const struct dpdk_net *net);
+void dpdk_af_xdp_close(struct dpdk_net *net);
 
 /* dpdk_steer.c */
 bool dpdk_steer_takes_key(const struct dpdk_net *net);

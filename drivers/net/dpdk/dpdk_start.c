@@ -61,7 +61,9 @@ static uint32_t start_pool_packets(const struct dpdk_net *net)
 
 static int start_make_queue(struct dpdk_net *net, uint16_t number, char *error, size_t bytes)
 {
-    struct rte_mempool *pool = dpdk_pool_create(start_pool_packets(net), net->socket);
+    struct rte_mempool *pool = net->af_xdp != NULL
+                                   ? dpdk_af_xdp_pool(net, start_pool_packets(net))
+                                   : dpdk_pool_create(start_pool_packets(net), net->socket);
     if (pool == NULL && rte_errno == EINVAL)
         return dpdk_fail(error, bytes, TORC_ENODEV,
             "%s: DPDK has no driver for pools of buffers: install librte-mempool-ring (apt install "

@@ -97,6 +97,12 @@ static int read_links(struct xdp_interface *interface, uint32_t index)
     return cause;
 }
 
+uint32_t xdp_interface_queues(uint32_t index)
+{
+    struct xdp_interface interface = {0};
+    return read_links(&interface, index) == 0 ? interface.card.rx_queues : 1;
+}
+
 /* Bonds, bridges and the like get their packets from the queues of other interfaces. */
 static bool has_own_queues(const struct xdp_link *card)
 {

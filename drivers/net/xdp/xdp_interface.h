@@ -33,6 +33,9 @@ struct xdp_interface {
 /* Reads interface number `index` through a socket of netlink_open. Returns 0 or an errno. */
 int xdp_link_read(int netlink, uint32_t index, struct xdp_link *link);
 
+/* Returns the number of queues that interface number `index` receives on; 1 if that is unknown. */
+uint32_t xdp_interface_queues(uint32_t index);
+
 /*
  * Finds the card for a driver with `queues` queues on the address `ip`. Returns 0, or -TORC_ENODEV,
  * -TORC_EINVAL or -TORC_EIO with the cause and the remedy in `error`.
