@@ -69,6 +69,24 @@
     /* quotas */                                                                                   \
     X(kv_split_loses, "keys that go to a new segment of the index are lost")                       \
     X(kv_shrunk_refuses, "a vnode above its quota refuses to replace a value by one as long")      \
+    X(raise_ignores_loans, "the equal share rises into memory that a chain has borrowed")          \
+    X(lent_before_lowered, "a quota rises before the lenders' heads have confirmed lower ones")    \
+    X(lent_by_head_alone, "a quota rises although only the head's worker has memory for it")       \
+    X(usage_of_any_epoch, "a head's report from an earlier ring confirms a lower quota")           \
+    X(new_leader_lends_blindly, "a new leader takes all quotas for confirmed")                     \
+    X(outgrown_counts_as_lowered, "a chain that uses more than its lower quota confirms it")       \
+    X(outgrown_stays_uncovered, "a chain that uses more than its lower quota gets no higher one")  \
+    X(lenders_ask_in_turn, "crowded chains take memory from each other without end")               \
+    X(even_use_borrows, "chains borrow although all are equally full")                             \
+    X(borrower_takes_all, "a chain borrows more than half of a worker")                            \
+    X(borrower_holds_share_up, "the equal share cannot fall below what a borrower uses")           \
+    X(joiner_finds_no_lender, "no quota falls for a joiner that has borrowed memory")              \
+    X(join_ignores_use, "a chain joins a worker that has no memory for its data")                  \
+    X(loans_never_end, "a chain keeps its own quota when that of its class is enough")             \
+    X(never_capped, "the leader does not say that a quota cannot rise")                            \
+    X(full_before_the_leader, "a write is FULL although its partition could get more memory")      \
+    X(deferred_by_ring, "each member decides by its ring whether a write is FULL or BUSY")         \
+    X(waits_for_leader_for_ever, "without a leader, a write that lacks memory never ends")         \
     X(limit_at_once, "a head has another quota as soon as its ring says so")                       \
     X(limit_repeated, "a head appends a quota although one is not committed yet")                  \
     X(limit_beyond_memory, "a head appends a quota that its worker has no memory for")             \

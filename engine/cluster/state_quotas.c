@@ -29,7 +29,7 @@ void state_apply_quota(
         return;
     }
     struct ring_class *class = &state->class[command->class_number];
-    if (class->number == 0 && command->kv_blocks > class->kv_blocks)
+    if (class->number == 0 && command->kv_blocks > class->kv_blocks && !MUTANT(raise_ignores_loans))
         keep_quotas(state);
     result->ring = class->kv_blocks != command->kv_blocks;
     class->kv_blocks = command->kv_blocks;

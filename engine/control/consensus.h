@@ -62,7 +62,8 @@ struct heartbeat {
     uint64_t reports_seen; /* a sum that changes when a worker's reports do */
     bool reports_open;     /* the cluster state still waits for one of them */
     uint64_t kept_at_ns;   /* when to report again what this node's disk kept */
-    uint64_t kept_to;      /* the leader that gets this, and whether it knows this incarnation */
+    struct usage_timer usage;
+    uint64_t kept_to; /* the leader that gets this, and whether it knows this incarnation */
     struct lease_keep lease;
     uint64_t granted_ns; /* length of the leases that the leader grants; 0: none yet */
     /* The state has every command that was committed before this time; 0: not known. */

@@ -225,6 +225,7 @@ uint64_t heartbeat_step(struct membership *m)
         return m->heartbeat.due_ns;
     if (due)
         heartbeat_send(m, leader);
+    quotas_report(m, m->leader.leading ? NULL : leader);
     bool kept = kept_is_due(m, m->leader.leading ? NULL : leader);
     if ((moved || (due && (m->heartbeat.reports_open || kept || leave_is_wanted(m) ||
                               settings_are_prepared(m)))) &&

@@ -86,6 +86,7 @@ static void take(struct membership *m, struct arena *arena)
     m->status.text = arena_take(arena, m->status.capacity);
     m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
     isolated_create(m, arena);
+    quotas_create(m, arena, m->state.places_max);
     clocks_create(m, arena);
     recovery_create(m, arena);
     take_raft(m, arena);

@@ -112,6 +112,7 @@ struct membership {
     struct staged_plan staged;
     struct pace pace;
     struct capacity capacity;
+    struct quotas quotas;
     struct digests digests;
     char service_fault[STATE_TEXT];
     struct operator_request request[OPERATOR_REQUESTS_MAX];

@@ -8,6 +8,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/cluster/lending.h"
 #include "engine/node/worker.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/send/datagram.h"
@@ -274,7 +275,7 @@ static uint32_t adopt_take(struct vnode_set *set, const struct ring *ring, uint3
 {
     const struct ring_class *class = ring_class_of(ring, place);
     if (set->served_by[class->number] == SERVICE_NONE ||
-        (class->number != 0 && !vnode_limits_admit_new(set, class->kv_blocks))) {
+        (class->number != 0 && !vnode_limits_admit_new(set, ring_quota(ring, place)))) {
         set->crowded = true;
         return VNODE_NONE;
     }
@@ -432,7 +433,7 @@ static inline bool is_reported(
            report->last == log_last(set->chains.log, vnode) &&
            report->chain_epoch == chain->epoch && state->use == VNODE_IN_CHAIN &&
            report->place == state->place && report->caught_up == caught_up &&
-           report->gave_up == state->gave_up &&
+           report->gave_up == state->gave_up && report->needs == state->needs &&
            (report->cleared | state->cleared | report->differs | state->differs) == 0;
 }
 
@@ -462,6 +463,26 @@ static void report_refusal(struct worker *worker, uint32_t vnode, const struct t
     state->refused_full = false;
 }
 
+/* Notes what a head may use, and what it needs. True if the leader should hear of that soon. Call
+ * before the other figures are updated. */
+static bool report_memory(struct worker *worker, uint32_t vnode, const struct torc_usage *usage)
+{
+    const struct vnode_set *set = &worker->vnodes;
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct vnode *state = &set->vnode[vnode];
+    struct shared_report *report = &worker->report[vnode];
+    const bool is_head = set->lends && state->use == VNODE_IN_CHAIN && chain_is_head(chain);
+    const uint32_t holds = is_head ? vnode_limits_holds(set, vnode) : 0;
+    const bool is_news = holds != report->holds || chain->epoch != report->chain_epoch ||
+                         state->needs > report->needs ||
+                         (state->needs == 0 && report->needs != 0) ||
+                         lending_is_crowded(usage->bytes, usage->quota) !=
+                             lending_is_crowded(report->bytes, report->quota);
+    __atomic_store_n(&report->holds, holds, __ATOMIC_RELAXED);
+    __atomic_store_n(&report->needs, state->needs, __ATOMIC_RELAXED);
+    return is_head && is_news;
+}
+
 static void adopt_report(void *context, uint32_t vnode)
 {
     struct worker *worker = context;
@@ -487,6 +508,7 @@ static void adopt_report(void *context, uint32_t vnode)
         is_present ? vnode_usage(&worker->vnodes, vnode) : (struct torc_usage){0};
     count_evicted(worker, vnode, usage.evicted);
     report_refusal(worker, vnode, &usage);
+    const bool asks = report_memory(worker, vnode, &usage);
     bool news = now.caught_up != report->caught_up || now.gave_up != report->gave_up ||
                 now.cleared != report->cleared || now.differs != report->differs ||
                 now.chain_epoch != report->chain_epoch;
@@ -505,6 +527,8 @@ static void adopt_report(void *context, uint32_t vnode)
     __atomic_store_n(&report->bytes, usage.bytes, __ATOMIC_RELAXED);
     __atomic_store_n(&report->quota, usage.quota, __ATOMIC_RELAXED);
     __atomic_store_n(&report->chain_epoch, now.chain_epoch, __ATOMIC_RELEASE);
+    if (asks)
+        __atomic_store_n(&worker->side->usage_news, worker->side->usage_news + 1, __ATOMIC_RELEASE);
     if (news && (now.caught_up | now.gave_up | now.cleared | now.differs) != 0)
         __atomic_store_n(&worker->side->reports, worker->side->reports + 1, __ATOMIC_RELEASE);
 }

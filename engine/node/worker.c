@@ -208,6 +208,7 @@ struct worker *worker_create(
     worker->silence_every_ns = config->membership.data_away_ns / ISOLATION_LOOKS;
     worker->vnodes.places = node_places(config);
     worker->vnodes.partitions = config->plan->class[0].partitions;
+    worker->vnodes.lends = config->membership.kv_blocks != 0 && config->membership.slots != 0;
     worker->vnodes.hash = config->plan->class[0].hash;
     worker->vnodes.join_percent = config->join_percent > 0 ? config->join_percent : 50;
     chains->outlet = &worker->outlet;

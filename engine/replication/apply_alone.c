@@ -9,6 +9,8 @@
 #include "engine/replication/apply.h"
 #include "engine/wire/operations.h"
 
+#define DEFERRED_US 5000u /* until the client repeats a write that was deferred */
+
 _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
                    TORC_COMMAND_EXPIRES == (int)WIRE_EXPIRES &&
                    TORC_COMMAND_KEEPS_EXPIRY == (int)WIRE_KEEPS_EXPIRY &&
@@ -21,11 +23,24 @@ __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const str
 {
     struct vnode_caller caller = vnode_caller_of_entry(entry);
     caller.session = *session;
+    if (answer->status == TORC_STATUS_BUSY) { /* a large write passes the whole chain each time */
+        COUNT(set->counters->busy_quota);
+        vnode_reply(set, &caller, TORC_STATUS_BUSY, 0, DEFERRED_US + entry->request.length / 32);
+        return;
+    }
     if (answer->status == TORC_STATUS_FULL) {
         COUNT(set->counters->refused_full);
         set->vnode[chain->vnode].refused_full = true;
     }
     vnode_reply_answer(set, chain->epoch, &caller, answer);
+}
+
+/* For an entry that had no effect, on every member alike, and whose client is to repeat it. */
+static __attribute__((noinline)) void defer(struct vnode_set *set, struct session *session,
+    const struct wire_request *request, struct torc_answer *answer)
+{
+    session_deferred(set->sessions, session, request->number);
+    *answer = (struct torc_answer){.status = TORC_STATUS_BUSY};
 }
 
 static void vnode_apply_request(struct vnode_set *set, const struct chain *chain,
@@ -40,8 +55,7 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
         return;
     }
     if (verdict == SESSION_NO_WINDOW) {
-        session_deferred(set->sessions, session, request->number);
-        *answer = (struct torc_answer){.status = TORC_STATUS_BUSY};
+        defer(set, session, request, answer);
         return;
     }
     if (verdict != SESSION_NEW && verdict != SESSION_ANSWERED) {
@@ -64,7 +78,11 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
         command.operation = WIRE_OP_NOOP;
     struct torc_service *service = vnode_service(set, vnode);
     service->ops->apply(service, vnode, &command, answer);
-    session_applied(set->sessions, vnode, session, request, answer);
+    if (TORC_UNLIKELY(answer->status == TORC_STATUS_FULL) &&
+        vnode_limits_defer(set, vnode, request))
+        defer(set, session, request, answer);
+    else
+        session_applied(set->sessions, vnode, session, request, answer);
 }
 
 /* Applies an entry with one of the engine's own operations. `before_ms` is the time of the one

@@ -13,7 +13,9 @@ static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
     uint64_t limits = set->limits[vnode];
     if (limits == 0 && set->disk == NULL)
         limits = set->first_blocks[class];
-    const bool other_quota = limits != vnode_limits_wanted(set, &set->ring->class[class]);
+    vnode_limits_forget_need(set, vnode);
+    const bool other_quota =
+        limits != vnode_limits_wanted(set, vnode) || set->vnode[vnode].needs != 0;
     const bool buckets = set->ring->buckets_gone != 0 || set->vnode[vnode].cleared != 0;
     set->scan_rare = other_quota || buckets ? set->chains.vnodes : set->scan_rare - 1;
     if (other_quota)

@@ -9,7 +9,8 @@ engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journa
   'journal/journal_replay.c', 'journal/journal_snapshot.c', 'journal/journal_write.c')
 engine_sources += files('operations/backup_versions.c',
   'operations/clock.c', 'operations/digest.c', 'operations/expiry.c',
-  'operations/frozen_scan.c', 'operations/limits.c', 'operations/raise.c', 'operations/removed_buckets.c')
+  'operations/frozen_scan.c', 'operations/limits.c', 'operations/limits_need.c',
+  'operations/raise.c', 'operations/removed_buckets.c')
 engine_sources += files('send/datagram.c', 'send/outbox.c', 'send/pending.c', 'send/reply.c', 'send/send.c',
   'send/send_rare.c')
 engine_sources += files('session/head_sessions.c', 'session/session.c', 'session/session_apply.c',

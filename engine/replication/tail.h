@@ -41,7 +41,7 @@ static inline bool tail_commit(
     return true;
 }
 
-/* Answers with a result, or with FULL. */
+/* Answers with a result, with FULL, or with BUSY. */
 void tail_answer_rare(struct vnode_set *set, const struct chain *chain,
     const struct wire_entry *entry, const struct wire_session *session,
     const struct torc_answer *answer);
@@ -53,7 +53,8 @@ static inline __attribute__((always_inline)) void tail_answer(struct vnode_set *
 {
     if ((!chain_is_tail(chain) && !MUTANT(answered_by_all)) || entry->client_port == 0)
         return;
-    if (TORC_UNLIKELY(answer->bytes != 0 || answer->status == TORC_STATUS_FULL)) {
+    if (TORC_UNLIKELY(answer->bytes != 0 || answer->status == TORC_STATUS_FULL ||
+                      answer->status == TORC_STATUS_BUSY)) {
         const struct torc_answer copy = *answer; /* so that the usual one can stay in registers */
         tail_answer_rare(set, chain, entry, session, &copy);
         return;

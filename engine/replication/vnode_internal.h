@@ -242,16 +242,8 @@ void vnode_report(struct vnode_set *set, uint32_t vnode);
 bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits);
 /* A LIMITS entry is applied. */
 void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
-/* Returns the argument of LIMITS that the ring wants for vnodes of this class. */
-static inline uint64_t vnode_limits_wanted(
-    const struct vnode_set *set, const struct ring_class *class)
-{
-    if (!class->evicts || set->service->ops->evict == NULL)
-        return class->kv_blocks;
-    /* A service with memory of its own has its own order. */
-    const bool by_age = class->order == RING_ORDER_BY_AGE && set->services.store != NULL;
-    return class->kv_blocks | WIRE_LIMITS_EVICTS | (by_age ? WIRE_LIMITS_BY_AGE : 0);
-}
+/* Returns the argument of LIMITS that the ring wants for a vnode in a chain. */
+uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode);
 /* Sets the quota for a log of disk format 1: see vnode_limits_formed. */
 void vnode_limits_former(struct vnode_set *set, uint32_t vnode);
 /* Call it when the slot is free and its state is cleared. */
@@ -271,6 +263,17 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
 bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
 /* The head appends a LIMITS entry if its ring wants another quota. */
 void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
+
+/* limits_need.c */
+
+/* True if the leader answers what the vnode needs. */
+bool vnode_limits_follow_use(const struct vnode_set *set, uint32_t vnode);
+/* Call it when the service has answered FULL. True: the answer is BUSY instead. */
+bool vnode_limits_defer(struct vnode_set *set, uint32_t vnode, const struct wire_request *request);
+/* For a head: true if writes that lack memory are to wait for more. */
+bool vnode_limits_may_grow(const struct vnode_set *set, uint32_t vnode);
+/* Forgets a need that no write has had for a while. */
+void vnode_limits_forget_need(struct vnode_set *set, uint32_t vnode);
 
 /* expiry.c */
 

@@ -38,6 +38,7 @@ lab_tests = {
   'lab-distance': files('lab_distance'),
   'lab-keys': files('lab_keys'),
   'lab-full': files('lab_full'),
+  'lab-borrow': files('lab_borrow'),
   'lab-histories': files('lab_histories'),
   'lab-recover': [files('lab_recover'), 'memory'],
   'lab-recover-disk': [files('lab_recover'), 'disk'],

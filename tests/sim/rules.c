@@ -8,6 +8,7 @@
 
 #include "engine/node/inside.h"
 #include "engine/node/internal.h"
+#include "engine/placement/quota_fit.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/fate.h"
 #include "tests/sim/once.h"
@@ -46,6 +47,7 @@ struct rules_ring {
 };
 
 struct rules {
+    bool defers; /* an entry was deferred, or a vnode had more sessions than windows */
     struct world *world;
     const struct fate *fate;
     unsigned nodes;
@@ -175,7 +177,8 @@ static void commit_entry(
             ghost->entry + ghost->capacity, 0, (capacity - ghost->capacity) * sizeof *ghost->entry);
         ghost->capacity = capacity;
     }
-    if (ghost->entry[s] == 0 && entry.request != 0 && !once_add(&rules->once, entry.request))
+    if (ghost->entry[s] == 0 && entry.request != 0 && !once_add(&rules->once, entry.request) &&
+        !rules->defers)
         broken(rules, id, place, "committed a second entry, %llu, of one request (rule 11)",
             (unsigned long long)s);
     if (ghost->entry[s] == 0)
@@ -361,14 +364,23 @@ static bool is_as_seen(struct rules *rules, unsigned id, const struct vnode_set 
            begun == rules->ghost[set->vnode[i].place].begun;
 }
 
+/* Where memory is lent, a vnode counts with what it uses if that is more. */
+static uint64_t quota_of(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t limits = set->limits[vnode];
+    const uint64_t quota = limits == 0 ? set->first_blocks[set->chains.chain[vnode].class]
+                                       : limits & WIRE_LIMITS_BLOCKS;
+    const uint64_t used = vnode_usage(set, vnode).bytes / QUOTA_BLOCK_BYTES;
+    return (limits & WIRE_LIMITS_GROWS) != 0 && used > quota ? used : quota;
+}
+
 /* What a worker's vnodes may hold together, but for those that still fetch their state. */
 static uint64_t quotas_of(const struct vnode_set *set)
 {
     uint64_t sum = 0;
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
         if (set->vnode[i].use == VNODE_IN_CHAIN && set->vnode[i].join == VNODE_JOIN_NONE)
-            sum += set->limits[i] == 0 ? set->first_blocks[set->chains.chain[i].class]
-                                       : set->limits[i] & WIRE_LIMITS_BLOCKS;
+            sum += quota_of(set, i);
     return sum;
 }
 
@@ -389,6 +401,7 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
     const struct node *node = world_node(rules->world, id);
     const struct vnode_set *set = &node->worker[worker]->vnodes;
     uint32_t vnodes = inside_vnodes(node, worker);
+    rules->defers |= set->counters->busy_quota != 0;
     check_ring(rules, id);
     forget_gone(rules, id, node);
     for (uint32_t i = 0; i < vnodes; i++) {
@@ -396,6 +409,7 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
             continue;
         if (!is_as_seen(rules, id, set, i)) {
             struct inside_vnode vnode = inside_vnode(node, worker, i);
+            rules->defers |= set->ring != NULL && vnode.sessions > set->ring->class[0].sessions;
             check_vnode(rules, id, &vnode, set->chains.cold[i].begun);
         }
         check_lease(rules, id, set, set->vnode[i].place, i);
@@ -436,6 +450,11 @@ void rules_check_quiet(struct rules *rules)
                     (unsigned long long)seen->committed);
         }
     }
+}
+
+bool rules_saw_deferrals(const struct rules *rules)
+{
+    return rules->defers;
 }
 
 const char *rules_broken(const struct rules *rules)

@@ -41,4 +41,7 @@ void rules_check_quiet(struct rules *rules);
 const char *rules_broken(const struct rules *rules);
 uint64_t rules_entries(const struct rules *rules);
 
+/* True if an entry was deferred, or a vnode had more sessions than windows. */
+bool rules_saw_deferrals(const struct rules *rules);
+
 #endif

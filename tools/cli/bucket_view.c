@@ -69,6 +69,7 @@ void bucket_print_row(const struct torc_bucket_info *bucket)
 /* What the buckets that share these partitions hold together, in one replica. */
 struct usage {
     uint64_t keys, bytes, quota, evicted;
+    uint64_t largest; /* bytes of one partition */
 };
 
 static uint64_t class_number(json_t *stats, uint16_t group, const char *name)
@@ -96,6 +97,8 @@ static struct usage ask_usage(
         usage.bytes += class_number(stats, bucket->group, "bytes");
         usage.quota += class_number(stats, bucket->group, "quota");
         usage.evicted += class_number(stats, bucket->group, "evicted");
+        const uint64_t largest = class_number(stats, bucket->group, "largest");
+        usage.largest = largest > usage.largest ? largest : usage.largest;
         json_decref(stats);
     }
     return usage;
@@ -122,6 +125,7 @@ void bucket_print_usage(const struct cli *cli, struct torc_client *client,
         cli_set_number(json, "keys", usage.keys);
         cli_set_number(json, "used", usage.bytes);
         cli_set_number(json, "limit", usage.quota);
+        cli_set_number(json, "largest_partition", usage.largest);
         cli_set_number(json, "evicted", usage.evicted);
         return;
     }
@@ -129,6 +133,9 @@ void bucket_print_usage(const struct cli *cli, struct torc_client *client,
         (double)usage.quota / (1 << 20));
     print_sharers(client, bucket);
     putchar('\n');
+    if (usage.largest > usage.quota / bucket->partitions)
+        printf("the largest partition uses %.1f MiB, more than its equal share\n",
+            (double)usage.largest / (1 << 20));
     if (bucket->eviction != TORC_EVICTION_NONE)
         printf("%" PRIu64 " keys were evicted since the nodes started\n", usage.evicted);
 }

@@ -396,6 +396,21 @@ static void print_store(const char *whose, const json_t *store)
     puts(is_complete ? "" : " (some members did not answer and are not counted)");
 }
 
+static void print_borrowers(const json_t *status)
+{
+    char share[32], largest[32], limit[32];
+    const long long count = status_number(status, "memory.borrowers");
+    if (count <= 0)
+        return;
+    printf("  %lld partition%s more than the equal share of %s; partition %lld has %s, and the "
+           "limit is %s\n",
+        count, count == 1 ? " has" : "s have",
+        status_size(status_number(status, "memory.partition"), share),
+        status_number(status, "memory.largest_partition"),
+        status_size(status_number(status, "memory.largest_quota"), largest),
+        status_size(status_number(status, "memory.partition_limit"), limit));
+}
+
 /* The cluster counts each partition once, a node each replica that it has. */
 static void print_stores(const json_t *status)
 {
@@ -406,6 +421,7 @@ static void print_stores(const json_t *status)
         return;
     putchar('\n');
     print_store("store", json_object_get(status, "store"));
+    print_borrowers(status);
     if (json_is_false(json_object_get(status, "memory.survives_loss")))
         puts("  after the loss of one node the others could not hold all replicas: add a node, or "
              "delete keys");

@@ -41,8 +41,10 @@ struct member_memory capacity_own(const struct membership *m)
             if (place == SHARED_NO_PLACE)
                 continue;
             memory.kv_used += blocks;
-            if (place < m->state.class[0].partitions && blocks > memory.kv_fullest)
-                memory.kv_fullest = (uint32_t)blocks; /* of class 0 */
+            /* It is the floor of class 0's quota, which a chain with its own does not need. */
+            if (place < m->state.class[0].partitions && blocks > memory.kv_fullest &&
+                (m->state.chain[place].quota == 0 || MUTANT(borrower_holds_share_up)))
+                memory.kv_fullest = (uint32_t)blocks;
         }
     }
     return memory;
@@ -197,7 +199,7 @@ bool capacity_compute(struct membership *m, const struct state_member *members)
     struct capacity *capacity = &m->capacity;
     capacity->news = 0;
     capacity->with_spare = capacity->now = UINT32_MAX;
-    capacity->fullest = 0;
+    capacity->fullest = ring_bucket_evicts(&m->state.bucket[0]) ? 0 : quotas_mean_use(m);
     capacity->empties =
         m->state.claimed && (is_unserved(m) || is_being_emptied(&m->state, members));
     capacity->complete = true;
@@ -430,7 +432,7 @@ bool capacity_propose_quota(struct membership *m)
     if (!m->state.claimed)
         return capacity_propose(m, 0, next);
     if (next > facts.current)
-        return all_adopted(m) && capacity_propose(m, 0, next);
+        return all_adopted(m) && quotas_are_settled(m) && capacity_propose(m, 0, next);
     if (m->capacity.asked_ns == 0)
         m->capacity.asked_ns = membership_now(m);
     return capacity_all_reported_since(m, m->capacity.asked_ns) && capacity_propose(m, 0, next);

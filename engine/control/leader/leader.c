@@ -36,6 +36,7 @@ void leader_begin(struct membership *m)
     memset(m->leader.forced, 0, sizeof *m->leader.forced * m->config.members_max);
     clock_vote_begin(m);
     isolated_begin(m);
+    quotas_begin(m);
     digests_begin(m);
 }
 
@@ -377,8 +378,9 @@ static void lead_propose(struct membership *m)
     if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m) || sessions_propose(m) ||
                                 settings_propose(m)))
         return;
-    if (m->state.claimed && (leader_plan_chains(m) || capacity_propose_quota(m) || lead_remove(m) ||
-                                buckets_propose_forget(m)))
+    if (m->state.claimed &&
+        (leader_plan_chains(m) || quotas_propose(m) || capacity_propose_quota(m) ||
+            lead_remove(m) || buckets_propose_forget(m)))
         return;
     lead_hand_over(m);
 }

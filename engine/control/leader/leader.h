@@ -183,6 +183,38 @@ static inline struct worker_load *worker_load(
     return &m->plan.load[(size_t)slot * TORC_WORKERS_MAX + worker];
 }
 
+/* ---- quotas.c ---- */
+
+/* True if chains of class 0 may borrow memory from each other. */
+bool quotas_follow_use(const struct membership *m);
+/* Allocates the leader's records. */
+void quotas_create(struct membership *m, struct arena *arena, uint32_t places);
+/* Call when this node becomes leader. */
+void quotas_begin(struct membership *m);
+/* Notes a fact USAGE of the member with that id. */
+void quotas_note(struct membership *m, uint32_t id, const struct wire_fact *fact);
+/* Proposes other quotas for some chains if that is due. True if it did. */
+bool quotas_propose(struct membership *m);
+/* True if every head has confirmed that its chain cannot use more than its quota. */
+bool quotas_are_settled(struct membership *m);
+/* Blocks that a chain of class 0 uses on average; 0 while all have the quota of the class. */
+uint32_t quotas_mean_use(struct membership *m);
+/* Call before joins are planned. Adds steps that drop joiners whose data no longer fits. */
+void quotas_begin_plan(struct steps *steps);
+/* True if no worker of the member has memory for the chain's data, whatever others lend. */
+bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slot);
+/* The opposite. If it returns false, the leader plans again later. */
+bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot);
+/* Returns the worker for a join that was admitted: `preferred`, unless its memory is short. */
+uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, uint8_t preferred);
+/* Appends lines of the status. Call it after capacity_update. */
+void quotas_tell(struct membership *m, struct text *text);
+
+/* ---- quotas_member.c ---- */
+
+/* Reports to the leader what this node's heads use, if that is due. NULL: this node leads. */
+void quotas_report(struct membership *m, const struct peer *leader);
+
 /* ---- sessions.c ---- */
 
 /* True if the limit of sessions must fall before a member with memory for so many may be up. */

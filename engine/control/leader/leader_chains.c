@@ -45,6 +45,10 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
         settings_note_prepared(m, id, given->chain_epoch);
         return;
     }
+    if (given->what == WIRE_FACT_USAGE) {
+        quotas_note(m, id, given);
+        return;
+    }
     if (given->what == WIRE_FACT_STOPPING) {
         leave_note(m, id);
         return;
@@ -284,7 +288,7 @@ static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
     struct membership *m = steps->m;
     const uint16_t source = transfers_source(&m->state, place, slot);
     struct transfer_counts *counts = steps->counts;
-    if (source == STATE_NO_SLOT)
+    if (source == STATE_NO_SLOT || !quotas_admit_join(m, place, slot))
         return;
     if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES &&
         !MUTANT(count_ignored))
@@ -292,7 +296,8 @@ static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
     counts->running++;
     counts->receives[slot]++;
     counts->sends[source]++;
-    steps_add(steps, COMMAND_JOIN, place, slot, joiner_worker(m, place, slot));
+    steps_add(steps, COMMAND_JOIN, place, slot,
+        quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
 }
 
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
@@ -502,6 +507,7 @@ static bool steps_of_plan(struct membership *m)
     m->plan.target_members = members;
     m->plan.planned_changes = m->state.changes;
     add_restarts(&steps);
+    quotas_begin_plan(&steps);
     if (steps.count > 0)
         return steps_propose(&steps);
     add_classes(&steps);

@@ -171,7 +171,8 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return limit;
     if (state_position(&m->state, transfer->place, to) >= 0)
         return TRANSFER_ORDER;
-    if (queue->holds[to] >= capacity_vnodes(m, to, queue->class, CAPACITY_STEPS))
+    if (queue->holds[to] >= capacity_vnodes(m, to, queue->class, CAPACITY_STEPS) ||
+        quotas_lack_memory(m, transfer->place, to))
         return TRANSFER_NO_MEMORY;
     if (!recovered_is_reported(m, transfer->place, to))
         return TRANSFER_NO_REPORT;

@@ -7,6 +7,7 @@
 
 #include "engine/cluster/isolation.h"
 #include "engine/cluster/lease.h"
+#include "engine/cluster/lending.h"
 #include "engine/cluster/slow_disk.h"
 #include "engine/cluster/state.h"
 #include "engine/placement/plan.h"
@@ -132,6 +133,27 @@ struct capacity {
     uint64_t lacks_ns;   /* since when the quota in force does not fit; 0: it does */
     uint64_t asked_ns;   /* since when members are asked how full they are; 0: they are not */
     char fault[STATE_TEXT];
+};
+
+/* Quotas that follow use. The leader's. */
+struct quotas {
+    struct lending lending;
+    uint64_t changes;   /* state.changes when the quotas were last read */
+    uint64_t look_ns;   /* reports alone cause no decision before then */
+    uint64_t replan_ns; /* when `joins_wait` causes another plan */
+    bool has_news;      /* something has changed since the last decision */
+    bool has_own;       /* a chain has a quota of its own */
+    bool is_wanted;     /* a chain may ask for memory, or is capped */
+    bool joins_wait;    /* whether a join can begin or go on depends on what chains use */
+};
+
+/* When a member reports what its heads use. */
+struct usage_timer {
+    uint64_t news;  /* a number that changes with the leader and with its workers' news */
+    uint64_t epoch; /* of the last report */
+    uint64_t sent_ns;
+    uint64_t eager_ns; /* until then it reports with each heartbeat */
+    uint32_t next;     /* vnode slot with which the next report begins */
 };
 
 /* ---- members that are up, but kept out of chains ---- */

@@ -284,6 +284,7 @@ static void status_memory(struct membership *m, struct text *text)
     text_add_line(text, "memory.sessions ",
         m->state.sessions_max > m->state.class[0].sessions ? m->state.sessions_max
                                                            : m->state.class[0].sessions);
+    quotas_tell(m, text);
     text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
 }
 

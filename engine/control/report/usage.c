@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
 #include "engine/control/report/report.h"
 
@@ -46,6 +47,15 @@ static bool evicts(const struct control *control, uint64_t partition)
            ring_class_of(ring, (uint32_t)partition)->evicts;
 }
 
+/* True if the partition asks for more memory when it needs some. */
+static bool may_grow(const struct control *control, uint64_t partition)
+{
+    const struct ring *ring = control->current;
+    return ring != NULL && partition < ring->class[0].partitions &&
+           quotas_follow_use(control->membership) &&
+           (ring->chain_flags[partition] & RING_CHAIN_CAPPED) == 0;
+}
+
 static bool refused_lately(const struct control *control)
 {
     return control->store_refused != 0 &&
@@ -63,7 +73,7 @@ static bool is_full(const struct control *control, const struct shared_report *r
     const uint64_t refused_free = read_number(&report->refused_free);
     if (quota == 0 || evicts(control, read_number(&report->place)))
         return false;
-    return free_bytes < QUOTA_BLOCK_BYTES ||
+    return (free_bytes < QUOTA_BLOCK_BYTES && !may_grow(control, read_number(&report->place))) ||
            (refused_free != 0 && refused_lately(control) &&
                ((free_bytes < bytes && free_bytes < refused_free + quota / 100) ||
                    MUTANT(full_stays_full)));
@@ -138,7 +148,11 @@ static void add(
     if (partition == SHARED_NO_PLACE || quota == 0)
         return;
     const uint64_t head = is_head(control, partition);
-    const uint64_t percent = bytes * 100 / quota;
+    /* A partition that has lent memory can get its equal share back. */
+    const uint64_t share = may_grow(control, partition)
+                               ? (uint64_t)control->current->class[0].kv_blocks * QUOTA_BLOCK_BYTES
+                               : 0;
+    const uint64_t percent = bytes * 100 / (quota > share ? quota : share);
     store->keys += keys;
     store->bytes += bytes;
     store->quota += quota;
@@ -168,6 +182,8 @@ static void sum_classes(const struct control *control, struct control_class *cla
             sum->keys += read_number(&report->keys);
             sum->bytes += read_number(&report->bytes);
             sum->quota += read_number(&report->quota);
+            if (read_number(&report->bytes) > sum->largest)
+                sum->largest = read_number(&report->bytes);
         }
     }
 }

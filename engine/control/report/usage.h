@@ -32,6 +32,7 @@
     X(keys, "keys in a group of buckets, in partitions whose head is on the node")                 \
     X(bytes, "memory that they use, in one replica")                                               \
     X(quota, "memory that they may use, in one replica")                                           \
+    X(largest, "memory that the largest of these partitions uses")                                 \
     X(evicted, "keys that were removed to make room for others")
 
 struct control_class {

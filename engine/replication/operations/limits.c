@@ -5,8 +5,9 @@
  * has others than the vnode, the head appends a LIMITS entry (vnode_limits_scan). Snapshots contain
  * the argument of the last such entry.
  *
- * The leader chooses a quota for which each member has memory (cluster/quota.h). A member cannot
- * refuse a committed LIMITS entry, but a head appends none for which its own worker lacks memory.
+ * The leader chooses a quota for which each member has memory (cluster/quota.h, lending.h). A
+ * member cannot refuse a committed LIMITS entry, but a head appends none for which its own worker
+ * lacks memory.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
@@ -27,6 +28,12 @@ static uint64_t limits_blocks(const struct vnode_set *set, uint32_t vnode)
     if (set->limits[vnode] != 0)
         return set->limits[vnode] & WIRE_LIMITS_BLOCKS;
     return first != 0 ? first : set->first_blocks[0];
+}
+
+/* Returns the quota that the ring has for a vnode in a chain. */
+static uint64_t limits_of_ring(const struct vnode_set *set, uint32_t vnode)
+{
+    return ring_quota(set->ring, set->vnode[vnode].place);
 }
 
 /* U6: the last LIMITS entry decides. Members adopt a ring at different entries, and a log is
@@ -58,6 +65,8 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
 void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const struct torc_service_ops *ops = set->service->ops;
+    if ((entry->request.argument & WIRE_LIMITS_BLOCKS) > limits_blocks(set, vnode))
+        set->vnode[vnode].waits_ns = set->chains.now_ns;
     vnode_limits_set(set, vnode, entry->request.argument);
     if ((entry->request.argument & WIRE_LIMITS_EVICTS) != 0 && ops->evict != NULL)
         ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));
@@ -167,10 +176,29 @@ static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->vnode[vnode].rests)
         return limits_used(set, vnode);
-    const uint64_t has = limits_blocks(set, vnode);
-    const uint64_t gets =
-        set->vnode[vnode].use == VNODE_IN_CHAIN ? vnode_class(set, vnode)->kv_blocks : 0;
+    const struct vnode *state = &set->vnode[vnode];
+    const uint64_t gets = state->use == VNODE_IN_CHAIN ? limits_of_ring(set, vnode) : 0;
+    uint64_t has = limits_blocks(set, vnode);
+    if (vnode_limits_follow_use(set, vnode)) {
+        const uint64_t used = limits_used(set, vnode); /* it may have outgrown a lower quota */
+        const bool awaits_quota = state->join != VNODE_JOIN_NONE && set->limits[vnode] == 0;
+        has = awaits_quota || used > has ? used : has;
+    }
     return has > gets ? has : gets;
+}
+
+uint32_t vnode_limits_holds(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct log_stream *log = set->chains.log;
+    const uint64_t used = limits_used(set, vnode), has = limits_blocks(set, vnode);
+    uint64_t holds = used > has && !MUTANT(outgrown_counts_as_lowered) ? used : has;
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+        const struct wire_request *request = &log_entry(log, vnode, i)->request;
+        if (request->operation == WIRE_OP_LIMITS &&
+            (request->argument & WIRE_LIMITS_BLOCKS) > holds)
+            holds = request->argument & WIRE_LIMITS_BLOCKS;
+    }
+    return holds < UINT32_MAX ? (uint32_t)holds : UINT32_MAX;
 }
 
 /* Returns the blocks that all other vnodes of the worker may use. */
@@ -194,7 +222,7 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->ring == NULL || set->service->ops->limit == NULL)
         return true;
-    const uint64_t blocks = vnode_class(set, vnode)->kv_blocks;
+    const uint64_t blocks = limits_of_ring(set, vnode);
     /* A vnode that came back with a higher quota frees memory once it has joined. Others may wait
      * for that. */
     const bool has_them = set->limits[vnode] != 0 && !set->vnode[vnode].rests &&
@@ -227,8 +255,19 @@ bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
 
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
 {
-    const uint64_t blocks = set->ring != NULL ? vnode_class(set, vnode)->kv_blocks : 0;
+    const uint64_t blocks = set->ring != NULL ? limits_of_ring(set, vnode) : 0;
     return blocks == 0 || set->service->ops->limit == NULL || limits_blocks(set, vnode) <= blocks;
+}
+
+uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct ring_class *class = vnode_class(set, vnode);
+    const uint64_t blocks = limits_of_ring(set, vnode);
+    if (!class->evicts || set->service->ops->evict == NULL)
+        return blocks | (vnode_limits_may_grow(set, vnode) ? WIRE_LIMITS_GROWS : 0);
+    /* A service with memory of its own has its own order. */
+    const bool by_age = class->order == RING_ORDER_BY_AGE && set->services.store != NULL;
+    return blocks | WIRE_LIMITS_EVICTS | (by_age ? WIRE_LIMITS_BY_AGE : 0);
 }
 
 /*
@@ -238,7 +277,7 @@ bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
  */
 static uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
 {
-    const uint64_t wanted = vnode_limits_wanted(set, vnode_class(set, vnode));
+    const uint64_t wanted = vnode_limits_wanted(set, vnode);
     const uint64_t blocks = wanted & WIRE_LIMITS_BLOCKS;
     const bool shrinks = (set->limits[vnode] & WIRE_LIMITS_EVICTS) != 0 &&
                          limits_blocks(set, vnode) > blocks && !MUTANT(shrinks_without_evicting);
@@ -254,11 +293,15 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
 {
     if (set->service->ops->limit == NULL || !vnode_may_resize(set, vnode))
         return;
-    const uint64_t limits = limits_next(set, vnode);
-    const uint64_t blocks = limits & WIRE_LIMITS_BLOCKS;
     const uint64_t has = limits_blocks(set, vnode);
+    uint64_t limits = limits_next(set, vnode);
+    if ((limits & WIRE_LIMITS_BLOCKS) > has &&
+        ((limits ^ set->limits[vnode]) & WIRE_LIMITS_GROWS) != 0 &&
+        !limits_fit(set, vnode, limits & WIRE_LIMITS_BLOCKS))
+        limits = (limits & ~WIRE_LIMITS_BLOCKS) | has; /* only the higher quota has to wait */
+    const uint64_t blocks = limits & WIRE_LIMITS_BLOCKS;
     const bool is_alike =
-        blocks == has && ((limits ^ set->limits[vnode]) & WIRE_LIMITS_POLICY) == 0;
+        blocks == has && ((limits ^ set->limits[vnode]) & ~WIRE_LIMITS_BLOCKS) == 0;
     /* A log on disk is read before there is a ring, so it must contain its quota. */
     const bool is_logged = set->limits[vnode] != 0 || !set->vnode[vnode].durable;
     if (TORC_LIKELY(is_alike && is_logged) || blocks == 0 ||
@@ -270,6 +313,7 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
         return;
     }
     TORC_ASSERT((limits & WIRE_LIMITS_BY_AGE) == 0 || set->ring->level >= LEVEL_EVICTION_POLICY);
+    TORC_ASSERT((limits & WIRE_LIMITS_GROWS) == 0 || set->ring->level >= LEVEL_OWN_QUOTAS);
     struct wire_request request = {
         .length = sizeof request, .operation = WIRE_OP_LIMITS, .argument = limits};
     vnode_append_own(set, vnode, &request);

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader's part in quotas that follow use: it keeps what heads report (quotas_member.c), and
+ * proposes what cluster/lending.c makes of that. A new leader begins without any report.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
+
+#define REPLAN_HEARTBEATS 16u /* between two plans while a join waits for memory */
+
+bool quotas_follow_use(const struct membership *m)
+{
+    return m->state.level >= LEVEL_OWN_QUOTAS && m->state.claimed && capacity_is_configured(m);
+}
+
+void quotas_create(struct membership *m, struct arena *arena, uint32_t places)
+{
+    const size_t members = m->config.members_max;
+    struct lending *lending = &m->quotas.lending;
+    lending->use = ARENA_ARRAY(arena, struct lending_use, places);
+    lending->member = ARENA_ARRAY(arena, struct lending_member, members);
+    lending->worker = ARENA_ARRAY(arena, struct lending_worker, members * TORC_WORKERS_MAX);
+}
+
+void quotas_begin(struct membership *m)
+{
+    struct quotas *quotas = &m->quotas;
+    *quotas = (struct quotas){.lending = quotas->lending};
+    quotas->lending.state = &m->state;
+    for (uint32_t p = 0; p < m->state.places_max; p++)
+        quotas->lending.use[p] =
+            (struct lending_use){.holds = MUTANT(new_leader_lends_blindly) ? 0 : LENDING_UNKNOWN};
+}
+
+void quotas_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
+{
+    const struct state *state = &m->state;
+    struct wire_usage usage;
+    memcpy(&usage, fact, sizeof usage);
+    if (!m->leader.leading || !quotas_follow_use(m))
+        return;
+    const uint32_t place = state_place_of(state, usage.partition);
+    if (place >= state->class[0].partitions ||
+        state_position(state, place, state_slot(state, id)) != 0)
+        return;
+    struct lending_use *use = &m->quotas.lending.use[place];
+    const uint32_t quota = state_quota(state, place);
+    const struct lending_use before = *use;
+    use->used = usage.used;
+    use->needs = usage.needs;
+    /* Q2: under an earlier ring, the head has compared with another quota. */
+    if (usage.epoch == (uint16_t)state->epoch || MUTANT(usage_of_any_epoch))
+        use->holds = usage.holds_more != 0 ? LENDING_UNKNOWN : quota;
+    m->quotas.has_news |= memcmp(use, &before, sizeof before) != 0;
+    m->quotas.is_wanted |= use->needs != 0 || lending_is_crowded(use->used, quota);
+}
+
+/* Reads the quotas of a changed state. */
+static void follow_state(struct membership *m)
+{
+    struct quotas *quotas = &m->quotas;
+    const struct state *state = &m->state;
+    if (quotas->changes == state->changes)
+        return;
+    quotas->changes = state->changes;
+    quotas->has_news = true;
+    quotas->has_own = quotas->is_wanted = false;
+    for (uint32_t p = 0; p < state->class[0].partitions; p++) {
+        struct lending_use *use = &quotas->lending.use[p];
+        const uint32_t quota = state_quota(state, p);
+        use->holds = use->holds > quota ? use->holds : quota;
+        quotas->has_own |= state->chain[p].quota != 0;
+        quotas->is_wanted |= (state->chain[p].flags & STATE_CHAIN_CAPPED) != 0 || use->needs != 0 ||
+                             lending_is_crowded(use->used, quota);
+    }
+}
+
+/* Returns true if all members that are up have reported their memory, and use the newest ring. */
+static bool look(struct membership *m)
+{
+    bool all = true;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        const struct peer *peer = peer_of(m, member);
+        struct lending_member *out = &m->quotas.lending.member[i];
+        *out = (struct lending_member){0};
+        if (member->state == STATE_UP && member->id == own_id(m))
+            *out = (struct lending_member){
+                .blocks = m->config.kv_blocks, .is_current = m->ring.adopted >= m->state.epoch};
+        else if (member->state == STATE_UP && peer != NULL)
+            *out = (struct lending_member){
+                .blocks = peer->memory.kv_blocks, .is_current = peer->epoch >= m->state.epoch};
+        all &= member->state != STATE_UP || (out->blocks != 0 && out->is_current);
+    }
+    lending_look(&m->quotas.lending);
+    return all;
+}
+
+bool quotas_propose(struct membership *m)
+{
+    struct quotas *quotas = &m->quotas;
+    uint8_t bytes[COMMAND_BYTES];
+    struct command_quotas *command = (struct command_quotas *)bytes;
+    if (!quotas_follow_use(m) || m->consensus.inflight != 0)
+        return false;
+    const bool has_changed = quotas->changes != m->state.changes;
+    follow_state(m);
+    if (quotas->joins_wait && membership_now(m) >= quotas->replan_ns) {
+        quotas->joins_wait = false;
+        m->plan.planned_changes = 0;
+    }
+    if (!quotas->has_news || (!quotas->has_own && !quotas->is_wanted) ||
+        (!has_changed && membership_now(m) < quotas->look_ns))
+        return false;
+    quotas->look_ns = membership_now(m) + m->config.heartbeat_ns / 4;
+    quotas->has_news = !look(m);
+    const unsigned count = lending_decide(&quotas->lending, command->chain);
+    if (count == 0)
+        return false;
+    quotas->has_news = true;
+    command->head = command_head(COMMAND_QUOTAS, count);
+    return consensus_propose(m, command);
+}
+
+bool quotas_are_settled(struct membership *m)
+{
+    if (!quotas_follow_use(m))
+        return true;
+    follow_state(m);
+    for (uint32_t p = 0; p < m->state.class[0].partitions; p++)
+        if (m->state.chain[p].length != 0 && !state_halted(&m->state, p) &&
+            m->quotas.lending.use[p].holds > state_quota(&m->state, p))
+            return false;
+    return true;
+}
+
+uint32_t quotas_mean_use(struct membership *m)
+{
+    const uint32_t partitions = m->state.class[0].partitions;
+    uint64_t used = 0;
+    if (!quotas_follow_use(m) || !m->leader.leading)
+        return 0;
+    follow_state(m);
+    for (uint32_t p = 0; p < partitions && m->quotas.has_own; p++)
+        used += m->quotas.lending.use[p].used;
+    return (uint32_t)((used + partitions - 1) / partitions);
+}
+
+/* ---- joins ---- */
+
+/* Looks again later, since the use changes without any change of the state. */
+static void plan_again_later(struct membership *m)
+{
+    if (!m->quotas.joins_wait)
+        m->quotas.replan_ns = membership_now(m) + REPLAN_HEARTBEATS * m->config.heartbeat_ns;
+    m->quotas.joins_wait = true;
+}
+
+static bool is_overfull(const struct lending *lending, struct ring_replica replica, uint64_t more)
+{
+    return lending_worker(lending, replica)->used + more > lending->member[replica.member].blocks;
+}
+
+void quotas_begin_plan(struct steps *steps)
+{
+    struct membership *m = steps->m;
+    const struct state *state = &m->state;
+    struct lending *lending = &m->quotas.lending;
+    lending->has_borrower = false;
+    if (!quotas_follow_use(m))
+        return;
+    follow_state(m);
+    if (m->quotas.has_own)
+        (void)look(m);
+    for (uint32_t p = 0; p < state->class[0].partitions && lending->has_borrower; p++) {
+        if (state->chain[p].joined == 0)
+            continue;
+        const struct ring_replica joiner = state_replicas(state, p)[state->chain[p].length];
+        struct lending_worker *worker = lending_worker(lending, joiner);
+        plan_again_later(m);
+        if (worker->left >= 0 || !is_overfull(lending, joiner, 0))
+            continue;
+        worker->used -= lending->use[p].used;
+        steps_add(steps, COMMAND_DROP, p, joiner.member, 0);
+    }
+}
+
+/* Blocks that the chain at that place takes at least. */
+static uint32_t weight_of(const struct membership *m, uint32_t place)
+{
+    return place < m->state.class[0].partitions ? m->quotas.lending.use[place].used
+                                                : state_quota(&m->state, place);
+}
+
+bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    const struct lending *lending = &m->quotas.lending;
+    bool lacks = lending->has_borrower && !MUTANT(join_ignores_use);
+    for (uint16_t i = 0; i < m->state.member[slot].workers && lacks; i++)
+        lacks = is_overfull(lending, (struct ring_replica){slot, i}, weight_of(m, place));
+    return lacks;
+}
+
+bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot)
+{
+    if (!quotas_lack_memory(m, place, slot))
+        return true;
+    plan_again_later(m);
+    return false;
+}
+
+uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, uint8_t preferred)
+{
+    const struct lending *lending = &m->quotas.lending;
+    struct ring_replica best = {slot, preferred};
+    if (!lending->has_borrower)
+        return preferred;
+    const bool moves = is_overfull(lending, best, 2 * (uint64_t)weight_of(m, place));
+    for (uint16_t i = 0; i < m->state.member[slot].workers && moves; i++) {
+        const struct ring_replica other = {slot, i};
+        if (lending_worker(lending, other)->used < lending_worker(lending, best)->used)
+            best = other;
+    }
+    lending_worker(lending, best)->used += weight_of(m, place);
+    return (uint8_t)best.worker;
+}
+
+/* ---- for operators ---- */
+
+void quotas_tell(struct membership *m, struct text *text)
+{
+    const struct state *state = &m->state;
+    const uint32_t share = state->class[0].kv_blocks;
+    uint32_t smallest = UINT32_MAX, borrowers = 0, largest = 0;
+    if (!quotas_follow_use(m) || ring_bucket_evicts(&state->bucket[0]))
+        return;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        struct member_memory memory;
+        if (m->capacity.member[i].workers != 0 && capacity_of_member(m, i, &memory))
+            smallest = memory.kv_blocks < smallest ? memory.kv_blocks : smallest;
+    }
+    for (uint32_t p = 0; p < state->class[0].partitions; p++) {
+        borrowers += state_quota(state, p) > share;
+        largest = state_quota(state, p) > state_quota(state, largest) ? p : largest;
+    }
+    const uint32_t ceiling = smallest != UINT32_MAX ? lending_ceiling(smallest) : 0;
+    text_add_line(text, "memory.partition_limit ",
+        (uint64_t)(ceiling > share ? ceiling : share) * QUOTA_BLOCK_BYTES);
+    text_add_line(text, "memory.borrowers ", borrowers);
+    if (borrowers == 0)
+        return;
+    text_add_line(text, "memory.largest_partition ", largest);
+    text_add_line(
+        text, "memory.largest_quota ", (uint64_t)state_quota(state, largest) * QUOTA_BLOCK_BYTES);
+}

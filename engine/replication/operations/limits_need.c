@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Writes that lack memory while the vnode's quota may still rise (Q4).
+ *
+ * If the last LIMITS entry has WIRE_LIMITS_GROWS, every member defers such a write: its answer is
+ * BUSY instead of FULL, and its session keeps no answer. The head notes which quota it needs, and
+ * control tells the leader. The ring then has a higher quota, or says that the chain is capped.
+ * Either reaches the members by another LIMITS entry, and decides the client's next attempt.
+ */
+#include "engine/base/mutant.h"
+#include "engine/kv/kv.h"
+#include "engine/placement/quota_fit.h"
+#include "engine/replication/vnode_internal.h"
+
+#define NEED_KEPT_NS 1000000000u /* after the last such write */
+#define NEED_WAIT_NS 2000000000u /* for the leader; then the writes are FULL */
+
+bool vnode_limits_follow_use(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->lends && set->ring != NULL && set->ring->level >= LEVEL_OWN_QUOTAS &&
+           set->chains.chain[vnode].class == 0 && set->services.store != NULL;
+}
+
+static void note_need(struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    struct vnode *state = &set->vnode[vnode];
+    const uint64_t now_ns = set->chains.now_ns;
+    const struct torc_usage usage = vnode_usage(set, vnode);
+    const uint64_t quota = usage.quota / QUOTA_BLOCK_BYTES;
+    uint64_t needs =
+        usage.bytes / QUOTA_BLOCK_BYTES + kv_blocks(0, request->length - (uint32_t)sizeof *request);
+    if (needs <= quota) /* a service has made a long record of a short command */
+        needs = quota + 1;
+    if (state->needs <= quota)
+        state->waits_ns = now_ns;
+    /* One value that never fits must not hide the need of smaller ones for long. */
+    if (needs >= state->needs || now_ns - state->needs_ns > NEED_KEPT_NS / 2) {
+        state->needs = needs < UINT32_MAX ? (uint32_t)needs : UINT32_MAX;
+        state->needs_ns = now_ns;
+    }
+    set->scan_rare = set->chains.vnodes;
+}
+
+bool vnode_limits_defer(struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    const bool follows = vnode_limits_follow_use(set, vnode);
+    if (follows && chain_is_head(&set->chains.chain[vnode]))
+        note_need(set, vnode, request);
+    if (MUTANT(deferred_by_ring))
+        return follows && vnode_limits_may_grow(set, vnode);
+    return (set->limits[vnode] & WIRE_LIMITS_GROWS) != 0 && !MUTANT(full_before_the_leader);
+}
+
+bool vnode_limits_may_grow(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    if (!vnode_limits_follow_use(set, vnode) ||
+        (set->ring->chain_flags[state->place] & RING_CHAIN_CAPPED) != 0)
+        return false;
+    return state->needs <= (set->limits[vnode] & WIRE_LIMITS_BLOCKS) ||
+           set->chains.now_ns - state->waits_ns < NEED_WAIT_NS || MUTANT(waits_for_leader_for_ever);
+}
+
+void vnode_limits_forget_need(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    if (set->chains.now_ns - state->needs_ns > NEED_KEPT_NS)
+        state->needs = 0;
+}

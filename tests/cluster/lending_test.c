@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Quotas that follow use, in whole clusters: a partition borrows memory, keeps it when members
+ * fail, and answers FULL only when it can get no more.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine/control/leader/leader.h"
+#include "engine/kv/kv.h"
+#include "engine/node/internal.h"
+#include "engine/replication/vnode_internal.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+
+#define MS           TALE_MS
+#define FIRST        100u /* blocks; each worker has that for one vnode more than there are partitions */
+#define VALUE_BLOCKS 10u
+
+static struct vnode_set *set_of(struct world *world, unsigned id)
+{
+    return &world_node(world, id)->worker[0]->vnodes;
+}
+
+static struct world *new_world(struct world_config config)
+{
+    config.memory = 1;
+    config.claim = TORC_CLAIM_SPREAD;
+    config.class.kv_blocks = FIRST;
+    struct world *world = world_create(&config);
+    durable_whole(world);
+    world_run(world, 30 * MS);
+    return world;
+}
+
+static uint32_t worker_blocks(struct world *world)
+{
+    return (uint32_t)set_of(world, 1)->service_blocks;
+}
+
+/* Repeats the write while it is BUSY, for up to 3 s. Returns its last status. */
+static uint16_t write_key(struct hand *hand, uint32_t partition, uint16_t operation, unsigned key)
+{
+    char name[16], value[VALUE_BLOCKS * 120 - 40] = "";
+    struct hand_reply reply = {.status = TORC_STATUS_BUSY};
+    const uint64_t number = ++hand->number, end_ns = world_now_ns(hand->world) + 3000 * MS;
+    if (operation == WIRE_OP_PUT)
+        memset(value, 'v', sizeof value - 1);
+    hand_key(hand->world, partition, key, name);
+    while (reply.status == TORC_STATUS_BUSY && world_now_ns(hand->world) < end_ns) {
+        world_run(hand->world, reply.delay_us * 1000ull);
+        hand_send(hand, 0, partition, operation, number, name, value, 0);
+        reply = hand_wait(hand, number, 100 * MS);
+        assert_true(reply.came);
+    }
+    return reply.status;
+}
+
+/* Puts up to `max` new keys, until one is FULL. Returns the blocks that they use. */
+static uint32_t fill(struct hand *hand, struct world *world, uint32_t partition, unsigned max)
+{
+    unsigned keys = 0;
+    *hand = hand_new(world, 0);
+    assert_true(hand_open(hand, partition, world_now_ns(world)));
+    for (; keys < max; keys++) {
+        const uint16_t status = write_key(hand, partition, WIRE_OP_PUT, keys);
+        if (status == TORC_STATUS_FULL)
+            break;
+        assert_int_equal(status, TORC_STATUS_OK);
+    }
+    return keys * VALUE_BLOCKS;
+}
+
+/* Every full member of the partition's chain uses so many blocks, and has the same LIMITS. */
+static void check_members(struct world *world, uint32_t partition, unsigned count, uint32_t blocks)
+{
+    world_run(world, 30 * MS);
+    const struct ring *ring = world_ring(world);
+    uint64_t limits = 0;
+    assert_int_equal(ring->chain_length[partition], count);
+    for (unsigned i = 0; i < count; i++) {
+        struct vnode_set *set =
+            set_of(world, ring->member[ring_chain(ring, partition)[i].member].id);
+        const uint32_t vnode = vnode_find(set, 0, (uint16_t)partition);
+        assert_int_equal(vnode_usage(set, vnode).bytes, blocks * KV_BLOCK_BYTES);
+        assert_true(i == 0 || set->limits[vnode] == limits);
+        limits = set->limits[vnode];
+    }
+}
+
+static void a_partition_fills_half_of_a_worker_and_survives_a_restart(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = new_world((struct world_config){
+        .nodes = 3, .partitions = 9, .class.durability = RING_DURABILITY_DISK});
+    const uint64_t start_ns = world_now_ns(world);
+    assert_int_equal(fill(&hand, world, 0, 1000), worker_blocks(world) / 2);
+    assert_true(world_now_ns(world) - start_ns < 1000 * MS); /* the leader has said FULL */
+    assert_int_equal(write_key(&hand, 0, WIRE_OP_PUT, 0), TORC_STATUS_OK); /* needs no memory */
+    durable_down_and_up(world, 3);
+    check_members(world, 0, 3, worker_blocks(world) / 2);
+    assert_int_equal(fill(&hand, world, 1, 20), 2 * FIRST); /* a lender borrows in turn */
+    world_destroy(world);
+}
+
+static void the_log_alone_decides_between_busy_and_full(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 9});
+    const struct ring *ring = world_ring(world);
+    /* As in a replay, this member knows nothing but the entries. */
+    struct vnode_set *tail = set_of(world, ring->member[ring_chain(ring, 0)[2].member].id);
+    tail->ring = NULL; /* until its next step */
+    assert_true(vnode_limits_defer(tail, vnode_find(tail, 0, 0), &(struct wire_request){0}));
+    assert_int_equal(fill(&hand, world, 0, 30), 3 * FIRST);
+    check_members(world, 0, 3, 3 * FIRST);
+    world_destroy(world);
+}
+
+static void without_a_leader_a_write_ends_as_full(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 9});
+    for (unsigned id = 1; id <= 3; id++)
+        world_stall(world, id, 10000 * MS);
+    assert_int_equal(fill(&hand, world, 0, 1000), FIRST);
+    world_destroy(world);
+}
+
+static bool all_have_three(struct world *world, void *context)
+{
+    const struct ring *ring = world_ring(world);
+    bool all = true;
+    for (uint32_t p = 0; p < ring->partitions; p++)
+        all &= ring->chain_length[p] == 3 &&
+               ring->member[*(unsigned *)context - 1].state == RING_MEMBER_DOWN;
+    return all;
+}
+
+static void all_replicas_return_after_the_loss_of_a_node(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = new_world((struct world_config){.nodes = 4, .partitions = 8});
+    assert_int_equal(fill(&hand, world, 0, 40), 4 * FIRST);
+    unsigned lost = world_ring(world)->member[ring_chain(world_ring(world), 0)[1].member].id;
+    world_kill(world, lost);
+    assert_true(world_run_until(world, all_have_three, &lost, 7000 * MS));
+    check_members(world, 0, 3, 4 * FIRST);
+    world_destroy(world);
+}
+
+static void only_a_current_report_confirms_a_quota(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 1});
+    struct membership *m = world_node(world, world_leader(world))->control->membership;
+    const unsigned head = m->state.member[state_replicas(&m->state, 0)[0].member].id;
+    struct wire_usage usage = {.what = WIRE_FACT_USAGE, .epoch = (uint16_t)(m->state.epoch - 1)};
+    struct wire_fact fact;
+    assert_true(quotas_are_settled(m));
+    quotas_begin(m);
+    memcpy(&fact, &usage, sizeof fact);
+    quotas_note(m, head, &fact);
+    assert_false(quotas_are_settled(m));
+    usage.epoch++;
+    memcpy(&fact, &usage, sizeof fact);
+    quotas_note(m, head, &fact);
+    assert_true(quotas_are_settled(m));
+
+    /* A head counts what its vnode uses beyond a lower quota. */
+    assert_int_equal(fill(&hand, world, 0, 5), 5 * VALUE_BLOCKS);
+    check_members(world, 0, 3, 5 * VALUE_BLOCKS);
+    vnode_limits_set(set_of(world, head), 0, 1);
+    assert_int_equal(vnode_limits_holds(set_of(world, head), 0), 5 * VALUE_BLOCKS);
+    world_destroy(world);
+}
+
+static bool holds_one(struct world *world, void *context)
+{
+    return state_replicas_of(world_newest(world), *(uint16_t *)context) <= 1;
+}
+
+static bool has_joiner(struct world *world, void *context)
+{
+    return world_newest(world)->chain[*(uint32_t *)context].joined != 0;
+}
+
+static bool holds_none(struct world *world, void *context)
+{
+    return state_replicas_of(world_newest(world), *(uint16_t *)context) == 0;
+}
+
+static void a_borrower_moves_only_to_a_worker_with_memory_for_its_data(void **state)
+{
+    (void)state;
+    enum { NODES = 5, PARTITIONS = 20 };
+    struct hand hand;
+    struct world *world =
+        new_world((struct world_config){.nodes = NODES, .partitions = PARTITIONS, .replicas = 1});
+    bool has_large[NODES] = {false};
+    uint16_t drained = NODES - 1;
+    uint32_t last = 0;
+    for (uint32_t p = 0; p < PARTITIONS; p++) {
+        const uint16_t slot = state_replicas(world_newest(world), p)[0].member;
+        const unsigned keys = has_large[slot] ? 4 : 100;
+        assert_int_equal(fill(&hand, world, p, keys), keys * VALUE_BLOCKS);
+        last = slot == drained && !has_large[slot] ? p : last;
+        has_large[slot] = true;
+    }
+    world_run(world, 50 * MS);
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_DRAIN, .id = NODES, .first = 1});
+    assert_true(world_run_until(world, holds_one, &drained, 1000 * MS));
+    assert_false(world_run_until(world, has_joiner, &last, 200 * MS));
+    assert_true(hand_open(&hand, last, 1));
+    for (unsigned key = 0; key < 20; key++)
+        assert_int_equal(write_key(&hand, last, WIRE_OP_DELETE, key), TORC_STATUS_OK);
+    assert_true(world_run_until(world, holds_none, &drained, 1000 * MS));
+    check_members(world, last, 1, 80 * VALUE_BLOCKS);
+    world_destroy(world);
+}
+
+TEST_GROUP(lending)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_partition_fills_half_of_a_worker_and_survives_a_restart),
+        cmocka_unit_test(the_log_alone_decides_between_busy_and_full),
+        cmocka_unit_test(without_a_leader_a_write_ends_as_full),
+        cmocka_unit_test(all_replicas_return_after_the_loss_of_a_node),
+        cmocka_unit_test(only_a_current_report_confirms_a_quota),
+        cmocka_unit_test(a_borrower_moves_only_to_a_worker_with_memory_for_its_data),
+    };
+    return GROUP_RUN(tests);
+}
