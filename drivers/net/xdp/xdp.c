@@ -230,7 +230,7 @@ static int address(
     struct xdp_net *net, const struct torc_xdp_config *config, char *error, size_t error_bytes)
 {
     struct frame_addressing addressing = {.ip = config->address.ip,
-        .prefix = 32, /* the kernel has the routes */
+        .prefix = 1, /* not used: the kernel has the routes */
         .base_port = torc_socket_port(net->kernel, 0),
         .ports = (uint16_t)config->ports};
     memcpy(addressing.mac, net->interface.link.mac, sizeof addressing.mac);

@@ -81,7 +81,7 @@ static void code_ethernet(struct code *code, const struct xdp_filter *filter)
     load(code, BPF_W, FRAME, CONTEXT, offsetof(struct xdp_md, data));
     load(code, BPF_W, END, CONTEXT, offsetof(struct xdp_md, data_end));
     emit(code, BPF_ALU64 | BPF_MOV | BPF_X, A, FRAME, 0, 0);
-    emit(code, BPF_ALU64 | BPF_ADD | BPF_K, A, 0, 0, FRAME_HEADERS_MAX + TRAIN_LENGTH_AT + 2);
+    emit(code, BPF_ALU64 | BPF_ADD, A, 0, 0, FRAME_HEADERS_MAX + TRAIN_LENGTH_AT + 2);
     emit(code, BPF_JMP | BPF_JGT | BPF_X, A, END, TO_KERNEL, 0);
     require(code, BPF_W, 0, (uint32_t)filter->self->mac);
     require(code, BPF_H, 4, (uint32_t)(filter->self->mac >> 32));
@@ -90,7 +90,7 @@ static void code_ethernet(struct code *code, const struct xdp_filter *filter)
         compute(code, BPF_AND, A, htonl(0xffff0fffu));
         emit(code, BPF_JMP32 | BPF_JNE | BPF_K, A, 0, 1,
             htonl(FRAME_TYPE_VLAN << 16 | filter->self->vlan));
-        emit(code, BPF_ALU64 | BPF_ADD | BPF_K, FRAME, 0, 0, FRAME_VLAN_BYTES);
+        emit(code, BPF_ALU64 | BPF_ADD, FRAME, 0, 0, FRAME_VLAN_BYTES);
     }
     require(code, BPF_H, IP - 2, htons(FRAME_TYPE_IPV4));
 }
