@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/script_process.h"
 
+#include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "drivers/os.h"
@@ -126,6 +128,14 @@ static void serve_script(struct channel *channel, timer_t timer)
     channel_free(channel);
 }
 
+/* Scripts need none of the capabilities that torc-redis has for xdp or dpdk. */
+static void drop_capabilities(void)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    const struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
+    (void)syscall(SYS_capset, &header, none);
+}
+
 void script_process_serve(int socket)
 {
     struct buffer_budget budget = {.max = UINT32_MAX};
@@ -135,6 +145,7 @@ void script_process_serve(int socket)
     timer_t timer;
     prctl(PR_SET_NAME, SCRIPT_PROCESS_NAME);
     prctl(PR_SET_DUMPABLE, 0); /* any client can make it crash */
+    drop_capabilities();
     signal(SIGSEGV, SIG_DFL);
     signal(SCRIPT_TIME_SIGNAL, SIG_DFL);
     /* A signal to the whole service is for torc-redis, which still answers what it has received. */
