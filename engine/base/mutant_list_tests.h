@@ -146,6 +146,7 @@
     X(link_ignores_marks, "a link does not slow down for ECN marks")                               \
     X(client_ignores_marks, "a client does not slow down for ECN marks")                           \
     X(client_ignores_loss, "a client does not slow down for timeouts")                             \
+    X(retry_queues_again, "a retry waits behind all calls that wait for the window")               \
     X(fetch_ignores_loss, "a joiner requests as many pieces after a loss as before")               \
     X(fetches_take_no_turns, "each fetch of a worker has the whole share of time")                 \
     X(long_fetch_below_level, "a joiner requests more pieces than an older tail sends")            \

@@ -7,14 +7,11 @@
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
 
-#define CLIENT_WINDOW_MIN 4u
-
-void client_congested(
-    struct client_core *core, struct client_destination *destination, uint64_t lasts_ns)
+void client_congested(struct client_core *core, struct client_destination *destination,
+    enum congestion_sign sign, uint64_t lasts_ns)
 {
     if (core->now_ns < destination->shrunk_until_ns ||
-        !congestion_shrink(
-            &destination->congestion, destination->congestion.window, CLIENT_WINDOW_MIN))
+        !congestion_shrink(&destination->congestion, destination->congestion.window, sign))
         return;
     destination->shrunk_until_ns = core->now_ns + lasts_ns;
     core->counters.congested++;
@@ -27,7 +24,7 @@ void client_marked(struct client_core *core, uint16_t worker)
     struct client_destination *destination =
         &core->destinations[core->member_destination[core->answering] + worker];
     const uint64_t write_ns = destination->path[0].srtt_ns, read_ns = destination->path[1].srtt_ns;
-    client_congested(core, destination, write_ns > read_ns ? write_ns : read_ns);
+    client_congested(core, destination, CONGESTION_PROMPT, write_ns > read_ns ? write_ns : read_ns);
 }
 
 void client_mark_echoed(struct client_core *core, uint32_t partition)

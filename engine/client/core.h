@@ -262,8 +262,8 @@ static inline bool client_window_is_full(
 /* ---- congestion.c ---- */
 
 /* Shrinks the destination's window for a loss or a mark, and then ignores those for `lasts_ns`. */
-void client_congested(
-    struct client_core *core, struct client_destination *destination, uint64_t lasts_ns);
+void client_congested(struct client_core *core, struct client_destination *destination,
+    enum congestion_sign sign, uint64_t lasts_ns);
 /* The packet that is being read, from that worker of core->answering, has an ECN mark. */
 void client_marked(struct client_core *core, uint16_t worker);
 /* That member reports a mark on a request for this partition. */

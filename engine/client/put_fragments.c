@@ -185,5 +185,5 @@ __attribute__((noinline)) void client_fragment_ack(
     if (highest > REORDERED)
         client_large_want_again(core, large, highest - REORDERED, destination->path[0].srtt_ns);
     if (large->in_flight < in_flight)
-        client_congested(core, destination, destination->path[0].rto_ns);
+        client_congested(core, destination, CONGESTION_PROMPT, destination->path[0].rto_ns);
 }

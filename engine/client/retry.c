@@ -185,7 +185,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
         client_ring_want(core);
     /* Before the first measurement, a timeout may only mean that the path is long. */
     if (path_of(core, request)->srtt_ns != 0 && !MUTANT(client_ignores_loss))
-        client_congested(core, destination, path_of(core, request)->rto_ns);
+        client_congested(core, destination, CONGESTION_LATE, path_of(core, request)->rto_ns);
     back_off(core, request);
     if (request->tries == MTU_TRIES && core->sent_long)
         client_mtu_suspect(core, core->ring->member[destination->member].address);

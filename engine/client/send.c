@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/client/core.h"
 
 /* ---- packets of a destination ---- */
@@ -285,6 +286,13 @@ static __attribute__((noinline)) void wait_for(struct client_core *core,
     struct client_request *request, struct client_destination *destination)
 {
     client_park(core, request, CLIENT_PENDING);
+    struct client_list *pending = &destination->pending;
+    /* A retry goes first: it has had its turn, and its deadline is nearer. */
+    if (request->sent && request->link.prev != CLIENT_NONE && !MUTANT(retry_queues_again)) {
+        client_remove(core, pending, request);
+        request->link = (struct client_link){.next = pending->first, .prev = CLIENT_NONE};
+        pending->first = core->requests[pending->first].link.prev = client_index(core, request);
+    }
     if (core->burst->tx_used >= core->burst->tx_count)
         client_destination_ready(core, destination);
 }

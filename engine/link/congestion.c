@@ -38,14 +38,15 @@ void congestion_grow(struct congestion *congestion, uint32_t packets, uint32_t m
         congestion->counting = (uint16_t)(congestion->counting - packets);
 }
 
-bool congestion_shrink(struct congestion *congestion, uint32_t used, uint32_t min)
+bool congestion_shrink(struct congestion *congestion, uint32_t used, enum congestion_sign sign)
 {
     const bool has_just_shrunk = congestion->window == congestion->threshold &&
                                  congestion->fraction == 0 && congestion->counting != 0;
     if ((has_just_shrunk && !MUTANT(silence_shrinks_window)) || MUTANT(window_never_shrinks))
         return false;
     const uint32_t from = at_most(congestion->window, at_least(used, CONGESTION_SMALL));
-    const uint16_t window = (uint16_t)at_least(from * 7 / 10, at_most(min, congestion->window));
+    const uint16_t window =
+        (uint16_t)at_least(from * sign / 100, at_most(CONGESTION_MIN, congestion->window));
     TORC_ASSERT(window > 0 && window <= congestion->window);
     *congestion = (struct congestion){.window = window, .threshold = window, .counting = window};
     return true;

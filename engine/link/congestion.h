@@ -3,7 +3,7 @@
  * A congestion window: how many packets a sender may have in flight so that the switches on its
  * path keep up. Links, clients and joiners each have one, beside their limits for the receiver.
  *
- * A loss or an ECN mark shrinks the window to 70 %, once per round trip. Then it grows by one
+ * A loss or an ECN mark shrinks the window, once per round trip. Then it grows by one
  * packet per round trip, and faster the further it is above the size that it shrank to. A new
  * window doubles per round trip until it first shrinks. Only a window that was full grows beyond
  * CONGESTION_SMALL, so an idle sender saves up no burst, and most senders never compute anything.
@@ -19,6 +19,11 @@
 /* A smaller window grows by one packet per so many arrivals, and not per round trip. Otherwise many
  * senders with small windows would lose a large share of their packets. */
 #define CONGESTION_SMALL 32u
+
+/* The percentage that is left of a window. A client's timeout comes many packets after the loss. */
+enum congestion_sign { CONGESTION_PROMPT = 70, CONGESTION_LATE = 50 };
+
+#define CONGESTION_MIN 4u /* packets: so that later ones show a loss, without a timeout */
 
 struct congestion {
     uint16_t window;    /* packets */
@@ -50,10 +55,10 @@ static inline void congestion_arrived(struct congestion *congestion, uint32_t pa
 }
 
 /*
- * Shrinks the window, to `min` at least. `used` is how many packets the sender had in flight.
- * Returns false, and changes nothing, if no packet has arrived since the window last shrank: a peer
- * that is silent says nothing about the path.
+ * Shrinks the window, to CONGESTION_MIN at least. `used` is how many packets the sender had in
+ * flight. Returns false, and changes nothing, if no packet has arrived since the window last
+ * shrank: a peer that is silent says nothing about the path.
  */
-bool congestion_shrink(struct congestion *congestion, uint32_t used, uint32_t min);
+bool congestion_shrink(struct congestion *congestion, uint32_t used, enum congestion_sign sign);
 
 #endif

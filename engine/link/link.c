@@ -145,7 +145,7 @@ static bool link_congested(
     struct link *link, uint64_t number, uint32_t in_flight, struct counters *counters)
 {
     if ((number < link->shrunk_before && !MUTANT(each_loss_shrinks_window)) ||
-        !congestion_shrink(&link->congestion, in_flight, LINK_CONGESTION_MIN))
+        !congestion_shrink(&link->congestion, in_flight, CONGESTION_PROMPT))
         return false;
     link->shrunk_before = link->next_number;
     COUNT(counters->links_congested);

@@ -38,8 +38,7 @@
 #define LINK_RANKS                (TORC_REPLICAS_MAX + 2u)
 #define LINK_DURABLE_DUE          0x80000000u /* in pending_ranks, beside the ranks */
 #define LINK_REORDER              3u
-#define LINK_CREDIT_AFTER_TIMEOUT 4u                  /* packets in flight right after a timeout */
-#define LINK_CONGESTION_MIN       (LINK_REORDER + 1u) /* so that a loss shows without a timeout */
+#define LINK_CREDIT_AFTER_TIMEOUT 4u          /* packets in flight right after a timeout */
 #define LINK_PATH_NS              2000000000u /* path_ns is the minimum of one to two such periods */
 #define LINK_RTO_FIRST_NS         10000000u
 #define LINK_RTO_MIN_NS           1000000u

@@ -15,6 +15,7 @@ struct outcome {
     uint64_t ns;
     uint64_t dropped; /* of 1000 packets */
     uint64_t marked;
+    uint64_t longest_ns; /* of a call */
 };
 
 static struct world *behind_switch(uint32_t buffer_bytes, uint32_t mark_bytes)
@@ -36,8 +37,9 @@ static struct world *behind_switch(uint32_t buffer_bytes, uint32_t mark_bytes)
     return world;
 }
 
-/* Eight clients have 256 puts of 1,000 bytes in flight each. All of them must succeed. */
-static struct outcome write_through(uint32_t buffer_bytes, uint32_t mark_bytes)
+/* Eight clients have 256 puts of 1,000 bytes in flight each. All of them must succeed. Every
+ * 20 ms, a node pauses for up to pause_ns, and then sends a burst. */
+static struct outcome write_through(uint32_t buffer_bytes, uint32_t mark_bytes, uint64_t pause_ns)
 {
     struct world *world = behind_switch(buffer_bytes, mark_bytes);
     const uint64_t begun_ns = world_now_ns(world);
@@ -48,19 +50,22 @@ static struct outcome write_through(uint32_t buffer_bytes, uint32_t mark_bytes)
                                                .operations = 2500,
                                                .in_flight = 256,
                                                .deadline_ns = 5000 * MS});
-    assert_true(load_run(load, 60000 * MS));
+    while (!load_run(load, 20 * MS)) {
+        assert_true(world_now_ns(world) < begun_ns + 60000 * MS);
+        if (pause_ns != 0)
+            world_pause(world, 1 + (unsigned)world_random(world, 3), world_random(world, pause_ns));
+    }
     const struct net_sim_counters *net = net_sim_counters(world_net(world));
-    const struct outcome outcome = {
-        world_now_ns(world) - begun_ns, 1000 * net->overflowed / net->sent, net->marked};
-    uint64_t longest_ns = 0;
+    struct outcome outcome = {
+        world_now_ns(world) - begun_ns, 1000 * net->overflowed / net->sent, net->marked, 0};
     size_t count;
     const struct load_record *record = load_records(load, &count);
     for (size_t i = 0; i < count; i++)
-        if (record[i].end_ns - record[i].start_ns > longest_ns)
-            longest_ns = record[i].end_ns - record[i].start_ns;
+        if (record[i].end_ns - record[i].start_ns > outcome.longest_ns)
+            outcome.longest_ns = record[i].end_ns - record[i].start_ns;
     print_message("buffer %u, marks from %u: %llu ms, the longest call %llu ms, %llu of 1000 "
                   "packets dropped\n",
-        buffer_bytes, mark_bytes, outcome.ns / MS, longest_ns / MS,
+        buffer_bytes, mark_bytes, outcome.ns / MS, outcome.longest_ns / MS,
         (unsigned long long)outcome.dropped);
     assert_int_equal(load_counts(load).done, CLIENTS * 2500);
     load_destroy(load);
@@ -71,17 +76,25 @@ static struct outcome write_through(uint32_t buffer_bytes, uint32_t mark_bytes)
 static void short_queues_drop_little_and_keep_the_rate(void **state)
 {
     (void)state;
-    const struct outcome roomy = write_through(8 << 20, 0);
-    const struct outcome tight = write_through(64 << 10, 0);
+    const struct outcome roomy = write_through(8 << 20, 0, 0);
+    const struct outcome tight = write_through(64 << 10, 0, 0);
     assert_int_equal(roomy.dropped, 0);
     assert_in_range(tight.dropped, 1, 19);
     assert_true(tight.ns * 7 <= roomy.ns * 10);
 }
 
+static void no_call_starves_if_nodes_also_pause(void **state)
+{
+    (void)state;
+    const struct outcome outcome = write_through(64 << 10, 0, 30 * MS);
+    assert_in_range(outcome.dropped, 1, 19);
+    assert_true(outcome.longest_ns < 1600 * MS);
+}
+
 static void marks_keep_the_queues_short(void **state)
 {
     (void)state;
-    const struct outcome marking = write_through(256 << 10, 48 << 10);
+    const struct outcome marking = write_through(256 << 10, 48 << 10, 0);
     assert_true(marking.marked > 0);
     assert_int_equal(marking.dropped, 0);
     assert_true(marking.ns < 6000 * MS); /* the ports alone need 4 s */
@@ -165,6 +178,7 @@ TEST_GROUP(congestion)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(short_queues_drop_little_and_keep_the_rate),
+        cmocka_unit_test(no_call_starves_if_nodes_also_pause),
         cmocka_unit_test(marks_keep_the_queues_short),
         cmocka_unit_test(clients_and_links_slow_down_for_marks_alone),
         cmocka_unit_test(a_joiner_requests_what_its_port_can_queue),

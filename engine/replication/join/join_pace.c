@@ -20,7 +20,6 @@
 #define PACE_PIECES_BUSY 4u        /* of one request while clients are active */
 #define PACE_BUSY_NS     10000000u /* clients count as active for so long after a request */
 #define PACE_LONG_BYTES  131072u   /* a shorter snapshot is over before it matters */
-#define PACE_PIECES_MIN  4u        /* of the congestion window */
 #define PACE_PIECE_NS    50000u    /* a request has a piece for so much of the round trip */
 #define PACE_NEAR_NS     200000u   /* so much of a round trip may be the work of the two hosts */
 
@@ -87,7 +86,7 @@ static uint32_t pieces_beside_clients(struct vnode_set *set, const struct vnode_
 void join_pace_congested(struct vnode_fetch *fetch)
 {
     if (!MUTANT(fetch_ignores_loss))
-        (void)congestion_shrink(&fetch->congestion, fetch->asked, PACE_PIECES_MIN);
+        (void)congestion_shrink(&fetch->congestion, fetch->asked, CONGESTION_PROMPT);
 }
 
 static uint64_t at_most(uint64_t value, uint64_t max)

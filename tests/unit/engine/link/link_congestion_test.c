@@ -54,7 +54,7 @@ static void a_mark_shrinks_the_window_and_it_recovers(void **state)
         acknowledge(&fixture, fixture.link->oldest, WIRE_CREDIT_MARKED);
         deliver(&fixture);
     }
-    assert_int_equal(fixture.link->congestion.window, LINK_CONGESTION_MIN);
+    assert_int_equal(fixture.link->congestion.window, CONGESTION_MIN);
     assert_int_equal(fixture.counters.links_lost_packets, 0);
     for (; fill(&fixture) < LINK_WINDOW && rounds < 1000; rounds++)
         deliver(&fixture);
