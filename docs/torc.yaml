@@ -38,9 +38,9 @@ cluster:                      # the same on all nodes, with members in the same 
   form_wait: 5s               # default; how long a new cluster waits for all its members
   compare_every: 1h           # default; the replicas of each partition are compared this often; 0s: only by torc compare
   members:                    # a node that is added later may list only itself and some of the others
-                              # address: IPv4 or a host name, which is looked up at start; port: 7400 by default,
+                              # address: IPv4, IPv6 or a host name (docs/operating/addresses.md); port: 7400 by default,
                               # also written 10.77.0.1:7400; worker i listens on UDP port + i
-    - {id: 1, name: n1, address: 10.77.0.1, port: 7400, workers: 2, rack: 0 }  # rack: default, 0: unknown
+    - {id: 1, name: n1, address: 10.77.0.1, port: 7400, workers: 2, rack: 0 }  # rack: default, 0: unknown; or a name
     - {id: 2, name: n2, address: 10.77.0.2, port: 7400, workers: 2}
     - {id: 3, name: n3, address: 10.77.0.3, port: 7400, workers: 2}   # workers: default 1
 
@@ -67,6 +67,7 @@ disk:                         # used with durability: disk
 
 net:
   driver: socket              # default; or xdp (docs/operating/xdp.md), or dpdk
+  bind: 0.0.0.0               # default: the member's address; only if that is forwarded to this machine
   queues: 2                   # default: one for each worker; with fewer, workers pass packets on to each other
   join_percent: 50            # default; share of its time that a worker may use to fetch missing data
   xdp:                        # only with driver: xdp, which uses the card that has this node's address

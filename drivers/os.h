@@ -21,14 +21,14 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "engine/base/address.h"
+
 /* Writes a line to `error` as snprintf does, and has the value `code`. */
 #define FAIL_WITH(code, error, error_bytes, ...) (snprintf(error, error_bytes, __VA_ARGS__), (code))
 
-/* A struct torc_addr for printf: 10.0.0.1:7400. */
-#define ADDRESS_FORMAT "%u.%u.%u.%u:%u"
-#define ADDRESS_PARTS(address)                                                                     \
-    (address).ip >> 24, (address).ip >> 16 & 255, (address).ip >> 8 & 255, (address).ip & 255,     \
-        (address).port
+/* A struct torc_addr for printf: 10.0.0.1:7400, or [2001:db8::1]:7400. */
+#define ADDRESS_FORMAT         "%s"
+#define ADDRESS_PARTS(address) address_text(address).text
 
 static inline uint64_t os_clock_ns(clockid_t clock)
 {

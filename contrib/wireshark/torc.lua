@@ -20,7 +20,8 @@ local frame_types = {
     [19] = "SNAPSHOT_ASK", [20] = "SNAPSHOT_PIECE", [21] = "JOINED", [22] = "READ_INDEX_REQUEST",
     [23] = "READ_INDEX_REPLY", [24] = "READ_DOWN", [25] = "HEARTBEAT", [26] = "GRANT", [27] = "REPORT", [28] = "RAFT",
     [29] = "PRESENT", [30] = "ADMIN", [31] = "ANSWER", [32] = "DURABLE", [33] = "DISK_FULL", [34] = "PROBE",
-    [35] = "KNOCK", [36] = "WELCOME", [37] = "COOKIE", [38] = "WHO", [39] = "DIGEST", [41] = "RECOVERY",
+    [35] = "KNOCK", [36] = "WELCOME", [37] = "COOKIE", [38] = "WHO", [39] = "DIGEST", [40] = "AWAITED",
+    [41] = "RECOVERY",
 }
 local operations = {
     [1] = "SESSION_OPEN", [2] = "SESSION_CLOSE", [3] = "NOOP", [4] = "TIME", [5] = "DIGEST", [6] = "DIVIDE",
@@ -96,6 +97,7 @@ local structs = {
         {78, 2, "version_max"}, {80, 32, "name"}, {112, 4, "slots"}, {116, 4, "kv_blocks"},
         {120, 4, "kv_fullest"}, {124, 2, "level"}, {126, 2, "members_max"}, {128, 8, "kv_used"},
         {136, 112, "service"}, {248, 4, "generation"}, {252, 4, "fixed_hash"}, {256, 8, "totals"} },
+    address = { bytes = 24, {0, 4, "ip"}, {4, 2, "port"} },
     admin = { bytes = 232, {16, 8, "request"}, {24, 8, "cluster"}, {32, 4, "verb"}, {36, 4, "id"},
         {40, 4, "first"}, {44, 4, "last"}, {48, 4, "ip"}, {52, 4, "capacity"}, {56, 2, "port"},
         {58, 2, "workers"}, {60, 2, "rack"}, {62, 2, "flags"}, {64, 32, "name"}, {96, 8, "epoch"},

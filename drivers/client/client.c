@@ -9,14 +9,12 @@
 
 #include "drivers/client/client_host.h"
 #include "drivers/client/port.h"
-#include "drivers/config/endpoint.h"
 #include "drivers/crypt/crypt.h"
 #include "drivers/keys/account.h"
 #include "drivers/net/socket/path_mtu.h"
 #include "drivers/net/socket/socket.h"
 #include "drivers/os.h"
 
-#define SEED_BYTES   256u
 #define LOOK_NS      1000000000u /* between two checks of the key file */
 #define REFRESH_NS   1000000000u /* between two looks for a newer ring, while calls are made */
 #define IDLE_POLL_NS 1000000u    /* between two polls of an idle port that has no descriptor */
@@ -50,31 +48,6 @@ static int open_client(struct torc_client *client, char *error, size_t error_byt
     client->copy = (uint8_t(*)[TORC_KEY_BYTES_MAX])((uint8_t *)client->slots + slots_bytes);
     client->refresh_ns = client_now_ns() + REFRESH_NS;
     return client_start(client, core_bytes, error, error_bytes);
-}
-
-/* Reads "ADDRESS[:PORT],..." into `config`. */
-static int parse_seeds(
-    const char *text, struct client_config *config, char *error, size_t error_bytes)
-{
-    for (;;) {
-        char seed[SEED_BYTES], why[ENDPOINT_ERROR_BYTES];
-        struct endpoint endpoint;
-        text += strspn(text, " ");
-        const size_t length = strcspn(text, ",");
-        if (length >= sizeof seed || config->seeds == CLIENT_SEEDS_MAX)
-            return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
-                "at most %u seeds, each shorter than %u characters", CLIENT_SEEDS_MAX, SEED_BYTES);
-        memcpy(seed, text, length);
-        seed[length] = 0;
-        if (!endpoint_read(seed, ENDPOINT_OF_SEED, &endpoint, why))
-            return FAIL_WITH(-TORC_EINVAL, error, error_bytes, "seed \"%s\": %s", seed, why);
-        if (endpoint.address.port == 0)
-            endpoint.address.port = TORC_PORT_DEFAULT;
-        config->seed[config->seeds++] = endpoint.address;
-        if (text[length] == 0)
-            return 0;
-        text += length + 1;
-    }
 }
 
 /* ---- signed packets ---- */
@@ -152,6 +125,7 @@ static void open_with(struct torc_client *client, void *context)
 
 static void free_client(struct torc_client *client)
 {
+    seeds_end(&client->seeds);
     host_seal_free(&client->seal);
     explicit_bzero(&client->policy, sizeof client->policy);
     explicit_bzero(&client->next_policy, sizeof client->next_policy);
@@ -183,9 +157,6 @@ int client_create(const char *seeds, const struct torc_client_options *options,
         .partitions_max = options->partitions_max,
         .spread_reads = true};
     client_config_defaults(&config);
-    const int status = parse_seeds(seeds, &config, error, error_bytes);
-    if (status != 0)
-        return status;
     struct torc_client *client = os_map(sizeof *client);
     if (client == NULL)
         return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
@@ -194,7 +165,8 @@ int client_create(const char *seeds, const struct torc_client_options *options,
     client->net = extras->net;
     client->descriptor = -1;
     struct opening opening = {.options = options, .error = error, .error_bytes = error_bytes};
-    if (!client_guard(client, open_with, &opening))
+    opening.status = client_seeds_open(client, seeds, options->port, error, error_bytes);
+    if (opening.status == 0 && !client_guard(client, open_with, &opening))
         opening.status = refuse(error, error_bytes, -TORC_EIO, client->failure);
     if (opening.status != 0) {
         if (client->is_on_port)
@@ -482,6 +454,8 @@ static void turn(struct torc_client *client, void *unused)
     }
     if (burst.now_ns >= client->refresh_ns)
         refresh_ring(client, burst.now_ns);
+    if (burst.now_ns >= client->seeds_ns)
+        client_seeds_follow(client, burst.now_ns);
     client_core_step(client->core, &burst);
     if (!client_is_valid(client)) /* a callback may have forked: these nonces are the parent's */
         burst.tx_used = 0;

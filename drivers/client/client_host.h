@@ -11,6 +11,7 @@
 #include <torc/driver.h>
 #include <torc/scan.h>
 
+#include "drivers/config/seeds.h"
 #include "drivers/keys/keys.h"
 #include "drivers/keys/seal.h"
 #include "engine/base/assert.h"
@@ -77,6 +78,8 @@ struct torc_client {
     char failure[256];      /* why it was renewed last, or cannot be; "": it was not */
     uint64_t refresh_ns;    /* when to look for a newer ring, */
     uint64_t refresh_calls; /* unless counters.calls is still this */
+    uint64_t seeds_ns;      /* when client_seeds_follow is due */
+    uint64_t renew_ns;      /* when to look the seeds up again; 0: nodes answer */
     struct client_call_slot *slots;
     uint8_t (*copy)[TORC_KEY_BYTES_MAX]; /* of key and value of calls without callback, by slot */
     uint32_t slot_free;
@@ -93,11 +96,20 @@ struct torc_client {
     struct host_keys_watch watch;
     uint64_t look_ns; /* the next look at it */
     struct torc_tx tx[TORC_TX_BURST];
+    struct seeds seeds;
     struct client_accounts accounts;
     struct client_unsettled unsettled;
     torc_changed_callback changed; /* of the change that client_change_submit has in flight */
     void *changed_context;
 };
+
+/* ---- client_seeds.c ---- */
+
+/* Reads the seeds into client->config. Lets client->local be of IPv6 if they need that. */
+int client_seeds_open(struct torc_client *client, const char *text, const struct torc_port *port,
+    char *error, size_t error_bytes);
+/* Call in a turn, once client->seeds_ns has come. */
+void client_seeds_follow(struct torc_client *client, uint64_t now_ns);
 
 /* ---- client_renew.c ---- */
 

@@ -9,6 +9,7 @@
 #include <torc/transfers.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/base/address_book.h"
 
 #define LOOK_AGAIN_NS 10000000u
 
@@ -332,6 +333,9 @@ int torc_client_change(struct torc_client *client, const struct torc_change *cha
         .workers = change->workers,
         .rack = change->rack,
         .flags = (change->flags & TORC_CHANGE_FORCE) != 0 ? WIRE_ADMIN_FORCE : 0};
+    if (ip_is_handle(change->address.ip) &&
+        !address_book_find(change->address, (struct ipv6 *)question.bucket))
+        return -TORC_EINVAL;
     if (change->name != NULL)
         memcpy(question.name, change->name, strlen(change->name));
     return client_change_ask(client, &question, timeout_ns, result);

@@ -166,6 +166,7 @@ int client_start(struct torc_client *client, size_t core_bytes, char *error, siz
     else
         client_core_restart(client->core, &client->config);
     free_slots(client);
+    seeds_end(&client->seeds); /* a child needs a thread of its own */
     int status =
         is_drawn ? 0 : FAIL_WITH(-TORC_EIO, error, error_bytes, "getrandom: %s", strerror(errno));
     if (status == 0 && client->config.is_signed)

@@ -54,6 +54,8 @@ int host_config_load(const char *path, struct host_config *config, char *error)
 void host_config_free(struct host_config *config)
 {
     free(config->member);
+    free(config->host_name);
+    free(config->rack_name);
     memset(config, 0, sizeof *config);
 }
 
@@ -100,6 +102,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
         node->places_max = RING_PLACES_MAX;
     node->kv_vnodes = config_worker_vnodes(config->kv_vnodes, workers);
     node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
+        .rack_name = (const char(*)[RING_NAME_BYTES])config->rack_name,
         .slots = config->slots,
         .sessions = config->sessions,
         .kv_blocks = ((config->kv_vnodes + workers - 1) / workers + 1) * config->kv_blocks,

@@ -5,7 +5,7 @@
  *   torc.yaml:7:13: cluster.replicas: 5 is more than the 3 members; write a number from 1 to 3
  *
  * Context: the thread that starts a node. Members given by name are looked up, which takes as long
- * as the system's resolver does.
+ * as the system's resolver does. A member whose name does not resolve has ip 0.
  */
 #ifndef CONFIG_CONFIG_H
 #define CONFIG_CONFIG_H
@@ -106,15 +106,19 @@ struct host_config {
     uint64_t more_partitions; /* of other classes than the first, that this node may hold */
     struct host_disk disk;
     char driver_name[HOST_DRIVER_NAME_BYTES];
+    struct endpoint bind;  /* host_binds */
     uint64_t queues;       /* 1 to workers */
     uint64_t join_percent; /* of a worker's time, that all its joins may fetch */
     struct host_xdp xdp;
     struct host_dpdk dpdk;
     struct ring_member *member; /* [members], in the order of the file; freed by host_config_free */
+    char (*host_name)[ENDPOINT_NAME_BYTES]; /* [members] of those that are named; likewise */
+    char (*rack_name)[RING_NAME_BYTES];     /* [members]; "": a number; likewise */
     uint32_t members;
     uint32_t self; /* index of this node in member */
 
     /* Derived. */
+    enum endpoint_family family; /* of all members; EITHER until this node's name resolves */
     const struct net_driver *driver;
     uint64_t cluster_id;  /* of the cluster's name; never 0 */
     uint64_t config_hash; /* of all that must be equal on the nodes that form a cluster */
@@ -124,6 +128,19 @@ struct host_config {
     uint32_t slots;       /* for vnodes, of each worker */
     uint16_t sessions;    /* that each vnode has memory for */
 };
+
+static inline bool host_binds(const struct host_config *config)
+{
+    return config->bind.address.ip != 0 || config->bind.is_any;
+}
+
+/* Where worker 0 listens. */
+static inline struct torc_addr host_bound_address(const struct host_config *config)
+{
+    const struct torc_addr own = config->member[config->self].address, bind = config->bind.address;
+    return host_binds(config) ? (struct torc_addr){bind.ip, bind.port != 0 ? bind.port : own.port}
+                              : own;
+}
 
 /* True if the node writes logs of partitions. Buckets with durability `disk` may be created in any
  * cluster whose nodes have memory for further partitions, and a data directory. */
@@ -143,6 +160,10 @@ int host_config_load(const char *path, struct host_config *config, char *error);
 /* The same for a text in memory; `name` stands for the file in messages. */
 int host_config_parse(
     const char *name, const char *text, size_t bytes, struct host_config *config, char *error);
+
+/* Look names up again: that of this node, which must have one, and then those of the others. */
+void host_config_resolve_self(struct host_config *config, struct endpoint_found *found);
+void host_config_resolve_others(struct host_config *config);
 
 void host_config_free(struct host_config *config);
 

@@ -55,8 +55,16 @@ static int check_pair(
         return config_wrong(report, member_path(path, i, "name"),
             "\"%s\" is already used on line %zu; give each member its own name", b->name,
             member_line(report, j, "name"));
-    /* Two members may share an address if their ports, one for each worker, differ. */
-    if (a->address.ip == b->address.ip && a->address.port < b->address.port + b->workers &&
+    if (a->rack == b->rack && strcmp(config->rack_name[i], config->rack_name[j]) != 0)
+        return config_wrong(report, member_path(path, i, "rack"),
+            "this rack and that on line %zu both have the number %u; rename one",
+            member_line(report, j, "rack"), b->rack);
+    /* Two members may share an address if their ports, one for each worker, differ. Two names may
+     * have the same address for a while. */
+    const bool is_one_host = a->is_named && b->is_named
+                                 ? strcmp(config->host_name[i], config->host_name[j]) == 0
+                                 : a->address.ip == b->address.ip;
+    if (is_one_host && a->address.port < b->address.port + b->workers &&
         b->address.port < a->address.port + a->workers)
         return config_wrong(report, member_path(path, i, "port"),
             "ports %u to %u overlap with those of %s on line %zu, %u to %u; each worker needs its "
@@ -64,6 +72,15 @@ static int check_pair(
             b->address.port, b->address.port + b->workers - 1, a->name,
             member_line(report, j, "port"), a->address.port, a->address.port + a->workers - 1);
     return 0;
+}
+
+static int check_pairs(const struct host_config *config, const struct config_report *report)
+{
+    int result = 0;
+    for (uint32_t i = 0; i < config->members; i++)
+        for (uint32_t j = 0; j < i && result == 0; j++)
+            result = check_pair(config, report, i, j);
+    return result;
 }
 
 /* Also sets config->self. */
@@ -76,12 +93,10 @@ static int check_members(struct host_config *config, const struct config_report 
             return config_wrong(report, member_path(path, i, "port"),
                 "%u workers from port %u on need ports past 65535; choose a port up to %u",
                 member->workers, member->address.port, 65536 - member->workers);
-        for (uint32_t j = 0; j < i; j++) {
-            int result = check_pair(config, report, i, j);
-            if (result != 0)
-                return result;
-        }
     }
+    const int result = check_pairs(config, report);
+    if (result != 0)
+        return result;
     while (config->self < config->members && config->member[config->self].id != config->node)
         config->self++;
     if (config->self == config->members)
@@ -328,6 +343,10 @@ int config_check(struct host_config *config, const struct config_report *report)
         result = check_net(config, report);
     if (result == 0)
         result = check_cores(config, report);
+    if (result == 0)
+        result = config_check_addresses(config, report);
+    if (result == 0)
+        result = check_pairs(config, report); /* again, with the addresses of names */
     if (result != 0)
         return result;
     config->config_hash = hash_of(&config->cluster);

@@ -24,7 +24,8 @@
 /* A member, converted. */
 struct config_member {
     struct endpoint address;
-    uint64_t id, port, workers, rack; /* port 0: not given as a key of its own */
+    uint64_t id, port, workers; /* port 0: not given as a key of its own */
+    char rack[RING_NAME_BYTES];
     char name[32];
 };
 
@@ -54,6 +55,8 @@ void config_section_expected(const struct config_section *section, char *text, s
 /* Both return 0, or an error with its line in the report. The caller frees `config->member`. */
 int config_read(const struct config_report *report, struct host_config *config);
 int config_check(struct host_config *config, const struct config_report *report);
+/* A part of config_check, once it knows this node and its driver. Looks names up. */
+int config_check_addresses(struct host_config *config, const struct config_report *report);
 
 /* Returns how many of its node's vnodes one worker may hold: its share, and a few that are leaving.
  */

@@ -9,6 +9,7 @@
 
 #include "drivers/config/nearest.h"
 #include "drivers/os.h"
+#include "engine/ring/naming.h"
 
 #define PATH_BYTES     192u
 #define EXPECTED_BYTES 320u
@@ -98,7 +99,6 @@ static const char *instead_of_redis(const char *key)
         const char *key, *instead;
     } settings[] = {{"maxmemory", "memory.kv"}, {"maxmemory-policy", "torc bucket create --evict"},
         {"appendonly", "cluster.durability"}, {"dir", "data_dir"},
-        {"bind", "the node's address in cluster.members"},
         {"requirepass", "a key file (torc help key)"}};
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (words_alike(key, settings[i].key))
@@ -255,8 +255,9 @@ static int read_section(const struct config_report *report, const struct scope *
 /* ---- members ---- */
 
 static int set_member(const struct config_report *report, const struct scope *scope,
-    const struct config_member *member, struct ring_member *out)
+    const struct config_member *member, struct host_config *config, uint32_t index)
 {
+    struct ring_member *out = &config->member[index];
     char path[PATH_BYTES];
     const uint16_t port = member->address.address.port;
     path_of(scope, "port", path);
@@ -269,35 +270,13 @@ static int set_member(const struct config_report *report, const struct scope *sc
     out->address = member->address.address;
     if (port == 0)
         out->address.port = member->port != 0 ? (uint16_t)member->port : TORC_PORT_DEFAULT;
-    out->rack = (uint16_t)member->rack;
+    out->ipv6 = member->address.ipv6;
+    out->is_named = member->address.name[0] != 0;
+    memcpy(config->host_name[index], member->address.name, ENDPOINT_NAME_BYTES);
+    (void)ring_rack_read(member->rack, &out->rack);
+    if (member->rack[strspn(member->rack, "0123456789")] != 0)
+        memcpy(config->rack_name[index], member->rack, RING_NAME_BYTES);
     memcpy(out->name, member->name, sizeof out->name);
-    return 0;
-}
-
-static bool is_loopback(uint32_t ip)
-{
-    return ip >> 24 == 127;
-}
-
-/* Refuses a host name that resolves to loopback, unless all members are there. A host's own
- * /etc/hosts often has its name at 127.0.1.1, where no other member could reach the node. */
-static int check_names(const struct config_report *report, const struct scope *list,
-    const bool *is_named, const struct host_config *config)
-{
-    char path[PATH_BYTES];
-    bool all = true;
-    for (uint32_t i = 0; i < config->members; i++)
-        all = all && is_loopback(config->member[i].address.ip);
-    for (uint32_t i = 0; i < config->members && !all; i++) {
-        const uint32_t ip = config->member[i].address.ip;
-        if (!is_named[i] || !is_loopback(ip))
-            continue;
-        snprintf(path, sizeof path, "%.100s[%u].address", list->path, i);
-        return config_wrong(report, path,
-            "on this machine, the name resolves to 127.%u.%u.%u, which other members cannot reach; "
-            "write its network address, or correct /etc/hosts",
-            ip >> 16 & 255, ip >> 8 & 255, ip & 255);
-    }
     return 0;
 }
 
@@ -310,10 +289,11 @@ static int read_members(
         return config_wrong_at(report, list->mark, list->path,
             "%zu entries; expected a list of 1 to %u members", count, TORC_NODES_MAX);
     config->member = calloc(count, sizeof *config->member);
-    if (config->member == NULL)
+    config->host_name = calloc(count, sizeof *config->host_name);
+    config->rack_name = calloc(count, sizeof *config->rack_name);
+    if (config->member == NULL || config->host_name == NULL || config->rack_name == NULL)
         return FAIL_WITH(-TORC_ENOMEM, report->error, HOST_ERROR_BYTES,
             "%s: not enough memory to read it", report->name);
-    bool is_named[TORC_NODES_MAX] = {0};
     int result = 0;
     for (uint32_t i = 0; i < count && result == 0; i++) {
         struct config_member member = {0};
@@ -327,12 +307,9 @@ static int read_members(
         if (result == 0)
             result = read_section(report, &scope);
         if (result == 0)
-            result = set_member(report, &scope, &member, &config->member[i]);
-        is_named[i] = member.address.is_named;
+            result = set_member(report, &scope, &member, config, i);
         config->members = i + 1;
     }
-    if (result == 0 && list->missing->count == 0)
-        result = check_names(report, list, is_named, config);
     return result;
 }
 

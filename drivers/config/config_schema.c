@@ -44,7 +44,7 @@ static const struct config_field root_fields[] = {
     {"cores", AT(cores), CONFIG_TEXT, 1, HOST_CORES_BYTES - 1, NULL, ""},
     {"data_dir", AT(data_dir), CONFIG_TEXT, 1, HOST_PATH_BYTES - 1, NULL, ""},
     {"services", AT(services), CONFIG_PATHS, 1, HOST_PATH_BYTES - 1, NULL, ""},
-    {"http", AT(http), CONFIG_ENDPOINT, 0, 0, NULL, ""},
+    {"http", AT(http), CONFIG_LISTEN, 0, 0, NULL, ""},
     {"http_login", AT(http_login), CONFIG_CHOICE, 0, 0, logins, "optional"},
     {0},
 };
@@ -84,7 +84,7 @@ static const struct config_field member_fields[] = {
     {"address", MEMBER_AT(address), CONFIG_ENDPOINT, 0, 0, NULL, NULL},
     {"port", MEMBER_AT(port), CONFIG_NUMBER, 1, 65535, NULL, ""},
     {"workers", MEMBER_AT(workers), CONFIG_NUMBER, 1, TORC_WORKERS_MAX, NULL, "1"},
-    {"rack", MEMBER_AT(rack), CONFIG_NUMBER, 0, 65535, NULL, "0"},
+    {"rack", MEMBER_AT(rack), CONFIG_RACK, 1, RING_NAME_BYTES - 1, NULL, "0"},
     {0},
 };
 static const struct config_field memory_fields[] = {
@@ -105,6 +105,7 @@ static const struct config_field disk_fields[] = {
 };
 static const struct config_field net_fields[] = {
     {"driver", AT(driver_name), CONFIG_NAME, 1, HOST_DRIVER_NAME_BYTES - 1, NULL, "socket"},
+    {"bind", AT(bind), CONFIG_LISTEN, 0, 0, NULL, ""},
     {"queues", AT(queues), CONFIG_NUMBER, 1, TORC_WORKERS_MAX, NULL, ""},
     {"join_percent", AT(join_percent), CONFIG_NUMBER, 1, 100, NULL, "50"},
     {0},

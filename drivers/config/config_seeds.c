@@ -11,14 +11,14 @@ void host_config_seeds(const char *path, char seeds[HOST_SEEDS_BYTES])
     struct host_config config;
     char error[HOST_ERROR_BYTES];
     size_t used = 0;
-    if (host_config_load(path, &config, error) != 0) {
-        snprintf(seeds, HOST_SEEDS_BYTES, "127.0.0.1:7400");
+    snprintf(seeds, HOST_SEEDS_BYTES, "127.0.0.1:7400");
+    if (host_config_load(path, &config, error) != 0)
         return;
-    }
-    for (uint32_t i = 0; i < config.members && i < HOST_SEEDS_MAX; i++) {
+    for (uint32_t i = 0, count = 0; i < config.members && count < HOST_SEEDS_MAX; i++) {
         const struct torc_addr at = config.member[(config.self + i) % config.members].address;
-        used += (size_t)snprintf(seeds + used, HOST_SEEDS_BYTES - used, "%s" ADDRESS_FORMAT,
-            i != 0 ? "," : "", ADDRESS_PARTS(at));
+        if (at.ip != 0)
+            used += (size_t)snprintf(seeds + used, HOST_SEEDS_BYTES - used, "%s" ADDRESS_FORMAT,
+                count++ != 0 ? "," : "", ADDRESS_PARTS(at));
     }
     host_config_free(&config);
 }

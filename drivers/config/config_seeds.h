@@ -5,8 +5,10 @@
 #ifndef CONFIG_CONFIG_SEEDS_H
 #define CONFIG_CONFIG_SEEDS_H
 
+#include "engine/base/address.h"
+
 #define HOST_SEEDS_MAX   16u /* as many as torc_client_create takes */
-#define HOST_SEEDS_BYTES (HOST_SEEDS_MAX * sizeof "255.255.255.255:65535")
+#define HOST_SEEDS_BYTES (HOST_SEEDS_MAX * sizeof(struct address_text))
 
 /*
  * Writes the members of a node's configuration as a list of seeds, that node first. If the file

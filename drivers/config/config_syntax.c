@@ -233,7 +233,7 @@ static int invalid(
         yaml_mark_t address = mark;
         if (find_ipv6(text, &address))
             return config_wrong_at(report, address, "",
-                "an IPv6 address; torc supports only IPv4: write the IPv4 address");
+                "an IPv6 address needs quotes here, as in \"[2001:db8::1]:7400\"");
         if (begun.line == mark.line)
             return config_wrong_at(
                 report, mark, "", "a comma is missing here, or the closing bracket");

@@ -81,21 +81,26 @@ bool config_value_set(
     bool valid = false;
     *why = 0;
     switch (field->kind) {
+    case CONFIG_RACK:
     case CONFIG_NAME:
     case CONFIG_TEXT:
-        if (!text_is_clean(field, text))
+        if (!text_is_clean(field, text) ||
+            (field->kind == CONFIG_RACK && !ring_rack_read(text, &(uint16_t){0})))
             return false;
         memcpy(target, text, strlen(text) + 1); /* targets have max + 1 bytes */
         return true;
     case CONFIG_PATHS:
         return add_path(field, text, (struct host_paths *)(void *)target);
     case CONFIG_ENDPOINT:
-        if (!endpoint_read(text, ENDPOINT_OF_NODE, &endpoint, why))
+    case CONFIG_LISTEN:
+        if (field->kind == CONFIG_LISTEN ? !endpoint_read(text, ENDPOINT_TO_BIND, &endpoint, why)
+                                         : !endpoint_parse(text, ENDPOINT_OF_NODE, &endpoint, why))
             return false;
         memcpy(target, &endpoint, sizeof endpoint);
         return true;
     case CONFIG_ADDRESS:
-        valid = endpoint_read(text, ENDPOINT_OF_NODE, &endpoint, why) && endpoint.address.port == 0;
+        valid = endpoint_read(text, ENDPOINT_OF_NODE, &endpoint, why) &&
+                endpoint.address.port == 0 && !ip_is_handle(endpoint.address.ip);
         value = endpoint.address.ip;
         break;
     case CONFIG_CHOICE:
@@ -149,7 +154,12 @@ void config_value_expected(const struct config_field *field, char *text, size_t 
         snprintf(text, bytes, "the IPv4 address of a host, such as 10.77.0.1");
         return;
     case CONFIG_ENDPOINT:
-        snprintf(text, bytes, "the IPv4 address or the name of a host, such as 10.77.0.1");
+    case CONFIG_LISTEN:
+        snprintf(text, bytes,
+            "the address or the name of a host, such as 10.77.0.1 or \"[2001:db8::1]\"");
+        return;
+    case CONFIG_RACK:
+        snprintf(text, bytes, "a whole number from 0 to 65535, or a name such as zone-a");
         return;
     case CONFIG_NAME:
         snprintf(text, bytes, "%llu to %llu letters, digits, dots, hyphens or underscores",

@@ -22,6 +22,8 @@ enum config_kind {
     CONFIG_SWITCH,   /* true or false -> uint64_t, 1 or 0 */
     CONFIG_ADDRESS,  /* an IPv4 address -> uint64_t, host byte order */
     CONFIG_ENDPOINT, /* an address or name, with or without a port -> struct endpoint */
+    CONFIG_LISTEN,   /* likewise, or any address; a name is looked up */
+    CONFIG_RACK,     /* a number or a name -> char[] */
     CONFIG_NAME,     /* letters, digits and . _ - -> char[] */
     CONFIG_TEXT,     /* anything printable -> char[] */
     CONFIG_PATHS,    /* a list of them, with a / in each -> struct host_paths */

@@ -3,6 +3,7 @@
  * The implementation of include/torc/node.h: a node's configuration, memory, port and threads.
  *
  *   node.c     the calls: create, start, stop, destroy, questions
+ *   addresses.c checks this node's address, and follows the names of members
  *   measure.c  how much memory the node needs
  *   layout.c   takes this memory and divides it
  *   watch.c    control's thread: its steps, and lines for the log
@@ -26,6 +27,7 @@
 #include <pthread.h>
 
 #include "drivers/config/config.h"
+#include "drivers/host/addresses.h"
 #include "drivers/host/cores.h"
 #include "drivers/host/measure.h"
 #include "drivers/host/memory.h"
@@ -70,6 +72,7 @@ struct torc_node {
     const char *const *eal_arguments;
     const struct host_provider *provider;
     struct host_port port;
+    struct host_addresses addresses;
     struct node_config engine_config;
     struct ring *plan;                  /* of the configured members; from malloc */
     struct torc_disk *disk;             /* NULL: no data_dir */

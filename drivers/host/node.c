@@ -263,7 +263,7 @@ static void log_start(struct torc_node *node)
         self->id, config->cluster.name, config->members,
         (unsigned long long)config->cluster.partitions,
         (unsigned long long)config->cluster.replicas, config->driver->name,
-        ADDRESS_PARTS(self->address), node->workers, node->port.net->queues,
+        ADDRESS_PARTS(host_bound_address(config)), node->workers, node->port.net->queues,
         node->port.receive_packets, steering_text(node));
 }
 
@@ -291,6 +291,8 @@ static int start(struct torc_node *node, char *error)
     int result = host_services_check(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = host_protect_open(node, error, TORC_NODE_ERROR_BYTES);
+    if (result == 0)
+        result = host_addresses_open(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = open_port(node, error, TORC_NODE_ERROR_BYTES);
     /* A driver may pin this thread when it opens. */
@@ -351,8 +353,10 @@ int torc_node_start(struct torc_node *node, char *error)
             "the thread that writes the log cannot be started: %s", strerror(cause));
     if (result == 0)
         result = start(node, error);
-    if (result != 0)
+    if (result != 0) {
+        host_addresses_close(node);
         host_trace_end(&node->trace);
+    }
     (void)sched_setaffinity(0, sizeof allowed, &allowed);
     return result;
 }
@@ -418,6 +422,7 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
         leave(node, now_ns + max_ns / 2);
     bool drained = drain(node, now_ns + max_ns);
     end_threads(node);
+    host_addresses_close(node);
     close_port(node);
     host_data_dir_close(node);
     host_protect_close(node);

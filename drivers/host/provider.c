@@ -21,7 +21,7 @@ static int socket_provider_open(struct torc_node *node, char *error, size_t erro
     const struct host_config *config = &node->config;
     const struct ring_member *self = &config->member[config->self];
     struct torc_socket_config socket = {
-        .address = self->address,
+        .address = host_bound_address(config),
         .ports = self->workers,
         .queues = (uint32_t)config->queues,
         .packet_bytes = WIRE_PACKET_BYTES,

@@ -99,6 +99,7 @@ void *host_control_main(void *argument)
                 node->provider->report(node);
             host_data_dir_tick(node, now_ns);
             host_protect_tick(node, now_ns);
+            host_addresses_tick(node, now_ns);
             host_disk_watch(node);
             watch_ns = now_ns + WATCH_NS;
         }

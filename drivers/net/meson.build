@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # Network drivers. net_dep: those that need nothing but the kernel.
-net_socket_sources = files('socket/path_mtu.c', 'socket/socket.c')
+net_socket_sources = files('socket/path_mtu.c', 'socket/socket.c', 'socket/socket_address.c')
 net_socket = static_library('torc_net_socket', net_socket_sources,
   c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
-net_dep = declare_dependency(link_with: net_socket, include_directories: [include, root])
+net_dep = declare_dependency(link_with: net_socket, include_directories: [include, root], dependencies: engine_dep)
 
 # A network that does not exist, for tests and the simulator.
 net_sim_sources = files('sim/sim.c')

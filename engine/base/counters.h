@@ -16,6 +16,7 @@
     X(tx_short, "packets delayed because no send buffer was free")                                 \
     X(client_requests, "requests from clients, retries included")                                  \
     X(client_replies, "answers to clients")                                                        \
+    X(answered_by_head, "writes that a head answered, too, for clients behind NAT")                \
     X(reads, "reads answered")                                                                     \
     X(entries_created, "writes accepted as head of a partition")                                   \
     X(entries_received, "writes received from the previous replica")                               \

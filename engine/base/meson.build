@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-engine_sources += files('histogram.c', 'error.c', 'assert.c', 'arena.c', 'mailbox.c', 'text.c', 'version.c')
+engine_sources += files('address.c', 'address_book.c', 'histogram.c', 'error.c', 'assert.c', 'arena.c', 'mailbox.c', 'text.c', 'version.c')
 if get_option('mutants')
   engine_sources += files('mutant.c')
 endif

@@ -29,6 +29,15 @@
     X(joiner_gets_any_sessions, "a tail feeds a joiner that lacks memory for its sessions")        \
     X(session_ended_early, "a session that its client may still use ends for another client")      \
     X(full_sessions_awaited, "a client beyond the limit of sessions waits until its deadline")     \
+    /* addresses and racks */                                                                      \
+    X(head_answers_all, "a head answers clients that did not ask for it")                          \
+    X(head_answers_once, "a head answers only the first of the writes that wait")                  \
+    X(head_answers_for_ever, "a client asks heads to answer although tails do")                    \
+    X(handle_taken_over, "an IPv6 sender gets the answers of another one with its handle")         \
+    X(moved_while_heard, "a copy of a member's disk takes the place of the running member")        \
+    X(moved_when_silent, "a silent member takes its last address back from a running one")         \
+    X(address_kept, "a member that is down keeps others from its address")                         \
+    X(votes_ignore_racks, "votes go to the first members, whatever their racks are")               \
     /* what writes answer */                                                                       \
     X(result_forgotten, "a repeated request is answered without its result")                       \
     X(kv_delete_blind, "a key is deleted whatever its version is")                                 \

@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "engine/base/address.h"
 #include "engine/base/assert.h"
 
 void text_init(struct text *text, char *buffer, size_t bytes)
@@ -56,11 +57,7 @@ void text_add_line(struct text *text, const char *name, uint64_t number)
 
 void text_add_address(struct text *text, uint32_t ip, uint16_t port)
 {
-    for (int shift = 24; shift >= 0; shift -= 8) {
-        text_add_number(text, ip >> shift & 255);
-        text_add_char(text, shift > 0 ? '.' : ':');
-    }
-    text_add_number(text, port);
+    text_add(text, address_text((struct torc_addr){.ip = ip, .port = port}).text);
 }
 
 static void add_formatted(struct text *text, const char *format, va_list arguments)

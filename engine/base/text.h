@@ -24,7 +24,7 @@ void text_add_number(struct text *text, uint64_t number);
 void text_add_field(struct text *text, const char *name, uint64_t number);
 /* Like text_add_field, and ends the line. */
 void text_add_line(struct text *text, const char *name, uint64_t number);
-/* 127.0.0.1:7400 */
+/* As address_text (address.h). */
 void text_add_address(struct text *text, uint32_t ip, uint16_t port);
 
 /* Lets the compiler check the arguments. The format is the function's parameter of that number. */

@@ -193,6 +193,11 @@ bool client_core_is_denied(const struct client_core *core);
  */
 void client_core_mtu(struct client_core *core, struct torc_addr to, uint32_t mtu);
 
+/* True if no node has answered the last requests for the ring, or if none has one to give. */
+bool client_core_is_lost(const struct client_core *core);
+/* Replaces the seeds, 1 to CLIENT_SEEDS_MAX, since their names have other addresses now. */
+void client_core_seeds(struct client_core *core, const struct torc_addr *seed, uint32_t seeds);
+
 /* Polls for a newer ring, soon. */
 void client_core_look(struct client_core *core);
 
@@ -259,6 +264,7 @@ int client_core_admin_at(struct client_core *core, struct torc_addr to, uint64_t
     X(clusters_followed, "times the client went over to a cluster that was created again")         \
     X(version_refusals, "answers that a node does not support this client's protocol version")     \
     X(gets_restarted, "large values that changed while they were read")                            \
+    X(heads_asked, "times heads were asked to answer, since the answers of tails did not arrive")  \
     X(mtu_searches, "searches for the largest packet that the path carries")                       \
     X(mtu_changes, "times the packet size was adapted to the path's MTU")                          \
     X(drop_malformed, "dropped: damaged packets, or not from torc")                                \

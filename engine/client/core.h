@@ -49,6 +49,13 @@ struct client_history {
     uint32_t recoveries; /* forced elections in that cluster, when the client left it */
 };
 
+/* Whether the answers of tails arrive (head_answers.c). */
+struct client_answers {
+    uint8_t watched;  /* packets of tails until the watch ends; 0: answers are not watched */
+    bool needs_heads; /* to answer writes */
+    uint8_t missed[CLIENT_SENDERS]; /* by member: its lost answers in a row */
+};
+
 /* A bucket's number for the program, once numbers are no longer the cluster's ids (bucket.c). */
 struct client_alias {
     uint16_t number;
@@ -115,6 +122,7 @@ struct client_core {
     void *info_context;
 
     struct client_questions ring_questions;
+    struct client_answers answers;
     struct client_history history;
     struct client_alias *alias; /* [CLIENT_ALIASES_MAX] */
     uint32_t aliases;           /* 0: numbers are ids */
@@ -297,6 +305,15 @@ void client_bucket_bind(struct client_core *core, struct client_request *request
 
 /* Call before a ring is adopted. `is_other`: it may be that of another cluster. */
 void client_buckets_follow(struct client_core *core, const struct ring *ring, bool is_other);
+
+/* ---- head_answers.c ---- */
+
+/* Call when a write has timed out. */
+void client_answers_watch(struct client_core *core);
+/* Call for each packet of answers while they are watched, before its frames are handled. */
+void client_answers_note(struct client_core *core, const struct wire_view *view);
+/* Call when another ring is in use. */
+void client_answers_follow(struct client_core *core);
 
 /* ---- history.c ---- */
 

@@ -118,7 +118,8 @@ static struct torc_addr candidate(const struct client_core *core, uint32_t numbe
     if (number < config->seeds)
         return config->seed[number];
     TORC_ASSERT(core->ring != NULL);
-    return core->ring->member[number - config->seeds].address;
+    const struct torc_addr address = core->ring->member[number - config->seeds].address;
+    return ip_is_none(address.ip) ? (struct torc_addr){0} : address;
 }
 
 static uint32_t candidates(const struct client_core *core)
@@ -153,7 +154,7 @@ struct torc_addr client_draw_member(struct client_core *core)
     struct torc_addr address = {0};
     for (uint32_t i = candidates(core); i > 0 && address.port == 0; i--) {
         core->seed_next = (core->seed_next + 1) % candidates(core);
-        address = candidate(core, core->seed_next); /* port 0 for an unused member slot */
+        address = candidate(core, core->seed_next); /* port 0 if there is no address */
     }
     return address;
 }

@@ -61,6 +61,8 @@ static __attribute__((noinline, flatten)) void replies(
         return;
     if (TORC_UNLIKELY(rx->ecn == TORC_ECN_CONGESTED))
         client_marked(core, view->header.sender_worker);
+    if (TORC_UNLIKELY(core->answers.watched != 0))
+        client_answers_note(core, view);
     if (core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
         prefetch_answered(core, view);
     const uint8_t *cursor = view->frames;

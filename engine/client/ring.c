@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "engine/base/address_book.h"
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
 #include "engine/ring/image.h"
@@ -165,6 +166,7 @@ static void add_member(struct client_core *core, const struct ring *ring, uint16
 {
     const struct ring_member *member = &ring->member[index];
     const uint32_t first = core->config.first_window, max = core->config.packet_window;
+    address_book_add(member->address, &member->ipv6);
     core->member_destination[index] = core->destinations_used;
     for (uint16_t worker = 0; worker < member->workers; worker++) {
         struct client_destination *destination = &core->destinations[core->destinations_used++];
@@ -277,6 +279,7 @@ static void use_ring(struct client_core *core, struct ring *ring)
     core->ring_used = (void *)ring == core->ring_memory[1];
     core->is_plain = ring->bucket[0].ttl_ms == 0 && wire_level_allows_all_calls(ring->level);
     client_session_limit(core, &ring->class[0]);
+    client_answers_follow(core);
 }
 
 void client_ring_resume(struct client_core *core, struct ring *ring)

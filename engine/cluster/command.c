@@ -11,7 +11,7 @@ static const struct layout {
     uint8_t count_min, count_max;
 } layouts[UINT8_MAX + 1] = {
     [COMMAND_FORM] = {sizeof(struct command_form), sizeof(struct command_service), 0, 1},
-    [COMMAND_ADD] = {.bytes = sizeof(struct command_add)},
+    [COMMAND_ADD] = {sizeof(struct command_add), sizeof(struct ipv6), 0, 1},
     [COMMAND_UP] = {.bytes = sizeof(struct command_up)},
     [COMMAND_DOWN] = {sizeof(struct command_down), sizeof(struct command_lease), 1,
         COMMAND_DOWN_MAX},
@@ -25,6 +25,8 @@ static const struct layout {
     [COMMAND_REASON] = {.bytes = sizeof(struct command_reason)},
     [COMMAND_MOVE] = {sizeof(struct command_move), sizeof(struct command_address), 1,
         COMMAND_MOVE_MAX},
+    [COMMAND_LOCATE] = {sizeof(struct command_locate), sizeof(struct command_location), 1,
+        COMMAND_LOCATE_MAX},
     [COMMAND_TUNE] = {.bytes = sizeof(struct command_tune)},
     [COMMAND_CLASS] = {.bytes = sizeof(struct command_class)},
     [COMMAND_SETTINGS] = {.bytes = sizeof(struct command_settings)},
@@ -109,6 +111,16 @@ static bool sessions_sound(const struct command_sessions *command)
     return is_zero(command->reserved, sizeof command->reserved);
 }
 
+static bool locate_sound(const struct command_locate *locate)
+{
+    for (size_t i = 0; i < locate->head.count; i++) {
+        const struct command_location *to = &locate->location[i];
+        if ((to->place.reserved | to->reserved) != 0 || !ipv6_fits(to->place.ip, &to->ipv6))
+            return false;
+    }
+    return true;
+}
+
 bool command_sound(const void *bytes, size_t count)
 {
     const struct command_head *head = bytes;
@@ -127,7 +139,11 @@ bool command_sound(const void *bytes, size_t count)
     case COMMAND_FORM:
         return head->count == 0 || name_sound((const char *)bytes + sizeof(struct command_form));
     case COMMAND_ADD:
-        return add->staged <= 1 && name_sound(add->name);
+        return add->staged <= 1 && name_sound(add->name) &&
+               (head->count == 0 ||
+                   ipv6_fits(add->ip, &((const struct command_add_ipv6 *)bytes)->ipv6));
+    case COMMAND_LOCATE:
+        return locate_sound(bytes);
     case COMMAND_CLASS:
         return is_zero(class->reserved, sizeof class->reserved) && name_sound(class->service);
     case COMMAND_SETTINGS:
@@ -185,6 +201,10 @@ uint16_t command_level(const void *command)
         return LEVEL_SETTINGS;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
+    case COMMAND_ADD:
+        return head->count != 0 ? LEVEL_ADDRESSES : 0;
+    case COMMAND_LOCATE:
+        return LEVEL_ADDRESSES;
     case COMMAND_CLOCK:
         return LEVEL_TIME_OFFSET;
     case COMMAND_QUOTAS:

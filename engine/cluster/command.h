@@ -50,11 +50,13 @@ enum command_type {
     COMMAND_QUOTAS = 28,   /* chains get quotas of their own, or that of their class again */
     COMMAND_SESSIONS = 29, /* how many sessions a vnode may have */
     COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
+    COMMAND_LOCATE = 31,   /* as MOVE, with IPv6 addresses and racks */
 };
 
 struct COMMAND_PACKED command_head {
     uint8_t type;  /* enum command_type */
-    uint8_t count; /* of DOWN's and MOVE's members, of STEPS' steps; FORM and CLAIM: see there; else
+    uint8_t count; /* of the members of DOWN, MOVE and LOCATE, of STEPS' steps; FORM, ADD and CLAIM:
+                      see there; else
                       0 */
     uint16_t bytes;
     uint32_t reserved;
@@ -102,6 +104,12 @@ struct COMMAND_PACKED command_add {
     char name[COMMAND_NAME];
 };
 static_assert(sizeof(struct command_add) == 60, "add");
+
+/* An ADD whose head has count 1. */
+struct COMMAND_PACKED command_add_ipv6 {
+    struct command_add add; /* `ip` is the handle */
+    struct ipv6 ipv6;
+};
 
 struct COMMAND_PACKED command_clock {
     struct command_head head;
@@ -203,6 +211,22 @@ struct COMMAND_PACKED command_move {
 static_assert(sizeof(struct command_move) + COMMAND_MOVE_MAX * sizeof(struct command_address) <=
                   COMMAND_BYTES,
     "move");
+
+struct COMMAND_PACKED command_location {
+    struct command_address place;
+    uint16_t rack;
+    uint16_t reserved;
+    struct ipv6 ipv6;
+};
+#define COMMAND_LOCATE_MAX 31u
+struct COMMAND_PACKED command_locate {
+    struct command_head head;
+    struct command_location location[];
+};
+static_assert(
+    sizeof(struct command_locate) + COMMAND_LOCATE_MAX * sizeof(struct command_location) <=
+        COMMAND_BYTES,
+    "locate");
 
 struct COMMAND_PACKED command_tune {
     struct command_head head;

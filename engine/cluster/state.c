@@ -194,6 +194,7 @@ static void dispatch(struct state *state, const void *command, struct state_resu
         state_apply_account(state, command, result);
         break;
     case COMMAND_MOVE:
+    case COMMAND_LOCATE:
         state_apply_move(state, command, result);
         break;
     case COMMAND_ISOLATE:

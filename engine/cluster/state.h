@@ -58,7 +58,16 @@ struct state_member {
     uint64_t disk;
     uint64_t past[STATE_PAST];
     char name[COMMAND_NAME];
+    struct ipv6 ipv6; /* if address.ip is a handle */
 };
+
+/* True if the member has one of the ports that so many workers at that address need. */
+static inline bool state_overlaps(
+    const struct state_member *member, uint32_t ip, uint16_t port, uint16_t workers)
+{
+    return member->address.ip == ip && member->address.port < port + workers &&
+           port < member->address.port + member->workers;
+}
 
 #define STATE_CHAIN_RESET 1u /* lost data is given up, by an operator or by on_loss */
 #define STATE_CHAIN_SHORT                                                                          \
@@ -200,7 +209,7 @@ struct state_member state_member_committed(const struct state_member *member);
 bool state_transfers_paused(const struct state *state);
 
 /* True if every member would have an address and ports of its own after that command. */
-bool state_moves_fit(const struct state *state, const struct command_move *move);
+bool state_moves_fit(const struct state *state, const void *command);
 
 /* ---- members ---- */
 

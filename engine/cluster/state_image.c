@@ -12,6 +12,9 @@ static uint16_t version_of(const struct state *state)
 {
     if (state->level >= IMAGE_LONG_LEVEL)
         return IMAGE_LONG;
+    for (uint16_t i = 0; !state->claimed && i < state->slots; i++)
+        if (ip_is_handle(state->member[i].address.ip))
+            return IMAGE_LONG; /* the cluster will begin at a level that has it */
     return state->accounts.changes != 0 ? IMAGE_ACCOUNTS : IMAGE_VERSION;
 }
 
@@ -109,7 +112,8 @@ static struct image_member member_of(const struct state_member *member)
         .why = member->why,
         .lease = member->lease,
         .incarnation = member->incarnation,
-        .disk = member->disk};
+        .disk = member->disk,
+        .ipv6 = member->ipv6};
     memcpy(record.past, member->past, sizeof record.past);
     memcpy(record.name, member->name, sizeof record.name);
     return record;

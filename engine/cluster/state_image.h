@@ -73,7 +73,8 @@ struct COMMAND_PACKED image_member {
     uint64_t incarnation, disk, past[STATE_PAST];
     char name[COMMAND_NAME];
     /* Only in version 4. */
-    uint8_t unused[32];
+    struct ipv6 ipv6;
+    uint8_t unused[16];
 };
 
 struct COMMAND_PACKED image_replica {

@@ -49,7 +49,8 @@ static bool counts_sound(const struct image_head *head)
     if (head->version == IMAGE_FORMER)
         return (head->classes | head->buckets | head->level) == 0;
     return head->version >= IMAGE_VERSION && head->version <= IMAGE_LONG &&
-           (head->version == IMAGE_LONG) == (head->level >= IMAGE_LONG_LEVEL) &&
+           (head->level >= IMAGE_LONG_LEVEL ? head->version == IMAGE_LONG
+                                            : head->version != IMAGE_LONG || head->claimed == 0) &&
            head->has_accounts <= 1 && head->classes >= 1 && head->classes <= RING_CLASSES_MAX &&
            head->buckets >= 1 && head->buckets <= RING_BUCKETS_MAX && head->level <= LEVEL_MAX;
 }
@@ -179,7 +180,8 @@ static void read_member(struct state_member *member, const uint8_t *at, struct i
         .why = record.why,
         .lease = record.lease,
         .incarnation = record.incarnation,
-        .disk = record.disk};
+        .disk = record.disk,
+        .ipv6 = record.ipv6};
     memcpy(member->past, record.past, sizeof member->past);
     memcpy(member->name, record.name, sizeof member->name - 1);
 }

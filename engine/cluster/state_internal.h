@@ -50,7 +50,7 @@ void state_apply_down(
 void state_apply_drain(
     struct state *state, const struct command_member *drain, struct state_result *result);
 void state_apply_move(
-    struct state *state, const struct command_move *move, struct state_result *result);
+    struct state *state, const struct command_head *move, struct state_result *result);
 void state_apply_settings(
     struct state *state, const struct command_settings *command, struct state_result *result);
 void state_apply_bucket(

@@ -32,13 +32,6 @@ static uint16_t slot_of(const struct state *state, const struct state_member *me
 
 /* ---- add ---- */
 
-/* True if the member has one of the ports that so many workers at that address need. */
-static bool overlap(const struct state_member *member, uint32_t ip, uint16_t port, uint16_t workers)
-{
-    return member->address.ip == ip && member->address.port < port + workers &&
-           port < member->address.port + member->workers;
-}
-
 /* Why the member keeps another one from being added, for the operator; NULL: it does not. */
 static const char *clash_of(const struct state_member *member, const struct command_add *add)
 {
@@ -47,7 +40,7 @@ static const char *clash_of(const struct state_member *member, const struct comm
                "that member first";
     if (strcmp(member->name, add->name) == 0)
         return " has this name already: choose another name";
-    if (overlap(member, add->ip, add->port, add->workers))
+    if (state_overlaps(member, add->ip, add->port, add->workers))
         return " has this address and port already: choose others; each worker needs a port of its "
                "own";
     return NULL;
@@ -106,6 +99,8 @@ void state_apply_add(
         .flags = add->staged != 0 && !MUTANT(plan_acts_early) ? STATE_DRAINING : 0,
         .stage = add->staged != 0 ? COMMAND_STAGE_ADD : COMMAND_STAGE_NONE};
     memcpy(state->member[slot].name, add->name, strlen(add->name) + 1); /* zeros stay behind it */
+    if (add->head.count != 0)
+        state->member[slot].ipv6 = ((const struct command_add_ipv6 *)add)->ipv6;
     if (slot >= state->slots)
         state->slots = (uint16_t)(slot + 1);
     TORC_ASSERT(state_slot(state, add->id) == slot);
@@ -114,20 +109,31 @@ void state_apply_add(
 
 /* ---- other addresses ---- */
 
+/* A member's new address in a MOVE or LOCATE. */
+static const struct command_address *place_of(const struct command_head *command, unsigned index)
+{
+    return command->type == COMMAND_MOVE
+               ? &((const struct command_move *)command)->place[index]
+               : &((const struct command_locate *)command)->location[index].place;
+}
+
 /* The member's address after the command. */
 static struct torc_addr address_after(
-    const struct command_move *move, const struct state_member *member)
+    const struct command_head *move, const struct state_member *member)
 {
-    for (unsigned i = 0; i < move->head.count; i++)
-        if (move->place[i].id == member->id)
-            return (struct torc_addr){.ip = move->place[i].ip, .port = move->place[i].port};
+    for (unsigned i = 0; i < move->count; i++) {
+        const struct command_address *to = place_of(move, i);
+        if (to->id == member->id)
+            return (struct torc_addr){.ip = to->ip, .port = to->port};
+    }
     return member->address;
 }
 
-bool state_moves_fit(const struct state *state, const struct command_move *move)
+bool state_moves_fit(const struct state *state, const void *command)
 {
-    for (unsigned i = 0; i < move->head.count; i++) {
-        const struct command_address *to = &move->place[i];
+    const struct command_head *move = command;
+    for (unsigned i = 0; i < move->count; i++) {
+        const struct command_address *to = place_of(move, i);
         const struct state_member *moved = state_member(state, to->id);
         if (moved == NULL || to->ip == 0 || to->port == 0 ||
             to->port + moved->workers - 1u > UINT16_MAX)
@@ -136,7 +142,7 @@ bool state_moves_fit(const struct state *state, const struct command_move *move)
             struct state_member other = state->member[j];
             other.address = address_after(move, &other);
             if (other.state != STATE_FREE && other.id != to->id &&
-                overlap(&other, to->ip, to->port, moved->workers))
+                state_overlaps(&other, to->ip, to->port, moved->workers))
                 return false;
         }
     }
@@ -144,7 +150,7 @@ bool state_moves_fit(const struct state *state, const struct command_move *move)
 }
 
 void state_apply_move(
-    struct state *state, const struct command_move *move, struct state_result *result)
+    struct state *state, const struct command_head *move, struct state_result *result)
 {
     if (!state_moves_fit(state, move)) {
         state_refuse(result, TORC_STATUS_MISMATCH,
@@ -152,11 +158,20 @@ void state_apply_move(
             "one of the nodes is not a member");
         return;
     }
-    for (unsigned i = 0; i < move->head.count; i++) {
-        struct state_member *member = &state->member[state_slot(state, move->place[i].id)];
+    for (unsigned i = move->count;
+         i-- > 0;) { /* of a member that is named twice, the first counts */
+        const struct command_address *to = place_of(move, i);
+        struct state_member *member = &state->member[state_slot(state, to->id)];
+        struct command_location location = {.rack = member->rack};
+        if (move->type == COMMAND_LOCATE)
+            location = ((const struct command_locate *)move)->location[i];
         const struct torc_addr address = address_after(move, member);
-        result->ring |= address.ip != member->address.ip || address.port != member->address.port;
+        result->ring |= !address_equals(address, member->address) ||
+                        location.rack != member->rack ||
+                        !ipv6_equals(&location.ipv6, &member->ipv6);
         member->address = address;
+        member->ipv6 = location.ipv6;
+        member->rack = location.rack;
     }
 }
 

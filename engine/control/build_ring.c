@@ -28,7 +28,8 @@ static struct ring_member ring_member_of(const struct state_member *member)
         .state = ring_state_of(member),
         .address = member->address,
         .incarnation = member->incarnation,
-        .rack = member->rack};
+        .rack = member->rack,
+        .ipv6 = member->ipv6};
     memcpy(out.name, member->name, sizeof out.name);
     return out;
 }

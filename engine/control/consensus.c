@@ -110,8 +110,9 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
     m->counters.commands_refused += m->result.status != TORC_STATUS_OK;
     /* Only these change which members there are. A large cluster has many more of the others. */
     const uint8_t type = command_type(entry->data);
-    if (m->state.epoch != epoch && (type == COMMAND_ADD || type == COMMAND_REMOVE ||
-                                       type == COMMAND_MOVE || type == COMMAND_CLAIM)) {
+    if (m->state.epoch != epoch &&
+        (type == COMMAND_ADD || type == COMMAND_REMOVE || type == COMMAND_MOVE ||
+            type == COMMAND_LOCATE || type == COMMAND_CLAIM)) {
         peers_update(m);
         removal_check_self(m);
     }
@@ -277,8 +278,10 @@ bool consensus_propose(struct membership *m, const void *command)
 {
     const uint32_t bytes = ((const struct command_head *)command)->bytes;
     struct raft_event event = {.kind = RAFT_EVENT_PROPOSE, .data = command, .bytes = bytes};
-    const bool raises =
-        command_type(command) == COMMAND_LEVEL || command_type(command) == COMMAND_CLAIM;
+    /* Members with IPv6 addresses come before the first level, which all of them support. */
+    const uint8_t type = command_type(command);
+    const bool raises = type == COMMAND_LEVEL || type == COMMAND_CLAIM ||
+                        (!m->state.claimed && (type == COMMAND_ADD || type == COMMAND_LOCATE));
     TORC_ASSERT(command_sound(command, bytes));
     TORC_ASSERT(command_level(command) <= (raises ? level_own(m) : m->state.level)); /* U1 */
     if (m->consensus.inflight != 0 || !raft_may_lead(m->consensus.raft))

@@ -57,7 +57,8 @@ struct membership_config {
                                be isolated */
     uint64_t form_wait_ns;  /* 0: 5 s; then chains are claimed without those not heard yet */
     uint64_t compare_ns;    /* between two comparisons of a chain's replicas; 0: only on request */
-    uint32_t drift_ppm;     /* 0: 500 */
+    const char (*rack_name)[RING_NAME_BYTES]; /* by configured member, for texts; may be NULL */
+    uint32_t drift_ppm;                       /* 0: 500 */
     uint64_t restart_wait_ns; /* 0: data_away_ns; a member that went down shortly after it had got
                                  its chains back has to be up for so long before it gets them */
     uint16_t joins;           /* 0: 64; joiners in the cluster at a time */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/control/peers/peers.h"
 #include "engine/control/report/health.h"
 #include "engine/kv/kv.h"
 #include "engine/node/internal.h"
@@ -241,6 +242,21 @@ void node_time_of_day(struct node *node, uint64_t now_ns, uint64_t since_1970_ms
 void node_clock_slewed(struct node *node, int64_t slewed_ns)
 {
     node->control->slewed_ns = slewed_ns;
+}
+
+bool node_member_is_sought(struct node *node, uint32_t id)
+{
+    return address_needs_lookup(node->control->membership, id);
+}
+
+void node_member_resolved(struct node *node, uint32_t id, uint32_t ip, const struct ipv6 *ipv6)
+{
+    address_resolved(node->control->membership, id, ip, ipv6);
+}
+
+uint32_t node_member_ip(const struct node *node, uint32_t id)
+{
+    return address_configured(node->control->membership, id)->address.ip;
 }
 
 uint64_t node_control_step(struct node *node, uint64_t now_ns)

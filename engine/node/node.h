@@ -124,6 +124,14 @@ void node_time_of_day(struct node *node, uint64_t now_ns, uint64_t since_1970_ms
 /* Likewise: all that NTP has added to the clock that steps get, by changing its rate. */
 void node_clock_slewed(struct node *node, int64_t slewed_ns);
 
+/*
+ * For members whose configured address is a name; control's thread. The host looks a name up again
+ * while its member is sought, and tells the result. node_member_ip returns the last one, or 0.
+ */
+bool node_member_is_sought(struct node *node, uint32_t id);
+void node_member_resolved(struct node *node, uint32_t id, uint32_t ip, const struct ipv6 *ipv6);
+uint32_t node_member_ip(const struct node *node, uint32_t id);
+
 /* One loop of control. Its thread only. Returns when it wants to be called again at the latest. */
 uint64_t node_control_step(struct node *node, uint64_t now_ns);
 

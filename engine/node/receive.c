@@ -8,6 +8,7 @@
 #include "engine/base/mutant.h"
 #include "engine/node/accounts.h"
 #include "engine/node/worker.h"
+#include "engine/replication/head_answers.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/send/datagram.h"
 #include "engine/replication/tail.h"
@@ -129,6 +130,8 @@ static enum chain_result receive_rare_frame(
             &set->chains, vnode, link, (const struct wire_durable *)frame);
     case WIRE_FRAME_DISK_FULL:
         return vnode_disk_full(set, vnode, link);
+    case WIRE_FRAME_AWAITED:
+        return head_answers_awaited(set, vnode, link);
     case WIRE_FRAME_JOIN_ASK:
         return vnode_join_ask(set, vnode, link, (const struct wire_join_ask *)frame);
     case WIRE_FRAME_JOIN_AGREED:
@@ -348,23 +351,26 @@ static __attribute__((noinline)) void receive_marked_request(
     vnode_reply(&worker->vnodes, &caller, TORC_STATUS_BUSY, 0, 0);
 }
 
-/* A packet of a client with an account. */
-static __attribute__((noinline)) void receive_account_request(
+/* A packet of a client with an account, or with WIRE_HEAD_ANSWERS. */
+static __attribute__((noinline)) void receive_unusual_request(
     struct worker *worker, const struct wire_view *view, const struct torc_rx *rx)
 {
     const struct torc_addr from = rx->from;
     const struct vnode_client client = {from, view->header.sender_incarnation};
-    const struct account *account = accounts_sender(worker, view, from);
+    const bool has_account = view->header.sender != 0;
+    const struct account *account = has_account ? accounts_sender(worker, view, from) : NULL;
     struct accounts_scan scan;
-    if (account == NULL || !receive_is_ready(worker, view, from))
+    if ((has_account && account == NULL) || !receive_is_ready(worker, view, from))
         return;
     if (rx->ecn == TORC_ECN_CONGESTED)
         receive_marked_request(worker, view, from);
     const uint8_t *cursor = view->frames;
     const struct wire_frame *frame;
     while ((frame = wire_next(view, &cursor)) != NULL)
-        if ((frame = accounts_admit(worker, account, frame, from, &scan)) != NULL)
+        if (!has_account || (frame = accounts_admit(worker, account, frame, from, &scan)) != NULL)
             receive_request_frame(worker, frame, &client);
+    if ((view->header.flags & WIRE_HEAD_ANSWERS) != 0)
+        head_answers_ask(&worker->vnodes, view);
 }
 
 /* A packet of a client. */
@@ -373,8 +379,8 @@ static void receive_request(
 {
     const struct torc_addr from = rx->from;
     const struct vnode_client client = {from, view->header.sender_incarnation};
-    if (TORC_UNLIKELY(view->header.sender != 0)) {
-        receive_account_request(worker, view, rx);
+    if (TORC_UNLIKELY((view->header.sender | view->header.flags) != 0)) {
+        receive_unusual_request(worker, view, rx);
         return;
     }
     if (!receive_is_ready(worker, view, from))

@@ -134,6 +134,8 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
     w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, 1 + WORKER_WAITS);
     w->vnodes.waits = WORKER_WAITS;
+    w->vnodes.awaited_words = (class->window + 63u) / 64;
+    w->vnodes.awaited = ARENA_ARRAY(arena, uint64_t, (size_t)vnodes * w->vnodes.awaited_words);
     w->vnodes.early = ARENA_ARRAY(arena, struct vnode_early, VNODE_FETCHES * VNODE_FETCH_PIECES);
     w->vnodes.long_piece = ARENA_ARRAY(arena, struct vnode_long_piece, 1);
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);

@@ -8,6 +8,7 @@
 #include "engine/replication/apply.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/head_answers.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/session/session_table.h"
 
@@ -150,10 +151,13 @@ __attribute__((noinline)) void vnode_apply_committed(struct vnode_set *set, uint
     struct chain *chain = &set->chains.chain[vnode];
     const uint64_t committed = MUTANT(apply_uncommitted) ? chain->log.last : chain->committed;
     TORC_ASSERT(committed >= chain->applied && committed <= chain->log.last);
+    const uint64_t first = chain->applied + 1;
     while (chain->applied < committed)
         vnode_burst_add(set, chain, log_entry(set->chains.log, vnode, ++chain->applied));
     if (set->burst.entries != 0)
         vnode_apply_burst(set);
+    if ((chain->special & CHAIN_AWAITED) != 0)
+        head_answers_send(set, vnode, first);
     vnode_advanced(set, vnode);
     if (chain->read_first != VNODE_NO_WAIT)
         vnode_waits_answer(set, vnode);

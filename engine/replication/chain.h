@@ -42,13 +42,14 @@ enum chain_direction { CHAIN_DOWN = 0, CHAIN_UP = 1 };
 
 /* Why a chain leaves the common path: bits of chain.special. */
 enum chain_special {
-    CHAIN_UNSYNCED = 1, /* the successor has not answered SYNC yet: no entries are sent to it */
-    CHAIN_GATED = 2,    /* a promoted joiner before its predecessor's SYNC: no tail yet (rule 9) */
-    CHAIN_JOINER = 4,   /* this member is the joiner */
-    CHAIN_JOINED = 8,   /* this member is the tail, and has a joiner */
-    CHAIN_LEASED = 16,  /* it commits only under a lease (on_loss: empty; rule 10) */
-    CHAIN_CLOSED = 32,  /* the vnode is not in a chain any more */
-    CHAIN_DISK = 64,    /* it commits only what all members have synced (durability: disk) */
+    CHAIN_UNSYNCED = 1,  /* the successor has not answered SYNC yet: no entries are sent to it */
+    CHAIN_GATED = 2,     /* a promoted joiner before its predecessor's SYNC: no tail yet (rule 9) */
+    CHAIN_JOINER = 4,    /* this member is the joiner */
+    CHAIN_JOINED = 8,    /* this member is the tail, and has a joiner */
+    CHAIN_LEASED = 16,   /* it commits only under a lease (on_loss: empty; rule 10) */
+    CHAIN_CLOSED = 32,   /* the vnode is not in a chain any more */
+    CHAIN_DISK = 64,     /* it commits only what all members have synced (durability: disk) */
+    CHAIN_AWAITED = 128, /* clients wait for answers of this head: head_answers.h */
 };
 
 /* Frames to be sent besides entries and usual commit indexes: bits of chain.due. */
@@ -131,6 +132,9 @@ struct chain_cold {
     bool unwritten;            /* listed in set.unwritten */
     bool durable_due;          /* listed at its link: a DURABLE frame is due */
     uint32_t unwritten_next, durable_due_next;
+    /* of a head with CHAIN_AWAITED */
+    uint64_t awaited;    /* the last entry that it may have to answer */
+    uint64_t awaited_ns; /* when it sends the next AWAITED, at the earliest */
     /* of all */
     bool timed; /* listed in set.timed */
     uint32_t timed_next;
@@ -356,7 +360,7 @@ static inline void chain_hurry(struct chain_set *set, const struct chain *chain)
 #define CHAIN_PROMPT_NS 10000000u
 static inline void chain_hurry_all(struct chain_set *set)
 {
-    if (!MUTANT(reads_wait_for_commits))
+    if (set->prompt_until_ns < set->now_ns + CHAIN_PROMPT_NS && !MUTANT(reads_wait_for_commits))
         set->prompt_until_ns = set->now_ns + CHAIN_PROMPT_NS;
 }
 

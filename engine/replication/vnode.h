@@ -259,6 +259,8 @@ struct vnode_set {
     uint32_t scan_rare;     /* vnodes still to be looked at for what is rare */
     uint64_t scan_revision; /* of the ring at the last scan */
     struct vnode_digest digest;
+    uint64_t *awaited; /* [vnodes * awaited_words] entries that a head answers: head_answers.c */
+    uint32_t awaited_words;
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */

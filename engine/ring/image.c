@@ -6,7 +6,8 @@
 
 #include "engine/ring/table.h"
 
-#define IMAGE_CRC_START (offsetof(struct ring_image_head, crc) + sizeof(uint32_t))
+#define IMAGE_CRC_START   (offsetof(struct ring_image_head, crc) + sizeof(uint32_t))
+#define MEMBER_IPV6_BYTES (sizeof(struct ring_image_member) + sizeof(struct ipv6))
 
 /* Where the records of an image are. */
 struct layout {
@@ -95,7 +96,16 @@ static void write_class(const struct ring_class *class, uint8_t *out)
     memcpy(out, &record, sizeof record);
 }
 
-static void write_member(const struct ring_member *member, uint8_t *out)
+static struct ring_image_head head_of(const struct ring *ring)
+{
+    struct ring_image_head head = head_start(ring->members, ring->classes, ring->buckets);
+    for (uint16_t i = 0; i < ring->members; i++)
+        if (ip_is_handle(ring->member[i].address.ip))
+            head.member_bytes = MEMBER_IPV6_BYTES;
+    return head;
+}
+
+static void write_member(const struct ring_member *member, uint8_t *out, size_t bytes)
 {
     struct ring_image_member record = {.id = member->id,
         .workers = member->workers,
@@ -106,6 +116,7 @@ static void write_member(const struct ring_member *member, uint8_t *out)
         .incarnation = member->incarnation};
     memcpy(record.name, member->name, sizeof record.name);
     memcpy(out, &record, sizeof record);
+    memcpy(out + sizeof record, &member->ipv6, bytes - sizeof record);
 }
 
 static void write_partition(
@@ -131,7 +142,7 @@ static void write_partition(
 
 size_t ring_image_bytes(const struct ring *ring)
 {
-    const struct ring_image_head head = head_start(ring->members, ring->classes, ring->buckets);
+    const struct ring_image_head head = head_of(ring);
     const struct layout layout = layout_of(&head);
     return image_bytes(&layout, ring->class, ring->classes);
 }
@@ -139,14 +150,15 @@ size_t ring_image_bytes(const struct ring *ring)
 size_t ring_image_bytes_max(uint16_t members, uint32_t places, uint8_t replicas)
 {
     const struct ring_class all = {.partitions = places, .replicas = replicas};
-    const struct ring_image_head head = head_start(members, RING_CLASSES_MAX, RING_BUCKETS_MAX);
+    struct ring_image_head head = head_start(members, RING_CLASSES_MAX, RING_BUCKETS_MAX);
+    head.member_bytes = MEMBER_IPV6_BYTES;
     const struct layout layout = layout_of(&head);
     return image_bytes(&layout, &all, 1);
 }
 
 void ring_image_write(const struct ring *ring, uint8_t *out)
 {
-    struct ring_image_head head = head_start(ring->members, ring->classes, ring->buckets);
+    struct ring_image_head head = head_of(ring);
     const struct layout layout = layout_of(&head);
     head.bytes = (uint32_t)image_bytes(&layout, ring->class, ring->classes);
     head.cluster = ring->cluster;
@@ -159,7 +171,7 @@ void ring_image_write(const struct ring *ring, uint8_t *out)
     head.session_idle_ms = ring->class[0].session_idle_ms;
     memcpy(out, &head, sizeof head);
     for (uint16_t i = 0; i < ring->members; i++)
-        write_member(&ring->member[i], out + sizeof head + layout.member * i);
+        write_member(&ring->member[i], out + sizeof head + layout.member * i, layout.member);
     memcpy(out + layout.buckets, ring->bucket, layout.bucket * ring->buckets);
     uint8_t *partition = out + layout.partitions;
     for (uint16_t i = 0; i < ring->classes; i++) {
@@ -285,6 +297,8 @@ static struct ring_member read_member(const struct image *image, uint16_t index)
         .incarnation = record->incarnation,
         .rack = record->rack};
     memcpy(member.name, record->name, sizeof member.name);
+    if (ip_is_handle(record->ip) && image->layout.member >= MEMBER_IPV6_BYTES)
+        memcpy(&member.ipv6, record + 1, sizeof member.ipv6);
     return member;
 }
 

@@ -73,6 +73,7 @@ struct RING_PACKED ring_image_member {
     char name[32]; /* with a terminating 0 */
 };
 static_assert(sizeof(struct ring_image_member) == 56, "image member");
+/* If any member has an IPv6 address, each record ends with a struct ipv6. */
 
 struct RING_PACKED ring_image_replica {
     uint16_t member; /* index of its record; distinct in a chain; 0 past the chain's end */

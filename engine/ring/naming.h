@@ -27,11 +27,17 @@ static inline bool ring_name_is_valid(const char *name)
 
 /* True if a host can have the address: it is below the multicast range, and not 0.x.x.x. */
 bool ring_host_address(uint32_t ip);
+/* Likewise. A link-local address is none, since it means nothing without its interface. */
+bool ring_host_ipv6(const struct ipv6 *ipv6);
+
+/* Reads a rack: a number up to 65535, or a name, which is hashed to a number from 1024 on. */
+bool ring_rack_read(const char *text, uint16_t *rack);
 
 /*
  * What is wrong with a member that is to be added, in a sentence for the operator; NULL: nothing.
  * `name` has RING_NAME_BYTES, or ends before.
  */
-const char *ring_naming_fault(const char *name, struct torc_addr address, uint32_t workers);
+const char *ring_naming_fault(
+    const char *name, struct torc_addr address, const struct ipv6 *ipv6, uint32_t workers);
 
 #endif

@@ -22,6 +22,7 @@
 
 #include <torc/types.h>
 
+#include "engine/base/address.h"
 #include "engine/base/assert.h"
 #include "engine/ring/bucket.h"
 #include "engine/seal/account.h"
@@ -75,7 +76,9 @@ struct ring_member {
     uint64_t incarnation; /* 0: not heard of yet */
     char name[RING_NAME_BYTES];
     uint16_t rack; /* 0: none is named */
-    uint16_t reserved[3];
+    bool is_named; /* in a configuration: the address is that of a host name, and may change */
+    uint8_t reserved[5];
+    struct ipv6 ipv6; /* if address.ip is a handle */
 };
 
 struct ring_replica {

@@ -6,6 +6,7 @@
 #ifndef WIRE_CONTROL_H
 #define WIRE_CONTROL_H
 
+#include "engine/base/address.h"
 #include "engine/wire/messages.h"
 
 /* PRESENT: a node's identity, as a request or an answer. An answer echoes the request's nonce, so
@@ -22,9 +23,10 @@ enum wire_present_flag {
     WIRE_PRESENT_FAILED = 64,      /* the sender's disk failed: it takes part in nothing */
     WIRE_PRESENT_GENERATION = 256, /* the sender fills in `generation` and the next flag */
     WIRE_PRESENT_UNKNOWN_DISK =
-        512,                      /* in an answer: the sender's state lacks the requester's disk */
-    WIRE_PRESENT_LOGS = 0x1000,   /* the sender keeps logs of partitions on its disk */
-    WIRE_PRESENT_ALWAYS = 0x8c80, /* four bits that release 0.1 requires of its peers */
+        512,                    /* in an answer: the sender's state lacks the requester's disk */
+    WIRE_PRESENT_LOGS = 0x1000, /* the sender keeps logs of partitions on its disk */
+    WIRE_PRESENT_NAME_ADDRESS = 8192, /* in an answer: ask again, with a struct wire_address */
+    WIRE_PRESENT_ALWAYS = 0x8c80,     /* four bits that release 0.1 requires of its peers */
 };
 /* In `generation`: the sender has voted in a forced election, and its log is still older. */
 #define WIRE_GENERATION_VOTED (UINT32_C(1) << 31)
@@ -64,6 +66,23 @@ struct WIRE_PACKED wire_present {
 static_assert(sizeof(struct wire_present) == 264, "present");
 static_assert(sizeof(((struct wire_present *)0)->service) == WIRE_SERVICES * sizeof(uint64_t),
     "services of a present");
+
+/* Behind a PRESENT, for receivers that support LEVEL_ADDRESSES: the sender's address as a member.
+ */
+struct WIRE_PACKED wire_address {
+    uint32_t ip;
+    uint16_t port;
+    uint16_t reserved;
+    struct ipv6 ipv6;
+};
+static_assert(sizeof(struct wire_address) == 24, "address");
+
+/* NULL if the PRESENT has none. */
+static inline const struct wire_address *wire_present_address(const struct wire_present *present)
+{
+    return present->frame.length > sizeof *present ? (const struct wire_address *)(present + 1)
+                                                   : NULL;
+}
 
 struct WIRE_PACKED wire_heartbeat {
     struct wire_frame frame;
@@ -294,7 +313,8 @@ struct WIRE_PACKED wire_admin {
     uint16_t flags; /* enum wire_admin_flag; unknown ones are ignored */
     char name[32];
     uint64_t epoch;     /* of the ring that the operator looked at */
-    uint8_t bucket[64]; /* with WIRE_VERB_BUCKET: its struct ring_bucket; TRANSFER_LIMITS; else 0 */
+    uint8_t bucket[64]; /* with WIRE_VERB_BUCKET: its struct ring_bucket; TRANSFER_LIMITS; ADD: a
+                           struct ipv6; else 0 */
     uint8_t class[64];  /* 0; reserved for the struct ring_image_class that it is to lie in */
 };
 static_assert(sizeof(struct wire_admin) == 232, "admin");

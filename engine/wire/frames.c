@@ -182,6 +182,18 @@ static bool fact_sound(const struct wire_fact *fact)
            fact->suspect == 0 && fact->worker == 0;
 }
 
+static enum wire_drop check_present(const struct wire_present *present)
+{
+    const struct wire_address *address = wire_present_address(present);
+    if (present->frame.length != sizeof *present + (address != NULL ? sizeof *address : 0))
+        return WIRE_DROP_bad_frame_length;
+    if (present->name[0] == 0 ||
+        (address != NULL && (ip_is_none(address->ip) || address->port == 0 ||
+                                !ipv6_fits(address->ip, &address->ipv6))))
+        return WIRE_DROP_bad_request;
+    return check_text(present->name, sizeof present->name);
+}
+
 static enum wire_drop check_report(const struct wire_frame *frame)
 {
     const struct wire_fact *fact = (const struct wire_fact *)(frame + 1);
@@ -230,8 +242,6 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     const struct wire_forward_fragment *forward = (const struct wire_forward_fragment *)frame;
     const struct wire_write_fragment *write = (const struct wire_write_fragment *)frame;
     const struct wire_hello *hello = (const struct wire_hello *)frame;
-    const struct wire_present *present = (const struct wire_present *)frame;
-
     switch ((enum wire_frame_type)type) {
     case WIRE_FRAME_FORWARD:
     case WIRE_FRAME_WRITE:
@@ -271,8 +281,7 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_READ_DOWN:
         return check_read_down(frame);
     case WIRE_FRAME_PRESENT:
-        return present->name[0] != 0 ? check_text(present->name, sizeof present->name)
-                                     : WIRE_DROP_bad_request;
+        return check_present((const struct wire_present *)frame);
     case WIRE_FRAME_REPORT:
         return check_report(frame);
     case WIRE_FRAME_ADMIN:
@@ -297,6 +306,7 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_READ_INDEX_REQUEST:
     case WIRE_FRAME_DURABLE:
     case WIRE_FRAME_DISK_FULL:
+    case WIRE_FRAME_AWAITED:
     case WIRE_FRAME_KNOCK:
     case WIRE_FRAME_WELCOME:
     case WIRE_FRAME_COOKIE:

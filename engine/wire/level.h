@@ -17,6 +17,7 @@
 
 /* X(name, the level that allows it, what operators read) */
 #define LEVEL_FEATURES(X)                                                                          \
+    X(ADDRESSES, 2, "IPv6, clients behind NAT")                                                    \
     X(EVICTION_POLICY, 1, "eviction policies")                                                     \
     X(TIME_OFFSET, 1, "expiry that survives a wrong clock")                                        \
     X(LONG_FETCHES, 2, "fast joins over long round trips")                                         \

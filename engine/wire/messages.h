@@ -86,7 +86,7 @@ struct WIRE_PACKED wire_packet {
     uint8_t type;    /* enum wire_packet_type */
     uint16_t length; /* bytes of the packet, this header and all frames */
     uint16_t frames; /* how many */
-    uint16_t flags;  /* 0; 1 (sealed) and 2 (encrypted) are reserved */
+    uint16_t flags;  /* WIRE_HEAD_ANSWERS; 1 (sealed) and 2 (encrypted) are reserved */
     uint32_t sender; /* node id; of a client its account, or 0 */
     uint16_t sender_worker;
     uint16_t receiver_worker;
@@ -96,6 +96,8 @@ struct WIRE_PACKED wire_packet {
     uint64_t number; /* packet number of the link, never reused; clients: echoed in CHUNK, REFUSE */
 };
 static_assert(sizeof(struct wire_packet) == WIRE_PACKET_MIN, "packet header");
+/* In a REQUEST, from LEVEL_ADDRESSES on: the head answers these writes, as well as the tail. */
+#define WIRE_HEAD_ANSWERS 4u
 
 enum wire_frame_type {
     WIRE_FRAME_HELLO = 1,
@@ -138,6 +140,7 @@ enum wire_frame_type {
     WIRE_FRAME_COOKIE = 37,
     WIRE_FRAME_WHO = 38,
     WIRE_FRAME_DIGEST = 39,   /* leader and member: a comparison of replicas */
+    WIRE_FRAME_AWAITED = 40,  /* down the chain: clients wait until the head learns of commits */
     WIRE_FRAME_RECOVERY = 41, /* between members without a leader: a forced election */
 };
 
@@ -368,7 +371,7 @@ struct WIRE_PACKED wire_durable {
 };
 static_assert(sizeof(struct wire_durable) == 24, "durable");
 
-/* EPOCH: a wire_frame alone; its epoch is the answerer's. DISK_FULL: a wire_frame alone. */
+/* EPOCH: a wire_frame alone; its epoch is the answerer's. DISK_FULL, AWAITED: likewise alone. */
 
 /* How much a READ asks for, in its frame's flags. */
 enum wire_read_level {

@@ -37,7 +37,7 @@ static inline __attribute__((always_inline)) enum wire_drop open_meaning(
 {
     if (type < WIRE_HELLO || type > WIRE_ANSWER)
         return WIRE_DROP_bad_type;
-    if (header->flags != 0)
+    if ((header->flags & ~(type == WIRE_REQUEST ? WIRE_HEAD_ANSWERS : 0)) != 0)
         return WIRE_DROP_bad_flags;
     const bool of_client = type == WIRE_REQUEST || type == WIRE_INFO || type == WIRE_ADMIN;
     if (of_client && header->sender_incarnation == 0)

@@ -72,17 +72,32 @@ struct torc_client_options {
 };
 
 /*
- * Opens a client. `seeds` lists up to 16 nodes as "ADDRESS[:PORT],...", with IPv4 addresses or host
- * names; one of them must answer. Returns at once: the first calls fetch the ring. The client
- * allocates memory here, and again after a fork. On an error, `error` (may be NULL) gets one line
- * of text. -TORC_EINVAL: a seed is no address, or an option is out of range; -TORC_ENOMEM;
- * -TORC_EINUSE, -TORC_ENODEV, -TORC_EIO: the socket cannot be opened, or the port has all its
- * clients; -TORC_ENOTFOUND, -TORC_EPERM, -TORC_ECONFIG: the key file is missing, not for this user
- * to read or not safe from others, or wrong; -TORC_EPERM also: `account` or `secret` does not have
- * the form of one; -TORC_ECONFIG also: OpenSSL lacks the algorithms.
+ * Opens a client. `seeds` lists up to 16 nodes as "ADDRESS[:PORT],...", with IPv4 addresses, IPv6
+ * addresses ("[2001:db8::1]:7400") or host names; one of them must answer. A name stands for all
+ * its addresses. If there are only names, they are looked up here, and one must resolve. While no
+ * node answers, a thread of the library looks them up again each second. This call awaits no node:
+ * the first calls fetch the ring. The client allocates memory here, for that thread, and again
+ * after a fork. On an error, `error` (may be NULL) gets one line of text. -TORC_EINVAL: a seed is
+ * no address, or an option is out of range; -TORC_ENOMEM; -TORC_EINUSE, -TORC_ENODEV, -TORC_EIO:
+ * the socket cannot be opened, or the port has all its clients; -TORC_ENOTFOUND, -TORC_EPERM,
+ * -TORC_ECONFIG: the key file is missing, not for this user to read or not safe from others, or
+ * wrong; -TORC_EPERM also: `account` or `secret` does not have the form of one; -TORC_ECONFIG also:
+ * OpenSSL lacks the algorithms.
  */
 int torc_client_create(const char *seeds, const struct torc_client_options *options,
     struct torc_client **client, char *error, size_t error_bytes);
+
+/*
+ * Reads "ADDRESS[:PORT]", with an IPv4 or IPv6 address, or a host name that has one address. A name
+ * is looked up, which may take seconds. The default port is TORC_PORT_DEFAULT. -TORC_EINVAL, with
+ * one line in `error` (may be NULL), if the text is no such address. Any thread.
+ */
+int torc_address_read(const char *text, struct torc_addr *address, char *error, size_t error_bytes);
+
+/* Writes an address as "10.0.0.1:7400" or "[2001:db8::1]:7400", or "none" for a member that has no
+ * address at present. Returns `text`. Any thread. */
+#define TORC_ADDRESS_TEXT_BYTES 48u
+char *torc_address_text(struct torc_addr address, char text[TORC_ADDRESS_TEXT_BYTES]);
 
 /*
  * Ends all calls with status STOPPED, runs their callbacks, and frees the client. Calls that were

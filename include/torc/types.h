@@ -20,7 +20,9 @@ extern "C" {
 #define TORC_KEY_BYTES_MAX   1024u    /* a key is 1 to this many bytes */
 #define TORC_VALUE_BYTES_MAX 1048576u /* a value is 0 to this many bytes */
 
-/* An IPv4 endpoint, both fields in host byte order: 127.0.0.1 is 0x7f000001. */
+/* An endpoint, both fields in host byte order: 127.0.0.1 is 0x7f000001. For an IPv6 address, `ip`
+ * is a handle in 224.0.0.0/4: torc_address_read and torc_address_text (torc/client.h) convert it.
+ */
 struct torc_addr {
     uint32_t ip;
     uint16_t port;

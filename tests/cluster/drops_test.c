@@ -14,6 +14,7 @@
 #include "engine/replication/log.h"
 #include "tests/harness/forge.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 #include "tests/harness/parts.h"
 #include "tests/harness/tale.h"
 
@@ -50,6 +51,20 @@ SAME_AS(entries_applied, reads)
 static struct world *reach_entries_created(unsigned *id)
 {
     struct world *world = reach_reads(id);
+    *id = 1;
+    return world;
+}
+
+static struct world *reach_answered_by_head(unsigned *id)
+{
+    struct world *world =
+        world_create(&(struct world_config){.nodes = 3, .partitions = 1, .nat = 1});
+    assert_true(world_serving(world, 1000 * MS));
+    struct load *load = load_create(world,
+        &(struct load_config){
+            .clients = 1, .keys = 1, .operations = 9, .in_flight = 1, .deadline_ns = 1000 * MS});
+    assert_true(load_run(load, 1000 * MS));
+    load_destroy(load);
     *id = 1;
     return world;
 }

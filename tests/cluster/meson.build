@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 
 cluster_groups = [
-  'accounts', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'congestion', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict',
+  'accounts', 'addresses', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'congestion', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict',
   'evict_order', 'isolated', 'join',
-  'kept', 'large', 'lending', 'level', 'liar', 'limits', 'live', 'loss', 'member', 'mtu', 'order', 'plan', 'protect', 'questions', 'recovery', 'restored', 'round_trip', 'salvage', 'service', 'services',
+  'kept', 'large', 'lending', 'level', 'liar', 'limits', 'live', 'loss', 'member', 'mtu', 'nat', 'order', 'plan', 'protect', 'questions', 'recovery', 'restored', 'round_trip', 'salvage', 'service', 'services',
   'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'transfers',
 ]
 cluster_sources = []

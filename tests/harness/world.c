@@ -140,6 +140,7 @@ void world_start(struct world *world, unsigned id)
 {
     struct world_node *node = &world->node[id];
     const char *why = NULL;
+    world_addresses_start(world, id);
     node->incarnation = world_random(world, 0) | 1;
     node->config.incarnation = node->incarnation;
     world_live_start(node);
@@ -233,6 +234,7 @@ static struct ring_spec world_plan(struct world *world)
             .workers = (uint16_t)world_first_workers(config, i + 1),
             .address = world_address(i + 1, 0)};
         snprintf(world->member[i].name, sizeof world->member[i].name, "n%u", i + 1);
+        world_addresses_begin(world, i + 1);
     }
     struct ring_spec spec = {.cluster = WORLD_CLUSTER,
         .epoch = 1,

@@ -76,6 +76,13 @@ struct world_config {
     bool unequal;     /* nodes differ from each other, and change when they restart: `workers` is
                          the most that one has, and `log_bytes` is a guide (world_hardware.c) */
     bool cuts_trains; /* packets are joined and cut by the drivers' code (world_trains.c) */
+    /* world_addresses.c */
+    bool names;      /* members are configured by name */
+    bool ipv6;       /* members have IPv6 addresses */
+    unsigned moves;  /* of 100 restarts: the node gets another address */
+    unsigned nat;    /* bit of each client that is behind a NAT with random ports */
+    unsigned racks;  /* the first nodes are in rack 1, and so on; 0: none */
+    unsigned voters; /* 0: the default */
 };
 
 struct net_sim;
@@ -128,6 +135,12 @@ uint64_t world_life(unsigned client);                   /* of a client by hand *
  */
 void world_kill(struct world *world, unsigned id);
 void world_start(struct world *world, unsigned id);
+
+/* The member as nodes that start from now on have it in their configuration. */
+struct ring_member *world_member(struct world *world, unsigned id);
+/* With names, ipv6 or moves: gives a node that is down the address that node `place` had at first,
+ * or one of two more. A node that had it must be down, and gets another at its start. */
+void world_move(struct world *world, unsigned id, unsigned place);
 
 /* From its next start on, the node acts as a release with that highest level. */
 void world_release(struct world *world, unsigned id, uint16_t level);

@@ -11,6 +11,7 @@
 #include "drivers/disk/sim.h"
 #include "drivers/host/storage.h"
 #include "drivers/net/sim/sim.h"
+#include "engine/base/prng.h"
 #include "engine/shared/shared.h"
 #include "tests/harness/agenda.h"
 #include "tests/harness/story.h"
@@ -48,6 +49,9 @@ struct world_node {
     uint64_t memory_bytes;
     struct node_config config;
     uint64_t incarnation;
+    unsigned place;      /* of its address in the pool; 0: it has none (world_addresses.c) */
+    uint32_t ip;         /* of the pool, that it had last */
+    uint64_t look_up_ns; /* when it looks names up next */
     uint64_t control_ns;
     uint64_t paused_ns;  /* until then */
     uint64_t stalled_ns; /* control alone, until then */
@@ -96,7 +100,11 @@ struct world {
     struct world_seals *seals; /* NULL: packets are not protected */
     struct train *train;       /* NULL: packets travel singly */
     struct world_trains trains;
-    struct torc_tx tx[WORLD_TX]; /* each the data of a blank packet of `net` */
+    bool translates; /* nodes and clients see other addresses than the network */
+    struct prng addresses_prng;
+    uint32_t pool_ip[WORLD_NODES_MAX + 3];   /* by place; 0: no node has had it */
+    unsigned pool_last[WORLD_NODES_MAX + 3]; /* the node that had it last */
+    struct torc_tx tx[WORLD_TX];             /* each the data of a blank packet of `net` */
 };
 
 /* The end with that address; NULL: none. */
@@ -131,6 +139,21 @@ int64_t clock_slewed_ns(const struct world_node *node, uint64_t world_ns);
 /* The moment at which the clock, which shows shown_ns at now_ns, shows then_ns, or soon after. */
 uint64_t clock_reaches(
     const struct world_node *node, uint64_t now_ns, uint64_t shown_ns, uint64_t then_ns);
+
+/* ---- world_addresses.c ---- */
+
+/* Completes a member of the configuration. */
+void world_addresses_begin(struct world *world, unsigned id);
+/* Call before a node starts, and before each step of its control. */
+void world_addresses_start(struct world *world, unsigned id);
+void world_addresses_look_up(struct world *world, unsigned id);
+/* The source that the end sees of a packet; and where its packet to `to` goes. */
+struct torc_addr world_source(
+    const struct world *world, const struct world_end *end, struct torc_addr from);
+struct torc_addr world_destination(
+    const struct world *world, const struct world_end *end, struct torc_addr to);
+/* For listeners: the world_address of a member; but an answer has the address of its question. */
+struct torc_addr world_heard_address(const struct world *world, const struct world_heard *heard);
 
 /* ---- world_hardware.c ---- */
 

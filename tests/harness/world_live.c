@@ -36,6 +36,7 @@ void world_live_add(struct world *world, unsigned id)
                                   ? world->config.places
                                   : world->config.partitions;
     node->config.kv_vnodes = world->config.partitions + world->config.spare;
+    node->config.membership.voters = (uint16_t)world->config.voters;
     node->config.membership.form_wait_ns = 1000000000;
     node->config.membership.heartbeat_ns = world->config.heartbeat_ns;
     node->config.membership.lease_ns = world->config.lease_ns;

@@ -250,6 +250,8 @@ static void end_hear(const struct world *world, const struct world_end *end, boo
     }
     struct world_heard heard = {
         end->id, end->worker, sent, other, packet, bytes, ecn == TORC_ECN_CONGESTED};
+    if (world->translates)
+        heard.other = world_heard_address(world, &heard);
     world->hear(world->hear_context, &heard);
 }
 
@@ -299,6 +301,8 @@ static void end_step(struct world *world, struct world_end *end)
             .from = packet->from,
             .ecn = packet->is_marked ? TORC_ECN_CONGESTED : TORC_ECN_CAPABLE};
     }
+    for (unsigned i = 0; TORC_UNLIKELY(world->translates) && i < count; i++)
+        rx[i].from = world_source(world, end, rx[i].from);
     struct torc_burst burst = {
         .rx = rx, .tx = world->tx, .rx_count = count, .tx_count = WORLD_TX, .wake_ns = UINT64_MAX};
     burst.now_ns = end->home != NULL ? clock_at(end->home, world->now_ns) : world->now_ns;
@@ -312,6 +316,8 @@ static void end_step(struct world *world, struct world_end *end)
         end_tell(world, end, &world->tx[i]);
     if (world->seals != NULL)
         world_seals_send(world->seals, end, &burst);
+    for (unsigned i = 0; TORC_UNLIKELY(world->translates) && i < burst.tx_used; i++)
+        world->tx[i].to = world_destination(world, end, world->tx[i].to);
     if (TORC_UNLIKELY(world->train != NULL))
         world_send_trains(world, end, burst.tx_used);
     else
@@ -409,6 +415,7 @@ static void world_control(struct world *world, unsigned id)
         world_seals_control(world->seals, id);
     const uint64_t shown_ns = clock_at(node, world->now_ns);
     world_live_disk(world, node);
+    world_addresses_look_up(world, id);
     node_time_of_day(node->node, shown_ns, world_day_ms(world) + (uint64_t)node->day_ahead_ms);
     node_clock_slewed(node->node, clock_slewed_ns(node, world->now_ns));
     uint64_t wake = node_control_step(node->node, shown_ns);

@@ -53,6 +53,10 @@ foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []), timeout: 300)
 endforeach
+foreach part : ['ipv4', 'ipv6', 'nat']
+  test('lab-addresses-' + part, files('lab_addresses'), args: part, env: lab_env, depends: [torcd, torc],
+    suite: ['cluster', 'lab'], timeout: 300)
+endforeach
 # Every combination of driver, protection and durability. The rows of DPDK are in tests/nic.
 lab_matrix = files('lab_matrix')
 test('lab-matrix-socket', lab_matrix, args: 'socket', env: lab_env, depends: [torcd, torc],

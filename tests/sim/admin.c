@@ -52,13 +52,16 @@ static const char *verb_name(uint32_t verb)
 
 static struct wire_admin word_add(const struct admin *admin, uint32_t id)
 {
-    struct torc_addr address = world_address(id, 0);
+    const struct ring_member *member = world_member(admin->world, id);
+    const struct torc_addr address = member->address;
     struct wire_admin word = {.verb = WIRE_VERB_ADD,
         .id = id,
         .ip = address.ip,
         .port = address.port,
         .workers = (uint16_t)world_workers_of(admin->world, id)};
     snprintf(word.name, sizeof word.name, "n%u", id);
+    word.rack = member->rack;
+    memcpy(word.bucket, &member->ipv6, sizeof member->ipv6);
     return word;
 }
 

@@ -131,16 +131,20 @@ static struct asked_place *echo_asked(
     return place;
 }
 
-static void echo_take_request(
-    struct echo *echo, const struct world_heard *heard, const struct wire_frame *frame)
+/* A write with WIRE_HEAD_ANSWERS asks both the head and the tail. */
+static void echo_take_request(struct echo *echo, const struct world_heard *heard,
+    const struct wire_frame *frame, uint16_t flags)
 {
+    const bool asks_two = (flags & WIRE_HEAD_ANSWERS) != 0 && frame->type != WIRE_FRAME_READ;
     struct asked_name name = {.from = heard->other, .partition = partition_of(frame)};
     if (frame->type == WIRE_FRAME_WRITE_FRAGMENT) {
         const struct wire_write_fragment *part = (const struct wire_write_fragment *)frame;
         name.epoch = part->session.epoch;
         name.session = part->session.number;
         name.number = part->number;
-        echo_asked(echo, heard, &name)->acks++;
+        struct asked_place *place = echo_asked(echo, heard, &name);
+        place->acks++;
+        place->replies += asks_two;
         return;
     }
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
@@ -151,7 +155,9 @@ static void echo_take_request(
         name.epoch = request->session.epoch;
         name.session = request->session.number;
     }
-    echo_asked(echo, heard, &name)->read = frame->type == WIRE_FRAME_READ;
+    struct asked_place *place = echo_asked(echo, heard, &name);
+    place->read = frame->type == WIRE_FRAME_READ;
+    place->replies += asks_two;
 }
 
 static bool echo_wants_nothing(const struct wire_frame *frame)
@@ -205,7 +211,7 @@ static void echo_take(struct echo *echo, const struct world_heard *heard)
                     .partition = partition_of((const struct wire_frame *)view.frames),
                     .epoch = wire_no_session(view.header.sender).epoch});
         while ((frame = wire_next(&view, &cursor)) != NULL)
-            echo_take_request(echo, heard, frame);
+            echo_take_request(echo, heard, frame, view.header.flags);
         break;
     case WIRE_INFO:
         echo_ask(echo, heard, WIRE_CHUNK, view.header.number);

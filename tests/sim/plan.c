@@ -317,6 +317,35 @@ static void draw_topology(struct plan *plan, const struct plan_options *options)
     world->far_hosts = prng_next(&prng);
 }
 
+/*
+ * In one world of four clients are behind NAT, and in one of four members have names and get other
+ * addresses when they restart. One in eight has three racks, which are cut off in turn.
+ */
+static void draw_addresses(struct plan *plan, const struct plan_options *options, bool is_fresh)
+{
+    struct prng prng = {plan->seed ^ 0xadd2e55e5ull};
+    struct world_config *world = &plan->world;
+    const bool nat = prng_below(&prng, 4) == 0, moves = prng_below(&prng, 4) == 0;
+    const bool racks = prng_below(&prng, options->addresses ? 3 : 8) == 0;
+    if (!is_fresh && !options->addresses)
+        return;
+    if ((nat || options->addresses) && world->older == 0)
+        world->nat = draw(&prng, 1, (1u << plan->clients) - 1);
+    if (moves || options->addresses) {
+        world->names = true;
+        world->moves = draw(&prng, 20, 100);
+        world->ipv6 = prng_below(&prng, 3) == 0 && world->older == 0;
+    }
+    if (!racks || options->nodes != 0 || is_rough(plan->seed, options) || plan->sick_alone)
+        return;
+    world->nodes = 6;
+    world->racks = world->voters = 3;
+    world->claim = TORC_CLAIM_SPREAD;
+    if (plan->cut_every_ns == 0)
+        plan->cut_every_ns =
+            draw(&prng, 200, 2000) * (world->heartbeat_ns != 0 ? world->heartbeat_ns : MS);
+}
+
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
 {
     if (options->benchmark)
@@ -333,6 +362,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     plan.orders = is_fresh;
     settings_draw(&plan, options->settings, is_fresh && !is_rough(seed, options));
     upgrades_draw(&plan, options->upgrades, is_fresh);
+    draw_addresses(&plan, options, is_fresh);
     if (options->recover)
         disaster_draw(&plan);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
@@ -376,4 +406,8 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
     used = strlen(text);
     if (w->far_ns > 0)
         snprintf(text + used, bytes - used, ", round trips of %llu ms", 2 * w->far_ns / MS);
+    used = strlen(text);
+    snprintf(text + used, bytes - used, "%s%s%s%s", w->nat != 0 ? ", NAT" : "",
+        w->moves != 0 ? ", new addresses" : "", w->ipv6 ? ", IPv6" : "",
+        w->racks != 0 ? ", racks" : "");
 }

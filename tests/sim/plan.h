@@ -95,7 +95,8 @@ struct plan_options {
     bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */
     bool trains;    /* packets travel as trains, likewise */
     bool topology;  /* short queues and long round trips, where the world allows them */
-    bool uniform;   /* none of the three is drawn: the worlds of older seed files */
+    bool addresses; /* they change, and clients are behind NAT */
+    bool uniform;   /* none of these is drawn: the worlds of older seed files */
     bool benchmark; /* three nodes, 1,000 calls a second, no faults */
 };
 

@@ -236,11 +236,14 @@ static struct wire_admin word_stage(struct planner *planner, const struct state 
 {
     const uint32_t id = 1 + prng_below(&planner->prng, planner->plan->world.nodes);
     const uint16_t slot = state_slot(state, id);
-    const struct torc_addr address = world_address(id, 0);
+    const struct ring_member *member = world_member(planner->world, id);
+    const struct torc_addr address = member->address;
     struct wire_admin word = {.verb = WIRE_VERB_PLAN_ADD, .id = id};
     if (slot == STATE_NO_SLOT) {
         word.ip = address.ip;
         word.port = address.port;
+        word.rack = member->rack;
+        memcpy(word.bucket, &member->ipv6, sizeof member->ipv6);
         word.workers = (uint16_t)world_workers_of(planner->world, id);
     } else if ((state->member[slot].flags & STATE_DRAINING) == 0) {
         word.verb =

@@ -50,7 +50,8 @@ static void usage(FILE *out)
         "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
         "                10000 on, many worlds have these two anyway\n"
         "  --topology    a switch with short queues, and two sites, where the timers allow it\n"
-        "  --uniform     no world has these three anyway: older seed files have it\n"
+        "  --addresses   members get other addresses, and clients are behind NAT\n"
+        "  --uniform     no world has these four anyway: older seed files have it\n"
         "  --crowds      more clients than windows, and nodes differ in their memory for sessions\n"
         "  --skew        keys gather in a few partitions, which borrow memory\n"
         "  --settings    an operator changes replicas, durability and on_loss\n"
@@ -200,6 +201,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --trains");
     if (options->run.plan.topology)
         printf(" --topology");
+    if (options->run.plan.addresses)
+        printf(" --addresses");
     if (options->run.plan.uniform)
         printf(" --uniform");
     if (options->protect != NULL)
@@ -289,6 +292,7 @@ enum {
     OPTION_UNEQUAL,
     OPTION_TRAINS,
     OPTION_TOPOLOGY,
+    OPTION_ADDRESSES,
     OPTION_UNIFORM,
     OPTION_PROTECT,
     OPTION_HELP
@@ -349,6 +353,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_UNEQUAL:
         plan->unequal = true;
+        return 0;
+    case OPTION_ADDRESSES:
+        plan->addresses = true;
         return 0;
     case OPTION_TRAINS:
         plan->trains = true;
@@ -447,7 +454,8 @@ int main(int argc, char **argv)
         {"settings", 0, NULL, OPTION_SETTINGS}, {"upgrades", 0, NULL, OPTION_UPGRADES},
         {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
         {"topology", 0, NULL, OPTION_TOPOLOGY}, {"uniform", 0, NULL, OPTION_UNIFORM},
-        {"recover", 0, NULL, OPTION_RECOVER}, {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"recover", 0, NULL, OPTION_RECOVER}, {"addresses", 0, NULL, OPTION_ADDRESSES},
+        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

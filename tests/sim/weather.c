@@ -31,6 +31,7 @@ struct weather_cut {
     bool both;
     bool alone;        /* between that node and all others; clients still reach it */
     bool deaf;         /* it is heard, but hears nobody; else, if not both, the other way round */
+    bool rack;         /* between the rack of that node and all else */
     uint64_t until_ns; /* 0: none */
 };
 
@@ -175,6 +176,19 @@ static void weather_unquiet(struct weather *weather, uint64_t until_ns)
     weather->quiet_ns = quiet_ns > weather->quiet_ns ? quiet_ns : weather->quiet_ns;
 }
 
+static void cut_rack(struct world *world, const struct plan *plan, uint16_t rack)
+{
+    for (unsigned id = 1; id <= plan->world.nodes; id++) {
+        for (unsigned host = 1; host < WORLD_CLIENT_HOST + WORLD_CLIENTS_MAX; host++) {
+            if (world_member(world, id)->rack != rack ||
+                (host <= plan->world.nodes && world_member(world, host)->rack == rack))
+                continue;
+            world_cut(world, id, host, true);
+            world_cut(world, host, id, true);
+        }
+    }
+}
+
 static void weather_apply_cuts(struct weather *weather)
 {
     world_heal(weather->world);
@@ -182,6 +196,10 @@ static void weather_apply_cuts(struct weather *weather)
         const struct weather_cut *cut = &weather->cut[i];
         if (cut->until_ns == 0)
             continue;
+        if (cut->rack) {
+            cut_rack(weather->world, weather->plan, world_member(weather->world, cut->to)->rack);
+            continue;
+        }
         for (unsigned id = 1; cut->alone && id <= weather->plan->world.nodes; id++) {
             if (cut->both || !cut->deaf)
                 world_cut(weather->world, cut->to, id, id != cut->to);
@@ -208,8 +226,11 @@ static void weather_cut(struct weather *weather)
         cut->alone = true;
     if (cut->alone && !cut->both)
         cut->deaf = prng_below(&weather->prng, 2) == 0;
+    cut->rack = cut->alone && weather->plan->world.racks != 0;
     weather_unquiet(weather, cut->until_ns);
-    if (cut->alone)
+    if (cut->rack)
+        weather_tell(weather, "the rack of node %u is cut off", cut->to);
+    else if (cut->alone)
         weather_tell(weather, "nothing passes %s node %u%s", cut->deaf ? "from others to" : "from",
             cut->to, cut->both ? " to others, nor back" : "");
     else

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/cli/change.h"
 
+#include "engine/base/address_book.h"
 #include "engine/ring/naming.h"
 
 json_t *change_json(
@@ -74,8 +75,11 @@ bool change_new_member(
         .name = cli->name}; /* NULL: the leader knows which name it has, or had */
     if (cli->address.port == 0)
         return true;
+    struct ipv6 ipv6 = {0};
+    if (ip_is_handle(what->address.ip))
+        (void)address_book_find(what->address, &ipv6);
     const char *fault =
-        ring_naming_fault(cli->name != NULL ? cli->name : "n", what->address, what->workers);
+        ring_naming_fault(cli->name != NULL ? cli->name : "n", what->address, &ipv6, what->workers);
     if (fault != NULL)
         cli_say(cli, "%s %u: %s", cli->argument[0], node, fault);
     return fault == NULL;

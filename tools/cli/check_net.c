@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "drivers/net/socket/socket_address.h"
 #include "engine/wire/messages.h"
 #include "tools/cli/check.h"
 
@@ -15,6 +16,12 @@
 #define IP_UDP_BYTES  28u
 
 /* ---- sockets ---- */
+
+static uint32_t listening_ip(const struct check *check)
+{
+    return check->config->bind.is_any ? check->self->address.ip
+                                      : host_bound_address(check->config).ip;
+}
 
 /* Finds the interface that carries the node's address, and one that could. */
 static bool find_interface(struct check *check, char *other, size_t bytes)
@@ -25,12 +32,11 @@ static bool find_interface(struct check *check, char *other, size_t bytes)
     if (getifaddrs(&list) != 0)
         return false;
     for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
-        const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)i->ifa_addr;
-        if (in == NULL || in->sin_family != AF_INET)
+        const uint32_t ip = socket_ip_of(i->ifa_addr), own = listening_ip(check);
+        if (ip == 0)
             continue;
-        const uint32_t ip = ntohl(in->sin_addr.s_addr);
-        const bool local = check->self->address.ip >> 24 == 127 && ip >> 24 == 127;
-        if (!found && (ip == check->self->address.ip || local)) {
+        const bool local = own >> 24 == 127 && ip >> 24 == 127;
+        if (!found && (ip == own || local)) {
             snprintf(check->interface, sizeof check->interface, "%s", i->ifa_name);
             found = true;
         }
@@ -43,16 +49,24 @@ static bool find_interface(struct check *check, char *other, size_t bytes)
 
 static void check_address(struct check *check)
 {
-    char other[64], ip[INET_ADDRSTRLEN];
-    inet_ntop(AF_INET, &(struct in_addr){htonl(check->self->address.ip)}, ip, sizeof ip);
-    if (check->config->driver->socket_bytes == 0) {
+    char other[64];
+    const struct address_text text = address_text((struct torc_addr){.ip = listening_ip(check)});
+    const char *ip = text.text;
+    if (check->self->address.ip == 0) {
+        check_say(check, "address", CHECK_MISSING,
+            "this node's name %s does not resolve: correct DNS or /etc/hosts",
+            check->config->host_name[check->config->self]);
+    } else if (check->config->driver->socket_bytes == 0) {
         check_say(check, "address", CHECK_SKIPPED, "DPDK answers for %s itself", ip);
     } else if (find_interface(check, other, sizeof other)) {
         check_say(check, "address", CHECK_OK, "%s is on %s", ip, check->interface);
+    } else if (check->config->bind.is_any) {
+        check_say(check, "address", CHECK_SKIPPED, "%s must be forwarded to this host", ip);
     } else {
         check_say(
             check, "address", CHECK_MISSING, "no interface of this host has the address %s", ip);
-        check_mend(check, "ip address add %s/24 dev %s", ip, other);
+        check_mend(check, "ip address add %s/%u dev %s", ip,
+            ip_is_handle(listening_ip(check)) ? 64 : 24, other);
     }
 }
 
@@ -95,9 +109,23 @@ static void check_buffer(struct check *check, const char *name, const char *key)
 
 /* ---- the port ---- */
 
+static void check_names(struct check *check)
+{
+    const struct host_config *config = check->config;
+    for (uint32_t i = 0; i < config->members; i++) {
+        if (i == config->self || config->member[i].address.ip != 0)
+            continue;
+        check_say(check, "names", CHECK_ADVICE,
+            "the name %.100s does not resolve, so member %u counts as down", config->host_name[i],
+            config->member[i].id);
+        return;
+    }
+}
+
 void check_net(struct check *check)
 {
     check_address(check);
+    check_names(check);
     check_mtu(check);
     check_buffer(check, "receive_buffers", "rmem_max");
     check_buffer(check, "send_buffers", "wmem_max");

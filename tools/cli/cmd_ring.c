@@ -31,15 +31,6 @@ static const char *state_name(const struct ring_member *member)
     return member->incarnation != 0 ? "ok" : "unheard";
 }
 
-static const char *address_text(const struct ring_member *member)
-{
-    static char text[32];
-    const uint32_t ip = member->address.ip;
-    snprintf(text, sizeof text, "%u.%u.%u.%u:%u", ip >> 24, ip >> 16 & 255, ip >> 8 & 255, ip & 255,
-        member->address.port);
-    return text;
-}
-
 static const char *role_name(uint32_t at, uint32_t length)
 {
     if (length == 1)
@@ -107,7 +98,7 @@ static json_t *json_member(const struct ring_member *member)
     json_t *json = json_object();
     cli_set_number(json, "node", member->id);
     cli_set_text(json, "name", member->name);
-    cli_set_text(json, "address", address_text(member));
+    cli_set_text(json, "address", address_text(member->address).text);
     cli_set_number(json, "workers", member->workers);
     cli_set_text(json, "state", state_name(member));
     cli_set_text(json, "incarnation", incarnation);
@@ -356,7 +347,7 @@ static void print_replicas(const struct located *at, bool json)
         json_array_append_new(chain, one);
         if (!json)
             printf("%-7s node %u  %s  %s  worker %u\n", role_name(i, length), member->id,
-                member->name, address_text(member), replica->worker);
+                member->name, address_text(member->address).text, replica->worker);
     }
     json_object_set_new(all, "chain", chain);
     if (json)

@@ -39,6 +39,8 @@ static const char *command_name(enum command_type type)
         return "reason";
     case COMMAND_MOVE:
         return "move";
+    case COMMAND_LOCATE:
+        return "locate";
     case COMMAND_TUNE:
         return "tune";
     case COMMAND_CLASS:

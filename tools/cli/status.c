@@ -110,9 +110,7 @@ struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
         const uint32_t left = ring.members > i ? ring.members - i : 1;
         if (member.id == 0 || member.id == status.leader)
             continue;
-        json_array_append_new(status.tried,
-            json_sprintf("%u.%u.%u.%u:%u", member.address.ip >> 24, member.address.ip >> 16 & 255,
-                member.address.ip >> 8 & 255, member.address.ip & 255, member.address.port));
+        json_array_append_new(status.tried, json_string(address_text(member.address).text));
         ask_one(&status, client, member.id, patience(timeout_ns, until_ns, left));
         const uint32_t leader = (uint32_t)status_number(status.json, "cluster.leader");
         if (status.leads || leader == 0 || leader == status.leader ||

@@ -183,9 +183,8 @@ static void print_clock(const json_t *member)
 /* Why a member is down although it runs. */
 static const struct cli_item exclusions[] = {
     {"unsigned", "it runs, but does not sign its packets: copy the key file to it"},
-    {"other_address",
-        "it runs at another address: put that into cluster.members of every node, or "
-        "restart them if it is a host name; with an empty data_dir, remove and add it"},
+    {"other_address", "a node with its id runs at another address, but lacks its data_dir: check "
+                      "DNS if it has a host name; else remove and add it"},
     {"other_history", "it runs, but has the data of another cluster of this name"},
     {"fenced", "it runs, but has the data from before a forced recovery: stop it, empty its "
                "data_dir, and start it again"},
@@ -464,6 +463,16 @@ static void print_warnings(const struct status *status)
         printf("warning: a setting of the configuration is not in force: run torc bucket change "
                "default %s, or edit the files\n",
             status_text(json, "node.unapplied"));
+    const long long rack = status_number(json, "cluster.critical_rack");
+    if (rack != 0) {
+        char number[24];
+        snprintf(number, sizeof number, "%lld", rack);
+        printf("warning: the loss of rack %s would leave no majority of voters: run members in "
+               "three racks, and at least three voters\n",
+            json_is_string(json_object_get(json, "cluster.critical_rack_name"))
+                ? status_text(json, "cluster.critical_rack_name")
+                : number);
+    }
     if (strcmp(protect, "none") == 0 || strcmp(protect, "offer") == 0)
         puts("warning: unsigned packets are accepted, so whoever reaches the nodes can read and "
              "change all data: torc help key");

@@ -12,6 +12,7 @@
 #include "drivers/config/units.h"
 #include "engine/base/text.h"
 #include "engine/ring/bucket.h"
+#include "engine/ring/naming.h"
 #include "tools/cli/cli.h"
 
 const char *const cli_level_names[] = {[TORC_READ_LINEARIZABLE] = "linearizable",
@@ -140,7 +141,6 @@ CLI_TAKE_NUMBER(take_replicas, cli->replicas, 1, TORC_REPLICAS_MAX)
 CLI_TAKE_NUMBER(take_keys, cli->keys, 1, 1000000000)
 CLI_TAKE_NUMBER(take_window, cli->window, 1, 65536)
 CLI_TAKE_NUMBER(take_workers, cli->workers, 1, TORC_WORKERS_MAX)
-CLI_TAKE_NUMBER(take_rack, cli->rack, 0, 65535)
 CLI_TAKE_NUMBER(take_capacity, cli->capacity, 1, UINT32_MAX)
 CLI_TAKE_NUMBER(take_node, cli->node, 1, UINT32_MAX)
 
@@ -189,12 +189,15 @@ static const char *take_value(struct cli *cli, const char *value)
 static const char *take_address(struct cli *cli, const char *value)
 {
     static char why[ENDPOINT_ERROR_BYTES];
-    struct endpoint endpoint;
-    if (!endpoint_read(value, ENDPOINT_OF_NODE, &endpoint, why))
-        return why;
-    cli->address = endpoint.address;
-    if (cli->address.port == 0)
-        cli->address.port = TORC_PORT_DEFAULT;
+    return torc_address_read(value, &cli->address, why, sizeof why) != 0 ? why : NULL;
+}
+
+static const char *take_rack(struct cli *cli, const char *value)
+{
+    uint16_t rack;
+    if (!ring_rack_read(value, &rack))
+        return "must be a whole number from 0 to 65535, or a name such as zone-a";
+    cli->rack = rack;
     return NULL;
 }
 
@@ -272,8 +275,8 @@ const struct cli_row cli_rows[] = {
     {"--name", "TEXT", "the node's name (n and its number, such as n4)", CLI_MEMBER, take_name},
     {"--workers", "N", "number of its worker threads, as in its configuration (1)", CLI_MEMBER,
         take_workers},
-    {"--rack", "N",
-        "number of its rack; replicas of a partition go to different racks; 0: unknown (0)",
+    {"--rack", "RACK",
+        "name or number of its rack; replicas of a partition go to different racks; 0: unknown (0)",
         CLI_MEMBER, take_rack},
     {"--capacity", "N", "maximum number of replicas on the node (all partitions)", CLI_MEMBER,
         take_capacity},

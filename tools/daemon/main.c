@@ -201,7 +201,7 @@ static struct http *start_http(struct torc_node *node)
 {
     const struct http_options options = http_options(node);
     char why[STATE_BYTES], text[2 * STATE_BYTES];
-    if (options.address.ip == 0)
+    if (options.address.ip == 0 && !node->config.http.is_any)
         return NULL;
     struct http *http = http_start(&options, why, sizeof why);
     if (http != NULL)
@@ -287,6 +287,17 @@ static int run(struct torc_node *node)
     return EXIT_SUCCESS;
 }
 
+static void tell_unresolved(const struct host_config *config)
+{
+    char text[2 * ENDPOINT_NAME_BYTES];
+    for (uint32_t i = 0; i < config->members; i++) {
+        snprintf(text, sizeof text, "the name %s does not resolve now; the node will wait for it",
+            config->host_name[i]);
+        if (config->member[i].address.ip == 0)
+            complain(text);
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct arguments arguments = {0};
@@ -309,6 +320,7 @@ int main(int argc, char **argv)
         complain(error);
         result = EXIT_FAILURE;
     } else {
+        tell_unresolved(&node->config);
         printf(
             "%s: good: node %u (%s)\n", arguments.config, torc_node_id(node), torc_node_name(node));
         result = EXIT_SUCCESS;

@@ -31,12 +31,13 @@ enum door_order {
 
 struct door_settings {
     enum door_order order;
-    bool exec_splits;      /* a MULTI with several keys runs command by command */
-    bool may_flush;        /* FLUSHDB and FLUSHALL work */
-    bool needs_login;      /* also without a password */
-    const char *password;  /* of the user "default"; "": none */
-    const char *seeds;     /* for the clients of accounts: addresses, since a name would block */
-    struct torc_port *net; /* for the same, as long as it has room; NULL: sockets */
+    bool exec_splits;       /* a MULTI with several keys runs command by command */
+    bool may_flush;         /* FLUSHDB and FLUSHALL work */
+    bool needs_login;       /* also without a password */
+    const char *password;   /* of the user "default"; "": none */
+    const char *seeds;      /* for the clients of accounts: addresses, since a name would block */
+    const char *seed_names; /* as configured: those clients look them up if no address answers */
+    struct torc_port *net;  /* for the same, as long as it has room; NULL: sockets */
     uint32_t clients_max;
     struct cluster cluster;
     uint64_t memory_max;     /* bytes of requests and answers under way */

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/os.h"
+#include "drivers/config/seeds.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "tools/redis/door.h"
@@ -19,8 +19,8 @@
 #define UNUSED_NS    UINT64_C(60000000000)
 #define CALLS_MAX    4096u /* of one account at a time; more wait in the door */
 #define LARGE_VALUES 8u    /* of them with values that need several packets */
-#define SEEDS_MAX    16u
-#define SEED_BYTES   sizeof ",255.255.255.255:65535"
+#define SEEDS_KNOWN  8u    /* addresses among the seeds of a new client */
+#define SEEDS_BYTES  (SEEDS_MAX * (ENDPOINT_NAME_BYTES + 1) + 1)
 
 struct login *login_hold(struct login *login)
 {
@@ -65,20 +65,38 @@ static bool copy_word(struct word word, char *text, size_t bytes)
 }
 
 /*
- * Returns the seeds for a new client. These are the members that another client knows, since the
- * configured seed may be down by now. Without such a client they are the configured ones.
+ * Adds seeds of a list, each behind a comma, until there are `max`. Returns the end of the text.
  */
-static const char *find_seeds(const struct door *door, char text[SEEDS_MAX * SEED_BYTES])
+static char *add_seeds(char *end, const char *list, uint32_t *count, uint32_t max)
 {
-    struct torc_member_info member;
-    for (const struct login *i = door->logins; i != NULL; i = i->next) {
-        char *end = text;
-        for (uint32_t j = 0; j < SEEDS_MAX && torc_client_member(i->client, j, &member) == 0; j++)
-            end += snprintf(end, SEED_BYTES, "," ADDRESS_FORMAT, ADDRESS_PARTS(member.address));
-        if (end != text && i->state == LOGIN_VALID)
-            return text + 1;
+    for (; list != NULL && *count < max; ++*count) {
+        const int length = (int)strcspn(list += strspn(list, " "), ",");
+        end += snprintf(end, ENDPOINT_NAME_BYTES + 1, ",%.*s", length, list);
+        list = list[length] != 0 ? list + length + 1 : NULL;
     }
-    return door->settings->seeds;
+    return end;
+}
+
+/*
+ * Returns the seeds for a new client. It begins with the members that another client knows, since
+ * the configured seed may be down by now. Without such a client, it begins with the addresses that
+ * the configured seeds had. Those seeds follow, in case all members get other addresses.
+ */
+static const char *find_seeds(const struct door *door, char text[SEEDS_BYTES])
+{
+    const struct login *valid = door->logins;
+    struct torc_member_info member;
+    uint32_t count = 0;
+    char *end = text;
+    while (valid != NULL && valid->state != LOGIN_VALID)
+        valid = valid->next;
+    for (uint32_t i = 0; valid != NULL && torc_client_member(valid->client, i, &member) == 0; i++)
+        if (!ip_is_none(member.address.ip))
+            end = add_seeds(end, address_text(member.address).text, &count, SEEDS_KNOWN);
+    if (count == 0)
+        end = add_seeds(end, door->settings->seeds, &count, SEEDS_KNOWN);
+    (void)add_seeds(end, door->settings->seed_names, &count, SEEDS_MAX);
+    return count > 0 ? text + 1 : "";
 }
 
 static bool is_within_limits(const struct door *door, uint64_t origin)
@@ -94,7 +112,7 @@ static bool is_within_limits(const struct door *door, uint64_t origin)
 
 static struct login *create(struct door *door, const struct login *wanted, int *error)
 {
-    char seeds[SEEDS_MAX * SEED_BYTES];
+    char seeds[SEEDS_BYTES];
     struct torc_client_options options = {.requests = CALLS_MAX,
         .large_values = LARGE_VALUES,
         .port = door->settings->net,

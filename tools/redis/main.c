@@ -13,7 +13,7 @@
 
 #include <torc/version.h>
 
-#include "drivers/config/endpoint.h"
+#include "drivers/config/seeds.h"
 #include "tools/common/notify.h"
 #include "tools/redis/say.h"
 #include "tools/redis/server.h"
@@ -103,26 +103,20 @@ static const char *find_keys(const struct redis_settings *settings)
     return has_file ? REDIS_KEYS_DEFAULT : NULL;
 }
 
-/* Writes the seeds as addresses, so that no login waits for the resolver. False, with `error`. */
-static bool resolve_seeds(const char *seeds, char *out, size_t bytes, char *error)
+/* Writes the seeds' addresses as a list, so that no login waits for the resolver. False, with
+ * `error`. */
+static bool resolve_seeds(
+    const char *text, char out[SEEDS_MAX * TORC_ADDRESS_TEXT_BYTES], char *error)
 {
-    for (size_t used = 0;; seeds++) {
-        char seed[REDIS_TEXT_BYTES], why[ENDPOINT_ERROR_BYTES] = "there are too many";
-        struct endpoint endpoint;
-        seeds += strspn(seeds, " ");
-        snprintf(seed, sizeof seed, "%.*s", (int)strcspn(seeds, ","), seeds);
-        if (used >= bytes || !endpoint_read(seed, ENDPOINT_OF_SEED, &endpoint, why)) {
-            snprintf(error, ERROR_BYTES, "seed \"%s\": %s", seed, why);
-            return false;
-        }
-        const struct torc_addr at = endpoint.address;
-        used += (size_t)snprintf(out + used, bytes - used, "%s%u.%u.%u.%u:%u", used != 0 ? "," : "",
-            at.ip >> 24, at.ip >> 16 & 255, at.ip >> 8 & 255, at.ip & 255,
-            at.port != 0 ? at.port : TORC_PORT_DEFAULT);
-        seeds += strlen(seed);
-        if (*seeds == 0)
-            return true;
+    static struct seeds seeds;
+    struct torc_addr address[SEEDS_MAX];
+    if (seeds_read(text, &seeds, error, ERROR_BYTES) != 0)
+        return false;
+    for (uint32_t i = 0, count = seeds_list(&seeds, address); i < count; i++) {
+        out += strlen(torc_address_text(address[i], out));
+        *out++ = i + 1 < count ? ',' : 0;
     }
+    return true;
 }
 
 /* ---- serving ---- */
@@ -162,8 +156,8 @@ static void tell_ready(const struct redis_settings *settings)
         snprintf(plain, sizeof plain, " port %u", (uint16_t)settings->port);
     if (settings->tls_port != 0)
         snprintf(tls, sizeof tls, " TLS port %u", (uint16_t)settings->tls_port);
-    snprintf(line, sizeof line, "listens on %s%s%s; torc is at %s", settings->listen, plain, tls,
-        settings->seed);
+    snprintf(line, sizeof line, "listens on %s%s%s; torc is at %.500s", settings->listen, plain,
+        tls, settings->seed);
     redis_say("%s", line);
     notify_open(&notify);
     notify_status(&notify, line);
@@ -173,7 +167,7 @@ static void tell_ready(const struct redis_settings *settings)
 static int run(const struct redis_settings *settings, struct tls *tls, struct sandbox *sandbox,
     struct torc_port *net)
 {
-    char seeds[REDIS_TEXT_BYTES], error[ERROR_BYTES];
+    char seeds[SEEDS_MAX * TORC_ADDRESS_TEXT_BYTES], error[ERROR_BYTES];
     struct door_settings door = {.order = (enum door_order)settings->order,
         .exec_splits = settings->exec != 0,
         .may_flush = settings->flush != 0,
@@ -181,6 +175,7 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
         .password = settings->password,
         .seeds = seeds,
         .net = net,
+        .seed_names = settings->seed,
         .clients_max = (uint32_t)settings->clients,
         .memory_max = settings->memory,
         .port = (uint16_t)settings->port,
@@ -195,11 +190,10 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
     struct torc_client *client = NULL;
     (void)cluster_read(settings->cluster, &door.cluster);
     limit_clients(&door);
-    if (!resolve_seeds(settings->seed, seeds, sizeof seeds, error) ||
-        !open_ports(settings, &listeners, error))
+    if (!resolve_seeds(settings->seed, seeds, error) || !open_ports(settings, &listeners, error))
         return complain(error);
     if (has_default_user &&
-        torc_client_create(seeds, &options, &client, error, sizeof error) != 0) {
+        torc_client_create(settings->seed, &options, &client, error, sizeof error) != 0) {
         listen_close(&listeners);
         return complain(error);
     }

@@ -14,9 +14,9 @@
 #define REDIS_TEXT_BYTES     512u
 
 struct redis_settings {
-    const char *config; /* the file; NULL: none */
-    uint64_t is_check;  /* only look whether the settings are valid */
-    char seed[REDIS_TEXT_BYTES];
+    const char *config;              /* the file; NULL: none */
+    uint64_t is_check;               /* only look whether the settings are valid */
+    char seed[2 * REDIS_TEXT_BYTES]; /* HOST_SEEDS_BYTES fit */
     char listen[REDIS_TEXT_BYTES];
     char password[REDIS_TEXT_BYTES];
     char cluster[REDIS_TEXT_BYTES];

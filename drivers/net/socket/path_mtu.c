@@ -6,19 +6,24 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "drivers/net/socket/socket_address.h"
+
 /* ip(7): IP_MTU is known of connected sockets only. */
 uint32_t torc_path_mtu(struct torc_addr to)
 {
-    const struct sockaddr_in in = {
-        .sin_family = AF_INET, .sin_addr.s_addr = htonl(to.ip), .sin_port = htons(to.port)};
+    const sa_family_t family = socket_family(to.ip);
+    const int longer = (int)(socket_header_bytes(to.ip) - socket_header_bytes(0));
+    union socket_address address;
     int mtu = 0;
     socklen_t mtu_bytes = sizeof mtu;
-    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    const int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return 0;
-    if (connect(fd, (const struct sockaddr *)&in, sizeof in) != 0 ||
-        getsockopt(fd, IPPROTO_IP, IP_MTU, &mtu, &mtu_bytes) != 0)
+    if (!socket_address_of(family, to, &address) ||
+        connect(fd, &address.any, socket_address_bytes(family)) != 0 ||
+        getsockopt(fd, family == AF_INET6 ? IPPROTO_IPV6 : IPPROTO_IP,
+            family == AF_INET6 ? IPV6_MTU : IP_MTU, &mtu, &mtu_bytes) != 0)
         mtu = 0;
     close(fd);
-    return mtu > 0 ? (uint32_t)mtu : 0;
+    return mtu > longer ? (uint32_t)(mtu - longer) : 0;
 }

@@ -18,6 +18,7 @@
 #include <torc/error.h>
 
 #include "drivers/net/refusals.h"
+#include "drivers/net/socket/socket_address.h"
 #include "drivers/net/socket/socket_train.h"
 #include "drivers/os.h"
 #include "engine/base/counters.h"
@@ -26,7 +27,6 @@
 #define SOCKET_RX_BYTES       2048u /* longer datagrams are cut by the kernel, and dropped here */
 #define SOCKET_PACKET_BYTES   1472u
 #define SOCKET_GATHERED_BYTES 65600u /* above the longest message of UDP_GRO; no power of 2 */
-#define SOCKET_IP_UDP_BYTES   28u
 
 /* A control message with the length of each packet in a train. */
 union socket_cut {
@@ -48,17 +48,19 @@ struct socket_queue {
     uint8_t *tx_data;            /* [TORC_TX_BURST][tx_stride] */
     struct mmsghdr rx_message[SOCKET_BATCH];
     struct iovec rx_iov[SOCKET_BATCH];
-    struct sockaddr_in rx_from[SOCKET_BATCH];
+    union socket_address rx_from[SOCKET_BATCH];
     union socket_facts rx_facts[SOCKET_BATCH];
     uint32_t rx_count, rx_next; /* messages that were read; the one to hand out next, */
     uint32_t rx_offset;         /* from this byte on */
     struct mmsghdr tx_message[SOCKET_BATCH];
     struct iovec tx_iov[TORC_TX_BURST];
-    struct sockaddr_in tx_to[SOCKET_BATCH];
+    union socket_address tx_name[SOCKET_BATCH];
+    struct torc_addr tx_to[SOCKET_BATCH]; /* the same */
     union socket_cut tx_cut[SOCKET_BATCH];
-    uint64_t now_ns;                /* of this call of send */
-    struct refusals refusals;       /* peers that take no trains */
-    struct sockaddr_in too_long_to; /* of the last packet above its path's MTU; port 0: none */
+    uint64_t now_ns;              /* of this call of send or receive */
+    struct refusals refusals;     /* peers that take no trains */
+    sa_family_t family;           /* of the sockets */
+    struct torc_addr too_long_to; /* of the last packet above its path's MTU; port 0: none */
 } __attribute__((aligned(64)));
 
 struct socket_net {
@@ -90,7 +92,8 @@ static uint32_t message_facts(struct mmsghdr *message, uint8_t *ecn)
     for (struct cmsghdr *at = CMSG_FIRSTHDR(header); at != NULL; at = CMSG_NXTHDR(header, at)) {
         if (at->cmsg_level == SOL_UDP && at->cmsg_type == UDP_GRO)
             memcpy(&each, CMSG_DATA(at), sizeof each);
-        else if (at->cmsg_level == IPPROTO_IP && at->cmsg_type == IP_TOS)
+        else if ((at->cmsg_level == IPPROTO_IP && at->cmsg_type == IP_TOS) ||
+                 (at->cmsg_level == IPPROTO_IPV6 && at->cmsg_type == IPV6_TCLASS))
             *ecn = *CMSG_DATA(at) & TORC_ECN_MASK;
     }
     return each > 0 ? (uint32_t)each : message->msg_len;
@@ -100,7 +103,7 @@ static uint32_t message_facts(struct mmsghdr *message, uint8_t *ecn)
 static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uint32_t max)
 {
     struct mmsghdr *message = &queue->rx_message[queue->rx_next];
-    const struct sockaddr_in *from = &queue->rx_from[queue->rx_next];
+    const struct torc_addr from = socket_sender(&queue->rx_from[queue->rx_next], queue->now_ns);
     const uint8_t *data = queue->rx_iov[queue->rx_next].iov_base;
     uint8_t ecn;
     const uint32_t each = message_facts(message, &ecn);
@@ -113,7 +116,7 @@ static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uin
         const uint32_t rest = message->msg_len - queue->rx_offset;
         rx[taken] = (struct torc_rx){.data = data + queue->rx_offset,
             .bytes = rest < each ? rest : each,
-            .from = {.ip = ntohl(from->sin_addr.s_addr), .port = ntohs(from->sin_port)},
+            .from = from,
             .ecn = ecn};
         queue->rx_offset += rx[taken].bytes;
     }
@@ -145,9 +148,9 @@ static void read_messages(struct socket_net *net, struct socket_queue *queue, ui
 static uint32_t socket_receive(
     struct torc_net *base, unsigned number, struct torc_rx *rx, uint32_t max, uint64_t now_ns)
 {
-    (void)now_ns;
     struct socket_net *net = socket_of(base);
     struct socket_queue *queue = &net->queue[number];
+    queue->now_ns = now_ns;
     if (queue->rx_next == queue->rx_count)
         read_messages(net, queue, max < SOCKET_BATCH ? max : SOCKET_BATCH);
     /* Hands out what was received and not handed out yet. */
@@ -214,8 +217,7 @@ static uint32_t fill_message(struct socket_queue *queue, uint32_t number, uint32
     message->msg_iov = &queue->tx_iov[iov];
     for (uint32_t i = 0; i < length; i++)
         message->msg_iov[i] = (struct iovec){.iov_base = tx[i].data, .iov_len = tx[i].bytes};
-    queue->tx_to[number].sin_addr.s_addr = htonl(tx[0].to.ip);
-    queue->tx_to[number].sin_port = htons(tx[0].to.port);
+    queue->tx_to[number] = tx[0].to;
     cut_message(message, length, tx[0].bytes);
     return length;
 }
@@ -261,8 +263,11 @@ static uint32_t send_some(
     struct socket_queue *queue, int fd, const struct torc_tx *tx, uint32_t packets)
 {
     uint32_t used = 0, messages = 0, done = 0;
-    while (used < packets && messages < SOCKET_BATCH)
+    while (used < packets && messages < SOCKET_BATCH && !ip_is_none(tx[used].to.ip) &&
+           socket_address_of(queue->family, tx[used].to, &queue->tx_name[messages]))
         used += fill_message(queue, messages++, used, tx + used, packets - used);
+    if (messages == 0) /* these go nowhere: a tail may not know a client's IPv6 address */
+        return train_length(tx, packets);
     if (send_messages(queue, fd, messages, &done))
         return used;
     const uint32_t sent = packets_of(queue, 0, done);
@@ -313,7 +318,7 @@ static enum torc_link_state interface_state(
     if (!(interface->ifa_flags & IFF_RUNNING))
         return TORC_LINK_DOWN;
     if (ioctl(net->fd[0], SIOCGIFMTU, &request) == 0 && request.ifr_mtu > 0 &&
-        (uint32_t)request.ifr_mtu < net->net.packet_bytes + SOCKET_IP_UDP_BYTES)
+        (uint32_t)request.ifr_mtu < net->net.packet_bytes + socket_header_bytes(net->address.ip))
         return TORC_LINK_MTU_SMALL;
     return TORC_LINK_UP;
 }
@@ -325,13 +330,9 @@ static enum torc_link_state socket_link(struct torc_net *base)
     enum torc_link_state state = TORC_LINK_UP;
     if (getifaddrs(&list) != 0)
         return state;
-    for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
-        if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET)
-            continue;
-        const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)i->ifa_addr;
-        if (ntohl(in->sin_addr.s_addr) == net->address.ip)
+    for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next)
+        if (net->address.ip != 0 && socket_ip_of(i->ifa_addr) == net->address.ip)
             state = interface_state(net, i);
-    }
     freeifaddrs(list);
     return state;
 }
@@ -394,6 +395,7 @@ static void queue_init(struct socket_net *net, unsigned number)
 {
     struct socket_queue *queue = &net->queue[number];
     queue->first = queue->turn = number;
+    queue->family = socket_family(net->address.ip);
     for (unsigned i = 0; i < SOCKET_BATCH; i++) {
         struct msghdr *rx = &queue->rx_message[i].msg_hdr;
         struct msghdr *tx = &queue->tx_message[i].msg_hdr;
@@ -401,10 +403,9 @@ static void queue_init(struct socket_net *net, unsigned number)
         queue->rx_iov[i].iov_len = net->rx_stride;
         rx->msg_control = &queue->rx_facts[i];
         rx->msg_controllen = sizeof queue->rx_facts[i];
-        queue->tx_to[i].sin_family = AF_INET;
         rx->msg_name = &queue->rx_from[i];
-        tx->msg_name = &queue->tx_to[i];
-        rx->msg_namelen = tx->msg_namelen = sizeof(struct sockaddr_in);
+        tx->msg_name = &queue->tx_name[i];
+        rx->msg_namelen = tx->msg_namelen = socket_address_bytes(queue->family);
         rx->msg_iov = &queue->rx_iov[i];
         tx->msg_control = &queue->tx_cut[i];
         rx->msg_iovlen = 1;
@@ -464,7 +465,9 @@ static int open_failed(
         {EADDRINUSE, -TORC_EINUSE,
             "already in use; stop what holds it (ss -ulpn shows it) or choose another port"},
         {EADDRNOTAVAIL, -TORC_ENODEV,
-            "not an address of this machine; add it to an interface or correct the configuration"},
+            "not an address of this machine; add it to an interface or correct the configuration; "
+            "if it is forwarded to this machine, set net.bind"},
+        {EAFNOSUPPORT, -TORC_ENODEV, "this kernel has no IPv6; enable it, or use IPv4 addresses"},
         {EACCES, -TORC_EPERM, "not permitted; choose a port from 1024 on"},
         {EMFILE, -TORC_ENOMEM, "too many open files; raise the limit (ulimit -n)"},
         {ENFILE, -TORC_ENOMEM, "too many open files on this machine"},
@@ -489,32 +492,45 @@ static void set_buffers(int fd, uint32_t bytes)
         setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &wanted, sizeof wanted);
 }
 
-/* Returns 0 or the errno. */
-static int open_port(struct socket_net *net, unsigned number, uint32_t receive_bytes)
+static void set_options(const struct socket_net *net, int fd)
 {
-    struct sockaddr_in in = {.sin_family = AF_INET,
-        .sin_addr.s_addr = htonl(net->address.ip),
-        .sin_port = htons((uint16_t)(net->address.port + number))};
-    socklen_t in_bytes = sizeof in;
-    int discover = IP_PMTUDISC_DO; /* never a fragment */
-    int on = 1, capable = TORC_ECN_CAPABLE, actual = 0;
-    socklen_t actual_bytes = sizeof actual;
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    net->fd[number] = fd;
-    if (fd < 0)
-        return errno;
-    set_buffers(fd, receive_bytes);
+    const int discover = IP_PMTUDISC_DO; /* never a fragment */
+    const int on = 1, off = 0, capable = TORC_ECN_CAPABLE;
     setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover, sizeof discover);
     setsockopt(fd, IPPROTO_IP, IP_TOS, &capable, sizeof capable);
     setsockopt(fd, IPPROTO_IP, IP_RECVTOS, &on, sizeof on);
     if (net->gathers) /* a kernel without UDP_GRO delivers single packets */
         setsockopt(fd, SOL_UDP, UDP_GRO, &on, sizeof on);
-    if (bind(fd, (const struct sockaddr *)&in, sizeof in) != 0 ||
-        getsockname(fd, (struct sockaddr *)&in, &in_bytes) != 0 ||
+    if (!ip_is_handle(net->address.ip))
+        return;
+    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    setsockopt(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &discover, sizeof discover);
+    setsockopt(fd, IPPROTO_IPV6, IPV6_TCLASS, &capable, sizeof capable);
+    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, &on, sizeof on);
+}
+
+/* Returns 0 or the errno. */
+static int open_port(struct socket_net *net, unsigned number, uint32_t receive_bytes)
+{
+    const struct torc_addr at = {net->address.ip, (uint16_t)(net->address.port + number)};
+    const sa_family_t family = socket_family(at.ip);
+    union socket_address name;
+    socklen_t name_bytes = socket_address_bytes(family);
+    int actual = 0;
+    socklen_t actual_bytes = sizeof actual;
+    if (!socket_address_of(family, at, &name))
+        return EADDRNOTAVAIL;
+    int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    net->fd[number] = fd;
+    if (fd < 0)
+        return errno;
+    set_buffers(fd, receive_bytes);
+    set_options(net, fd);
+    if (bind(fd, &name.any, name_bytes) != 0 || getsockname(fd, &name.any, &name_bytes) != 0 ||
         getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &actual, &actual_bytes) != 0)
         return errno;
     if (net->address.port == 0)
-        net->address.port = ntohs(in.sin_port);
+        net->address.port = ntohs(name.v4.sin_port); /* both families have it there */
     net->receive_packets = (uint32_t)actual / SOCKET_TRUESIZE;
     return 0;
 }
@@ -570,8 +586,7 @@ void torc_socket_disown(struct torc_net *net, unsigned number)
 
 bool torc_socket_too_long(struct torc_net *net, struct torc_addr *to)
 {
-    struct sockaddr_in *in = &socket_of(net)->queue[0].too_long_to;
-    *to = (struct torc_addr){.ip = ntohl(in->sin_addr.s_addr), .port = ntohs(in->sin_port)};
-    in->sin_port = 0;
+    *to = socket_of(net)->queue[0].too_long_to;
+    socket_of(net)->queue[0].too_long_to.port = 0;
     return to->port != 0;
 }

@@ -18,7 +18,8 @@
 #define SOCKET_TRUESIZE     2304u      /* what the kernel charges for a full packet in a buffer */
 
 struct torc_socket_config {
-    struct torc_addr address; /* port 0: one that is free (only with one port) */
+    struct torc_addr address; /* IPv4, or a handle that the address book has; port 0: one that is
+                                 free (only with one port) */
     uint32_t ports;           /* UDP ports address.port + 0..ports-1: one a worker */
     uint32_t queues;          /* 1..ports; 0: as many as ports */
     uint32_t packet_bytes;    /* largest UDP payload to send; 0: 1472 */

@@ -53,6 +53,7 @@ static void answer_elsewhere(struct membership *m, const struct operator_request
 union admin_command {
     struct command_head head;
     struct command_add add;
+    struct command_add_ipv6 add_ipv6;
     struct command_member member;
     struct command_reset reset;
     struct command_bucket bucket;
@@ -102,15 +103,17 @@ static union admin_command command_of(
         } else if (is_return(m, admin)) {
             out.member = command_member(COMMAND_PLAN, id, COMMAND_STAGE_RETURN);
         } else {
-            out.add = (struct command_add){.head = command_head(COMMAND_ADD, 0),
-                .id = id,
-                .capacity = admin->capacity != 0 ? admin->capacity : m->config.capacity,
-                .ip = admin->ip,
-                .port = admin->port,
-                .workers = admin->workers,
-                .rack = admin->rack,
-                .staged = admin->verb == WIRE_VERB_PLAN_ADD};
+            out.add =
+                (struct command_add){.head = command_head(COMMAND_ADD, ip_is_handle(admin->ip)),
+                    .id = id,
+                    .capacity = admin->capacity != 0 ? admin->capacity : m->config.capacity,
+                    .ip = admin->ip,
+                    .port = admin->port,
+                    .workers = admin->workers,
+                    .rack = admin->rack,
+                    .staged = admin->verb == WIRE_VERB_PLAN_ADD};
             memcpy(out.add.name, admin->name, sizeof out.add.name);
+            memcpy(&out.add_ipv6.ipv6, admin->bucket, sizeof out.add_ipv6.ipv6);
         }
         break;
     case WIRE_VERB_PLAN_DRAIN:
@@ -262,7 +265,12 @@ static bool add_answered(
         admin->port == 0
             ? "no member has that id; to add one, say where its worker 0 will listen: --address "
               "ADDRESS:PORT"
-            : ring_naming_fault(admin->name, address, admin->workers);
+            : ring_naming_fault(
+                  admin->name, address, (const struct ipv6 *)admin->bucket, admin->workers);
+    if (fault == NULL &&
+        ip_is_handle(address.ip) != ip_is_handle(m->control->member[m->control->self].address.ip))
+        fault = "either all members have IPv4 addresses, or all have IPv6 addresses: give the "
+                "address of the family that torc member list shows";
     if (fault == NULL)
         return added_otherwise(m, to, admin);
     operator_answer(m, to, TORC_STATUS_INVALID, fault);

@@ -158,6 +158,16 @@ static bool lead_tune(struct membership *m)
     return consensus_propose(m, &tune);
 }
 
+/* A member begins without an address if its name has none, or has that of another member. */
+static uint32_t first_ip(const struct state *state, const struct ring_member *member)
+{
+    bool is_usable = !ip_is_none(member->address.ip);
+    for (uint16_t i = 0; member->is_named && i < state->slots; i++)
+        is_usable &= !state_overlaps(
+            &state->member[i], member->address.ip, member->address.port, member->workers);
+    return is_usable ? member->address.ip : address_placeholder(state, 0);
+}
+
 /* Adds the configured members to a new cluster. Operators add later ones. */
 static bool lead_add(struct membership *m)
 {
@@ -166,15 +176,18 @@ static bool lead_add(struct membership *m)
         const struct ring_member *member = &spec->member[i];
         if (state_slot(&m->state, member->id) != STATE_NO_SLOT)
             continue;
-        struct command_add add = {.head = command_head(COMMAND_ADD, 0),
-            .id = member->id,
-            .capacity = m->config.capacity,
-            .ip = member->address.ip,
-            .port = member->address.port,
-            .workers = member->workers,
-            .rack = member->rack};
-        memcpy(add.name, member->name, sizeof add.name);
-        return consensus_propose(m, &add);
+        const uint32_t ip = first_ip(&m->state, member);
+        struct command_add_ipv6 command = {
+            .add = {.head = command_head(COMMAND_ADD, ip_is_handle(ip)),
+                .id = member->id,
+                .capacity = m->config.capacity,
+                .ip = ip,
+                .port = member->address.port,
+                .workers = member->workers,
+                .rack = member->rack},
+            .ipv6 = member->ipv6};
+        memcpy(command.add.name, member->name, sizeof command.add.name);
+        return consensus_propose(m, &command);
     }
     return false;
 }

@@ -112,8 +112,23 @@ void leave_steps(struct steps *steps);
 /* True if a stopping member is still in a chain that it can leave. */
 bool leave_is_under_way(const struct membership *m);
 
+/* ---- racks.c ---- */
+
+struct rack_votes {
+    uint32_t voters;
+    uint16_t rack[RAFT_VOTERS_MAX]; /* of each */
+};
+void racks_count(const struct membership *m, struct rack_votes *votes);
+uint32_t racks_votes_in(const struct rack_votes *votes, uint16_t rack);
+/* The rack whose loss would leave no majority; 0: there is none. */
+uint16_t racks_crowded(const struct rack_votes *votes);
+/* Names that rack in the status, if members are in several racks. */
+void racks_tell(const struct membership *m, struct text *text);
+
 /* ---- voters.c ---- */
 
+/* The slot of the member with this id in Raft, or STATE_NO_SLOT. */
+uint16_t voters_slot_of(const struct membership *m, uint32_t raft_id);
 /* How many of so many members, at least one, vote: 1, 3, 5 or 7. `wanted` is the configuration's
  * number; 0: up to 5. */
 uint16_t voters_among(uint16_t wanted, uint16_t members);

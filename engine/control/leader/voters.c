@@ -10,12 +10,16 @@
  * voters that answer are a majority without it. Its vote is taken first and given away afterwards.
  * The other way round, commits would need a larger majority while the new voter still lacks
  * entries. A voter that returns is a learner.
+ *
+ * A vote goes to the rack that has the fewest. If the loss of one rack would leave no majority, one
+ * of its votes moves in the same way.
  */
 #include <torc/error.h>
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 
 #define VOTERS_BEHIND 64u /* entries that a learner may lack when it gets a vote */
 
@@ -29,8 +33,7 @@ uint16_t voters_among(uint16_t wanted, uint16_t members)
     return (uint16_t)(voters - (voters % 2 == 0));
 }
 
-/* Returns the slot of the member with this id in Raft, or STATE_NO_SLOT. */
-static uint16_t slot_of_raft(const struct membership *m, uint32_t raft_id)
+uint16_t voters_slot_of(const struct membership *m, uint32_t raft_id)
 {
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
@@ -113,7 +116,7 @@ static bool may_go(const struct membership *m, uint32_t raft_id)
  */
 static bool stops_before(const struct membership *m, uint32_t raft_id, uint16_t slot)
 {
-    const uint16_t other = slot_of_raft(m, raft_id);
+    const uint16_t other = voters_slot_of(m, raft_id);
     if (other == STATE_NO_SLOT || other == slot || m->leader.emptied_ns[other] == 0)
         return false;
     return m->leader.emptied_ns[slot] == 0 ||
@@ -146,7 +149,7 @@ uint32_t voters_successor(const struct membership *m)
         if (info.role != RAFT_VOTER || info.id == m->consensus.id || !is_heard(m, &info) ||
             (successor != 0 && info.durable <= durable))
             continue;
-        const uint16_t slot = slot_of_raft(m, info.id);
+        const uint16_t slot = voters_slot_of(m, info.id);
         if (slot == STATE_NO_SLOT || disks_is_slow(m, slot) ||
             ((!is_usable(&m->state.member[slot]) || leave_is_noted(m, slot)) &&
                 !MUTANT(transfer_target_leaves)))
@@ -197,7 +200,7 @@ static bool voters_forget(struct membership *m)
         return false;
     for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
         struct raft_member_info info = raft_member(m->consensus.raft, i);
-        uint16_t slot = slot_of_raft(m, info.id);
+        uint16_t slot = voters_slot_of(m, info.id);
         if (info.id == m->consensus.id || (info.role == RAFT_VOTER && !may_go(m, info.id)))
             continue;
         if (slot == STATE_NO_SLOT && m->state.claimed)
@@ -229,19 +232,24 @@ static void look_who_is_empty(struct membership *m)
     m->leader.emptied_looked = true;
 }
 
-/* Returns how many learners could get a vote at once. */
+/* Returns the slot of Raft's member if it is a learner that could get a vote at once. */
+static uint16_t substitute_slot(const struct membership *m, uint32_t index)
+{
+    const struct raft_member_info info = raft_member(m->consensus.raft, index);
+    const uint16_t slot = voters_slot_of(m, info.id);
+    const bool is_ready = info.role == RAFT_LEARNER && slot != STATE_NO_SLOT &&
+                          is_lasting(&m->state.member[slot]) &&
+                          !is_isolated_for_its_disk(&m->state.member[slot]) &&
+                          info.durable != 0 && /* a short log is no reason to believe in it */
+                          info.durable + VOTERS_BEHIND >= raft_commit(m->consensus.raft);
+    return is_ready ? slot : STATE_NO_SLOT;
+}
+
 static uint32_t substitutes(const struct membership *m)
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
-        struct raft_member_info info = raft_member(m->consensus.raft, i);
-        uint16_t slot = slot_of_raft(m, info.id);
-        count += info.role == RAFT_LEARNER && slot != STATE_NO_SLOT &&
-                 is_lasting(&m->state.member[slot]) &&
-                 !is_isolated_for_its_disk(&m->state.member[slot]) &&
-                 info.durable != 0 && /* a short log is no reason to believe in it */
-                 info.durable + VOTERS_BEHIND >= raft_commit(m->consensus.raft);
-    }
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++)
+        count += substitute_slot(m, i) != STATE_NO_SLOT;
     return count;
 }
 
@@ -264,7 +272,7 @@ static uint32_t voter_away(const struct membership *m)
     return 0;
 }
 
-/* Takes the vote of a voter that is away, if a learner can get it. */
+/* Takes the vote of a voter that is away or in a crowded rack, if a learner can get it. */
 static bool voters_replace(struct membership *m, uint32_t away)
 {
     return away != 0 && (substitutes(m) > 0 || MUTANT(vote_taken_for_nobody)) &&
@@ -297,7 +305,7 @@ static uint32_t count_voters(const struct membership *m)
         const struct raft_member_info info = raft_member(m->consensus.raft, i);
         if (info.role != RAFT_VOTER)
             continue;
-        const uint16_t slot = slot_of_raft(m, info.id);
+        const uint16_t slot = voters_slot_of(m, info.id);
         voters++;
         stay += slot == STATE_NO_SLOT || (m->state.member[slot].flags & STATE_LEAVING) == 0;
     }
@@ -316,14 +324,58 @@ static bool voters_promote(struct membership *m)
         return false;
     if (voters >= m->peers.voters && voters % 2 == 1 && substitutes(m) < 2 && !MUTANT(voters_even))
         return false;
-    for (uint16_t i = 0; i < m->state.slots; i++) {
-        const struct state_member *member = &m->state.member[i];
-        if (is_lasting(member) && !is_isolated_for_its_disk(member) &&
-            role_of(m, member) == RAFT_LEARNER &&
-            change(m, state_raft_id(member->disk), RAFT_VOTER))
+    struct rack_votes votes;
+    racks_count(m, &votes);
+    for (uint32_t in_rack = 0; in_rack <= votes.voters; in_rack++) {
+        for (uint16_t i = 0; i < m->state.slots; i++) {
+            const struct state_member *member = &m->state.member[i];
+            if (is_lasting(member) && !is_isolated_for_its_disk(member) &&
+                (racks_votes_in(&votes, member->rack) == in_rack || MUTANT(votes_ignore_racks)) &&
+                role_of(m, member) == RAFT_LEARNER &&
+                change(m, state_raft_id(member->disk), RAFT_VOTER))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* True if a learner that answers could take a vote of the crowded rack into an emptier one. */
+static bool has_emptier_rack(struct membership *m, const struct rack_votes *votes, uint16_t crowded)
+{
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        const uint16_t slot = substitute_slot(m, i);
+        if (slot == STATE_NO_SLOT || !is_usable(&m->state.member[slot]))
+            continue;
+        const struct peer *peer = peer_of(m, &m->state.member[slot]);
+        const uint16_t rack = m->state.member[slot].rack;
+        if (rack != 0 && racks_votes_in(votes, rack) + 1 < racks_votes_in(votes, crowded) &&
+            peer != NULL && peer_is_heard(m, peer))
             return true;
     }
     return false;
+}
+
+/* Returns the id in Raft of a voter whose vote is to go to another rack, or 0. All must answer. */
+static uint32_t voter_crowded(struct membership *m)
+{
+    struct rack_votes votes;
+    uint32_t chosen = 0;
+    racks_count(m, &votes);
+    const uint16_t rack = racks_crowded(&votes);
+    if (rack == 0 || votes.voters != voters_due(m) || !has_emptier_rack(m, &votes, rack) ||
+        MUTANT(votes_ignore_racks))
+        return 0;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
+        const struct raft_member_info info = raft_member(m->consensus.raft, i);
+        if (info.role != RAFT_VOTER)
+            continue;
+        const uint16_t slot = voters_slot_of(m, info.id);
+        if (slot == STATE_NO_SLOT || !is_heard(m, &info))
+            return 0;
+        if (info.id != m->consensus.id && m->state.member[slot].rack == rack)
+            chosen = info.id;
+    }
+    return chosen;
 }
 
 void voters_propose(struct membership *m)
@@ -336,7 +388,9 @@ void voters_propose(struct membership *m)
         note_since(m, &m->leader.down_since_ns[i], member->state == STATE_DOWN);
     }
     look_who_is_empty(m);
-    const uint32_t away = voter_away(m);
+    uint32_t away = voter_away(m);
+    if (away == 0)
+        away = voter_crowded(m);
     note_since(m, &m->leader.parting_ns, !all_belong(m) || away != 0);
     if (!voters_learn(m) && !voters_forget(m) && !voters_replace(m, away))
         (void)voters_promote(m);

@@ -7,11 +7,6 @@
 
 #include "engine/control/internal.h"
 
-static inline bool address_equals(struct torc_addr one, struct torc_addr other)
-{
-    return one.ip == other.ip && one.port == other.port;
-}
-
 /* ---- presence.c ---- */
 
 /* The peer with that member id; NULL: none. */
@@ -89,17 +84,41 @@ void packet_send_raft(struct membership *m, const struct raft_message *message);
 
 /* ---- address_change.c ---- */
 
-/* The member's address in this node's configuration; `otherwise` if it is not listed. */
-struct torc_addr address_configured(
-    const struct membership *m, uint32_t id, struct torc_addr otherwise);
-/* True if the peer may be at that address. */
-bool address_may_be(const struct peer *peer, struct torc_addr address);
-/* True if the sender's address and disk id fit the member. */
+/* The member as this node's configuration has it; NULL if it is not listed. */
+const struct ring_member *address_configured(const struct membership *m, uint32_t id);
+/* True if the peer has left a request unanswered, and may be elsewhere. */
+bool address_is_sought(const struct membership *m, const struct peer *peer);
+/* True if the peer is configured by a name that has not resolved yet. */
+bool address_is_unresolved(const struct membership *m, const struct peer *peer);
+/* True if the host should look the member's name up again; and what it has found. */
+bool address_needs_lookup(struct membership *m, uint32_t id);
+void address_resolved(struct membership *m, uint32_t id, uint32_t ip, const struct ipv6 *ipv6);
+
+/* The address that a PRESENT names; else its source, `from`. */
+struct torc_addr address_of_sender(const struct wire_present *present, struct torc_addr from);
+/* Fills in this node's address. Returns how many bytes of it a PRESENT to the peer has. */
+uint32_t address_tell(const struct membership *m, const struct peer *peer,
+    const struct wire_present *answered, struct wire_address *out);
+/* Lists the addresses at which the peer is expected. Returns their number. */
+#define ADDRESS_CANDIDATES 3u
+unsigned address_candidates(
+    const struct membership *m, const struct peer *peer, struct torc_addr out[ADDRESS_CANDIDATES]);
+bool address_is_expected(const struct membership *m, const struct peer *peer, struct torc_addr at);
+/* True if a node with that disk at that address may be the member. */
+bool address_fits(const struct membership *m, const struct state_member *member, uint64_t disk,
+    struct torc_addr at);
+/* True if a PRESENT comes from another process and address than the peer, which is still heard. */
+bool address_is_rival(const struct membership *m, const struct peer *peer,
+    const struct wire_view *view, struct torc_addr from);
+/* True if the sender of a PRESENT may be the peer, by its address and disk. */
 bool address_is_proven(const struct membership *m, const struct peer *peer,
-    const struct wire_present *present, struct torc_addr from);
-/* The peer was found at that address: sends packets there from now on. */
-void address_found(struct peer *peer, struct torc_addr from);
-/* Proposes new addresses of members to the cluster state. True if there were any. */
+    const struct wire_view *view, struct torc_addr from);
+/* The peer has answered with this PRESENT: packets go to its sender from now on. */
+void address_found(struct peer *peer, const struct wire_present *present, struct torc_addr from);
+
+/* Returns the lowest ip above `above` that stands for no address, and that no member has. */
+uint32_t address_placeholder(const struct state *state, uint32_t above);
+/* Proposes new addresses and racks of members to the cluster state. True if there were any. */
 bool address_propose(struct membership *m);
 
 /* True if the member is at another address than the cluster state says. */

@@ -17,6 +17,7 @@
  */
 #include <string.h>
 
+#include "engine/base/address_book.h"
 #include "engine/base/mutant.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
@@ -76,14 +77,18 @@ struct peer *peer_add(struct membership *m, uint32_t id, struct torc_addr addres
             peer = &m->peers.list[i];
     if (peer == NULL)
         return NULL;
+    const struct state_member *member = state_member(&m->state, id);
     if (peer->id == 0 || memcmp(peer->name, name, sizeof peer->name) != 0 ||
-        !address_may_be(peer, address)) {
+        (member != NULL && peer->incarnation != 0 &&
+            !address_fits(m, member, peer->disk, peer->address))) {
+        const struct ring_member *configured = address_configured(m, id);
         *peer = (struct peer){.id = id,
-            .address = address_configured(m, id, address),
-            .other = address,
+            .address = configured != NULL ? configured->address : address,
             .nonce = membership_now(m) + 1};
         memcpy(peer->name, name, sizeof peer->name);
     }
+    if (member != NULL)
+        peer->listed = member->address;
     uint16_t index = (uint16_t)(peer - m->peers.list);
     if (index >= m->peers.count)
         m->peers.count = (uint16_t)(index + 1);
@@ -95,6 +100,7 @@ void peers_update(struct membership *m)
     const struct state *state = &m->state;
     for (uint16_t i = 0; i < state->slots; i++) {
         const struct state_member *member = &state->member[i];
+        address_book_add(member->address, &member->ipv6);
         if (member->state != STATE_FREE && member->id != own_id(m))
             (void)peer_add(m, member->id, member->address, member->name);
     }
@@ -108,10 +114,11 @@ void peers_update(struct membership *m)
 
 /* ---- sending ---- */
 
-/* Differs from the nonces of this node's earlier incarnations. */
+/* Differs from the nonces of this node's earlier incarnations, and from those for other peers, one
+ * of which may have the address by now. */
 static uint64_t nonce_of(const struct membership *m, const struct peer *peer)
 {
-    return m->control->config.incarnation * 0x9e3779b97f4a7c15u + peer->nonce;
+    return (m->control->config.incarnation + peer->id) * 0x9e3779b97f4a7c15u + peer->nonce;
 }
 
 /* Tells a node why it is refused. Another cluster or configuration needs no flag. */
@@ -170,6 +177,7 @@ static bool present_send(struct membership *m, const struct peer *peer, struct t
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
                    (m->leader.recovered != NULL ? WIRE_PRESENT_LOGS : 0) |
                    (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
+    present.flags |= peer->lacks_address ? WIRE_PRESENT_NAME_ADDRESS : 0;
     history_tell(m, answered, &present);
     for (uint32_t i = 0; i < WIRE_SERVICES; i++)
         present.service[i] = control->config.service[i].mark;
@@ -177,8 +185,13 @@ static bool present_send(struct membership *m, const struct peer *peer, struct t
     struct wire_packet header = control_header(control, WIRE_PRESENT);
     header.receiver_incarnation = peer->incarnation;
     header.number = present.nonce; /* a REFUSE repeats it */
-    const bool sent =
-        control_send(m->control, &header, WIRE_FRAME_PRESENT, &present, sizeof present, to);
+    struct WIRE_PACKED {
+        struct wire_present present;
+        struct wire_address address;
+    } frame = {.present = present};
+    const uint32_t bytes =
+        (uint32_t)sizeof present + address_tell(m, peer, answered, &frame.address);
+    const bool sent = control_send(m->control, &header, WIRE_FRAME_PRESENT, &frame, bytes, to);
     m->counters.present_sent += sent;
     return sent;
 }
@@ -221,7 +234,8 @@ static bool is_wanted(struct membership *m, const struct peer *peer)
 {
     const struct ring_spec *spec = &m->control->config.spec;
     bool lost = m->consensus.raft == NULL || raft_leader(m->consensus.raft) == 0;
-    if (m->leader.leading || ((lost || m->peers.asks_all) && is_turn(m, peer)))
+    if (m->leader.leading || ((lost || m->peers.asks_all) && is_turn(m, peer)) ||
+        peer->claimed.port != 0)
         return true; /* a leader asks all; a node without a leader searches for one */
     if (m->consensus.raft != NULL && peer->incarnation != 0 &&
         raft_member_role(m->consensus.raft, state_raft_id(peer->disk)) == RAFT_VOTER)
@@ -241,9 +255,17 @@ static uint64_t interval_to(const struct membership *m, const struct peer *peer)
 
 static void ask(struct membership *m, struct peer *peer)
 {
-    if (peer->incarnation == 0 && !address_equals(peer->address, peer->other))
-        (void)present_send(m, peer, peer->other, true, NULL);
-    if (present_send(m, peer, peer->address, true, NULL) && peer->nonce_ns == 0)
+    struct torc_addr to[ADDRESS_CANDIDATES] = {peer->address};
+    const bool seeks =
+        peer->incarnation == 0 || peer->claimed.port != 0 || address_is_sought(m, peer);
+    const unsigned count = seeks ? address_candidates(m, peer, to) : 1;
+    bool sent = count == 0; /* a peer without an address counts as silent */
+    for (unsigned i = 0; i < count; i++)
+        sent |= present_send(m, peer, to[i], true, NULL);
+    if (peer->claimed.port != 0 && !address_is_expected(m, peer, peer->claimed))
+        sent |= present_send(m, peer, peer->claimed, true, NULL);
+    peer->claimed.port = 0;
+    if (sent && peer->nonce_ns == 0)
         peer->nonce_ns = membership_now(m);
 }
 
@@ -295,15 +317,16 @@ uint64_t presence_step(struct membership *m)
 /* ---- receiving ---- */
 
 static enum peer_fault fault_of(const struct membership *m, const struct peer *peer,
-    const struct wire_present *present, struct torc_addr from)
+    const struct wire_view *view, struct torc_addr from)
 {
+    const struct wire_present *present = (const struct wire_present *)view->frames;
     if (present->cluster != m->control->cluster)
         return PEER_OTHER_CLUSTER;
     if (!fixed_config_is_shared(m, present))
         return PEER_OTHER_CONFIG;
     if (memcmp(present->name, peer->name, sizeof present->name) != 0)
         return PEER_OTHER_NAME;
-    if (!address_is_proven(m, peer, present, from))
+    if (!address_is_proven(m, peer, view, from))
         return PEER_OTHER_ADDRESS;
     if (present->packet_bytes < WIRE_PACKET_BYTES)
         return PEER_SMALL_MTU;
@@ -331,9 +354,11 @@ static enum peer_fault refusal_of(const struct wire_present *present, enum peer_
 }
 
 /* Notes an answer, which proves that the sender's incarnation runs. */
-static void prove(struct membership *m, struct peer *peer, const struct wire_view *view)
+static void prove(
+    struct membership *m, struct peer *peer, const struct wire_view *view, struct torc_addr from)
 {
     const struct wire_present *present = (const struct wire_present *)view->frames;
+    address_found(peer, present, from);
     peer->nonce++;
     peer->proven_ns = peer->nonce_ns;
     peer->nonce_ns = 0;
@@ -366,8 +391,9 @@ static void present_fine(
     const struct wire_present *present = (const struct wire_present *)view->frames;
     bool same = peer->incarnation == view->header.sender_incarnation;
     bool answer = answers(m, peer, present);
+    const struct torc_addr at = address_of_sender(present, from);
     if (answer)
-        prove(m, peer, view);
+        prove(m, peer, view, from);
     else if (!same && m->consensus.raft == NULL)
         peer->incarnation = 0; /* before a cluster begins, a later process needs a new proof */
     if (answer && history_refuse(m, peer)) {
@@ -379,11 +405,19 @@ static void present_fine(
     if ((present->flags & WIRE_PRESENT_ASKS) != 0) {
         if (present->epoch > m->outside.removed_epoch && !history_was_refused(m, peer))
             m->outside.removed_epoch = 0; /* only members are asked: this node was added again */
-        bool unknown = peer->incarnation != view->header.sender_incarnation;
-        unknown |= history_is_superseded(m, present); /* only an answer proves that */
-        (void)present_send(m, peer, from, unknown, present);
-        if (unknown && peer->nonce_ns == 0)
+        const bool unknown = peer->incarnation != view->header.sender_incarnation ||
+                             !address_equals(at, peer->address) ||
+                             history_is_superseded(m, present); /* only an answer proves that */
+        /* A node that others cannot reach at the address that it names must not be proven. */
+        const bool asks = unknown && address_equals(at, from);
+        (void)present_send(m, peer, from, asks, present);
+        if (asks && peer->nonce_ns == 0)
             peer->nonce_ns = membership_now(m);
+        if (unknown && !asks) {
+            peer->claimed = at;
+            peer->ask_at_ns = earlier(
+                peer->ask_at_ns, membership_now(m) + m->control->config.present_interval_ns);
+        }
     }
 }
 
@@ -403,7 +437,40 @@ static struct peer *newcomer(
     if (!away || present->cluster != m->control->cluster || view->header.sender == 0 ||
         view->header.sender == own_id(m) || !fixed_config_is_shared(m, present))
         return NULL;
-    return peer_add(m, view->header.sender, from, present->name);
+    return peer_add(m, view->header.sender, address_of_sender(present, from), present->name);
+}
+
+/*
+ * True if it is too early to refuse a sender at an unexpected address: this node cannot resolve the
+ * member's name yet, or the PRESENT names no address although its sender could. The sender is then
+ * asked to name it.
+ */
+static bool awaits_address(
+    struct membership *m, struct peer *peer, const struct wire_view *view, struct torc_addr from)
+{
+    const struct wire_present *present = (const struct wire_present *)view->frames;
+    if (address_is_rival(m, peer, view, from))
+        return false;
+    if (wire_present_address(present) != NULL || present->level < LEVEL_ADDRESSES ||
+        level_own(m) < LEVEL_ADDRESSES)
+        return address_is_unresolved(m, peer);
+    const struct peer sender = {
+        .incarnation = view->header.sender_incarnation, .lacks_address = true};
+    if ((present->flags & WIRE_PRESENT_ASKS) != 0)
+        (void)present_send(m, &sender, from, false, present);
+    peer->reads_address |= answers(m, peer, present);
+    return true;
+}
+
+/* Call for a PRESENT that is not refused. */
+static void note_address(
+    struct peer *peer, const struct wire_present *present, struct torc_addr from)
+{
+    const struct wire_address *named = wire_present_address(present);
+    if (named != NULL)
+        address_book_add(address_of_sender(present, from), &named->ipv6);
+    peer->reads_address =
+        named != NULL || (peer->reads_address && present->level >= LEVEL_ADDRESSES);
 }
 
 void presence_receive(struct membership *m, const struct wire_view *view, struct torc_addr from)
@@ -423,7 +490,13 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
         non_member_receive(m, view, from);
         return;
     }
-    enum peer_fault fault = fault_of(m, peer, present, from);
+    if ((present->flags & WIRE_PRESENT_NAME_ADDRESS) != 0) { /* it proves nothing */
+        peer->reads_address |= answers(m, peer, present);
+        return;
+    }
+    enum peer_fault fault = fault_of(m, peer, view, from);
+    if (fault == PEER_OTHER_ADDRESS && awaits_address(m, peer, view, from))
+        return;
     enum peer_fault refusal = refusal_of(present, fault);
     if (answers(m, peer, present))
         refusal_note(m, peer, refusal);
@@ -438,7 +511,7 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
         return;
     }
     peer->fault = PEER_FINE;
-    address_found(peer, from);
+    note_address(peer, present, from);
     if ((present->flags & WIRE_PRESENT_FAILED) != 0 && !MUTANT(failed_disk_heard)) {
         const struct peer_history history = history_of(present, peer->id);
         /* It counts as silent, so it goes down. */

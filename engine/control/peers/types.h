@@ -89,15 +89,19 @@ struct peer {
     uint8_t fault;   /* enum peer_fault */
     bool is_suspect; /* peer_answered_since waits for an answer */
     char name[COMMAND_NAME];
-    struct torc_addr address;
-    struct torc_addr other; /* a second address at which it may be (address_change.c) */
-    uint64_t nonce;         /* of the open request; grows with each answer */
-    uint64_t nonce_ns;      /* when that request was first sent; 0: not yet */
-    uint64_t proven_ns;     /* when the last request that it answered was sent */
-    uint64_t ask_at_ns;     /* when the next request is due */
-    uint64_t heard_ns;      /* the last packet of its incarnation */
-    uint64_t epoch;         /* of the ring that it has adopted, by its heartbeats */
-    uint64_t foreign_ns;    /* when it was last found to have another history; 0: it has none */
+    bool lacks_address;       /* only to answer it: its request has to name an address */
+    bool reads_address;       /* its PRESENT may end with a struct wire_address */
+    struct torc_addr address; /* where packets go: where it answered last (address_change.c) */
+    struct ipv6 ipv6;         /* of that address, once it has answered */
+    struct torc_addr claimed; /* named in its request, and to be asked; port 0: none */
+    struct torc_addr listed;  /* in the cluster state; port 0: none */
+    uint64_t nonce;           /* of the open request; grows with each answer */
+    uint64_t nonce_ns;        /* when that request was first sent; 0: not yet */
+    uint64_t proven_ns;       /* when the last request that it answered was sent */
+    uint64_t ask_at_ns;       /* when the next request is due */
+    uint64_t heard_ns;        /* the last packet of its incarnation */
+    uint64_t epoch;           /* of the ring that it has adopted, by its heartbeats */
+    uint64_t foreign_ns;      /* when it was last found to have another history; 0: it has none */
     struct peer_kept kept;
     struct peer_survey survey;
     /* From its last answer. */

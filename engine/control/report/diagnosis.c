@@ -27,9 +27,9 @@ static const char *fault_text(enum peer_fault fault)
         return " runs under another name than the cluster knows: compare cluster.members of its "
                "configuration with torc member list";
     case PEER_OTHER_ADDRESS:
-        return " sends from another address than the cluster knows: put that address into "
-               "cluster.members of every node, or restart them if it is a host name; with an empty "
-               "data_dir, remove and add it";
+        return " sends from another address than the cluster knows, without the member's data_dir "
+               "or beside the running member: check its id, and DNS if it has a host name; with an "
+               "empty data_dir, remove and add it";
     case PEER_SMALL_MTU:
         return " has a network interface with an MTU below 1500: raise the MTU";
     case PEER_NO_MEMBER:
@@ -127,6 +127,10 @@ static const char *own_fault(struct membership *m)
         return "this node's storage failed, or its data_dir does not fit, so it has stopped "
                "serving: the lines above name the cause; if it is the disk, replace it and start "
                "the node with an empty data_dir";
+    if (ip_is_handle(m->control->member[m->control->self].address.ip) && m->state.claimed &&
+        m->state.level < LEVEL_ADDRESSES)
+        return "this node has an IPv6 address, which the cluster's level does not allow: start it "
+               "at its IPv4 address, and run torc upgrade finish first";
     if (diagnosis_disk(m) == DISK_FULL)
         return "this node's disk is full: writes to its partitions are refused until there is free "
                "space";

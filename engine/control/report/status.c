@@ -408,6 +408,7 @@ static void status_lines(struct membership *m, struct text *text)
     status_counters(m, text);
     if (!state->formed || m->consensus.raft == NULL)
         return;
+    racks_tell(m, text);
     status_memory(m, text);
     status_chains(m, text);
     digests_tell(m, text);

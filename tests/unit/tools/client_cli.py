@@ -125,8 +125,8 @@ def wrong_usage():
     fails(2, "--address ADDRESS[:PORT] says where", "member", "add", "4")
     for address in ["10.0.0.4:0", "10.0.0.4:70000", "1.2.3.4:5x"]:
         fails(2, f"--address {address}: the port must be a number", "member", "add", "4", "--address", address)
-    fails(2, "--address 10.0.0.256:7400: neither an IPv4 address", "member", "add", "4", "--address", "10.0.0.256:7400")
-    fails(2, "torc supports only IPv4", "member", "add", "4", "--address", "[fd00::4]:7400")
+    fails(2, "--address 10.0.0.256:7400: neither an IP address", "member", "add", "4", "--address", "10.0.0.256:7400")
+    fails(2, "link-local", "member", "add", "4", "--address", "[fe80::4]:7400")
     fails(2, "must have 1 to 31 characters", "member", "add", "4", "--name", "n" * 32)
     for name in ["a b", "n4\nmember.9 name=n9", "n=4", "\u00e4"]:
         fails(2, "letters, digits, dots", "member", "add", "4", "--address", "10.0.0.4:7400", "--name", name)
@@ -150,7 +150,7 @@ def wrong_usage():
     fails(2, "a key has 1 to 1024 bytes", "get", "")
     fails(2, "a key has 1 to 1024 bytes", "get", "k" * 1025)
     fails(2, "the version must be a number", "cas", "k", "x", "v")
-    fails(2, "seed \"no such host\": neither an IPv4 address", "get", "k", "--seed", "no such host")
+    fails(2, "seed \"no such host\": neither an IP address", "get", "k", "--seed", "no such host")
     fails(2, "the port must be a number", "get", "k", "--seed", "127.0.0.1:x")
     fails(1, "there is no node 4", "peer", "4", *REFERENCE)
     fails(2, "--raw and --json cannot be combined", "get", "k", "--raw", "--json")

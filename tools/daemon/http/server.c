@@ -12,6 +12,7 @@
 #include <torc/account.h>
 #include <torc/error.h>
 
+#include "drivers/net/socket/socket_address.h"
 #include "drivers/os.h"
 #include "engine/base/mutant.h"
 #include "tools/common/status_json.h"
@@ -312,18 +313,21 @@ bool http_check(const struct http_options *options, char *error, size_t error_by
 static struct MHD_Daemon *start_daemon(struct http *http)
 {
     const struct torc_addr address = http->options.address;
-    const struct sockaddr_in at = {.sin_family = AF_INET,
-        .sin_port = htons(address.port),
-        .sin_addr.s_addr = htonl(address.ip)};
+    const sa_family_t family = socket_family(address.ip);
+    union socket_address at;
+    if (!socket_address_of(family, address, &at))
+        return NULL;
     const bool has_tls = http->options.certificate != NULL && !MUTANT(page_without_tls);
     const char *versions = MUTANT(page_takes_old_tls) ? "NORMAL:+VERS-TLS1.1" : TLS_VERSIONS;
     /* Without TLS, the list of options ends before those of TLS. */
-    return MHD_start_daemon(
-        MHD_USE_POLL | MHD_USE_INTERNAL_POLLING_THREAD | (has_tls ? MHD_USE_TLS : 0), address.port,
-        NULL, NULL, request, http, MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_CONNECTION_LIMIT,
-        2 * CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, MHD_OPTION_NOTIFY_CONNECTION,
-        count_connection, http, has_tls ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END,
-        http_tls_retrieve, MHD_OPTION_HTTPS_PRIORITIES, versions, MHD_OPTION_END);
+    return MHD_start_daemon(MHD_USE_POLL | MHD_USE_INTERNAL_POLLING_THREAD |
+                                (has_tls ? MHD_USE_TLS : 0) |
+                                (family == AF_INET6 ? MHD_USE_DUAL_STACK : 0),
+        address.port, NULL, NULL, request, http, MHD_OPTION_SOCK_ADDR, &at,
+        MHD_OPTION_CONNECTION_LIMIT, 2 * CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S,
+        MHD_OPTION_NOTIFY_CONNECTION, count_connection, http,
+        has_tls ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END, http_tls_retrieve,
+        MHD_OPTION_HTTPS_PRIORITIES, versions, MHD_OPTION_END);
 }
 
 struct http *http_start(const struct http_options *options, char *error, size_t error_bytes)

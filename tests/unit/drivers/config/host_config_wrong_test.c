@@ -61,8 +61,8 @@ static const struct {
         "t.yaml:2:1: cluster.name: missing; expected 1 to 63 letters, digits, dots, hyphens or "
         "underscores"},
     {12, "    - {id: 3, name: n3, port: 7400}",
-        "t.yaml:12:7: cluster.members[2].address: missing; expected the IPv4 address or the name "
-        "of a host, such as 10.77.0.1"},
+        "t.yaml:12:7: cluster.members[2].address: missing; expected the address or the name "
+        "of a host, such as 10.77.0.1 or \"[2001:db8::1]\""},
     {5, "  replicas: 3\n  replicas: 2",
         "t.yaml:6:3: cluster.replicas: given twice, first on line 5; leave one"},
     {13, "cluster: {}\nmemory:", "t.yaml:13:1: cluster: given twice, first on line 2; leave one"},
@@ -114,7 +114,8 @@ static const struct {
     {4, "  partitions: [64]",
         "t.yaml:4:15: cluster.partitions: found a list; expected a whole number from 1 to 65536"},
     {16, "net: 3\nx:",
-        "t.yaml:16:6: net: found a single value; expected the keys driver, queues, join_percent, "
+        "t.yaml:16:6: net: found a single value; expected the keys driver, bind, queues, "
+        "join_percent, "
         "xdp, dpdk"},
     {17, "  driver: {socket: 1}",
         "t.yaml:17:11: net.driver: found a group of keys; expected 1 to 31 letters, digits, dots, "
@@ -165,18 +166,22 @@ static const struct {
     {14, "  kv: 64M",
         "t.yaml:14:7: memory.kv: \"64M\" is not valid; expected a size from 1MiB to 16TiB, in KiB, "
         "MiB, GiB or TiB"},
-    {12, "    - {id: 3, name: n3, address: db9}",
-        "t.yaml:12:34: cluster.members[2].address: \"db9\": this machine cannot resolve the name "
-        "to an IPv4 address (Name or service not known); write the address, or correct DNS or "
-        "/etc/hosts"},
-    {12, "    - {id: 3, name: n3, address: many}",
-        "t.yaml:12:34: cluster.members[2].address: \"many\": the name resolves to several "
-        "addresses, such as 10.0.0.1 and 10.0.0.2; write the address that the node listens on"},
     {12, "    - {id: 3, name: n3, address: \"::1\"}",
-        "t.yaml:12:34: cluster.members[2].address: \"::1\": an IPv6 address; torc supports only "
-        "IPv4: write the IPv4 address"},
+        "t.yaml:12:34: cluster.members[2].address: some members have IPv4 addresses, and some "
+        "IPv6; write one family for all"},
     {12, "    - {id: 3, name: n3, address: [::1]:7400}",
-        "t.yaml:12:34: an IPv6 address; torc supports only IPv4: write the IPv4 address"},
+        "t.yaml:12:34: an IPv6 address needs quotes here, as in \"[2001:db8::1]:7400\""},
+    {12, "    - {id: 3, name: n3, address: localhost}",
+        "t.yaml:12:7: cluster.members[2].port: ports 7400 to 7400 overlap with those of n1 on line "
+        "10, 7400 to 7401; each worker needs its own port"},
+    {12, "    - {id: 3, name: n3, address: 127.0.0.2, rack: 65536}",
+        "t.yaml:12:51: cluster.members[2].rack: \"65536\" is not valid; expected a whole number "
+        "from 0 to 65535, or a name such as zone-a"},
+    {18, "  bind: \"::\"",
+        "t.yaml:18:9: net.bind: the members have IPv4 addresses; write one, or 0.0.0.0"},
+    {18, "  bind: 0.0.0.0:65535",
+        "t.yaml:18:9: net.bind: 2 workers from port 65535 on need ports past 65535; choose a port "
+        "up to 65534"},
     {12, "    - {id: 3, name: n3, address: 127.0.0.2:7400, port: 7401}",
         "t.yaml:12:56: cluster.members[2].port: the port is 7401 here, but 7400 in the address; "
         "leave one of them out"},

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/net/socket/socket_address.h"
+
 static const struct {
     const char *name, *address;
 } host_names[] = {
@@ -16,6 +18,8 @@ static const struct {
     {"many", "10.0.0.2"},
     {"myself", "127.0.1.1"}, /* as Debian writes a host's own name to /etc/hosts */
     {"localhost", "127.0.0.1"},
+    {"localhost", "::1"},
+    {"six", "2001:db8::6"},
 };
 
 int getaddrinfo(
@@ -24,16 +28,18 @@ int getaddrinfo(
     struct addrinfo **next = found;
     *found = NULL;
     for (size_t i = 0; i < sizeof host_names / sizeof host_names[0]; i++) {
-        if (strcmp(host_names[i].name, name) != 0)
+        const int family = strchr(host_names[i].address, ':') != NULL ? AF_INET6 : AF_INET;
+        if (strcmp(host_names[i].name, name) != 0 || family != hints->ai_family)
             continue;
         struct addrinfo *one = calloc(1, sizeof *one);
-        struct sockaddr_in *address = calloc(1, sizeof *address);
+        union socket_address *address = calloc(1, sizeof *address);
         if (one == NULL || address == NULL)
             abort();
-        address->sin_family = AF_INET;
-        inet_pton(AF_INET, host_names[i].address, &address->sin_addr);
-        one->ai_family = hints->ai_family;
-        one->ai_addr = (struct sockaddr *)address;
+        address->any.sa_family = (sa_family_t)family;
+        inet_pton(family, host_names[i].address,
+            family == AF_INET6 ? (void *)&address->v6.sin6_addr : (void *)&address->v4.sin_addr);
+        one->ai_family = family;
+        one->ai_addr = &address->any;
         one->ai_addrlen = sizeof *address;
         *next = one;
         next = &one->ai_next;

@@ -6,7 +6,9 @@
 #include "drivers/config/endpoint.h"
 #include "drivers/config/nearest.h"
 #include "drivers/config/printable.h"
+#include "drivers/config/seeds.h"
 #include "drivers/config/units.h"
+#include "drivers/os.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,6 +16,8 @@
 #include <string.h>
 
 #include <cmocka.h>
+
+#include <torc/error.h>
 
 #include "tests/harness/group.h"
 
@@ -161,9 +165,9 @@ static void test_endpoints(void **state)
         {"db1.example:7401", 0x0a000001, 7401, NULL},
         {"db9", 0, 0, "cannot resolve the name"},
         {"many", 0, 0, "several addresses, such as 10.0.0.1 and 10.0.0.2"},
-        {"10.0.0.256", 0, 0, "neither an IPv4 address"},
-        {"10.0.1", 0, 0, "neither an IPv4 address"}, /* inet_aton takes it for 10.0.0.1 */
-        {"no such host", 0, 0, "neither an IPv4 address"},
+        {"10.0.0.256", 0, 0, "neither an IP address"},
+        {"10.0.1", 0, 0, "neither an IP address"}, /* inet_aton takes it for 10.0.0.1 */
+        {"no such host", 0, 0, "neither an IP address"},
         {"http://db1:7400", 0, 0, "a URL"},
         {"db1:http", 0, 0, "port must be a number"},
         {"db1:", 0, 0, "port must be a number"},
@@ -172,9 +176,16 @@ static void test_endpoints(void **state)
         {"db1:7400x", 0, 0, "port must be a number"},
         {":7400", 0, 0, "address is missing"},
         {"", 0, 0, "address is missing"},
-        {"::1", 0, 0, "IPv6"},
-        {"[::1]:7400", 0, 0, "IPv6"},
-        {"fe80::1%eth0", 0, 0, "IPv6"},
+        {"localhost", 0x7f000001, 0, NULL}, /* it has an IPv6 address, too */
+        {"fe80::1%eth0", 0, 0, "link-local"},
+        {"fe80::1", 0, 0, "link-local"},
+        {"::", 0, 0, "not the address of a host"},
+        {"ff02::1", 0, 0, "not the address of a host"},
+        {"::ffff:10.0.0.1", 0, 0, "not the address of a host"},
+        {"[::1", 0, 0, "the ] is missing"},
+        {"[::1]7400", 0, 0, "port must be a number"},
+        {"[db1]:7400", 0, 0, "not an IPv6 address"},
+        {"2001:db8:::1", 0, 0, "not an IPv6 address"},
         {"224.0.0.1", 0, 0, "not the address of a host"},
         {"0.0.0.0", 0, 0, "not the address of a host"},
     };
@@ -193,11 +204,26 @@ static void test_endpoints(void **state)
 static void test_any_address_of_a_name_leads_to_a_cluster(void **state)
 {
     (void)state;
-    struct endpoint endpoint;
-    char why[ENDPOINT_ERROR_BYTES];
-    assert_true(endpoint_read("many:7400", ENDPOINT_OF_SEED, &endpoint, why));
-    assert_int_equal(endpoint.address.ip, 0x0a000001);
-    assert_true(endpoint.is_named);
+    static struct seeds seeds;
+    struct torc_addr all[SEEDS_MAX];
+    char error[512];
+    assert_int_equal(seeds_read("db9, many:7401,six,db1:7401", &seeds, error, sizeof error), 0);
+    assert_int_equal(seeds_list(&seeds, all), 3);
+    assert_string_equal(address_text(all[0]).text, "10.0.0.1:7401");
+    assert_string_equal(address_text(all[1]).text, "[2001:db8::6]:7400");
+    assert_string_equal(address_text(all[2]).text, "10.0.0.2:7401");
+    assert_int_equal(seeds_read("db9,db8", &seeds, error, sizeof error), -TORC_EINVAL);
+    assert_non_null(strstr(error, "seed \"db9\": this machine cannot resolve"));
+
+    /* Beside an address, names are looked up later, by a thread. */
+    assert_int_equal(seeds_read("[::1]:7500,many", &seeds, error, sizeof error), 0);
+    assert_int_equal(seeds_list(&seeds, all), 1);
+    assert_string_equal(address_text(all[0]).text, "[::1]:7500");
+    seeds_renew(&seeds);
+    while (!seeds_collect(&seeds))
+        os_sleep(1000000);
+    assert_int_equal(seeds_list(&seeds, all), 3);
+    seeds_end(&seeds);
 }
 
 static void test_what_could_steer_a_terminal_gets_escapes(void **state)

@@ -58,11 +58,31 @@ static void who_lost_its_disk_is_not_believed_elsewhere(void **unused)
     sim_end(sim);
 }
 
+/* As when a virtual machine is cloned. */
+static void a_copy_of_a_running_member_is_refused(void **unused)
+{
+    (void)unused;
+    struct sim *sim = story_served(3, 4, 3);
+    const uint32_t original = (sim_leader(sim) + 1) % 3;
+    const uint64_t epoch = sim_newest(sim)->epoch;
+    struct sim_node *copy = &sim->node[3];
+    copy->id = sim->node[original].id;
+    copy->disk.id = sim->node[original].disk.id;
+    sim_start(sim, 3);
+    copy->control->member[original].address = sim_address(3);
+    sim_run(sim, 200 * MS);
+    assert_int_equal(sim_newest(sim)->epoch, epoch);
+    assert_true(sim_leased(sim, original));
+    assert_true(sim->node[sim_leader(sim)].control->counters.refused[PEER_OTHER_ADDRESS] > 0);
+    sim_end(sim);
+}
+
 TEST_GROUP(membership_address_change)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_members_may_move_at_once),
         cmocka_unit_test(who_lost_its_disk_is_not_believed_elsewhere),
+        cmocka_unit_test(a_copy_of_a_running_member_is_refused),
     };
     return GROUP_RUN(tests);
 }

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# Three members of torc as a StatefulSet: docs/operating/addresses.md, "Kubernetes".
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: torc
+data:
+  # Each pod adds its own line "node: N". Once the cluster exists, add "form: never" to the section cluster.
+  torc.yaml: |
+    data_dir: /var/lib/torc/data
+    http: 0.0.0.0:7400 # "[::]:7400" if pods have IPv6 addresses
+    cluster:
+      name: torc
+      partitions: 64
+      replicas: 3
+      durability: disk
+      lease: 1s
+      members:
+        - {id: 1, name: torc-0, address: torc-0.torc}
+        - {id: 2, name: torc-1, address: torc-1.torc}
+        - {id: 3, name: torc-2, address: torc-2.torc}
+    memory: {kv: 256MiB}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: torc
+spec:
+  clusterIP: None # clients must reach each pod
+  publishNotReadyAddresses: true # no pod is ready before it has found the others
+  selector: {app: torc}
+  ports:
+    - {name: torc, port: 7400, protocol: UDP}
+    - {name: http, port: 7400, protocol: TCP}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: torc
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: torc}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: torc
+spec:
+  serviceName: torc
+  replicas: 3
+  podManagementPolicy: Parallel # one pod alone has no majority
+  minReadySeconds: 30 # an update lets a member catch up before the next one stops; more for much data
+  selector:
+    matchLabels: {app: torc}
+  template:
+    metadata:
+      labels: {app: torc}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7400
+        runAsGroup: 7400
+        fsGroup: 7400
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: torc}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: torc}
+      containers:
+        - name: torc
+          image: torc # from contrib/container/Containerfile, in your registry
+          command:
+            - sh
+            - -ec
+            - |
+              { echo "node: `expr "${POD##*-}" + 1`"; cat /config/torc.yaml; } >/etc/torc/torc.yaml
+              ln -sf /secret/keys /etc/torc/keys
+              exec torcd
+          env:
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+          ports:
+            - {name: torc, containerPort: 7400, protocol: UDP}
+            - {name: http, containerPort: 7400, protocol: TCP}
+          # HTTP begins once the pod's name resolves and its logs are read.
+          startupProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 2
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: {path: /healthz, port: http}
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+          resources:
+            requests: {cpu: "1", memory: 1Gi} # torc check shows how much memory a node needs
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - {name: config, mountPath: /config, readOnly: true}
+            - {name: keys, mountPath: /secret, readOnly: true}
+            - {name: etc, mountPath: /etc/torc}
+            - {name: data, mountPath: /var/lib/torc}
+      volumes:
+        - name: config
+          configMap: {name: torc}
+        - name: keys
+          secret: {secretName: torc-keys, defaultMode: 0440}
+        - name: etc
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 8Gi}

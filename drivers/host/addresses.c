@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/host/addresses.h"
+
+#include <string.h>
+
+#include <torc/error.h>
+
+#include "drivers/host/host.h"
+#include "drivers/net/socket/socket_address.h"
+#include "drivers/os.h"
+
+#define ASK_NS      1000000000u
+#define OWN_ASK_NS  UINT64_C(5000000000)
+#define OWN_WAIT_S  60u /* twice as long as the DNS of Kubernetes keeps an answer */
+#define OWN_POLL_NS 250000000u
+
+static bool is_local(uint32_t ip)
+{
+    return socket_try_route(ip, (struct torc_addr){0}) == 0;
+}
+
+static struct address_text ip_text(uint32_t ip)
+{
+    return address_text((struct torc_addr){.ip = ip});
+}
+
+/* ---- at the start ---- */
+
+/* True if this node cannot start with what its name resolves to. Then `why` has the reason. */
+static bool own_name_fails(struct host_config *config, char why[ENDPOINT_ERROR_BYTES])
+{
+    const struct ring_member *self = &config->member[config->self];
+    struct endpoint_found found;
+    host_config_resolve_self(config, &found);
+    if (found.count == 0) {
+        endpoint_not_found(&found, why);
+        return true;
+    }
+    if (host_binds(config) || config->driver->socket_bytes == 0 || is_local(self->address.ip))
+        return false;
+    snprintf(why, ENDPOINT_ERROR_BYTES,
+        "it resolves to %s, which is not an address of this machine; correct DNS or /etc/hosts, or "
+        "set net.bind if that address is forwarded to this machine",
+        ip_text(self->address.ip).text);
+    return true;
+}
+
+/* A container's name may resolve only after its start, and to its former address until then. */
+static int await_own_name(struct torc_node *node, char *error, size_t error_bytes)
+{
+    struct host_config *config = &node->config;
+    const char *name = config->host_name[config->self];
+    const uint64_t until_ns = host_now_ns() + OWN_WAIT_S * UINT64_C(1000000000);
+    char why[ENDPOINT_ERROR_BYTES], line[HOST_TRACE_LINE];
+    if (!own_name_fails(config, why))
+        return 0;
+    snprintf(line, sizeof line, "waiting up to %u s for this node's name %.100s: %s", OWN_WAIT_S,
+        name, why);
+    host_trace(&node->trace, "%s", line);
+    if (node->progress != NULL)
+        node->progress(node->progress_context, line);
+    do {
+        if (host_now_ns() >= until_ns)
+            return FAIL_WITH(
+                -TORC_ENODEV, error, error_bytes, "this node's name %.100s: %s", name, why);
+        os_sleep(OWN_POLL_NS);
+    } while (own_name_fails(config, why));
+    host_config_resolve_others(config);
+    if (config->family == ENDPOINT_IPV6 && config->driver->id != NET_DRIVER_SOCKET)
+        return FAIL_WITH(-TORC_ECONFIG, error, error_bytes,
+            "this node's name %.100s has only an IPv6 address, which needs net.driver: socket",
+            name);
+    return 0;
+}
+
+/* Packets for an address of this machine arrive only at a socket with that address and port. */
+static int check_bind(struct torc_node *node, char *error, size_t error_bytes)
+{
+    const struct torc_addr own = node->config.member[node->config.self].address;
+    const struct torc_addr bound = host_bound_address(&node->config);
+    if (bound.port == own.port &&
+        (bound.ip == own.ip || (node->config.bind.is_any && is_local(own.ip))))
+        return 0;
+    if (is_local(own.ip))
+        return FAIL_WITH(-TORC_ECONFIG, error, error_bytes,
+            "net.bind: the node would listen on %s, but others send to %s, which is on this "
+            "machine, too; leave net.bind out, or correct the member's address",
+            address_text(bound).text, address_text(own).text);
+    host_trace(&node->trace,
+        "net.bind: %s is not on this machine, so it must be forwarded to %s, with one UDP port for "
+        "each worker",
+        address_text(own).text, address_text(bound).text);
+    return 0;
+}
+
+/* Refuses to start if the kernel has no route to any other member. */
+static int check_routes(const struct host_config *config, char *error, size_t error_bytes)
+{
+    const uint32_t from = host_bound_address(config).ip;
+    const struct ring_member *first = NULL;
+    int cause = 0;
+    if (config->driver->socket_bytes == 0 || !is_local(from))
+        return 0; /* the driver says what is wrong */
+    for (uint32_t i = config->members; i-- > 0;) {
+        if (i == config->self || config->member[i].address.ip == 0)
+            continue;
+        first = &config->member[i];
+        cause = socket_try_route(from, first->address);
+        if (cause == 0)
+            return 0;
+    }
+    if (first == NULL)
+        return 0;
+    return FAIL_WITH(-TORC_ENODEV, error, error_bytes,
+        "no other member can be reached from %s, such as %s at %s (%s); add a route (ip route get "
+        "%s shows it), or correct the addresses",
+        ip_text(from).text, first->name, address_text(first->address).text, strerror(cause),
+        ip_text(first->address.ip).text);
+}
+
+int host_addresses_open(struct torc_node *node, char *error, size_t error_bytes)
+{
+    const struct host_config *config = &node->config;
+    bool has_names = false;
+    int result =
+        config->member[config->self].is_named ? await_own_name(node, error, error_bytes) : 0;
+    if (result == 0)
+        result = check_bind(node, error, error_bytes);
+    if (result == 0)
+        result = check_routes(config, error, error_bytes);
+    for (uint32_t i = 0; i < config->members; i++)
+        has_names |= config->member[i].is_named;
+    if (result != 0 || !has_names)
+        return result;
+    node->addresses =
+        (struct host_addresses){.resolver = resolver_start(config->members, config->family)};
+    if (node->addresses.resolver == NULL)
+        return FAIL_WITH(
+            -TORC_ENOMEM, error, error_bytes, "the thread that looks names up cannot be started");
+    return 0;
+}
+
+void host_addresses_close(struct torc_node *node)
+{
+    resolver_end(node->addresses.resolver);
+    node->addresses.resolver = NULL;
+}
+
+/* ---- while the node runs ---- */
+
+/*
+ * Returns the index of the address to use, or `count` if there is none. The addresses of a silent
+ * member take turns. This node keeps its own for as long as its name has it.
+ */
+static uint32_t choose(
+    const struct torc_node *node, uint32_t index, const struct endpoint_found *found)
+{
+    const struct host_config *config = &node->config;
+    const uint32_t ip = node_member_ip(node->engine, config->member[index].id);
+    uint32_t count = found->count;
+    while (count > 0 && endpoint_is_loopback(found->at[count - 1].ip) &&
+           !endpoint_is_loopback(config->member[config->self].address.ip))
+        count--;
+    for (uint32_t i = 0; i < count; i++)
+        if (found->at[i].ip == ip)
+            return index == config->self ? i : (i + 1) % count;
+    return count > 0 ? 0 : found->count;
+}
+
+static void take_answer(struct torc_node *node, uint32_t index, const struct endpoint_found *found)
+{
+    const struct ring_member *member = &node->config.member[index];
+    const char *name = node->config.host_name[index];
+    const uint32_t before = node_member_ip(node->engine, member->id);
+    const uint32_t chosen = choose(node, index, found);
+    bool *is_missed = &node->addresses.is_missed[index];
+    if (chosen == found->count) { /* the last address stays */
+        if (!*is_missed)
+            host_trace(&node->trace, "member %u (%s): waiting for the name %s to resolve",
+                member->id, member->name, name);
+        *is_missed = true;
+        return;
+    }
+    bool is_known = false;
+    for (uint32_t i = 0; i < found->count; i++)
+        is_known |= found->at[i].ip == before;
+    node_member_resolved(node->engine, member->id, found->at[chosen].ip, &found->at[chosen].ipv6);
+    if (*is_missed || !is_known)
+        host_trace(&node->trace, "member %u (%s): the name %s resolves to %s", member->id,
+            member->name, name, ip_text(found->at[chosen].ip).text);
+    *is_missed = false;
+}
+
+void host_addresses_tick(struct torc_node *node, uint64_t now_ns)
+{
+    const struct host_config *config = &node->config;
+    struct host_addresses *addresses = &node->addresses;
+    struct endpoint_found found;
+    if (addresses->resolver == NULL)
+        return;
+    for (uint32_t i = 0; i < config->members; i++)
+        if (resolver_answer(addresses->resolver, i, &found))
+            take_answer(node, i, &found);
+    /* Only with net.bind can this node's address change while it runs. */
+    if (now_ns >= addresses->own_ns && host_binds(config) &&
+        config->member[config->self].is_named) {
+        addresses->own_ns = now_ns + OWN_ASK_NS;
+        resolver_ask(addresses->resolver, config->self, config->host_name[config->self]);
+    }
+    if (now_ns < addresses->ask_ns)
+        return;
+    for (uint32_t i = 0; i < config->members; i++) {
+        if (!config->member[i].is_named ||
+            !node_member_is_sought(node->engine, config->member[i].id))
+            continue;
+        resolver_ask(addresses->resolver, i, config->host_name[i]);
+        addresses->ask_ns = now_ns + ASK_NS;
+    }
+}

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Notices that the answers of tails do not arrive, as behind a NAT, and then asks heads to answer,
+ * too (engine/replication/head_answers.h).
+ *
+ * A tail answers before the head learns of the commit. So if the head's answer ends a write, the
+ * tail's was lost. Tails keep answering while heads do. So the client also sees when it no longer
+ * needs the heads, and a wrong guess costs only packets.
+ *
+ * Answers are watched only after a write timed out, until WATCHED packets in a row came from tails.
+ */
+#include "engine/base/address.h"
+#include "engine/base/mutant.h"
+#include "engine/client/core.h"
+#include "engine/wire/level.h"
+
+#define WATCHED 64u
+#define MISSED  3u /* answers of one tail in a row, which a lossy network seldom loses */
+
+static const char not_upgraded[] =
+    "answers of tails do not reach this client, as behind a NAT, so each write waits for a retry: "
+    "torc upgrade finish lets heads answer";
+
+static void set_flags(struct client_core *core)
+{
+    const bool is_on = core->answers.needs_heads && core->ring->level >= LEVEL_ADDRESSES;
+    for (uint32_t i = 0; i < core->destinations_used; i++)
+        core->destinations[i].header.flags = is_on ? WIRE_HEAD_ANSWERS : 0;
+}
+
+void client_answers_watch(struct client_core *core)
+{
+    core->answers.watched = WATCHED;
+}
+
+void client_answers_follow(struct client_core *core)
+{
+    /* A tail knows the IPv6 address of a client only once the client has sent it a packet. */
+    for (uint16_t i = 0; core->counters.rings == 0 && i < core->ring->members; i++)
+        core->answers.needs_heads |= ip_is_handle(core->ring->member[i].address.ip);
+    if (!core->answers.needs_heads)
+        return;
+    client_answers_watch(core);
+    set_flags(core);
+}
+
+/* True if only a member that has applied the write's entry gives this answer. */
+static bool is_result(const struct wire_reply *reply)
+{
+    return reply->session.number != 0 &&
+           (reply->status == TORC_STATUS_OK || reply->status == TORC_STATUS_NOT_FOUND ||
+               reply->status == TORC_STATUS_MISMATCH || reply->status == TORC_STATUS_FULL);
+}
+
+static bool is_awaited(
+    const struct client_core *core, uint32_t partition, const struct wire_reply *reply)
+{
+    const struct client_session *session = &core->sessions[partition];
+    if (reply->number == 0)
+        return session->state == CLIENT_SESSION_OPENING && session->nonce == reply->version;
+    if (session->state != CLIENT_SESSION_OPEN)
+        return false;
+    const struct client_request *request = client_numbered(core, session, reply->number);
+    return request != NULL && request->number == reply->number;
+}
+
+static void tail_heard(struct client_core *core, uint8_t *missed)
+{
+    *missed = 0;
+    if (--core->answers.watched != 0 || MUTANT(head_answers_for_ever))
+        return;
+    core->answers.needs_heads = false;
+    set_flags(core);
+    if (core->trouble == not_upgraded)
+        core->trouble = "";
+}
+
+static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *missed)
+{
+    const struct client_path *path = &core->destinations[core->sessions[partition].head].path[0];
+    client_answers_watch(core);
+    *missed += *missed < MISSED;
+    if (*missed == MISSED && core->ring->level < LEVEL_ADDRESSES)
+        core->trouble = not_upgraded;
+    /* If no write to this head was ever answered in time, one is enough. */
+    if (core->answers.needs_heads || (*missed < MISSED && path->srtt_ns != 0))
+        return;
+    core->answers.needs_heads = true;
+    core->counters.heads_asked++;
+    set_flags(core);
+}
+
+void client_answers_note(struct client_core *core, const struct wire_view *view)
+{
+    const uint8_t *cursor = view->frames;
+    uint8_t *heard = NULL;
+    for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
+        const uint32_t partition = ring_place(core->ring, frame->class, frame->partition);
+        const struct wire_reply *reply = (const struct wire_reply *)frame;
+        if (partition == RING_NO_PLACE || frame->type != WIRE_FRAME_REPLY || !is_result(reply) ||
+            core->ring->chain_length[partition] < 2)
+            continue;
+        const struct ring_replica *chain = ring_chain(core->ring, partition);
+        const uint16_t tail = chain[core->ring->chain_length[partition] - 1].member;
+        uint8_t *missed = &core->answers.missed[tail % CLIENT_SENDERS];
+        if (core->answering == tail) {
+            heard = missed;
+        } else if (core->answering == chain[0].member && is_awaited(core, partition, reply)) {
+            tail_missed(core, partition, missed);
+            return;
+        }
+    }
+    if (heard != NULL)
+        tail_heard(core, heard);
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/replication/head_answers.h"
+
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/replication/chain_internal.h"
+#include "engine/replication/vnode_internal.h"
+#include "engine/wire/level.h"
+
+#define AWAITED_NS 100000000u       /* between two AWAITED frames of a chain */
+#define PROMPT_NS  (4 * AWAITED_NS) /* after one; so some may be lost */
+
+/* The vnode's bits, one for each entry of its window. They count only with CHAIN_AWAITED. */
+static uint64_t *bits_of(const struct vnode_set *set, uint32_t vnode)
+{
+    return &set->awaited[(size_t)vnode * set->awaited_words];
+}
+
+static uint64_t *word_of(const struct vnode_set *set, uint32_t vnode, uint64_t sequence)
+{
+    return &bits_of(set, vnode)[sequence / 64 % set->awaited_words];
+}
+
+/* Returns the unapplied entry of a WRITE or WRITE_FRAGMENT, or 0. A new one is among the last. */
+static uint64_t sequence_of(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct wire_write_fragment *fragment = (const struct wire_write_fragment *)frame;
+    const struct wire_request *write = (const struct wire_request *)(frame + 1);
+    const bool is_whole = frame->type == WIRE_FRAME_WRITE;
+    const struct wire_session session = is_whole ? write->session : fragment->session;
+    const uint64_t number = is_whole ? write->number : fragment->number;
+    for (uint64_t i = chain->log.last; i > chain->applied; i--) {
+        const struct wire_request *request = &log_entry(set->chains.log, vnode, i)->request;
+        if (request->number == number && memcmp(&request->session, &session, sizeof session) == 0 &&
+            (!is_whole ||
+                (request->operation == write->operation && request->argument == write->argument)))
+            return i;
+    }
+    return 0;
+}
+
+static void awaited_send(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_datagram datagram;
+    const uint32_t down = set->chains.chain[vnode].link[CHAIN_DOWN];
+    if (set->ring->level >= LEVEL_ADDRESSES &&
+        vnode_datagram_start(
+            set, vnode, down, WIRE_FRAME_AWAITED, sizeof(struct wire_frame), &datagram) != NULL)
+        vnode_datagram_send(set, &datagram);
+}
+
+void head_answers_ask(struct vnode_set *set, const struct wire_view *view)
+{
+    const uint8_t *cursor = view->frames;
+    for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
+        const uint32_t vnode = vnode_of_frame(set, frame);
+        if (frame->type == WIRE_FRAME_READ || vnode == VNODE_NONE)
+            continue;
+        struct chain *chain = &set->chains.chain[vnode];
+        struct chain_cold *cold = &set->chains.cold[vnode];
+        if (frame->epoch != chain->epoch || !chain_is_head(chain) || chain_is_tail(chain) ||
+            (chain->special & CHAIN_CLOSED) != 0)
+            continue;
+        const uint64_t sequence = sequence_of(set, vnode, frame);
+        if (sequence == 0)
+            continue;
+        if ((chain->special & CHAIN_AWAITED) == 0)
+            memset(bits_of(set, vnode), 0, sizeof *set->awaited * set->awaited_words);
+        *word_of(set, vnode, sequence) |= UINT64_C(1) << sequence % 64;
+        chain->special |= CHAIN_AWAITED;
+        cold->awaited = chain->log.last;
+        if (set->chains.now_ns >= cold->awaited_ns) {
+            cold->awaited_ns = set->chains.now_ns + AWAITED_NS;
+            awaited_send(set, vnode);
+        }
+    }
+}
+
+/* Sends the answer that the entry's session has kept. Without one, the client asks again. */
+static void answer_entry(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+{
+    const struct wire_request *request = &entry->request;
+    struct vnode_caller caller = vnode_caller_of_entry(entry);
+    struct torc_answer answer = {.status = TORC_STATUS_OK, .version = request->argument};
+    struct session *session;
+    const bool is_known =
+        request->operation == WIRE_OP_SESSION_OPEN
+            ? session_by_opener(set->sessions, vnode, session_opener(request), &caller.session)
+            : request->operation >= WIRE_OP_PUT && session_apply(set->sessions, vnode, request,
+                                                       &session, &answer) == SESSION_ANSWERED;
+    if (!is_known)
+        return;
+    COUNT(set->counters->answered_by_head);
+    vnode_reply_answer(set, set->chains.chain[vnode].epoch, &caller, &answer);
+}
+
+void head_answers_send(struct vnode_set *set, uint32_t vnode, uint64_t first)
+{
+    struct chain *chain = &set->chains.chain[vnode];
+    TORC_ASSERT(chain_is_head(chain));
+    for (uint64_t i = first; i <= chain->applied; i++) {
+        const struct wire_entry *entry = log_entry(set->chains.log, vnode, i);
+        uint64_t *word = word_of(set, vnode, i);
+        const uint64_t bit = UINT64_C(1) << i % 64;
+        if (entry->client_port != 0 && ((*word & bit) != 0 || MUTANT(head_answers_all)))
+            answer_entry(set, vnode, entry);
+        *word &= ~bit;
+    }
+    if (chain->applied >= set->chains.cold[vnode].awaited || MUTANT(head_answers_once))
+        chain->special &= (uint8_t)~CHAIN_AWAITED;
+}
+
+enum chain_result head_answers_awaited(struct vnode_set *set, uint32_t vnode, uint32_t from)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (!chain_from(&set->chains, chain, from, CHAIN_UP) ||
+        (chain->special & (CHAIN_JOINER | CHAIN_CLOSED)) != 0)
+        return CHAIN_TAKEN;
+    set->chains.prompt_until_ns = set->chains.now_ns + PROMPT_NS;
+    if (!chain_is_tail(chain))
+        awaited_send(set, vnode);
+    return CHAIN_TAKEN;
+}

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Members that start at other addresses, with names or without, of IPv4 or IPv6; and racks.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine/control/leader/leader.h"
+#include "engine/node/internal.h"
+#include "tests/harness/group.h"
+#include "tests/harness/load.h"
+#include "tests/harness/upgrade.h"
+
+#define MS 1000000ull
+#define S  (1000 * MS)
+
+static const struct load_config work = {.clients = 1,
+    .keys = 20,
+    .operations = 100,
+    .in_flight = 4,
+    .value_bytes = 100,
+    .deadline_ns = 5 * S};
+
+static struct world *served(const struct world_config *config)
+{
+    struct world *world = world_create(config);
+    assert_true(world_serving(world, 5 * S));
+    return world;
+}
+
+static const struct state_member *member_of(const struct world *world, unsigned id)
+{
+    return state_member(world_newest(world), id);
+}
+
+static void all_are_found(struct world *world, unsigned nodes)
+{
+    assert_true(world_serving(world, 5 * S));
+    for (unsigned id = 1; id <= nodes; id++) {
+        assert_int_equal(member_of(world, id)->address.ip, world_member(world, id)->address.ip);
+        assert_memory_equal(
+            &member_of(world, id)->ipv6, &world_member(world, id)->ipv6, sizeof(struct ipv6));
+    }
+}
+
+static void nothing_is_lost(struct load *load)
+{
+    assert_true(load_verify(load, 20 * S));
+    const struct load_counts counts = load_counts(load);
+    assert_int_equal(counts.mismatches + counts.refused + counts.unknown, 0);
+    load_destroy(load);
+}
+
+/* No other node's configuration has the new address, and the client's ring has the old one. */
+static void a_member_is_believed_wherever_it_shows_its_disk(void **state)
+{
+    (void)state;
+    for (unsigned ipv6 = 0; ipv6 < 2; ipv6++) {
+        struct world *world = served(
+            &(struct world_config){.nodes = 3, .moves = 100, .ipv6 = ipv6, .protect = SEAL_SIGN});
+        struct load_config signing = work;
+        signing.is_signed = true;
+        struct load *load = load_create(world, &signing);
+        assert_true(load_run(load, 20 * S));
+        for (unsigned turn = 0; turn < 6; turn++) {
+            world_kill(world, 1 + turn % 3);
+            world_start(world, 1 + turn % 3);
+            all_are_found(world, 3);
+        }
+        nothing_is_lost(load);
+        world_destroy(world);
+    }
+}
+
+static void a_name_stands_for_a_member_without_its_disk(void **state)
+{
+    (void)state;
+    struct world *world = served(&(struct world_config){.nodes = 3, .names = true});
+    world_kill(world, 3);
+    world_wipe(world, 3);
+    world_move(world, 3, 5);
+    world_start(world, 3);
+    all_are_found(world, 3);
+    world_destroy(world);
+}
+
+static bool four_is_up(struct world *world, void *unused)
+{
+    (void)unused;
+    return member_of(world, 4)->incarnation == world_incarnation(world, 4);
+}
+
+static void the_address_of_a_member_that_is_down_may_be_taken(void **state)
+{
+    (void)state;
+    struct world *world = served(&(struct world_config){.nodes = 5, .names = true});
+    const uint32_t ip = member_of(world, 5)->address.ip;
+    world_kill(world, 4);
+    world_kill(world, 5);
+    world_move(world, 4, 5);
+    world_start(world, 4);
+    assert_true(world_run_until(world, four_is_up, NULL, S));
+    assert_int_equal(member_of(world, 4)->address.ip, ip);
+    assert_true(ip_is_none(member_of(world, 5)->address.ip));
+
+    /* Nor does the silent member get it back while both are down. */
+    world_kill(world, 4);
+    world_run(world, 100 * MS);
+    assert_int_equal(member_of(world, 4)->address.ip, ip);
+    world_start(world, 4);
+    world_start(world, 5);
+    all_are_found(world, 5);
+    world_destroy(world);
+}
+
+/* Also at level 0, whose members know only MOVE. */
+static void all_members_may_swap_their_addresses(void **state)
+{
+    (void)state;
+    for (unsigned kind = 0; kind < 3; kind++) {
+        struct world *world = served(&(struct world_config){.nodes = 3,
+            .names = true,
+            .ipv6 = kind == 1,
+            .older = kind == 2,
+            .class.durability = RING_DURABILITY_DISK});
+        struct load *load = load_create(world, &work);
+        assert_true(load_run(load, 20 * S));
+        for (unsigned id = 1; id <= 3; id++)
+            world_kill(world, id);
+        for (unsigned id = 1; id <= 3; id++) { /* the names of later ones resolve late */
+            world_move(world, id, 1 + id % 3);
+            world_start(world, id);
+            world_run(world, 30 * MS);
+        }
+        all_are_found(world, 3);
+        nothing_is_lost(load);
+        world_destroy(world);
+    }
+}
+
+/* ---- racks ---- */
+
+static bool votes_are_spread(struct world *world, void *unused)
+{
+    struct rack_votes votes;
+    const unsigned leader = world_leader(world);
+    (void)unused;
+    if (leader == 0)
+        return false;
+    racks_count(world_node(world, leader)->control->membership, &votes);
+    return votes.voters == 3 && racks_crowded(&votes) == 0;
+}
+
+static bool warns(struct world *world, const char *line)
+{
+    uint32_t bytes;
+    const char *text = control_status_text(world_node(world, world_leader(world))->control, &bytes);
+    return memmem(text, bytes, line, strlen(line)) != NULL;
+}
+
+/* The first three members vote at first, and two of them share a rack. */
+static void the_loss_of_any_rack_leaves_a_leader(void **state)
+{
+    (void)state;
+    for (unsigned lost = 1; lost <= 3; lost++) {
+        struct world *world =
+            served(&(struct world_config){.nodes = 6, .racks = 3, .voters = 3, .partitions = 6});
+        struct load *load = load_create(world, &work);
+        assert_true(load_run(load, 20 * S));
+        assert_true(world_run_until(world, votes_are_spread, NULL, S));
+        assert_false(warns(world, "cluster.critical_rack"));
+        world_kill(world, 2 * lost - 1);
+        world_kill(world, 2 * lost);
+        world_run(world, 100 * MS);
+        assert_int_not_equal(world_leader(world), 0);
+        nothing_is_lost(load);
+        world_destroy(world);
+    }
+}
+
+static void two_racks_get_a_warning_and_votes_stay(void **state)
+{
+    (void)state;
+    struct world *world =
+        served(&(struct world_config){.nodes = 4, .racks = 2, .voters = 3, .replicas = 2});
+    const struct raft *raft = world_node(world, 1)->control->membership->consensus.raft;
+    world_run(world, 100 * MS);
+    const uint64_t last = raft_last(raft);
+    world_run(world, 200 * MS);
+    assert_int_equal(raft_last(raft), last);
+    assert_true(warns(world, "cluster.critical_rack 1\n"));
+    world_destroy(world);
+}
+
+static void a_rack_changes_with_the_leaders_configuration(void **state)
+{
+    (void)state;
+    struct world *world = served(&(struct world_config){.nodes = 3, .racks = 3, .older = 1});
+    world_member(world, 3)->rack = 9;
+    for (unsigned id = 1; id <= 3; id++)
+        upgrade_node(world, id, id == 1 ? 0 : LEVEL_MAX);
+    world_run(world, 100 * MS);
+    assert_int_equal(member_of(world, 3)->rack, 3); /* older members have no such command */
+    upgrade_nodes(world);
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    world_run(world, 100 * MS);
+    assert_int_equal(member_of(world, 3)->rack, 9);
+    world_destroy(world);
+}
+
+TEST_GROUP(addresses)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_member_is_believed_wherever_it_shows_its_disk),
+        cmocka_unit_test(a_name_stands_for_a_member_without_its_disk),
+        cmocka_unit_test(the_address_of_a_member_that_is_down_may_be_taken),
+        cmocka_unit_test(all_members_may_swap_their_addresses),
+        cmocka_unit_test(the_loss_of_any_rack_leaves_a_leader),
+        cmocka_unit_test(two_racks_get_a_warning_and_votes_stay),
+        cmocka_unit_test(a_rack_changes_with_the_leaders_configuration),
+    };
+    return GROUP_RUN(tests);
+}

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Clients behind a NAT with random ports, which passes only the answers of the worker that was
+ * asked.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "tests/harness/group.h"
+#include "tests/harness/load.h"
+
+#define MS 1000000ull
+#define S  (1000 * MS)
+
+static uint64_t answered_by_heads(struct world *world)
+{
+    uint64_t sum = 0;
+    for (unsigned id = 1; id <= 3; id++)
+        sum += WORLD_COUNTER(world, id, answered_by_head);
+    return sum;
+}
+
+struct outcome {
+    uint64_t ns, timeouts, answered_by_heads;
+};
+
+static struct outcome run(struct world_config config, struct load_config work)
+{
+    config.nodes = 3;
+    config.workers = 2;
+    work.keys = 40;
+    work.deadline_ns = 20 * S;
+    work.is_signed = config.protect != 0;
+    struct world *world = world_create(&config);
+    assert_true(world_serving(world, 5 * S));
+    struct load *load = load_create(world, &work);
+    const uint64_t begun_ns = world_now_ns(world);
+    assert_true(load_run(load, 100 * S));
+    const struct outcome outcome = {world_now_ns(world) - begun_ns,
+        load_client_counters(load, 0)->timeouts, answered_by_heads(world)};
+    assert_true(load_verify(load, 10 * S));
+    const struct load_counts counts = load_counts(load);
+    assert_int_equal(counts.mismatches + counts.refused + counts.unknown, 0);
+    load_destroy(load);
+    world_destroy(world);
+    return outcome;
+}
+
+static void one_timeout_is_enough_for_more_than_half_the_rate(void **state)
+{
+    (void)state;
+    const struct load_config work = {
+        .clients = 1, .operations = 2000, .in_flight = 1, .value_bytes = 64};
+    const struct outcome direct = run((struct world_config){.delay_ns = 25000}, work);
+    const struct outcome behind = run((struct world_config){.delay_ns = 25000, .nat = 1}, work);
+    assert_int_equal(direct.answered_by_heads, 0);
+    assert_int_equal(behind.timeouts, 1);
+    assert_in_range(behind.ns, direct.ns, 2 * direct.ns);
+}
+
+static void many_and_large_writes_are_answered_signed_and_on_disk(void **state)
+{
+    (void)state;
+    const struct load_config work = {.clients = 1,
+        .operations = 1000,
+        .in_flight = 16,
+        .value_bytes = 200,
+        .large = 20,
+        .large_bytes = 9000};
+    for (unsigned kind = 0; kind < 3; kind++) {
+        const struct world_config config = {.nat = 1,
+            .jitter_ns = 5000,
+            .protect = kind == 1 ? SEAL_ENCRYPT : 0,
+            .class.durability = kind == 2 ? RING_DURABILITY_DISK : RING_DURABILITY_MEMORY};
+        assert_in_range(run(config, work).timeouts, 1, kind == 2 ? 50 : 4);
+    }
+}
+
+static void other_clients_get_one_answer(void **state)
+{
+    (void)state;
+    const struct load_config work = {
+        .clients = 4, .operations = 1500, .in_flight = 4, .value_bytes = 64};
+    /* 60 % of all calls are writes. */
+    assert_in_range(run((struct world_config){.nat = 1, .partitions = 1, .delay_ns = 100000}, work)
+                        .answered_by_heads,
+        800, 1000);
+}
+
+static void below_its_level_each_write_is_repeated(void **state)
+{
+    (void)state;
+    const struct load_config work = {
+        .clients = 1, .operations = 20, .in_flight = 1, .value_bytes = 64};
+    const struct outcome outcome = run((struct world_config){.nat = 1, .older = 1}, work);
+    assert_int_equal(outcome.answered_by_heads, 0);
+    assert_true(outcome.timeouts >= 10);
+}
+
+static bool loses_first_answer(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    unsigned *answers = context;
+    (void)from;
+    (void)to;
+    (void)bytes;
+    return ((const struct wire_packet *)packet)->type == WIRE_REPLY &&
+           ((const struct wire_reply *)((const struct wire_packet *)packet + 1))->session.number !=
+               0 &&
+           (*answers)++ == 0;
+}
+
+static void a_lost_answer_involves_heads_only_for_a_while(void **state)
+{
+    (void)state;
+    unsigned answers = 0;
+    struct world *world = world_create(&(struct world_config){.nodes = 3});
+    assert_true(world_serving(world, 5 * S));
+    world_lose_if(world, loses_first_answer, &answers);
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 10,
+                                               .operations = 1000,
+                                               .in_flight = 1,
+                                               .value_bytes = 8,
+                                               .deadline_ns = S});
+    assert_true(load_run(load, 10 * S));
+    assert_int_equal(load_client_counters(load, 0)->heads_asked, 1);
+    assert_in_range(answered_by_heads(world), 1, 70);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+TEST_GROUP(nat)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_timeout_is_enough_for_more_than_half_the_rate),
+        cmocka_unit_test(many_and_large_writes_are_answered_signed_and_on_disk),
+        cmocka_unit_test(other_clients_get_one_answer),
+        cmocka_unit_test(below_its_level_each_write_is_repeated),
+        cmocka_unit_test(a_lost_answer_involves_heads_only_for_a_while),
+    };
+    return GROUP_RUN(tests);
+}
