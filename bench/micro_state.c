@@ -52,7 +52,7 @@ static void micro_session(struct gbench *bench, int64_t sessions)
     for (uint32_t v = 0; v < STATE_VNODES; v++)
         for (int64_t s = 0; s < sessions; s++)
             session_open(table, v, 1, (uint64_t)s + 1,
-                (struct session_opener){1, (uint64_t)s + 1, 0}, &id[v]);
+                (struct session_opener){.life = 1, .nonce = (uint64_t)s + 1}, &id[v]);
     struct wire_request request = {.operation = WIRE_OP_PUT, .number = 1};
     struct torc_answer answer = {.status = TORC_STATUS_OK, .version = 9};
     uint32_t vnode = 0;

@@ -141,7 +141,7 @@ uint32_t quotas_mean_use(struct membership *m)
 {
     const uint32_t partitions = m->state.class[0].partitions;
     uint64_t used = 0;
-    if (!quotas_follow_use(m) || !m->leader.leading)
+    if (!quotas_follow_use(m) || !m->leader.leading || partitions == 0)
         return 0;
     follow_state(m);
     for (uint32_t p = 0; p < partitions && m->quotas.has_own; p++)

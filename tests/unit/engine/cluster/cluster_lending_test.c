@@ -41,7 +41,7 @@ static struct bank *bank_create(uint32_t partitions, uint16_t replicas, uint32_t
         for (unsigned i = 0; i < replicas; i++)
             state_replicas(state, p)[i].worker = 0;
     }
-    for (uint16_t i = 0; i < members; i++)
+    for (uint16_t i = 0; i < state->slots; i++)
         bank->member[i] = (struct lending_member){
             .blocks = (state_replicas_of(state, i) + 1) * SHARE, .is_current = true};
     return bank;
