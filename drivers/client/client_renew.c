@@ -109,7 +109,10 @@ void client_close_socket(struct torc_client *client)
 
 static int open_socket(struct torc_client *client, char *error, size_t error_bytes)
 {
-    const struct torc_socket_config socket = {.address = client->local, .ports = 1, .queues = 1};
+    const struct torc_socket_config socket = {.address = client->local,
+        .ports = 1,
+        .queues = 1,
+        .packet_bytes = client->config.packet_bytes};
     struct torc_net *net;
     const int status = torc_socket_open(&socket, &net, error, error_bytes);
     if (status != 0)

@@ -107,6 +107,7 @@ static const struct config_field net_fields[] = {
     {"driver", AT(driver_name), CONFIG_NAME, 1, HOST_DRIVER_NAME_BYTES - 1, NULL, "socket"},
     {"bind", AT(bind), CONFIG_LISTEN, 0, 0, NULL, ""},
     {"queues", AT(queues), CONFIG_NUMBER, 1, TORC_WORKERS_MAX, NULL, ""},
+    {"mtu", AT(mtu), CONFIG_NUMBER, 1280, 9000, NULL, ""},
     {"join_percent", AT(join_percent), CONFIG_NUMBER, 1, 100, NULL, "50"},
     {0},
 };

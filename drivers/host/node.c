@@ -131,11 +131,11 @@ static int open_port(struct torc_node *node, char *error, size_t error_bytes)
     if (result != 0)
         return result;
     struct torc_net *net = node->port.net;
-    if (net->packet_bytes < WIRE_PACKET_BYTES) {
+    if (net->packet_bytes < WIRE_PACKET_BYTES_MIN) {
         snprintf(error, error_bytes,
             "net: the network interface carries UDP payloads of up to %u bytes, but %u are needed; "
-            "raise its MTU to 1500",
-            net->packet_bytes, WIRE_PACKET_BYTES);
+            "raise its MTU to 1280 or more, with IPv6 to 1300",
+            net->packet_bytes, WIRE_PACKET_BYTES_MIN);
         close_port(node);
         return -TORC_ENODEV;
     }
@@ -304,7 +304,11 @@ static int start(struct torc_node *node, char *error)
     struct node_config *config = &node->engine_config;
     host_config_node(&node->config, config);
     config->incarnation = host_random();
-    config->packet_bytes = WIRE_PACKET_BYTES;
+    /* The mailboxes between workers hold no jumbo frames. */
+    const uint32_t longest =
+        node->steered && node->workers > 1 ? WIRE_PACKET_BYTES : WIRE_JUMBO_BYTES;
+    const uint32_t carried = node->port.net->packet_bytes & ~(WIRE_ALIGN - 1);
+    config->packet_bytes = carried < longest ? carried : longest;
     config->receive_packets = node->port.receive_packets;
     config->retire = host_ring_retire;
     host_services_config(node, config);

@@ -12,9 +12,22 @@
 #include "drivers/net/train.h"
 #endif
 #include "drivers/host/host.h"
+#include "drivers/net/socket/path_mtu.h"
 #include "drivers/net/socket/socket.h"
+#include "drivers/net/socket/socket_address.h"
 #include "drivers/net/xdp/xdp.h"
 #include "engine/wire/messages.h"
+
+/* Returns the longest UDP payload by net.mtu and the interface's MTU; each may be 0, or not known.
+ */
+static uint32_t host_packet_bytes(const struct host_config *config, uint32_t interface_mtu)
+{
+    const bool is_lower = config->mtu != 0 && (interface_mtu == 0 || config->mtu < interface_mtu);
+    const uint32_t mtu = is_lower ? (uint32_t)config->mtu : interface_mtu != 0 ? interface_mtu : 1500;
+    const uint32_t longer = socket_header_bytes(host_bound_address(config).ip) - WIRE_IP_UDP_BYTES;
+    const uint32_t counted = mtu < 9000 ? mtu : 9000;
+    return wire_interface_packet_bytes(counted > longer ? counted - longer : counted);
+}
 
 static int socket_provider_open(struct torc_node *node, char *error, size_t error_bytes)
 {
@@ -24,7 +37,7 @@ static int socket_provider_open(struct torc_node *node, char *error, size_t erro
         .address = host_bound_address(config),
         .ports = self->workers,
         .queues = (uint32_t)config->queues,
-        .packet_bytes = WIRE_PACKET_BYTES,
+        .packet_bytes = host_packet_bytes(config, torc_interface_mtu(self->address)),
         .gathers = true,
     };
     int result = torc_socket_open(&socket, &node->port.net, error, error_bytes);

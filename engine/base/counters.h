@@ -26,6 +26,7 @@
     X(answered_again, "retries that got the first answer again")                                   \
     X(retry_in_flight, "retries of writes that are still in progress")                             \
     X(applied_twice_avoided, "repeated entries of one request, not applied again")                 \
+    X(path_mtu_changes, "links whose packets became longer or shorter")                            \
     X(chains_resent, "times a partition made no progress and sent all uncommitted writes again")   \
     X(links_lost_packets, "packets that were lost between nodes")                                  \
     X(links_timeouts, "retransmission timeouts")                                                   \

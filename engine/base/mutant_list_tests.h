@@ -326,6 +326,12 @@
     X(session_of_anybody, "who guesses a session's number writes in it")                           \
     X(session_ended_in_use, "where no session is free, one that is in use is ended")               \
     X(sessions_to_come_uncounted, "heads do not count sessions that are in the log only")          \
+    X(path_stays_long, "a link keeps a length of packets that its path drops")                     \
+    X(probe_unawaited, "a link takes a length whose probe was not acknowledged")                   \
+    X(fragments_of_two_lengths,                                                                    \
+        "a link that changes its length goes on in the middle of an entry")                        \
+    X(jumbo_below_level, "jumbo frames are sent before the cluster has their level")               \
+    X(jumbo_for_ever, "a client keeps sending jumbo frames that do not arrive")                    \
     X(mtu_unsearched, "a client sends packets that get lost for their length again and again")     \
     X(bucket_ttl_ignored, "keys of a bucket never end by themselves")                              \
     X(kept_expiry_without_ttl, "a new key that is to keep its expiry gets none in a bucket")       \

@@ -50,17 +50,19 @@ struct client_questions {
 /* The search for the longest packets that pass between this client and its nodes: mtu.c. */
 struct client_mtu {
     bool searching;
-    struct torc_addr to;  /* the node that is asked */
-    uint64_t nonce;       /* upper half of the packet numbers; the lower says which length */
-    uint32_t answered;    /* bitmap of lengths */
-    uint32_t rounds;      /* of probes so far */
-    uint64_t due_ns;      /* of the next round */
-    uint64_t next_ns;     /* no other search before */
-    uint32_t vain;        /* searches in a row that changed nothing */
-    uint64_t longer_ns;   /* when to try longer packets; 0: they are the longest */
-    uint32_t small_seeds; /* bitmap: those that packets of WIRE_MTU_MIN do not reach */
-    bool narrow;          /* that is true of all of them, and there is no ring */
-    char text[160];       /* explains that to a person */
+    struct torc_addr to;     /* the node that is asked */
+    uint64_t nonce;          /* upper half of the packet numbers; the lower says which length */
+    uint32_t answered;       /* bitmap of lengths */
+    uint32_t rounds;         /* of probes so far */
+    uint64_t due_ns;         /* of the next round */
+    uint64_t next_ns;        /* no other search before */
+    uint32_t vain;           /* searches in a row that changed nothing */
+    uint64_t longer_ns;      /* when to try longer packets; 0: they are the longest */
+    uint64_t jumbo_ns;       /* no jumbo frames before this time */
+    uint32_t jumbo_failures; /* since one last arrived */
+    uint32_t small_seeds;    /* bitmap: those that packets of WIRE_MTU_MIN do not reach */
+    bool narrow;             /* that is true of all of them, and there is no ring */
+    char text[160];          /* explains that to a person */
 };
 
 /* An operator's command in progress. */

@@ -39,7 +39,7 @@ struct client_config {
     uint32_t first_window; /* the same before any has arrived; the congestion window then grows */
     uint32_t packet_requests; /* at most so many in one packet; 0: as many as fit */
     uint32_t part_window;     /* fragments of one large value in flight, at most 64 */
-    uint32_t packet_bytes;    /* largest UDP payload to send */
+    uint32_t packet_bytes;    /* that send buffers hold; above 1472, fragments may use them all */
     uint64_t rto_initial_ns;  /* before any round trip was measured */
     uint64_t rto_min_ns;
     uint64_t rto_max_ns;     /* bound of the exponential backoff */

@@ -501,6 +501,19 @@ static inline uint32_t client_value_max(uint32_t packet_bytes)
 
 /* Sets the length of all further packets, as wire_start counts it. */
 void client_packets_are(struct client_core *core, uint32_t packet_bytes);
+
+/* jumbo.c. Returns the packet_bytes for fragments now; 0: no jumbo frames. Needs a ring. */
+uint32_t client_jumbo_bytes(const struct client_core *core);
+void client_jumbo_passed(struct client_core *core);
+/* The request's jumbo fragments do not arrive: it begins again with usual ones. */
+void client_jumbo_failed(struct client_core *core, struct client_request *request);
+/* Begins a get again with fragments that fit usual packets. */
+void client_get_fragments_shorten(struct client_core *core, struct client_large *large);
+
+static inline bool client_is_jumbo(const struct client_large *large)
+{
+    return large->fragment_bytes > WIRE_FRAGMENT_BYTES;
+}
 /* Long packets to or from that node seem to be lost: begins a search, unless one was recent. */
 void client_mtu_suspect(struct client_core *core, struct torc_addr node);
 /* The node answered after a long silence: begins a search at once. */

@@ -24,6 +24,8 @@ static bool add_read(struct client_core *core, const struct client_large *large,
     frame->flags = request->level;
     struct wire_request *wire = (struct wire_request *)(frame + 1);
     client_wire_read(core, request, bytes, wire);
+    if (client_is_jumbo(large))
+        wire->awaited_behind = (uint16_t)large->fragment_bytes;
     wire->argument |= fragment * large->fragment_bytes + large->filled[fragment];
     memcpy(wire + 1, request->key, request->key_bytes);
     if (request->value_bytes != 0)
@@ -96,6 +98,22 @@ static bool is_short(const struct client_core *core, const struct wire_reply *re
            client_value_max(core->packet_bytes) > min;
 }
 
+/* Returns the length of the ranges to ask for. The first answer shows what the node sends. */
+static uint32_t fragment_bytes(const struct client_core *core, const struct client_request *request,
+    const struct wire_reply *first)
+{
+    const uint32_t usual = client_value_max(core->packet_bytes), jumbo = client_jumbo_bytes(core);
+    if (first->bytes < usual && first->bytes >= WIRE_FRAGMENT_BYTES_MIN)
+        return first->bytes;
+    return jumbo != 0 && request->operation == WIRE_OP_GET ? client_value_max(jumbo) : usual;
+}
+
+void client_get_fragments_shorten(struct client_core *core, struct client_large *large)
+{
+    large->fragment_bytes = client_value_max(core->packet_bytes);
+    client_large_begin(core, large);
+}
+
 __attribute__((noinline)) void client_get_fragment(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
@@ -112,7 +130,7 @@ __attribute__((noinline)) void client_get_fragment(
         large->total = reply->total;
         large->version = reply->version;
         large->stale = false;
-        large->fragment_bytes = client_value_max(core->packet_bytes);
+        large->fragment_bytes = fragment_bytes(core, request, reply);
         client_large_begin(core, large);
     }
     if (reply->version != large->version || reply->total != large->total) {
@@ -127,6 +145,11 @@ __attribute__((noinline)) void client_get_fragment(
         return;
     }
     client_large_progress(core, large);
+    if (reply->bytes > WIRE_REPLY_VALUE_MAX)
+        client_jumbo_passed(core);
+    else if (client_is_jumbo(large) && reply->offset != 0 &&
+             large->state[reply->offset / large->fragment_bytes] != CLIENT_FRAGMENT_ARRIVED)
+        client_jumbo_failed(core, request); /* the node's port carries none */
     if (large->base != large->fragments)
         return;
     struct client_result result = {.outcome = TORC_DONE,

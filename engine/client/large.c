@@ -8,11 +8,14 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/client/core.h"
 
 /* The lowest bits of a fragment's sent_us. */
 #define SENT       1u
 #define SENT_AGAIN 2u
+
+#define JUMBO_TRIES 2u /* timeouts without progress, after which jumbo frames count as lost */
 
 bool client_large_take(struct client_core *core, struct client_request *request)
 {
@@ -157,7 +160,10 @@ struct torc_tx *client_large_packet(
     if (tx == NULL)
         return NULL;
     tx->to = destination->address;
-    wire_start(builder, tx->data, core->packet_bytes, client_packet_header(core, destination));
+    const bool is_jumbo =
+        client_is_jumbo(large) && !client_is_read(&core->requests[large->request]);
+    wire_start(builder, tx->data, is_jumbo ? core->config.packet_bytes : core->packet_bytes,
+        client_packet_header(core, destination));
     return tx;
 }
 
@@ -211,7 +217,10 @@ bool client_large_awaits_window(struct client_core *core, struct client_request 
 void client_large_timeout(struct client_core *core, struct client_request *request)
 {
     struct client_large *large = &core->large[request->large];
-    if (!client_is_read(request) && (large->base == large->fragments || large->fewer))
+    if (client_is_jumbo(large) && request->tries >= JUMBO_TRIES && large->base < large->fragments &&
+        !MUTANT(jumbo_for_ever))
+        client_jumbo_failed(core, request);
+    else if (!client_is_read(request) && (large->base == large->fragments || large->fewer))
         client_put_fragments_probe(core, large);
     else
         client_large_want_again(core, large, large->fragments, 0);

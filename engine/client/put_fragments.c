@@ -39,9 +39,9 @@ static void spans_of(
 /* Returns the length of a fragment that fills a packet. */
 static uint32_t fragment_bytes(const struct client_core *core)
 {
-    const uint32_t capacity = core->packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN -
-                              (uint32_t)sizeof(struct wire_write_fragment);
-    return capacity < WIRE_FRAGMENT_BYTES ? capacity : WIRE_FRAGMENT_BYTES;
+    const uint32_t jumbo = client_jumbo_bytes(core);
+    return wire_fragment_for(
+        jumbo != 0 ? jumbo : core->packet_bytes, sizeof(struct wire_write_fragment));
 }
 
 void client_put_fragments_sign(struct client_core *core, struct client_large *large)
@@ -174,6 +174,8 @@ __attribute__((noinline)) void client_fragment_ack(
         client_large_fragment_arrived(core, large, (uint32_t)fragment);
         highest = (uint32_t)fragment;
     }
+    if (client_is_jumbo(large) && ack->fragments > 0)
+        client_jumbo_passed(core);
     large->probing = false;
     large->pump = true;
     /* An acknowledgement of fewer fragments than before is late, or the head has dropped them. In

@@ -67,6 +67,7 @@ bool control_send(struct control *control, const struct wire_packet *header,
     uint8_t packet[WIRE_PACKET_BYTES];
     struct wire_builder builder;
     wire_start(&builder, packet, sizeof packet, header);
+    TORC_ASSERT(bytes <= WIRE_FRAMES_BYTES_MIN || type == WIRE_FRAME_CHUNK);
     struct wire_frame *at = wire_add(&builder, type, bytes);
     at->flags = ((const struct wire_frame *)frame)->flags;
     memcpy(at + 1, (const uint8_t *)frame + sizeof *at, bytes - sizeof *at);

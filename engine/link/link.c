@@ -42,6 +42,7 @@ void link_init(struct link *link, uint16_t member, uint16_t peer_worker, struct 
         .resend = resend,
         .next_number = 1,
         .oldest = 1,
+        .packet_bytes = WIRE_PACKET_BYTES,
         .congestion = congestion_begin(LINK_WINDOW, LINK_WINDOW),
         .rto_ns = LINK_RTO_FIRST_NS,
         .next = UINT32_MAX};

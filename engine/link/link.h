@@ -80,6 +80,9 @@ struct link {
     bool is_neighbour; /* the owner's: leads to a predecessor or a successor */
     uint32_t next;     /* the owner's list */
     struct torc_addr address;
+    uint16_t
+        packet_bytes; /* the owner's: the longest that the path carries, as wire_start counts */
+    bool is_probed;   /* the owner's: it awaits the acknowledgement of probes */
 
     /* the packet that is being filled; tx NULL: there is none, and `packet` has no room */
     struct torc_tx *tx;

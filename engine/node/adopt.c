@@ -122,6 +122,7 @@ static uint32_t link_to(struct worker *worker, const struct ring *ring, struct r
     address.port = (uint16_t)(address.port + replica.worker);
     link_init(link, replica.member, replica.worker, address, worker->credit);
     link_go_on(link, worker->number_by_peer[peer]);
+    worker_path_begin(worker, number);
     link->dead = !ring_member_serves(ring->member[replica.member].state);
     worker->link_by_peer[peer] = number;
     return number;
@@ -165,6 +166,7 @@ static void links_renew(struct worker *worker, uint16_t member, uint64_t used)
         link_unqueue(chains, number);
         link_init(&chains->link[number], member, i, (struct torc_addr){0}, worker->credit);
         link_go_on(&chains->link[number], used);
+        worker_path_begin(worker, number);
     }
 }
 

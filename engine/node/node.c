@@ -112,8 +112,10 @@ static const char *node_config_wrong(const struct node_config *config)
                "under services";
     if (config->service_count > NODE_SERVICES_MAX)
         return "the node has too many services";
-    if (config->packet_bytes < WIRE_PACKET_BYTES)
+    if (config->packet_bytes < WIRE_PACKET_BYTES_MIN)
         return HEALTH_MTU_SMALL;
+    if (config->packet_bytes > WIRE_JUMBO_BYTES || config->packet_bytes % WIRE_ALIGN != 0)
+        return "the node was created with an invalid length of packets; please report this";
     if (config->log_bytes < log_bytes_min())
         return "memory.log is too small for the largest values";
     if (config->membership.disk == 0)

@@ -45,7 +45,8 @@ struct node_config {
     uint64_t incarnation;  /* random, not 0, new at each start; drawn by the host */
     uint64_t config_hash;  /* of the settings that must be equal on the nodes that form a cluster */
     uint32_t fixed_hash;   /* of those that never change afterwards; 0: config_hash alone counts */
-    uint32_t packet_bytes; /* largest UDP payload of this node's port; at least WIRE_PACKET_BYTES */
+    uint32_t packet_bytes; /* largest UDP payload to send: a multiple of 8, WIRE_PACKET_BYTES_MIN to
+                              WIRE_JUMBO_BYTES */
     uint32_t receive_packets;     /* receive descriptors of one worker: the sum of all credits */
     uint64_t log_bytes;           /* memory of one worker's log stream */
     uint32_t parked_packets;      /* out-of-order frames that one worker may keep */

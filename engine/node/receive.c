@@ -273,6 +273,8 @@ static __attribute__((noinline)) void receive_data(
             receive_committed(worker, number, (const struct wire_committed *)frame);
         } else if (frame->type == WIRE_FRAME_LINK_ACK) {
             link_acknowledged(link, (const struct wire_link_ack *)frame, chains->now_ns, counters);
+            if (TORC_UNLIKELY(link->is_probed))
+                worker_path_acknowledged(worker, number, (const struct wire_link_ack *)frame);
             eliciting |= MUTANT(ack_echo);
         } else if (frame->type == WIRE_FRAME_EPOCH) {
             if (frame->epoch > receive_epoch(worker, frame->class, frame->partition))

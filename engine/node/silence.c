@@ -14,18 +14,6 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/node/worker.h"
-#include "engine/replication/send/datagram.h"
-
-static void silence_probe(struct worker *worker, uint32_t link)
-{
-    struct vnode_datagram datagram;
-    if (!vnode_datagram_open(&worker->vnodes, link, &datagram))
-        return;
-    const uint32_t bytes = wire_free_bytes(&datagram.builder) / 8 * 8;
-    struct wire_frame *probe = wire_add(&datagram.builder, WIRE_FRAME_PROBE, bytes);
-    memset(probe + 1, 0, bytes - sizeof *probe);
-    vnode_datagram_send(&worker->vnodes, &datagram);
-}
 
 /* Checks a link. Returns how long it has been silent, as shared_worker.silent has it. */
 static uint32_t silence_look(struct worker *worker, uint32_t number)
@@ -41,7 +29,7 @@ static uint32_t silence_look(struct worker *worker, uint32_t number)
         return SHARED_ANSWERS;
     }
     const uint64_t silent_ns = silence->looks++ * worker->silence_every_ns;
-    silence_probe(worker, number);
+    worker_path_probe(worker, number, link->packet_bytes);
     return SHARED_ANSWERS + (uint32_t)((silent_ns + 999999) / 1000000);
 }
 

@@ -131,6 +131,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->report = ARENA_ARRAY(arena, struct shared_report, vnodes);
     w->transfer = ARENA_ARRAY(arena, struct shared_transfer, vnodes);
     w->silence = ARENA_ARRAY(arena, struct worker_silence, links);
+    w->path = ARENA_ARRAY(arena, struct worker_path, links);
     w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
     w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, 1 + WORKER_WAITS);
     w->vnodes.waits = WORKER_WAITS;
@@ -327,6 +328,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
     worker_share_credit(worker);
     worker_check_silence(worker);
+    worker_check_paths(worker);
     worker_digests(worker);
     if (worker->vnodes.disk != NULL)
         worker_share_disk(worker);

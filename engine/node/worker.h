@@ -45,6 +45,23 @@ struct worker_silence {
     uint16_t peer_worker;
 };
 
+#define WORKER_PATH_PROBES 12u
+
+/* The search for the length of a link's packets (path_mtu.c). */
+struct worker_path {
+    uint64_t ended_ns;                  /* of the last search */
+    uint64_t longer_ns;                 /* from when on a search tries longer packets, */
+    uint64_t pause_ns;                  /* and the time until the one after it */
+    uint64_t due_ns;                    /* when the round ends */
+    uint64_t first;                     /* packet number of the round's first probe */
+    uint32_t lost;                      /* the link's resend_put when the last search ended */
+    uint16_t bytes[WORKER_PATH_PROBES]; /* of the round's probes */
+    uint16_t best;                      /* the longest that was acknowledged; 0: none */
+    uint8_t probes;
+    uint8_t rounds; /* begun; 0: there is no search */
+    bool tries_longer;
+};
+
 struct worker {
     struct vnode_set vnodes;
     struct shared *shared;
@@ -84,6 +101,7 @@ struct worker {
     uint64_t renewing; /* the last request for snapshots (shared.renew) that was begun */
     uint64_t next_scan_ns;
     struct worker_silence *silence; /* [links_max] */
+    struct worker_path *path;       /* [links_max] */
     uint32_t *silent;               /* [members] being made for shared_worker.silent */
     uint64_t silence_ns;            /* when to check next */
     uint64_t silence_every_ns;
@@ -143,5 +161,17 @@ void worker_digests(struct worker *worker);
 
 /* receive.c: takes the received packets of the burst, `count` of them, at most TORC_RX_BURST. */
 void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t count);
+
+/* ---- path_mtu.c ---- */
+
+/* Call after link_init. */
+void worker_path_begin(struct worker *worker, uint32_t link);
+/* Sends a PROBE that fills a packet of packet_bytes, if there is a buffer. */
+void worker_path_probe(struct worker *worker, uint32_t link, uint32_t packet_bytes);
+/* Call for each LINK_ACK while link.is_probed. */
+void worker_path_acknowledged(
+    struct worker *worker, uint32_t link, const struct wire_link_ack *ack);
+/* Call now and then. */
+void worker_check_paths(struct worker *worker);
 
 #endif

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #define RAFT_MESSAGE_BYTES_MAX 1376u /* with a frame's head it fits 1,400 bytes of frames */
+#define RAFT_APPEND_BYTES_MAX  1152u /* of an append that is sent: it fits an MTU of 1,280 */
 #define RAFT_ENTRY_BYTES_MAX   1024u /* payload of one entry */
 #define RAFT_BATCH_MAX         32u   /* entries in one message */
 #define RAFT_PIECE_BYTES       1024u /* of a snapshot; each piece but the last is this long */

@@ -31,7 +31,7 @@ static bool send_append(struct raft *r, struct raft_member *member, uint32_t cou
     for (; count < count_max && member->next + count <= r->log.last; count++) {
         append->entries[count] = raft_log_entry(&r->log, member->next + count);
         bytes += raft_append_entry_bytes(append->entries[count].bytes);
-        if (bytes > RAFT_MESSAGE_BYTES_MAX)
+        if (bytes > RAFT_APPEND_BYTES_MAX)
             break;
     }
     append->previous_index = member->next - 1;

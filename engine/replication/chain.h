@@ -331,6 +331,10 @@ uint32_t chain_retry(struct chain_set *set, uint32_t vnode);
 #define CHAIN_STUCK_NS 1000000000u
 void chain_scan(struct chain_set *set, uint32_t vnode);
 
+/* Gives a link another length of packets. A successor drops the fragments that it has of an entry
+ * when others come, so the link's chains send their entries again. */
+void chain_link_resize(struct chain_set *set, uint32_t link, uint32_t packet_bytes);
+
 /*
  * Drops incomplete large entries that got no fragment for CHAIN_FRAGMENT_IDLE_NS. Their sender is
  * gone, or repeats them after CHAIN_STUCK_NS. Call it now and then.

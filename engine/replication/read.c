@@ -109,7 +109,7 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
         return;
     }
     vnode_command_time(set, vnode, &command);
-    const uint32_t max = wire_read_value_max(request);
+    const uint32_t max = wire_read_value_max(request, set->outbox.packet_bytes);
     /* A scan fills all the space that it gets. */
     const bool fills = request->operation == WIRE_OP_SCAN;
     struct wire_builder *builder =

@@ -19,13 +19,12 @@ void park_init(struct park *park, struct arena *arena, uint32_t slots)
 enum park_result park_keep(
     struct park *park, uint32_t *first, const struct wire_entry *entry, uint32_t bytes)
 {
-    TORC_ASSERT(bytes <= WIRE_FRAMES_BYTES);
     uint32_t *at = first;
     while (*at != PARK_NONE && park->slot[*at].sequence < entry->sequence && !MUTANT(park_order))
         at = &park->slot[*at].next;
     if (*at != PARK_NONE && park->slot[*at].sequence == entry->sequence)
         return PARK_KNOWN;
-    if (park->free == PARK_NONE)
+    if (park->free == PARK_NONE || bytes > sizeof park->slot->entry)
         return PARK_FULL;
     uint32_t number = park->free;
     struct park_slot *slot = &park->slot[number];

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Parks entries that arrive early. They wait beside the log, in order, until the gap is filled
- * (rule 2). If no slot is free, the packet is not acknowledged, and its sender repeats it.
+ * (rule 2). If no slot is free, or an entry from a jumbo frame fits none, the packet is not
+ * acknowledged, and its sender repeats it.
  *
  * Context: the worker that owns it.
  */

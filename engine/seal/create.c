@@ -9,7 +9,7 @@ struct seal *seal_create(struct arena *arena, const struct seal_config *config)
     struct seal_account_key(*account_key)[2] =
         arena_take(arena, ACCOUNTS_MAX * sizeof *account_key);
     uint64_t *address = ARENA_ARRAY(arena, uint64_t, SEAL_ADDRESS);
-    uint8_t(*opened)[WIRE_PACKET_BYTES] = arena_take(arena, TORC_RX_BURST * sizeof *opened);
+    uint8_t(*opened)[WIRE_JUMBO_BYTES] = arena_take(arena, TORC_RX_BURST * sizeof *opened);
     if (seal == NULL)
         return NULL;
     TORC_ASSERT(config->senders >= SEAL_WAYS && (config->senders & (config->senders - 1)) == 0);

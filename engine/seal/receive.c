@@ -286,7 +286,7 @@ static bool is_signed(const struct torc_rx *rx)
     const struct wire_packet *header = (const struct wire_packet *)rx->data;
     return rx->bytes >= WIRE_PACKET_MIN + WIRE_AUTH_BYTES && header->magic == WIRE_MAGIC &&
            header->length >= WIRE_PACKET_MIN && rx->bytes == header->length + WIRE_AUTH_BYTES &&
-           rx->bytes <= WIRE_PACKET_BYTES;
+           rx->bytes <= WIRE_JUMBO_BYTES;
 }
 
 void seal_receive(struct seal *seal, struct torc_burst *burst)

@@ -162,8 +162,8 @@ struct seal {
     uint64_t cluster;
     struct seal_account_key (*account_key)[2]; /* [ACCOUNTS_MAX] by slot, and as `key` */
     struct seal_sender *sender;                /* [2 * senders]: those with an account come last */
-    uint64_t *address;                    /* [SEAL_ADDRESS]: ip, port, and 16 bits of seal_peer */
-    uint8_t (*opened)[WIRE_PACKET_BYTES]; /* [TORC_RX_BURST] decrypted packets */
+    uint64_t *address;                   /* [SEAL_ADDRESS]: ip, port, and 16 bits of seal_peer */
+    uint8_t (*opened)[WIRE_JUMBO_BYTES]; /* [TORC_RX_BURST] decrypted packets */
     struct torc_rx rx[TORC_RX_BURST];
     struct seal_refusal refusal;
     uint64_t refuse_ns; /* time of the next refusal */

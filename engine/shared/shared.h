@@ -119,6 +119,7 @@ struct shared_digest {
 struct shared_worker {
     struct mailbox to_control; /* PRESENT, CONTROL, INFO and CHUNK packets, as they came */
     uint64_t adopted;          /* revision of the ring that this worker uses; 0: none */
+    uint64_t path_bytes;       /* the lowest packet_bytes of its links; 0: it has none */
     uint64_t quiet;            /* while draining: nothing under way */
     uint64_t reports;          /* grows when a caught_up or a gave_up below changed */
     uint64_t usage_news;       /* grows when the leader should hear of a head's memory soon */

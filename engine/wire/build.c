@@ -12,10 +12,10 @@
 static inline uint32_t build_limit(uint32_t packet_bytes)
 {
     const uint32_t limit = packet_bytes - WIRE_AUTH_BYTES;
-    if (TORC_LIKELY(limit >= WIRE_PACKET_MIN && limit <= WIRE_LENGTH_MAX))
+    if (TORC_LIKELY(limit >= WIRE_PACKET_MIN && limit <= WIRE_JUMBO_LENGTH_MAX))
         return limit;
     /* A peer that takes nothing gets no room, which does no harm. */
-    return packet_bytes > WIRE_PACKET_BYTES ? WIRE_LENGTH_MAX : WIRE_PACKET_MIN;
+    return packet_bytes > WIRE_JUMBO_BYTES ? WIRE_JUMBO_LENGTH_MAX : WIRE_PACKET_MIN;
 }
 
 void wire_start(struct wire_builder *builder, void *buffer, uint32_t packet_bytes,

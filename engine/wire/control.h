@@ -174,8 +174,9 @@ static_assert(sizeof(struct wire_usage) == sizeof(struct wire_fact), "usage");
 struct WIRE_PACKED wire_report {
     struct wire_frame frame;
 };
+/* That a member puts into one. Receivers take as many as a frame holds. */
 #define WIRE_FACTS_MAX                                                                             \
-    ((WIRE_FRAMES_BYTES - sizeof(struct wire_report)) / sizeof(struct wire_fact)) /* 86 */
+    ((WIRE_FRAMES_BYTES_MIN - sizeof(struct wire_report)) / sizeof(struct wire_fact)) /* 72 */
 
 /* DIGEST: between the leader and a full member, about one comparison of a chain's replicas. */
 enum wire_digest_what {

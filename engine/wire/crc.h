@@ -148,6 +148,13 @@ static inline __attribute__((always_inline)) uint64_t wire_crc_frame(
         return wire_crc_short(seed, bytes, sizeof(struct wire_reply), 0);
     if (type == WIRE_FRAME_LINK_ACK && frame->length == sizeof(struct wire_link_ack))
         return wire_crc_short(seed, bytes, sizeof(struct wire_link_ack), 0);
+    if (TORC_UNLIKELY(frame->flags >= WIRE_FRAGMENT_JUMBO)) {
+        const uint32_t head = type == WIRE_FRAME_WRITE_FRAGMENT ? sizeof(struct wire_write_fragment)
+                              : type == WIRE_FRAME_FORWARD_FRAGMENT
+                                  ? sizeof(struct wire_forward_fragment)
+                                  : UINT32_MAX;
+        return wire_crc((uint32_t)seed, bytes, frame->length < head ? frame->length : head);
+    }
     return wire_crc((uint32_t)seed, bytes, frame->length);
 }
 

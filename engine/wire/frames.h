@@ -21,7 +21,8 @@ struct wire_frame_rule {
 #define IN(type)        ((uint16_t)(1u << (type)))
 #define LONGEST         WIRE_FRAMES_BYTES
 #define PLUS_HEAD(type) (sizeof(struct wire_frame) + sizeof(struct type))
-#define FRAGMENT_FLAGS  (WIRE_FRAGMENT_BYTES / WIRE_ALIGN - 1)
+#define JUMBO           (WIRE_JUMBO_LENGTH_MAX - WIRE_PACKET_MIN)
+#define FRAGMENT_FLAGS  WIRE_FRAGMENT_JUMBO_MAX
 #define HEARTBEAT_LONGEST                                                                          \
     (sizeof(struct wire_heartbeat) + WIRE_SILENT_MAX * sizeof(struct wire_silent) + 8)
 
@@ -31,15 +32,15 @@ static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
     [0]                       = {0,                                0,                               0,                false, 0},
     [WIRE_FRAME_HELLO]        = {sizeof(struct wire_hello),        sizeof(struct wire_hello),       IN(WIRE_HELLO),   true, 0},
     [WIRE_FRAME_LINK_ACK]     = {sizeof(struct wire_link_ack),     sizeof(struct wire_link_ack),    IN(WIRE_DATA),    true, 0},
-    [WIRE_FRAME_FORWARD]      = {PLUS_HEAD(wire_entry),            LONGEST,                         IN(WIRE_DATA),    false, 0},
-    [WIRE_FRAME_FORWARD_FRAGMENT] = {sizeof(struct wire_forward_fragment), LONGEST,                         IN(WIRE_DATA),    false, FRAGMENT_FLAGS},
+    [WIRE_FRAME_FORWARD]      = {PLUS_HEAD(wire_entry),            JUMBO,                           IN(WIRE_DATA),    false, 0},
+    [WIRE_FRAME_FORWARD_FRAGMENT] = {sizeof(struct wire_forward_fragment), JUMBO,                           IN(WIRE_DATA),    false, FRAGMENT_FLAGS},
     [WIRE_FRAME_COMMITTED]    = {sizeof(struct wire_committed),    LONGEST,                         IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_EPOCH]        = {sizeof(struct wire_frame),        sizeof(struct wire_frame),       IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_WRITE]        = {PLUS_HEAD(wire_request),          LONGEST,                         IN(WIRE_REQUEST), false, 0},
-    [WIRE_FRAME_WRITE_FRAGMENT]   = {sizeof(struct wire_write_fragment),   LONGEST,                         IN(WIRE_REQUEST), false, FRAGMENT_FLAGS},
+    [WIRE_FRAME_WRITE_FRAGMENT]   = {sizeof(struct wire_write_fragment),   JUMBO,                           IN(WIRE_REQUEST), false, FRAGMENT_FLAGS},
     [WIRE_FRAME_FRAGMENT_ACK]     = {sizeof(struct wire_fragment_ack),     sizeof(struct wire_fragment_ack),    IN(WIRE_REPLY),   false, FRAGMENT_FLAGS},
     [WIRE_FRAME_READ]         = {PLUS_HEAD(wire_request),          LONGEST,                         IN(WIRE_REQUEST), false, WIRE_READ_LEVELS - 1},
-    [WIRE_FRAME_REPLY]        = {sizeof(struct wire_reply),        LONGEST,                         IN(WIRE_REPLY),   false, WIRE_REPLY_STALE},
+    [WIRE_FRAME_REPLY]        = {sizeof(struct wire_reply),        JUMBO,                           IN(WIRE_REPLY),   false, WIRE_REPLY_STALE},
     [WIRE_FRAME_INFO]         = {sizeof(struct wire_info),         LONGEST,                         IN(WIRE_INFO),    true, 0},
     [WIRE_FRAME_CHUNK]        = {sizeof(struct wire_chunk),        LONGEST,                         IN(WIRE_CHUNK),   true, 0},
     [WIRE_FRAME_REFUSE]       = {sizeof(struct wire_refuse),       sizeof(struct wire_refuse),      IN(WIRE_REFUSE),  true, 0},
@@ -63,13 +64,14 @@ static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
     [WIRE_FRAME_DURABLE]      = {sizeof(struct wire_durable),      sizeof(struct wire_durable),     IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_DISK_FULL]    = {sizeof(struct wire_frame),        sizeof(struct wire_frame),       IN(WIRE_DATA),    false, 0},
     [WIRE_FRAME_AWAITED]      = {sizeof(struct wire_frame),        sizeof(struct wire_frame),       IN(WIRE_DATA),    false, 0},
-    [WIRE_FRAME_PROBE]        = {sizeof(struct wire_frame),        LONGEST,                         IN(WIRE_DATA),    true, 0},
+    [WIRE_FRAME_PROBE]        = {sizeof(struct wire_frame),        JUMBO,                           IN(WIRE_DATA),    true, 0},
     [WIRE_FRAME_DIGEST]       = {sizeof(struct wire_digest),       sizeof(struct wire_digest),      IN(WIRE_CONTROL), true, 0},
     [WIRE_FRAME_RECOVERY]     = {sizeof(struct wire_recovery),     sizeof(struct wire_recovery),    IN(WIRE_CONTROL), true, 0},
 };
 /* clang-format on */
 #undef IN
 #undef LONGEST
+#undef JUMBO
 #undef PLUS_HEAD
 #undef FRAGMENT_FLAGS
 #undef HEARTBEAT_LONGEST

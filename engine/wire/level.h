@@ -25,6 +25,7 @@
     X(OWN_QUOTAS, 2, "partitions that borrow memory")                                              \
     X(RECOVERY, 2, "forced recovery")                                                              \
     X(MEMBERS_MAX, 2, "more members than the cluster began with")                                  \
+    X(JUMBO, 2, "jumbo frames")                                                                    \
     X(SETTINGS, 2, "settings that change in place")
 
 enum level_feature {

@@ -13,8 +13,9 @@
  * head signs the entry header, which includes the client's CRC. The packet CRC, seeded with the
  * cluster's id, covers the packet header from `version` on; of FORWARD, WRITE and READ the frame's
  * head; every other frame whole. Fragments of large values are thus covered by the packet CRC, and
- * again, once whole, by their own. The padding behind a request or an entry, which no CRC covers,
- * must be 0, as must all other padding, flags and reserved fields.
+ * again, once whole, by their own; of jumbo fragments the packet CRC covers only the head. The
+ * padding behind a request or an entry, which no CRC covers, must be 0, as must all other padding,
+ * flags and reserved fields.
  */
 #ifndef WIRE_MESSAGES_H
 #define WIRE_MESSAGES_H
@@ -38,10 +39,20 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "formats are little-end
 /* largest packet that is not sealed */
 #define WIRE_LENGTH_MAX   (WIRE_PACKET_BYTES - WIRE_AUTH_BYTES)
 
+/* Jumbo frames, from LEVEL_JUMBO on: the largest UDP payload at an MTU of 9000, and the smallest
+ * that holds a jumbo fragment. Only packets of the data path may be longer than WIRE_LENGTH_MAX. */
+#define WIRE_JUMBO_BYTES      8968u
+#define WIRE_JUMBO_BYTES_MIN  2224u
+#define WIRE_JUMBO_LENGTH_MAX (WIRE_JUMBO_BYTES - WIRE_AUTH_BYTES)
+/* What every path carries, and so the longest packet of control. */
+#define WIRE_PACKET_BYTES_MIN 1248u
+#define WIRE_FRAMES_BYTES_MIN                                                                      \
+    (WIRE_PACKET_BYTES_MIN - WIRE_PACKET_MIN - WIRE_AUTH_BYTES) /* 1176                            \
+                                                                 */
+
 /*
- * The path between a client and its nodes may have a smaller MTU than that between members, down to
- * WIRE_MTU_MIN. An unsigned packet leaves WIRE_AUTH_BYTES unused, so its path counts as that much
- * larger.
+ * A path may have any MTU from WIRE_MTU_MIN on. An unsigned packet leaves WIRE_AUTH_BYTES unused,
+ * so its path counts as that much larger.
  */
 #define WIRE_IP_UDP_BYTES 28u
 #define WIRE_MTU_MIN      1280u
@@ -52,6 +63,15 @@ static inline uint32_t wire_mtu_packet_bytes(uint32_t mtu)
 {
     const uint32_t bytes = (mtu - WIRE_IP_UDP_BYTES + WIRE_AUTH_BYTES) & ~(WIRE_ALIGN - 1);
     return bytes < WIRE_PACKET_BYTES ? bytes : WIRE_PACKET_BYTES;
+}
+
+/* Returns the longest UDP payload to send over an interface with that MTU, a multiple of 8. An MTU
+ * of 0 is not known, and counts as 1500. */
+static inline uint32_t wire_interface_packet_bytes(uint32_t mtu)
+{
+    const uint32_t bytes =
+        mtu > WIRE_IP_UDP_BYTES ? (mtu - WIRE_IP_UDP_BYTES) & ~(WIRE_ALIGN - 1) : 0;
+    return mtu == 0 ? WIRE_PACKET_BYTES : bytes < WIRE_JUMBO_BYTES ? bytes : WIRE_JUMBO_BYTES;
 }
 
 /* A HELLO, INFO, CHUNK or REFUSE carries exactly one frame, of its own name; the others one or
@@ -426,19 +446,37 @@ struct WIRE_PACKED wire_write_fragment {
 };
 static_assert(sizeof(struct wire_write_fragment) == 48, "write part");
 
-#define WIRE_FRAGMENT_BYTES     1344u /* payload of each fragment but the last */
-#define WIRE_FRAGMENT_BYTES_MIN 1088u /* its minimum, from a client with a small MTU */
+#define WIRE_FRAGMENT_BYTES      1344u /* usual payload of each fragment but the last */
+#define WIRE_FRAGMENT_BYTES_MIN  1088u /* its minimum, on a path with a small MTU */
+/* Flags from this on give the length of a jumbo fragment: 2,048 bytes, and 128 more for each. */
+#define WIRE_FRAGMENT_JUMBO      168u
+#define WIRE_FRAGMENT_JUMBO_MAX  221u
+#define WIRE_FRAGMENT_JUMBO_UNIT 128u
+#define WIRE_FRAGMENT_JUMBO_ZERO 152u
 
-/* Returns the fragment length that a frame's flags give, in units of 8 bytes. */
+/* Returns the fragment length that a frame's flags give; below the jumbo ones, in units of 8. */
 static inline uint32_t wire_fragment_bytes(const struct wire_frame *frame)
 {
+    if (frame->flags >= WIRE_FRAGMENT_JUMBO)
+        return (frame->flags - WIRE_FRAGMENT_JUMBO_ZERO) * WIRE_FRAGMENT_JUMBO_UNIT;
     return frame->flags == 0 ? WIRE_FRAGMENT_BYTES : frame->flags * WIRE_ALIGN;
 }
 
 /* The flags that say so. */
 static inline uint8_t wire_fragment_flags(uint32_t fragment_bytes)
 {
+    if (fragment_bytes > WIRE_FRAGMENT_BYTES)
+        return (uint8_t)(fragment_bytes / WIRE_FRAGMENT_JUMBO_UNIT + WIRE_FRAGMENT_JUMBO_ZERO);
     return fragment_bytes == WIRE_FRAGMENT_BYTES ? 0 : (uint8_t)(fragment_bytes / WIRE_ALIGN);
+}
+
+/* Returns the length of fragments in packets of packet_bytes, whose frames have `head` bytes. */
+static inline uint32_t wire_fragment_for(uint32_t packet_bytes, uint32_t head)
+{
+    const uint32_t room = packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN - head;
+    if (packet_bytes >= WIRE_JUMBO_BYTES_MIN)
+        return room / WIRE_FRAGMENT_JUMBO_UNIT * WIRE_FRAGMENT_JUMBO_UNIT;
+    return room < WIRE_FRAGMENT_BYTES ? room : WIRE_FRAGMENT_BYTES;
 }
 
 struct WIRE_PACKED wire_fragment_ack {
@@ -471,11 +509,17 @@ struct WIRE_PACKED wire_reply {
 static_assert(sizeof(struct wire_reply) == 64, "reply");
 #define WIRE_REPLY_VALUE_MAX (WIRE_FRAMES_BYTES - sizeof(struct wire_reply)) /* 1336 */
 
-/* Returns the maximum bytes of value in one REPLY to a READ, which its awaited_behind gives. */
-static inline uint32_t wire_read_value_max(const struct wire_request *request)
+/* Returns the maximum bytes of value in one REPLY to a READ: what its awaited_behind asks for, as
+ * far as packets of packet_bytes hold that. Only a GET may ask for a jumbo frame. */
+static inline uint32_t wire_read_value_max(
+    const struct wire_request *request, uint32_t packet_bytes)
 {
-    const uint32_t wanted = request->awaited_behind;
-    return wanted != 0 && wanted < WIRE_REPLY_VALUE_MAX ? wanted : (uint32_t)WIRE_REPLY_VALUE_MAX;
+    const uint32_t room =
+        packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN - (uint32_t)sizeof(struct wire_reply);
+    uint32_t wanted = request->awaited_behind;
+    if (wanted == 0 || (wanted > WIRE_REPLY_VALUE_MAX && request->operation != WIRE_OP_GET))
+        wanted = WIRE_REPLY_VALUE_MAX;
+    return wanted < room ? wanted : room;
 }
 
 static inline uint32_t wire_pad(uint32_t bytes)

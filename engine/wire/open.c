@@ -21,6 +21,9 @@ static inline enum wire_drop open_header(const struct wire_packet *header, size_
         return WIRE_DROP_bad_version;
     if (TORC_LIKELY(bytes == header->length && bytes <= WIRE_LENGTH_MAX))
         return WIRE_TAKEN;
+    if (bytes == header->length && bytes <= WIRE_JUMBO_LENGTH_MAX &&
+        wire_is_data_path(header->type))
+        return WIRE_TAKEN;
     return bytes < header->length || header->length < WIRE_PACKET_MIN ? WIRE_DROP_short_packet
                                                                       : WIRE_DROP_long_packet;
 }

@@ -102,7 +102,7 @@ uint16_t wire_peek_worker(const void *packet, size_t bytes);
 
 /* ---- building ---- */
 
-/* A packet being written into a buffer of at least WIRE_PACKET_BYTES. */
+/* A packet being written into a buffer. */
 struct wire_builder {
     uint8_t *packet;
     uint32_t used;  /* bytes, header included */
@@ -112,7 +112,7 @@ struct wire_builder {
 
 /*
  * Starts a packet with `header` (magic, version, length, frames and crc are filled in by
- * wire_seal). `packet_bytes` is the largest UDP payload to use (at most WIRE_PACKET_BYTES);
+ * wire_seal). `packet_bytes` is the largest UDP payload to use (at most WIRE_JUMBO_BYTES);
  * WIRE_AUTH_BYTES of it stay free.
  */
 void wire_start(struct wire_builder *builder, void *buffer, uint32_t packet_bytes,
@@ -158,7 +158,7 @@ static inline void *wire_add_for(struct wire_builder *builder, enum wire_frame_t
 static inline struct wire_frame *wire_add(
     struct wire_builder *builder, enum wire_frame_type type, uint32_t bytes)
 {
-    TORC_ASSERT(bytes >= sizeof(struct wire_frame) && bytes <= WIRE_FRAMES_BYTES);
+    TORC_ASSERT(bytes >= sizeof(struct wire_frame) && bytes <= WIRE_JUMBO_LENGTH_MAX);
     return wire_add_for(builder, type, bytes, 0, 0);
 }
 

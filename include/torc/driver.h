@@ -63,7 +63,7 @@ struct torc_burst {
 enum torc_link_state {
     TORC_LINK_UP = 0,
     TORC_LINK_DOWN = 1,      /* no carrier: the port sends and receives nothing */
-    TORC_LINK_MTU_SMALL = 2, /* the port's MTU is smaller than the cluster's packets */
+    TORC_LINK_MTU_SMALL = 2, /* the port's MTU is too small for a cluster: below 1280 */
     TORC_LINK_REMOVED = 3,   /* the machine takes the card away: close the port */
 };
 

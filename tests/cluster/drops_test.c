@@ -126,6 +126,17 @@ static struct world *reach_drop_duplicate_entry(unsigned *id)
 }
 
 /* An acknowledgement of what never came: only the last net catches that. */
+static struct world *reach_path_mtu_changes(unsigned *id)
+{
+    struct world *world = tale_chain(3);
+    char key[16];
+    (void)tale_hand(world, 0, key);
+    world_path_mtu(world, WIRE_MTU_MIN);
+    world_run(world, 1500 * TALE_MS);
+    *id = 1;
+    return world;
+}
+
 static struct world *reach_chains_resent(unsigned *id)
 {
     (void)id;

@@ -179,7 +179,7 @@ static void a_new_snapshot_waits_for_the_entries_before_it(void **unused)
     load_resume(load);
     world_run(world, 80 * MS);
     const uint64_t snapshots = WORLD_COUNTER(world, id, disk_snapshots);
-    world_disk_holds(world, id, disk_sim_bytes(world_disk(world, id)) + 2 * MIB);
+    world_disk_holds(world, id, disk_sim_bytes(world_disk(world, id)) + 3 * MIB);
     world_run(world, 11 * MS);
     assert_true(journal_full(journal));
     world_node(world, id)->shared.renew++;

@@ -294,6 +294,8 @@ static void client_create(struct load *load, struct client *client, unsigned num
         for (unsigned i = 0; i < config->keys; i++)
             client->key[i].maybes = 1;
     }
+    if (world_packet_bytes(load->world) > WIRE_PACKET_BYTES)
+        core.packet_bytes = world_packet_bytes(load->world);
     client_config_defaults(&core);
     client->bytes = client_core_bytes(&core);
     client->memory = pages_take(client->bytes);

@@ -50,6 +50,8 @@ struct world_config {
     uint64_t far_ns;     /* to and from which packets take so much longer */
     uint32_t client_mtu; /* of the paths between clients and nodes, which drop what is longer; 0: as
                             between nodes */
+    uint32_t mtu;        /* of all interfaces; 0: 1500 */
+    uint32_t path_mtu;   /* of the paths between nodes, which drop what is longer; 0: no lower */
     struct ring_class class; /* 0 fields: small defaults */
     uint64_t log_bytes;
     uint32_t receive_packets;
@@ -184,6 +186,10 @@ void world_want(const struct world *world, char *text, size_t bytes);
 /* From now on. */
 void world_faults(struct world *world, unsigned loss, unsigned duplication, unsigned corruption,
     uint64_t jitter_ns);
+/* Sets config.path_mtu from now on. */
+void world_path_mtu(struct world *world, uint32_t mtu);
+/* The largest UDP payload of an interface, as nodes and clients are configured with it. */
+uint32_t world_packet_bytes(const struct world *world);
 /* Nothing passes between these two (hosts: a node's id, WORLD_CLIENT_HOST + client) in that
  * direction. */
 #define WORLD_CLIENT_HOST 16u

@@ -40,7 +40,7 @@ struct one_seal {
 struct recorded {
     struct torc_addr from, to;
     uint32_t bytes;
-    uint8_t data[WIRE_PACKET_BYTES];
+    uint8_t data[WIRE_JUMBO_BYTES];
 };
 
 struct world_seals {
@@ -62,7 +62,7 @@ struct world_seals {
     struct account forger;   /* his account; id 0: he has none */
     char broken[160];
     struct torc_rx rx[TORC_RX_BURST]; /* of the end that steps */
-    uint8_t data[TORC_RX_BURST][WIRE_PACKET_BYTES] __attribute__((aligned(8)));
+    uint8_t data[TORC_RX_BURST][WIRE_JUMBO_BYTES] __attribute__((aligned(8)));
 };
 
 static struct seal_secret secret_of(uint32_t number)

@@ -46,12 +46,27 @@ static inline void world_sent(struct world *world, struct torc_addr from, struct
         story_packet(world->story, world->now_ns, from, to, packet, bytes, lost);
 }
 
-/* Longer than the path between a client and a node takes? */
+void world_path_mtu(struct world *world, uint32_t mtu)
+{
+    world->config.path_mtu = mtu;
+}
+
+uint32_t world_packet_bytes(const struct world *world)
+{
+    const uint32_t mtu = world->config.mtu != 0 ? world->config.mtu : 1500;
+    return (mtu - WIRE_IP_UDP_BYTES) & ~(WIRE_ALIGN - 1);
+}
+
+/* True if an interface or the path drops a packet of this length. */
 static bool world_too_long(struct world *world, unsigned host, struct torc_addr to, uint32_t bytes)
 {
-    const uint32_t mtu = world->config.client_mtu;
-    return mtu != 0 && bytes + WIRE_IP_UDP_BYTES > mtu &&
-           (host >= WORLD_CLIENT_HOST || world_host(world, to) >= WORLD_CLIENT_HOST);
+    const bool of_client = host >= WORLD_CLIENT_HOST || world_host(world, to) >= WORLD_CLIENT_HOST;
+    const uint32_t mtu = of_client ? world->config.client_mtu : world->config.path_mtu;
+    if (bytes > world_packet_bytes(world) && host < WORLD_CLIENT_HOST) {
+        fprintf(stderr, "a packet of %u bytes is larger than the MTU\n", bytes);
+        abort();
+    }
+    return bytes > world_packet_bytes(world) || (mtu != 0 && bytes + WIRE_IP_UDP_BYTES > mtu);
 }
 
 static void world_send_from(struct world *world, unsigned host, struct torc_addr from,
@@ -93,7 +108,7 @@ static inline void world_send_tx(struct world *world, const struct world_end *en
     packet->from = end->address;
     packet->to = tx->to;
     packet->bytes = tx->bytes;
-    if (world->lose != NULL || world->config.client_mtu != 0 ||
+    if (world->lose != NULL || tx->bytes > WIRE_PACKET_BYTES_MIN ||
         !net_sim_post(world->net, world->now_ns, end->host, world_host(world, tx->to), packet)) {
         world_send_from(world, end->host, end->address, tx->to, tx->data, tx->bytes);
         return;
@@ -238,7 +253,7 @@ static void end_hear(const struct world *world, const struct world_end *end, boo
 {
     if (world->hear == NULL || end->node == NULL)
         return;
-    uint8_t copy[WIRE_PACKET_BYTES];
+    uint8_t copy[WIRE_JUMBO_BYTES];
     const struct wire_packet *header = packet;
     const bool lacks_crc =
         world->seals != NULL && (sent || (bytes & WIRE_SIGNED) != 0) && header->crc == 0;

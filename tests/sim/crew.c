@@ -296,6 +296,8 @@ void crew_new_client(struct crew *crew, unsigned number)
         .spread_reads = number % 3 != 1};
     config.seed[0] = world_address(1 + number % world->nodes, 0);
     config.seed[1] = world_address(1 + (number + 1) % world->nodes, 0);
+    if (world_packet_bytes(crew->world) > WIRE_PACKET_BYTES)
+        config.packet_bytes = world_packet_bytes(crew->world);
     client_config_defaults(&config);
     if (client->memory != NULL)
         pages_give(client->memory, client->bytes);

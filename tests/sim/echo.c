@@ -363,7 +363,7 @@ static void echo_send(struct echo *echo, const struct world_heard *heard)
         .frames = (const uint8_t *)heard->packet + WIRE_PACKET_MIN,
         .end = (const uint8_t *)heard->packet + heard->bytes};
     unsigned end;
-    if (heard->bytes > WIRE_PACKET_BYTES || header->frames == 0)
+    if (heard->bytes > WIRE_JUMBO_BYTES || header->frames == 0)
         echo_break(echo, heard, "a packet longer than the MTU, or that says nothing");
     else if (header->type == WIRE_DATA)
         echo_send_data(echo, heard, &view);

@@ -263,6 +263,21 @@ static void draw_onlookers(struct plan *plan, const struct plan_options *options
         plan_for_scans(plan); /* snapshots that take a while */
 }
 
+/* Interfaces with a small MTU, or with jumbo frames that the paths may drop. Drawn apart. */
+static void draw_mtu(struct plan *plan)
+{
+    struct prng prng = {plan->seed ^ 0x3711ull};
+    const uint32_t kind = prng_below(&prng, 8);
+    if (kind == 0 && plan->strays == 0)
+        plan->world.mtu = draw(&prng, WIRE_MTU_MIN, 1499);
+    else if (kind <= 2)
+        plan->world.mtu = prng_below(&prng, 2) == 0 ? 9000 : draw(&prng, 1500, 9000);
+    if (kind == 2)
+        plan->world.path_mtu = draw(&prng, 1500, plan->world.mtu);
+    else if (kind == 3 && !plan->careful) /* calls take longer until the links have adapted */
+        plan->world.path_mtu = draw(&prng, WIRE_MTU_MIN, 1499);
+}
+
 /* Up to two or three workers; and in more worlds a quota that follows the members' memory. */
 static void draw_unequal(struct prng *prng, struct plan *plan, const struct plan_options *options)
 {
@@ -360,6 +375,8 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     sim_digests_draw(&plan, options->digests);
     const bool is_fresh = seed >= PLAN_FRESH_SEEDS && !options->uniform;
     plan.orders = is_fresh;
+    if (is_fresh)
+        draw_mtu(&plan);
     settings_draw(&plan, options->settings, is_fresh && !is_rough(seed, options));
     upgrades_draw(&plan, options->upgrades, is_fresh);
     draw_addresses(&plan, options, is_fresh);

@@ -307,6 +307,8 @@ struct scans *scans_create(
         .spread_reads = true};
     config.seed[0] = world_address(1, 0);
     config.seed[1] = world_address(plan->world.nodes, 0);
+    if (world_packet_bytes(world) > WIRE_PACKET_BYTES)
+        config.packet_bytes = world_packet_bytes(world);
     client_config_defaults(&config);
     *scans = (struct scans){.world = world,
         .plan = plan,

@@ -40,7 +40,7 @@ static void stray_copy(struct wire_builder *builder, const struct wire_frame *fr
 uint32_t strays_slip_in(struct strays *strays, uint8_t *packet, uint32_t bytes)
 {
     struct wire_view view;
-    uint8_t before[WIRE_PACKET_BYTES] __attribute__((aligned(8)));
+    uint8_t before[WIRE_JUMBO_BYTES] __attribute__((aligned(8)));
     if (strays->of_1000 == 0 || ((const struct wire_packet *)packet)->type != WIRE_DATA ||
         prng_below(&strays->prng, 1000) >= strays->of_1000)
         return bytes;

@@ -13,7 +13,6 @@
 #include "tools/cli/check.h"
 
 #define CAP_NET_ADMIN 12u
-#define IP_UDP_BYTES  28u
 
 /* ---- sockets ---- */
 
@@ -72,7 +71,7 @@ static void check_address(struct check *check)
 
 static void check_mtu(struct check *check)
 {
-    const int64_t min_mtu = (int64_t)WIRE_PACKET_BYTES + IP_UDP_BYTES;
+    const int64_t min_mtu = WIRE_MTU_MIN;
     const int64_t mtu = check->interface[0] == 0
                             ? -1
                             : check_number(check, -1, "/sys/class/net/%s/mtu", check->interface);
@@ -82,8 +81,8 @@ static void check_mtu(struct check *check)
     } else if (mtu >= min_mtu) {
         check_say(check, "mtu", CHECK_OK, "%lld on %s", (long long)mtu, check->interface);
     } else {
-        check_say(check, "mtu", CHECK_MISSING, "%lld on %s, but packets have up to %lld bytes",
-            (long long)mtu, check->interface, (long long)min_mtu);
+        check_say(check, "mtu", CHECK_MISSING, "%lld on %s, but torc needs %lld", (long long)mtu,
+            check->interface, (long long)min_mtu);
         check_mend(check, "ip link set dev %s mtu 1500", check->interface);
     }
 }

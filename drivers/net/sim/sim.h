@@ -12,7 +12,7 @@
 
 #include <torc/types.h>
 
-#define NET_SIM_PACKET_BYTES 1472u
+#define NET_SIM_PACKET_BYTES 8968u
 #define NET_SIM_HOSTS_MAX    64u /* numbered by the caller: nodes and clients */
 
 /* The port of a switch that leads to a host. It sends one packet after the other. */

@@ -10,5 +10,7 @@
  * Any thread.
  */
 uint32_t torc_path_mtu(struct torc_addr to);
+/* The MTU of the interface that has this address; 0: none has it. Blocks. */
+uint32_t torc_interface_mtu(struct torc_addr address);
 
 #endif

@@ -24,8 +24,9 @@
 #include "engine/base/counters.h"
 
 #define SOCKET_BATCH          64u
-#define SOCKET_RX_BYTES       2048u /* longer datagrams are cut by the kernel, and dropped here */
+#define SOCKET_RX_BYTES       2048u /* longer datagrams are dropped, unless the port sends such */
 #define SOCKET_PACKET_BYTES   1472u
+#define SOCKET_PAYLOAD_MIN    1248u  /* links adapt to any MTU that carries this */
 #define SOCKET_GATHERED_BYTES 65600u /* above the longest message of UDP_GRO; no power of 2 */
 
 /* A control message with the length of each packet in a train. */
@@ -50,6 +51,7 @@ struct socket_queue {
     struct iovec rx_iov[SOCKET_BATCH];
     union socket_address rx_from[SOCKET_BATCH];
     union socket_facts rx_facts[SOCKET_BATCH];
+    uint32_t rx_bytes_max;      /* of one packet */
     uint32_t rx_count, rx_next; /* messages that were read; the one to hand out next, */
     uint32_t rx_offset;         /* from this byte on */
     struct mmsghdr tx_message[SOCKET_BATCH];
@@ -108,7 +110,7 @@ static uint32_t take_message(struct socket_queue *queue, struct torc_rx *rx, uin
     uint8_t ecn;
     const uint32_t each = message_facts(message, &ecn);
     uint32_t taken = 0;
-    if (each > SOCKET_RX_BYTES || (message->msg_hdr.msg_flags & MSG_TRUNC) != 0) {
+    if (each > queue->rx_bytes_max || (message->msg_hdr.msg_flags & MSG_TRUNC) != 0) {
         COUNT_ADD(queue->stats.rx_malformed, 1);
         queue->rx_offset = message->msg_len;
     }
@@ -318,7 +320,7 @@ static enum torc_link_state interface_state(
     if (!(interface->ifa_flags & IFF_RUNNING))
         return TORC_LINK_DOWN;
     if (ioctl(net->fd[0], SIOCGIFMTU, &request) == 0 && request.ifr_mtu > 0 &&
-        (uint32_t)request.ifr_mtu < net->net.packet_bytes + socket_header_bytes(net->address.ip))
+        (uint32_t)request.ifr_mtu < SOCKET_PAYLOAD_MIN + socket_header_bytes(net->address.ip))
         return TORC_LINK_MTU_SMALL;
     return TORC_LINK_UP;
 }
@@ -418,7 +420,8 @@ static struct socket_net *allocate(const struct torc_socket_config *config)
     uint32_t packet_bytes = config->packet_bytes != 0 ? config->packet_bytes : SOCKET_PACKET_BYTES;
     uint32_t stride = (packet_bytes + 63u) & ~63u;
     uint32_t queues = config->queues != 0 ? config->queues : config->ports;
-    uint32_t rx_stride = config->gathers ? SOCKET_GATHERED_BYTES : SOCKET_RX_BYTES;
+    const uint32_t rx_bytes_max = stride > SOCKET_RX_BYTES ? stride : SOCKET_RX_BYTES;
+    uint32_t rx_stride = config->gathers ? SOCKET_GATHERED_BYTES : rx_bytes_max;
     size_t rx_bytes = (size_t)SOCKET_BATCH * rx_stride;
     size_t queue_bytes = rx_bytes + (size_t)TORC_TX_BURST * stride;
     size_t net_bytes = sizeof(struct socket_net) + queues * sizeof(struct socket_queue);
@@ -432,7 +435,8 @@ static struct socket_net *allocate(const struct torc_socket_config *config)
         return NULL;
     }
     memset(net, 0, net_bytes);
-    memset(data, 0, queues * queue_bytes); /* no page fault on the hot path */
+    if (config->gathers) /* no page fault on a node's hot path; a client uses few of its buffers */
+        memset(data, 0, queues * queue_bytes);
     memset(fd, 0xff, config->ports * sizeof *fd);
     net->net = (struct torc_net){.ops = &socket_ops,
         .queues = queues,
@@ -448,6 +452,7 @@ static struct socket_net *allocate(const struct torc_socket_config *config)
     for (unsigned i = 0; i < queues; i++) {
         net->queue[i].rx_data = data + i * queue_bytes;
         net->queue[i].tx_data = net->queue[i].rx_data + rx_bytes;
+        net->queue[i].rx_bytes_max = rx_bytes_max;
         queue_init(net, i);
     }
     return net;

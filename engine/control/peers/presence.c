@@ -328,7 +328,7 @@ static enum peer_fault fault_of(const struct membership *m, const struct peer *p
         return PEER_OTHER_NAME;
     if (!address_is_proven(m, peer, view, from))
         return PEER_OTHER_ADDRESS;
-    if (present->packet_bytes < WIRE_PACKET_BYTES)
+    if (present->packet_bytes < WIRE_PACKET_BYTES_MIN)
         return PEER_SMALL_MTU;
     if (present->level < m->state.level && !MUTANT(older_admitted))
         return PEER_OLDER_RELEASE;

@@ -43,7 +43,7 @@ enum peer_fault {
         "messages refused: from nodes with a member's id but another name")                        \
     X(PEER_OTHER_ADDRESS, other_address,                                                           \
         "messages refused: from nodes with a member's id but another address")                     \
-    X(PEER_SMALL_MTU, small_mtu, "messages refused: from nodes whose MTU is below 1500")           \
+    X(PEER_SMALL_MTU, small_mtu, "messages refused: from nodes whose MTU is too small")            \
     X(PEER_NO_MEMBER, no_member, "messages refused: from nodes that are not members")              \
     X(PEER_OTHER_VERSION, other_version,                                                           \
         "messages refused: from or by nodes of another protocol version")                          \

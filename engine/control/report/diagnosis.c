@@ -31,7 +31,7 @@ static const char *fault_text(enum peer_fault fault)
                "or beside the running member: check its id, and DNS if it has a host name; with an "
                "empty data_dir, remove and add it";
     case PEER_SMALL_MTU:
-        return " has a network interface with an MTU below 1500: raise the MTU";
+        return " has a network interface with an MTU below 1280: raise the MTU";
     case PEER_NO_MEMBER:
         return " is not a member: torc member add adds it";
     case PEER_OTHER_VERSION:
@@ -229,7 +229,8 @@ static const char *refusal_text(enum peer_fault why)
         return " refuses this node: the member with its id has another address: set node to an id "
                "that no other member has, or remove that member and add it again";
     case PEER_SMALL_MTU:
-        return " refuses this node: its network interface has an MTU below 1500: raise the MTU";
+        return " refuses this node: this network interface's MTU is too small for it: raise the "
+               "MTU; release 0.1 needs 1500";
     case PEER_OLDER_RELEASE:
         return " refuses this node: the cluster is at a level that this release does not support: "
                "install the release that the other members have";

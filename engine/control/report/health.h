@@ -19,7 +19,7 @@
 /* A refusal that recurs sooner than this is no news. */
 #define HEALTH_QUIET_NS   UINT64_C(600000000000)
 
-#define HEALTH_MTU_SMALL "the network interface's MTU is too small: raise it to 1500"
+#define HEALTH_MTU_SMALL "the network interface's MTU is too small: raise it to 1280 or more"
 
 struct health_fact {
     uint64_t round;    /* in which it was named last; 0: no fact */

@@ -198,9 +198,10 @@ void control_info(struct control *control, const struct wire_view *view, struct 
         control_trouble(control, reason, sizeof reason);
         source = (struct info_source){(const uint8_t *)reason, (uint32_t)strlen(reason), 0};
     }
+    const uint32_t longest = control->config.packet_bytes - WIRE_AUTH_BYTES;
+    const uint32_t length = view->header.length < longest ? view->header.length : longest;
     uint32_t capacity =
-        (uint32_t)(view->header.length - WIRE_PACKET_MIN - sizeof(struct wire_chunk)) &
-        ~(WIRE_ALIGN - 1);
+        (uint32_t)(length - WIRE_PACKET_MIN - sizeof(struct wire_chunk)) & ~(WIRE_ALIGN - 1);
     if (MUTANT(chunk_longer))
         capacity = WIRE_CHUNK_BYTES_MAX;
     uint32_t left = status == TORC_STATUS_OK || excused ? source.total - info->offset : 0;

@@ -71,6 +71,18 @@ static void stats_net(
 #undef STATS_NET
 }
 
+/* The longest UDP payload that this node sends, and that which all its links carry. */
+static void stats_mtu(struct text *text, const struct control *control)
+{
+    uint64_t path_bytes = control->config.packet_bytes;
+    for (uint32_t w = 0; w < control->shared->workers; w++) {
+        const uint64_t bytes = COUNT_READ(control->shared->worker[w].path_bytes);
+        path_bytes = bytes != 0 && bytes < path_bytes ? bytes : path_bytes;
+    }
+    stats_line(text, "net.", "packet_bytes", control->config.packet_bytes);
+    stats_line(text, "net.", "path_packet_bytes", path_bytes);
+}
+
 static void stats_control(struct text *text, const struct control *control)
 {
     const struct control_counters *counters = &control->counters;
@@ -116,6 +128,7 @@ void control_stats_write(struct control *control)
     stats_net(&text, &control->net, control->link);
     stats_line(&text, "net.", "rx_kernel", control->rx_kernel);
     stats_line(&text, "net.", "tx_kernel", control->tx_kernel);
+    stats_mtu(&text, control);
 #define STATS_DISK(field) stats_line(&text, "disk.", #field, control->disk.field);
     if (control->disk.is_present) {
         text_format(&text, "disk.driver %s\n", control->disk.driver);

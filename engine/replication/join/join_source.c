@@ -17,7 +17,6 @@
 #define SNAPSHOT_TX_KEPT     8u  /* send buffers that pieces leave to others */
 #define SNAPSHOT_LONG        64u /* pieces: a shorter snapshot is sent again, without a delta */
 #define SNAPSHOT_LAST_TRIES  4u  /* timeouts in which a joiner may request the last piece again */
-static_assert(WIRE_SNAPSHOT_BYTES_MAX >= TORC_FROZEN_BYTES_MIN, "a piece fits a packet");
 
 /* ---- frozen vnodes ---- */
 
@@ -351,6 +350,19 @@ static bool piece_send(
     return piece->part != WIRE_SNAPSHOT_END;
 }
 
+/* Returns the bytes of records in a piece, so that it fits the link's packets. If possible, an
+ * acknowledgement fits beside it. */
+static uint32_t piece_capacity(const struct link *link)
+{
+    const uint32_t shorter =
+        link->packet_bytes < WIRE_PACKET_BYTES ? WIRE_PACKET_BYTES - link->packet_bytes : 0;
+    const uint32_t bytes = (uint32_t)WIRE_SNAPSHOT_BYTES_MAX - shorter;
+    static_assert(
+        sizeof(struct wire_snapshot_piece) + TORC_FROZEN_BYTES_MIN <= WIRE_FRAMES_BYTES_MIN,
+        "a piece fits every path");
+    return bytes > TORC_FROZEN_BYTES_MIN ? bytes : TORC_FROZEN_BYTES_MIN;
+}
+
 /* Sends the pieces that are owed and due, but no more than one loop should take. */
 static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
 {
@@ -360,7 +372,8 @@ static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
     struct vnode_piece piece = {.part = frozen->owed_part,
         .cursor = frozen->owed_cursor,
         .out = bytes,
-        .capacity = sizeof bytes};
+        .capacity =
+            piece_capacity(&set->chains.link[set->chains.chain[frozen->vnode].link[CHAIN_DOWN]])};
     for (uint32_t i = 0; i < VNODE_FETCH_PIECES && frozen->owed > 0 && frozen->owed_ns <= now_ns &&
                          burst->tx_used + SNAPSHOT_TX_KEPT <= burst->tx_count;
          i++) {

@@ -82,7 +82,7 @@ static struct vnode_frozen *scan_named(
 static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     const struct vnode_caller *caller, const struct wire_request *request)
 {
-    const uint32_t capacity = wire_read_value_max(request);
+    const uint32_t capacity = wire_read_value_max(request, set->outbox.packet_bytes);
     struct torc_command command =
         vnode_command(request, 0, 0, MUTANT(due_by_clock) ? set->time_ms : frozen->time_ms);
     vnode_clock_convert(set, &frozen->time_base, &command);

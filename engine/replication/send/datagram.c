@@ -3,7 +3,8 @@
 
 #include "engine/base/mutant.h"
 
-bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram)
+bool vnode_datagram_open_for(
+    struct vnode_set *set, uint32_t link, uint32_t packet_bytes, struct vnode_datagram *datagram)
 {
     struct torc_burst *burst = set->outbox.burst;
     /* A vnode that has left its chain, and keeps its data, still names its former neighbours. */
@@ -18,9 +19,14 @@ bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_data
     datagram->tx = &burst->tx[burst->tx_used++];
     struct wire_packet header = set->chains.outlet->header;
     header.receiver_incarnation = set->chains.outlet->incarnation[datagram->link->member];
-    link_packet_start(datagram->link, &datagram->builder, datagram->tx->data,
-        set->chains.outlet->packet_bytes, &header, set->chains.now_ns);
+    link_packet_start(datagram->link, &datagram->builder, datagram->tx->data, packet_bytes, &header,
+        set->chains.now_ns);
     return true;
+}
+
+bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram)
+{
+    return vnode_datagram_open_for(set, link, set->chains.link[link].packet_bytes, datagram);
 }
 
 void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
@@ -29,6 +35,11 @@ void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
     const struct chain *chain = &set->chains.chain[vnode];
     if (link == CHAIN_NO_LINK || !vnode_datagram_open(set, link, datagram))
         return NULL;
+    if (wire_free_bytes(&datagram->builder) < wire_pad(bytes)) { /* beside the acknowledgement */
+        vnode_datagram_send(set, datagram);
+        if (!vnode_datagram_open(set, link, datagram))
+            return NULL;
+    }
     struct wire_frame *frame = wire_add(&datagram->builder, type, bytes);
     frame->class = chain->class;
     frame->partition = chain->partition;

@@ -19,6 +19,9 @@ struct vnode_datagram {
 /* Begins an empty packet to the link's peer. False: the link is dead, or there is no send buffer,
  * which is counted. */
 bool vnode_datagram_open(struct vnode_set *set, uint32_t link, struct vnode_datagram *datagram);
+/* The same for another length than that of the link's packets. */
+bool vnode_datagram_open_for(
+    struct vnode_set *set, uint32_t link, uint32_t packet_bytes, struct vnode_datagram *datagram);
 
 /* Begins a packet with one frame of the vnode, and returns it. NULL: no peer, or no buffer. */
 void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,

@@ -26,9 +26,7 @@ static struct wire_builder *outbox_limit(
 {
     const uint32_t every = (WIRE_MTU_MIN - WIRE_IP_UDP_BYTES) & ~(WIRE_ALIGN - 1);
     const uint32_t needed = WIRE_PACKET_MIN + frame_bytes;
-    const uint32_t max = outbox->packet_bytes < WIRE_PACKET_BYTES
-                             ? outbox->packet_bytes - WIRE_AUTH_BYTES
-                             : WIRE_LENGTH_MAX;
+    const uint32_t max = outbox->packet_bytes - WIRE_AUTH_BYTES;
     const uint32_t limit = needed > every ? needed : every;
     builder->limit = limit < max ? limit : max;
     return builder;

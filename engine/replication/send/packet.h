@@ -150,9 +150,9 @@ enum chain_fill chain_put_fragments(
 /* Builds a lost frame again from the log, unless it is out of date. */
 enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_frame *frame);
 
-static inline bool chain_entry_fits(const struct wire_entry *entry)
+static inline bool chain_entry_fits(const struct link *link, const struct wire_entry *entry)
 {
-    return wire_fits_one(wire_entry_bytes(entry), WIRE_PACKET_BYTES);
+    return wire_fits_one(wire_entry_bytes(entry), link->packet_bytes);
 }
 
 #endif

@@ -61,12 +61,25 @@ void chain_unpend_link(struct chain_set *set, uint32_t number)
 
 /* ---- chains that are stuck ---- */
 
+static bool chain_awaits_successor(const struct chain_set *set, uint32_t vnode)
+{
+    return set->chain[vnode].link[CHAIN_DOWN] != CHAIN_NO_LINK && chain_sends(set, vnode) &&
+           log_last(set->log, vnode) > chain_passed(set, vnode);
+}
+
+/* Sends all entries again that the successor may lack. */
+static void chain_send_again(struct chain_set *set, uint32_t vnode)
+{
+    set->chain[vnode].sent = chain_passed(set, vnode);
+    set->cold[vnode].fragments_sent = 0;
+    chain_pend(set, vnode, CHAIN_DOWN);
+}
+
 void chain_scan(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
     struct chain_cold *cold = &set->cold[vnode];
-    const bool waiting = chain->link[CHAIN_DOWN] != CHAIN_NO_LINK && chain_sends(set, vnode) &&
-                         log_last(set->log, vnode) > chain_passed(set, vnode);
+    const bool waiting = chain_awaits_successor(set, vnode);
     uint64_t awaited = waiting ? chain_passed(set, vnode) + 1 : CHAIN_NOTHING_AWAITED;
     if (awaited != cold->scan_awaited) {
         cold->scan_awaited = awaited;
@@ -77,7 +90,14 @@ void chain_scan(struct chain_set *set, uint32_t vnode)
         return;
     COUNT(set->counters->chains_resent);
     cold->scan_ns = set->now_ns;
-    chain->sent = chain_passed(set, vnode);
-    cold->fragments_sent = 0;
-    chain_pend(set, vnode, CHAIN_DOWN);
+    chain_send_again(set, vnode);
+}
+
+void chain_link_resize(struct chain_set *set, uint32_t number, uint32_t packet_bytes)
+{
+    chain_end_packet(set, &set->link[number]);
+    set->link[number].packet_bytes = (uint16_t)packet_bytes;
+    for (uint32_t i = 0; i < set->vnodes && !MUTANT(fragments_of_two_lengths); i++)
+        if (set->chain[i].link[CHAIN_DOWN] == number && chain_awaits_successor(set, i))
+            chain_send_again(set, i);
 }

@@ -67,10 +67,12 @@ static enum chain_fill chain_put_new(
     uint64_t last = log_last(log, vnode);
     while (chain->sent < last) {
         const struct wire_entry *entry = log_entry(log, vnode, chain->sent + 1);
-        enum chain_fill fill = chain_entry_fits(entry) ? chain_add_entry(packet->link, packet->rank,
-                                                             chain, entry, wire_entry_bytes(entry))
-                                                       : chain_put_fragments(packet, vnode, entry);
-        if (MUTANT(full_packet_skips) && chain_entry_fits(entry) && fill == CHAIN_PACKET_FULL)
+        enum chain_fill fill =
+            chain_entry_fits(packet->link, entry)
+                ? chain_add_entry(packet->link, packet->rank, chain, entry, wire_entry_bytes(entry))
+                : chain_put_fragments(packet, vnode, entry);
+        if (MUTANT(full_packet_skips) && chain_entry_fits(packet->link, entry) &&
+            fill == CHAIN_PACKET_FULL)
             chain->sent++;
         if (fill == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
@@ -186,7 +188,7 @@ static void chain_begin_packet(struct chain_set *set, struct link *link)
     header.receiver_incarnation = outlet->incarnation[link->member];
     link->tx = &set->burst->tx[set->burst->tx_used++];
     link_packet_start(
-        link, &link->packet, link->tx->data, outlet->packet_bytes, &header, set->now_ns);
+        link, &link->packet, link->tx->data, link->packet_bytes, &header, set->now_ns);
 }
 
 /* Leaves the link without an open packet. */
@@ -211,7 +213,7 @@ __attribute__((noinline)) bool chain_next_packet(
     struct chain_set *set, struct link *link, const struct wire_entry *entry)
 {
     const bool others_wait = (link->pending_ranks & ~1u) != 0 || link_resend_any(link);
-    if (set->burst == NULL || !chain_entry_fits(entry) || others_wait || link->backoff != 0)
+    if (set->burst == NULL || !chain_entry_fits(link, entry) || others_wait || link->backoff != 0)
         return false;
     chain_end_packet(set, link);
     if (!link_may_send(link) || !link_may_note(link, LINK_RANKS - 1) ||

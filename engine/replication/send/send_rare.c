@@ -8,17 +8,24 @@
 #include "engine/replication/chain_internal.h"
 #include "engine/replication/send/packet.h"
 
+static uint32_t fragment_bytes(const struct link *link)
+{
+    return wire_fragment_for(link->packet_bytes, sizeof(struct wire_forward_fragment));
+}
+
 static enum chain_fill chain_put_fragment(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry, uint32_t fragment)
 {
     const struct chain *chain = &packet->set->chain[vnode];
     uint32_t total = wire_entry_bytes(entry);
-    uint32_t offset = fragment * WIRE_FRAGMENT_BYTES;
-    uint32_t bytes = fragment_length(total, WIRE_FRAGMENT_BYTES, offset);
+    const uint32_t size = fragment_bytes(packet->link);
+    uint32_t offset = fragment * size;
+    uint32_t bytes = fragment_length(total, size, offset);
     struct wire_forward_fragment *frame = chain_add_frame(
         packet->link, chain, WIRE_FRAME_FORWARD_FRAGMENT, (uint32_t)sizeof *frame + bytes);
     if (frame == NULL)
         return CHAIN_PACKET_FULL;
+    frame->frame.flags = wire_fragment_flags(size);
     frame->entry_epoch = entry->epoch;
     frame->sequence = entry->sequence;
     frame->total = total;
@@ -32,7 +39,7 @@ enum chain_fill chain_put_fragments(
     struct chain_packet *packet, uint32_t vnode, const struct wire_entry *entry)
 {
     struct chain_cold *cold = &packet->set->cold[vnode];
-    uint32_t fragments = fragment_count(wire_entry_bytes(entry), WIRE_FRAGMENT_BYTES);
+    uint32_t fragments = fragment_count(wire_entry_bytes(entry), fragment_bytes(packet->link));
     while (cold->fragments_sent < fragments) {
         if (chain_put_fragment(packet, vnode, entry, cold->fragments_sent) == CHAIN_PACKET_FULL)
             return CHAIN_PACKET_FULL;
@@ -155,6 +162,10 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
     if (chain_sends_anew(packet->set, frame))
         return CHAIN_DONE;
     const struct wire_entry *entry = log_entry(set->log, frame->vnode, frame->sequence);
+    const bool is_whole = chain_entry_fits(packet->link, entry);
+    if (is_whole != (frame->kind == LINK_FRAME_ENTRY) ||
+        frame->fragment * fragment_bytes(packet->link) >= wire_entry_bytes(entry))
+        return CHAIN_DONE; /* it was cut for another MTU, and chain_link_resize has repeated it */
     enum chain_fill fill =
         frame->kind == LINK_FRAME_ENTRY
             ? chain_add_entry(packet->link, packet->rank, chain, entry, wire_entry_bytes(entry))

@@ -223,7 +223,7 @@ static void read_key(struct fake *fake, const struct fake_frame *frame)
     if (reply.offset > key->bytes)
         reply.offset = key->bytes;
     const uint32_t rest = key->bytes - reply.offset;
-    const uint32_t max = wire_read_value_max(&frame->request);
+    const uint32_t max = wire_read_value_max(&frame->request, WIRE_PACKET_BYTES);
     reply.bytes = (uint16_t)(rest < max ? rest : max);
     reply.version = key->version;
     fake_reply(fake, frame->member, &reply, key->value + reply.offset);

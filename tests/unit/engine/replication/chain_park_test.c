@@ -67,8 +67,9 @@ static void an_entry_is_kept_whole_at_every_size(void **state)
     }
     uint32_t first = PARK_NONE;
     uint64_t large[WIRE_FRAMES_BYTES / 8 + 1] = {0};
-    EXPECT_ASSERTION(
-        park_keep(&park, &first, (const struct wire_entry *)large, WIRE_FRAMES_BYTES + 1));
+    assert_int_equal( /* from a jumbo frame */
+        park_keep(&park, &first, (const struct wire_entry *)large, WIRE_FRAMES_BYTES + 1),
+        PARK_FULL);
     free(memory);
 }
 

@@ -39,8 +39,8 @@ static void room_leaves_space_for_the_tag(void **state)
     assert_int_equal(WIRE_FRAMES_BYTES, 1400);
     builder = start(576);
     assert_int_equal(wire_free_bytes(&builder), 576 - 48 - 24);
-    builder = start(9000); /* a peer with jumbo frames: ours are as long as ever */
-    assert_int_equal(wire_free_bytes(&builder), WIRE_FRAMES_BYTES);
+    builder = start(9216); /* more than a jumbo frame */
+    assert_int_equal(wire_free_bytes(&builder), WIRE_JUMBO_LENGTH_MAX - 48);
     for (uint32_t bytes = 0; bytes <= 72; bytes++) {
         builder = start(bytes);
         assert_int_equal(wire_free_bytes(&builder), 0);

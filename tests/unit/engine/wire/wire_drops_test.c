@@ -114,7 +114,7 @@ static const struct breach breaches[] = {
     {"write part padding",     SAMPLE_WRITE_FRAGMENT, 48 + 71, 1,    0x80,           MEND_PACKET,  BECAUSE(bad_padding)},
 
     {"write part too short",   SAMPLE_WRITE_FRAGMENT, FRAME(flags),  135,            MEND_PACKET,  BECAUSE(bad_flags)},
-    {"write part too long",    SAMPLE_WRITE_FRAGMENT, FRAME(flags),  168,            MEND_PACKET,  BECAUSE(bad_flags)},
+    {"write part too long",    SAMPLE_WRITE_FRAGMENT, FRAME(flags),  222,            MEND_PACKET,  BECAUSE(bad_flags)},
     {"write part of 1152",     SAMPLE_WRITE_FRAGMENT, FRAME(flags),  144,            MEND_PACKET,  BECAUSE(bad_request)},
     {"part ack too short",     SAMPLE_FRAGMENT_ACK,   FRAME(flags),  135,            MEND_PACKET,  BECAUSE(bad_flags)},
     {"member's part of 1152",  SAMPLE_FORWARD_FRAGMENT, FRAME(flags), 144,           MEND_PACKET,  BECAUSE(bad_request)},
@@ -288,16 +288,15 @@ static void reasons_are_looked_for_in_order(void **state)
 static void a_packet_into_the_tags_room_is_long(void **state)
 {
     (void)state;
-    uint8_t packet[WIRE_PACKET_BYTES + 8] = {0};
+    static uint8_t packet[WIRE_JUMBO_BYTES + 8];
     struct wire_view view;
-    const size_t bytes = sample_build(SAMPLE_DATA_FULL, packet);
-    assert_int_equal(bytes, WIRE_LENGTH_MAX);
     struct wire_packet *header = (struct wire_packet *)packet;
-    struct wire_frame *next = (struct wire_frame *)(packet + bytes);
-    *next = (struct wire_frame){.type = WIRE_FRAME_EPOCH, .length = sizeof *next};
-    header->length = (uint16_t)(bytes + sizeof *next);
-    header->frames = 2;
-    sample_reseal(packet, header->length);
+    assert_int_equal(sample_build(SAMPLE_DATA_FULL, packet), WIRE_LENGTH_MAX);
+    header->length = WIRE_JUMBO_LENGTH_MAX + WIRE_ALIGN;
+    assert_int_equal(
+        wire_open(packet, header->length, SAMPLE_CLUSTER, &view), WIRE_DROP_long_packet);
+    header->type = WIRE_CONTROL; /* which has no jumbo frames */
+    header->length = WIRE_LENGTH_MAX + WIRE_ALIGN;
     assert_int_equal(
         wire_open(packet, header->length, SAMPLE_CLUSTER, &view), WIRE_DROP_long_packet);
 }
