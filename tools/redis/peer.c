@@ -22,6 +22,8 @@
 #define UNREAD_NS     (10 * SECOND_NS)
 #define LOG_NS        (10 * SECOND_NS) /* between two lines about failed handshakes */
 #define ANONYMOUS_MAX 512u             /* at a time; a client can make one take 200 KiB */
+#define HOLD_NS       (SECOND_NS / 20) /* for which answers wait for the rest of their pipeline, */
+#define HOLD_BYTES    16384u           /* unless they are so many */
 #define DISCARD_BYTES 65536u           /* at a time */
 
 enum peer_phase {
@@ -40,6 +42,7 @@ struct peer {
     TAILQ_ENTRY(peer) queued;
     uint64_t queued_ns;
     enum peer_phase phase;
+    bool holds; /* answers wait for those of commands that still run */
     int descriptor;
     uint32_t events;   /* that epoll watches */
     uint64_t since_ns; /* when the client last took answers, or had none to take */
@@ -53,6 +56,7 @@ void peers_init(struct peers *peers, struct door *door, int epoll)
     *peers = (struct peers){.door = door, .epoll = epoll};
     TAILQ_INIT(&peers->anonymous.list);
     TAILQ_INIT(&peers->leaving.list);
+    TAILQ_INIT(&peers->holding.list);
 }
 
 /* ---- phases ---- */
@@ -62,6 +66,8 @@ static struct peer_queue *queue_of(const struct peer *peer)
     if (peer->phase == PEER_HANDSHAKE ||
         (peer->phase == PEER_SERVING && peer->connection->login == NULL))
         return &peer->peers->anonymous;
+    if (peer->phase == PEER_SERVING && peer->holds)
+        return &peer->peers->holding;
     return peer->phase == PEER_LEAVING ? &peer->peers->leaving : NULL;
 }
 
@@ -361,11 +367,24 @@ void peer_serve(struct peer *peer, uint32_t events)
 
 /* ---- the end of a turn ---- */
 
+/* True if the answers wait for those of later commands. One segment for a whole pipeline costs both
+ * sides far less than one for each answer. */
+static bool should_hold(const struct peer *peer)
+{
+    const struct connection *connection = peer->connection;
+    const size_t bytes = connection->out.used;
+    if (peer->holds && peer->peers->door->now_ns - peer->queued_ns >= HOLD_NS)
+        return false;
+    return connection->running != 0 && connection->login != NULL && bytes != 0 &&
+           bytes < HOLD_BYTES && (peer->events & EPOLLOUT) == 0;
+}
+
 /* Sends what waits, and closes the connection or watches for what it can go on with. */
 static void settle(struct peer *peer)
 {
     struct connection *connection = peer->connection;
-    if (peer->phase == PEER_SERVING)
+    peer->holds = peer->phase == PEER_SERVING && should_hold(peer);
+    if (peer->phase == PEER_SERVING && !peer->holds)
         send_answers(peer);
     /* OpenSSL may hold the rest of a record, of which epoll knows nothing. */
     while (peer->session != NULL && SSL_pending(peer->session) > 0 && receive(peer))
@@ -374,9 +393,10 @@ static void settle(struct peer *peer)
         return; /* comes again */
     if (!connection_is_over(connection)) {
         enter(peer, peer->phase); /* it may have logged in or out */
+        const bool is_blocked = connection->sent != connection->out.used && !peer->holds;
         if (peer->phase == PEER_SERVING)
             watch(peer, (connection_wants_bytes(connection) ? (uint32_t)EPOLLIN : 0) |
-                            (connection->sent != connection->out.used ? (uint32_t)EPOLLOUT : 0));
+                            (is_blocked ? (uint32_t)EPOLLOUT : 0));
         peer->peers->has_stalled |= peer->events == EPOLLOUT;
         return;
     }
@@ -428,6 +448,12 @@ void peers_settle(struct peers *peers)
         drop_anonymous(peer);
     while ((peer = overdue(&peers->leaving, LEAVING_NS)) != NULL)
         peer_lose(peer);
+    TAILQ_FOREACH(peer, &peers->holding.list, queued)
+    {
+        if (door->now_ns - peer->queued_ns < HOLD_NS)
+            break;
+        connection_touch(peer->connection);
+    }
     look_at_clients_that_do_not_read(peers);
     while (door->touched != NULL) {
         struct connection *connection = door->touched;
@@ -439,6 +465,6 @@ void peers_settle(struct peers *peers)
 
 bool peers_have_deadline(const struct peers *peers)
 {
-    return peers->anonymous.count != 0 || peers->leaving.count != 0 || peers->has_stalled ||
-           is_memory_short(peers->door);
+    return peers->anonymous.count != 0 || peers->leaving.count != 0 || peers->holding.count != 0 ||
+           peers->has_stalled || is_memory_short(peers->door);
 }

@@ -28,6 +28,7 @@ struct peers {
     int epoll;                   /* its events for a peer have the peer as their pointer */
     struct peer_queue anonymous; /* in their handshake, or without a login that they need */
     struct peer_queue leaving;
+    struct peer_queue holding; /* with answers that wait for the rest of their pipeline */
     uint64_t next_look_ns; /* for clients that take no answers */
     bool has_stalled;      /* such a client is not read from either */
     uint64_t next_log_ns;  /* no failed handshake is logged before */
