@@ -138,7 +138,7 @@ executable('torc-dpdk', torc_main, c_args: torc_args, build_rpath: libtorc_rpath
 
 # What others do with the same writes: bench/peers.
 executable('peer-redis-wait', files('peer/redis_wait.c'), c_args: '-D_GNU_SOURCE',
-  include_directories: [include, root], dependencies: engine_dep)
+  include_directories: [include, root], dependencies: [engine_dep, load_generator_dep])
 # Those of its rows that need no packages.
 test('bench-peers', files('peers'), args: ['--quick', '--json', '--build', meson.project_build_root(),
   'udp', 'limits'], depends: [torcd, torc, bench_disk] + (get_option('dpdk') ? [bench_port] : []),

@@ -22,8 +22,8 @@ def start(group, bench, order):
 
 
 def rows(bench):
-    """Two rows."""
-    for order, pipeline in (("connection", 1), ("key", 16)):
+    """Three rows. The default order is by connection."""
+    for order, pipeline in (("connection", 1), ("connection", 16), ("key", 16)):
         row = Row(f"torc-redis, order: {order}", f"{CONNECTIONS} x {pipeline}", "torc", persisted="nothing",
                   acknowledged="all 3 have it in memory", replicas=3, tool="peer-redis-wait")
         with Group() as group:

@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Redis with two replicas, driven by redis-benchmark; with WAIT by peer-redis-wait (redis_wait.c)."""
+"""Redis, and Valkey where it is installed, with two replicas, driven by redis-benchmark; with WAIT by peer-redis-wait (redis_wait.c)."""
+import collections
 import csv
 import io
 import json
+import re
+import shutil
 import socket
+import subprocess
 import time
 
 from peer.process import Group, Load, free_port
@@ -11,6 +15,16 @@ from peer.row import Row
 
 CONNECTIONS = 50
 KEYS = 1_000_000
+Server = collections.namedtuple("Server", "name program env")
+
+
+def servers(bench):
+    """Debian's Redis, and the valkey-server on the PATH."""
+    found = [Server(f"Redis {bench.version('redis-server')}", bench.programs / "redis-server", bench.env)]
+    if valkey := shutil.which("valkey-server"):
+        said = subprocess.run([valkey, "--version"], capture_output=True, text=True, check=True).stdout
+        found.append(Server("Valkey " + re.search(r"v=(\S+)", said)[1], valkey, None))
+    return found
 
 
 def ask(port, command):
@@ -34,14 +48,14 @@ def settle(port):
         time.sleep(0.01)
 
 
-def start(group, bench):
+def start(group, server):
     """Three servers in memory; the primary's port."""
     ports = [free_port() for _ in range(3)]
     common = ["--save", "", "--appendonly", "no", "--bind", "127.0.0.1", "--repl-diskless-sync-delay", "0"]
     for number, port in enumerate(ports):
-        group.start(bench.programs / "redis-server", "--port", port, "--dbfilename", f"{port}.rdb", *common,
+        group.start(server.program, "--port", port, "--dbfilename", f"{port}.rdb", *common,
                     *(["--replicaof", "127.0.0.1", ports[0]] if number else []))
-    group.wait(lambda: in_step(ports[0]), "Redis")
+    group.wait(lambda: in_step(ports[0]), server.name)
     return ports[0]
 
 
@@ -60,25 +74,34 @@ def by_benchmark(bench, group, port, pipeline, settled=settle):
                               "p99": float(said["p99_latency_ms"]) * 1e3}
 
 
-def by_wait(bench, group, port, pipeline):
-    """SETs, and a WAIT for both replicas behind them."""
-    load = Load(group, [bench.build / "bench/peer-redis-wait", port, CONNECTIONS, pipeline, 2, bench.value, KEYS,
-                        bench.seconds], bench.patience(), bench.env)
+def by_wait(bench, group, port, pipeline, keys=KEYS, seconds=None, value=None, reads=None):
+    """SETs, and a WAIT for both replicas behind them. 0 seconds: each key once."""
+    load = Load(group, [bench.build / "bench/peer-redis-wait", port, CONNECTIONS, pipeline, 2, value or bench.value,
+                        keys, bench.seconds if seconds is None else seconds, *([] if reads is None else [reads])],
+                bench.patience(), bench.env)
     said = json.loads(load.output)
     return load, said["sets"], {"ops": said["sets"] / said["seconds"], "p50": said["p50_us"],
                                 "p99": said["p99_us"]}
 
 
-def rows(bench):
-    """Four rows."""
-    with Group(bench.env) as group:
-        port = start(group, bench)
-        for wait in (False, True):
+def rows_of(bench, server, waits):
+    """Two rows for each of `waits`."""
+    with Group(server.env) as group:
+        port = start(group, server)
+        for wait in waits:
             for pipeline in (1, 16):
-                row = Row(f"Redis {bench.version('redis-server')} + 2 replicas{', WAIT 2' if wait else ''}",
+                row = Row(f"{server.name} + 2 replicas{', WAIT 2' if wait else ''}",
                           f"{CONNECTIONS} x {pipeline}", "peer",
                           acknowledged="all 3 have it in memory" if wait else "the primary alone has it",
                           persisted="nothing", replicas=3,
                           tool="peer-redis-wait" if wait else "redis-benchmark")
                 way = by_wait if wait else by_benchmark
                 yield row.measured(bench, lambda way=way, pipeline=pipeline: way(bench, group, port, pipeline))
+
+
+def rows(bench):
+    """Four rows of Redis, and two of Valkey."""
+    first, *others = servers(bench)
+    yield from rows_of(bench, first, (False, True))
+    for server in others:
+        yield from rows_of(bench, server, (True,))

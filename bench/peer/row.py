@@ -30,6 +30,8 @@ class Row:
     others_share: float = None      # of the machine's processor time meanwhile: what others took
     to_torc_udp: float = None
     to_torc_dpdk: float = None
+    to_redis_wait: float = None     # servers and client together, relative to Redis with WAIT 2 under the same load
+    bytes_per_key: float = None
     error: str = None
 
     def measured(self, bench, measure):

@@ -4,21 +4,25 @@ import dataclasses
 import json
 
 HEADS = ["", "under way", "operations/s", "servers, CPU µs", "client, CPU µs", "p50 µs", "p99 µs", "x torc UDP",
-         "x torc DPDK"]
+         "x torc DPDK", "x Redis WAIT 2", "bytes/key"]
 NOTE = """CPU µs: processor time an operation, summed over all servers, as the kernel counts it; that of one core that plays
 all includes the client. Under way: connections or clients x operations of each. x torc UDP: the servers' CPU µs beside
 those of three torcd over kernel UDP with as much under way a client, on disk where the peer is. x torc DPDK: servers and
-client beside torc's on one core over DPDK, 8 requests a packet."""
+client beside torc's on one core over DPDK, 8 requests a packet. x Redis WAIT 2: servers and client
+relative to those of Redis with WAIT 2 under the same load."""
 
 
 def compare(rows):
     """Fills in the ratios."""
     def torc(start, load):
         found = [row for row in rows if row.kind == "torc" and row.name.endswith(start) and
-                 row.load.endswith(load) and row.servers_cpu_us]
+                 row.load.endswith(load) and "," not in row.load and row.servers_cpu_us]
         return found[0].servers_cpu_us if found else None
+    waits = {row.load: row.total_us() for row in rows if row.name.startswith("Redis") and "WAIT" in row.name}
     for row in rows:
-        if row.kind != "peer" or not row.servers_cpu_us:
+        if waits.get(row.load) and row.servers_cpu_us:
+            row.to_redis_wait = row.total_us() / waits[row.load]
+        if row.kind != "peer" or not row.servers_cpu_us or "," in row.load:
             continue
         own = "UDP, disk" if "disk" in row.acknowledged else "UDP"
         udp, dpdk = torc(own, "x 1" if row.load.endswith("x 1") else "x 16"), torc("DPDK", "8 a packet")
@@ -37,12 +41,12 @@ def cells(row):
     """As the heads say."""
     return [row.name, row.load, *(number(value) for value in (
         row.ops_per_s, row.servers_cpu_us, row.client_cpu_us, row.p50_us, row.p99_us, row.to_torc_udp,
-        row.to_torc_dpdk))]
+        row.to_torc_dpdk, row.to_redis_wait, row.bytes_per_key))]
 
 
 def fairness(rows):
     """What each promises when it says that a write is done."""
-    seen = {row.name: row for row in rows if row.kind != "limit"}
+    seen = {row.name: row for row in rows if row.acknowledged and row.kind != "limit"}
     for name, row in seen.items():
         yield f"{name}: acknowledged once {row.acknowledged}; persisted: {row.persisted}; driven by {row.tool}"
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """torc: as three processes over kernel UDP, in memory and on disk; and on one core over DPDK."""
+import contextlib
 import json
 import os
 import subprocess
@@ -9,6 +10,7 @@ from peer.row import Row
 
 CLIENTS = 50
 KEYS = 100_000
+IN_MEMORY = "torc, 3 nodes, kernel UDP"
 
 
 def lab(bench, group, *arguments, seconds=60):
@@ -30,17 +32,30 @@ class Told:
         self.client_s = trial["client_cpu_us"] * operations / 1e6
 
 
-def measure(bench, group, window, fill=False):
-    """Puts by torc bench, all clients in one thread of one process, as with redis-benchmark."""
+def measure(bench, group, window, fill=False, more=()):
+    """Puts by torc bench, unless `more` of its options say otherwise; all clients in one thread."""
     clients = ["--clients", 1, "--window", 1024, "--seconds", 0.01] if fill else \
         ["--clients", CLIENTS, "--window", window, "--together", "--seconds", bench.seconds, "--warmup", 1, "--no-fill"]
     load = Load(group, [bench.source / "tools/lab", "exec", bench.build / "tools/torc", "bench", "--json", "--reads", 0,
                         "--value", bench.value, "--keys", KEYS, "--servers", ",".join(map(str, group.foreign)),
-                        *clients], bench.patience(), group.env)
+                        *clients, *more], bench.patience(), group.env)
     said = json.loads(load.output)
     trial = said["trials"][0]
-    return Told(load, trial, said["put"]["done"]), said["put"]["done"], {
+    done = sum(said[kind]["done"] for kind in ("put", "get") if said.get(kind))
+    return Told(load, trial, done), done, {
         "ops": trial["per_second"], "p50": trial["p50_us"], "p99": trial["p99_us"]}
+
+
+@contextlib.contextmanager
+def nodes(bench, group, *options):
+    """Three torcd on loopback, whose processor time counts as that of the group."""
+    try:
+        lab(bench, group, "up", "--net", "socket", "--build", bench.build, *options)
+        group.foreign = [node["pid"] for node in json.loads(lab(bench, group, "status", "--json"))["nodes"]]
+        yield
+    finally:
+        group.foreign = []
+        lab(bench, group, "down")
 
 
 def cluster(bench, name, persisted, windows, *options):
@@ -50,24 +65,20 @@ def cluster(bench, name, persisted, windows, *options):
                    tool="torc bench") for window in windows]
     with Group() as group:
         try:
-            lab(bench, group, "up", "--net", "socket", "--build", bench.build, "--kv", "256MiB", *options)
-            group.foreign = [node["pid"] for node in json.loads(lab(bench, group, "status", "--json"))["nodes"]]
-            measure(bench, group, 0, fill=True)
-            for row, window in zip(waiting, windows):
-                yield row.measured(bench, lambda window=window: measure(bench, group, window))
+            with nodes(bench, group, "--kv", "256MiB", *options):
+                measure(bench, group, 0, fill=True)
+                for row, window in zip(waiting, windows):
+                    yield row.measured(bench, lambda window=window: measure(bench, group, window))
         except (Failed, subprocess.TimeoutExpired) as error:
             for row in waiting:
                 if row.ops_per_s is None and row.error is None:
                     row.error = str(error)
                     yield row
-        finally:
-            group.foreign = []
-            lab(bench, group, "down")
 
 
 def in_memory(bench):
     """Two rows."""
-    yield from cluster(bench, "torc, 3 nodes, kernel UDP", "nothing", (1, 16))
+    yield from cluster(bench, IN_MEMORY, "nothing", (1, 16))
 
 
 def on_disk(bench):
