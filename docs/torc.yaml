@@ -69,6 +69,7 @@ net:
   driver: socket              # default; or xdp (docs/operating/xdp.md), or dpdk
   bind: 0.0.0.0               # default: the member's address; only if that is forwarded to this machine
   queues: 2                   # default: one for each worker; with fewer, workers pass packets on to each other
+  mtu: 1500                   # 1280 to 9000: the longest packets to send; default: as the interface carries, and 1500 for a card that DPDK owns
   join_percent: 50            # default; share of its time that a worker may use to fetch missing data
   xdp:                        # only with driver: xdp, which uses the card that has this node's address
     mode: auto                # default: the first that the card has of zero_copy, copy and generic

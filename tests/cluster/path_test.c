@@ -48,7 +48,7 @@ static struct load *start_load(struct world *world, bool is_signed)
                                   .deadline_ns = 5 * S});
 }
 
-static void finish_load(struct load *load)
+static void finish_load(struct world *world, struct load *load)
 {
     assert_true(load_run(load, 100 * S));
     assert_true(load_verify(load, 100 * S));
@@ -56,6 +56,8 @@ static void finish_load(struct load *load)
     assert_int_equal(counts.mismatches + counts.refused + counts.unknown, 0);
     assert_true(counts.hits > 20);
     load_destroy(load);
+    for (unsigned client = 0; client < 2; client++)
+        world_client(world, client, NULL, NULL);
 }
 
 static void assert_links(struct world *world, uint32_t mtu)
@@ -88,7 +90,7 @@ static void a_cluster_works_with_each_mtu(void **unused)
         struct load *load = start_load(world, protect != SEAL_NONE);
         assert_true(load_run(load, 100 * S));
         rejoin(world);
-        finish_load(load);
+        finish_load(world, load);
         world_destroy(world);
     }
 }
@@ -97,7 +99,7 @@ static void links_follow_a_path_that_drops_long_packets(void **unused)
 {
     (void)unused;
     struct world *world = cluster((struct world_config){.path_mtu = 1400, .protect = SEAL_SIGN});
-    finish_load(start_load(world, true));
+    finish_load(world, start_load(world, true));
     rejoin(world);
     world_run(world, 2 * S);
     assert_links(world, 1400);
@@ -119,7 +121,7 @@ static void large_values_travel_in_jumbo_frames(void **unused)
     world_run(world, 100 * MS);
     assert_links(world, 9000);
     world_overhear(world, measure, &longest);
-    finish_load(start_load(world, false));
+    finish_load(world, start_load(world, false));
     assert_true(longest.bytes[WIRE_REQUEST] > 8800 && longest.bytes[WIRE_DATA] > 8800);
     assert_true(longest.bytes[WIRE_REPLY] > 8800);
     assert_true(longest.bytes[WIRE_CONTROL] <= WIRE_PACKET_BYTES_MIN);
@@ -133,7 +135,7 @@ static void jumbo_frames_are_used_only_where_they_pass(void **unused)
         cluster((struct world_config){.mtu = 9000, .path_mtu = 1500, .client_mtu = 1500});
     world_run(world, 200 * MS);
     assert_links(world, 1500);
-    finish_load(start_load(world, false));
+    finish_load(world, start_load(world, false));
     world_destroy(world);
 }
 
@@ -145,7 +147,7 @@ static void jumbo_frames_may_stop_passing_in_the_middle_of_an_entry(void **unuse
     struct load *load = start_load(world, false);
     world_run(world, 5 * MS);
     world_path_mtu(world, 1500);
-    finish_load(load);
+    finish_load(world, load);
     for (unsigned id = 1; id <= 3; id++)
         assert_int_equal(WORLD_COUNTER(world, id, chains_resent), 0);
     world_destroy(world);
@@ -158,7 +160,7 @@ static void damaged_jumbo_fragments_are_never_applied(void **unused)
     struct world *world = cluster((struct world_config){.mtu = 9000});
     world_run(world, 100 * MS);
     world_faults(world, 0, 0, 10, 0);
-    finish_load(start_load(world, false));
+    finish_load(world, start_load(world, false));
     uint64_t damaged = 0;
     for (unsigned id = 1; id <= 3; id++)
         damaged += WORLD_COUNTER(world, id, drop_bad_part);
@@ -173,7 +175,7 @@ static void jumbo_frames_wait_for_the_level(void **unused)
     struct world *world = cluster((struct world_config){.mtu = 9000, .older = 1});
     upgrade_nodes(world);
     world_overhear(world, measure, &longest);
-    finish_load(start_load(world, false));
+    finish_load(world, start_load(world, false));
     for (unsigned type = 0; type <= WIRE_WHO; type++)
         assert_true(longest.bytes[type] <= WIRE_LENGTH_MAX);
     assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);

@@ -168,7 +168,8 @@ static bool long_piece_answer(struct vnode_set *set, struct vnode_frozen *frozen
             vnode_frozen_give(set, frozen);
         return false;
     }
-    const uint32_t bytes = fragment_length(piece->bytes, wire_read_value_max(request), offset);
+    const uint32_t bytes = fragment_length(
+        piece->bytes, wire_read_value_max(request, set->outbox.packet_bytes), offset);
     struct wire_builder *builder = outbox_open(
         &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + bytes));
     if (builder == NULL)

@@ -24,7 +24,7 @@ static void outbox_close(struct outbox *outbox, uint32_t number)
 static struct wire_builder *outbox_limit(
     const struct outbox *outbox, struct wire_builder *builder, uint32_t frame_bytes)
 {
-    const uint32_t every = (WIRE_MTU_MIN - WIRE_IP_UDP_BYTES) & ~(WIRE_ALIGN - 1);
+    const uint32_t every = WIRE_PACKET_BYTES_MIN - WIRE_AUTH_BYTES;
     const uint32_t needed = WIRE_PACKET_MIN + frame_bytes;
     const uint32_t max = outbox->packet_bytes - WIRE_AUTH_BYTES;
     const uint32_t limit = needed > every ? needed : every;

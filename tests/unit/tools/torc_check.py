@@ -162,7 +162,7 @@ def data_folder():
 
 def sockets():
     lacks("address", "ip address add 192.0.2.77/24 dev", config(address="192.0.2.77"))
-    lacks("mtu", "ip link set dev lo mtu 1500", config(), {"sys/class/net/lo/mtu": "1280\n"})
+    lacks("mtu", "ip link set dev lo mtu 1500", config(), {"sys/class/net/lo/mtu": "1279\n"})
     lacks("receive_buffers", "sysctl -w net.core.rmem_max=4194304", config(),
           {"proc/sys/net/core/rmem_max": "212992\n"})
     lacks("send_buffers", "sysctl -w net.core.wmem_max=4194304", config(),
@@ -268,7 +268,7 @@ def devices_upon_interfaces():
     lacks("device", "ip link set dev eth9 up", dpdk("net_af_packet0,iface=eth9"),
           {**raw, "sys/class/net/eth9/operstate": "down\n"})
     lacks("mtu", "ip link set dev eth9 mtu 1500", dpdk("net_af_packet0,iface=eth9"),
-          {**raw, "sys/class/net/eth9/mtu": "1400\n"})
+          {**raw, "sys/class/net/eth9/mtu": "1200\n"})
     lacks("rights", "setcap cap_net_raw+ep", dpdk("net_af_packet0,iface=eth9"))
     lacks("rights", "setcap cap_net_admin+ep", dpdk("net_tap0"), raw)
 

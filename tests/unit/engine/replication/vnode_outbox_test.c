@@ -25,7 +25,7 @@ static struct torc_addr client(uint32_t number)
 }
 
 /* For frames, in a packet that passes wherever torc does. */
-#define SHARED_BYTES ((WIRE_MTU_MIN - WIRE_IP_UDP_BYTES - WIRE_PACKET_MIN) & ~(WIRE_ALIGN - 1))
+#define SHARED_BYTES WIRE_FRAMES_BYTES_MIN
 
 /* A step begins, with so many buffers. */
 static void begin(struct outbox_fixture *fixture, uint32_t buffers)
