@@ -45,9 +45,10 @@ void host_cut(struct arena *arena, const struct node_config *engine, const struc
     struct host_parts *parts)
 {
     parts->worker = ARENA_ARRAY(arena, struct host_worker, shape->workers);
-    if (shape->steered)
-        steer_init(
-            &parts->steer, arena, shape->workers, shape->queues, mailbox_slots(engine, shape));
+    if (shape->steered) /* others may send longer packets than this node does */
+        steer_init(&parts->steer, arena, shape->workers, shape->queues,
+            mailbox_slots(engine, shape),
+            engine->packet_bytes > WIRE_PACKET_BYTES ? engine->packet_bytes : WIRE_PACKET_BYTES);
     parts->stride = (uint32_t)aligned(engine->packet_bytes);
     parts->buffers = NULL;
     if (shape->workers > shape->queues)
@@ -87,7 +88,7 @@ uint64_t host_measure_config(
     uint64_t engine_bytes;
     host_config_node(config, &engine);
     engine.incarnation = engine.membership.disk = 1; /* any but 0 */
-    engine.packet_bytes = WIRE_PACKET_BYTES;
+    engine.packet_bytes = wire_interface_packet_bytes((uint32_t)config->mtu);
     engine.receive_packets = config->driver->receive_packets;
     node_config_defaults(&engine);
     *why = "the cluster section is outside its limits, or there is not enough memory for it";

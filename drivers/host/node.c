@@ -304,9 +304,10 @@ static int start(struct torc_node *node, char *error)
     struct node_config *config = &node->engine_config;
     host_config_node(&node->config, config);
     config->incarnation = host_random();
-    /* The mailboxes between workers hold no jumbo frames. */
+    /* Mailboxes for jumbo frames take six times the memory, so net.mtu has to ask for them. */
+    const bool has_mailboxes = node->steered && node->workers > 1;
     const uint32_t longest =
-        node->steered && node->workers > 1 ? WIRE_PACKET_BYTES : WIRE_JUMBO_BYTES;
+        has_mailboxes && node->config.mtu == 0 ? WIRE_PACKET_BYTES : WIRE_JUMBO_BYTES;
     const uint32_t carried = node->port.net->packet_bytes & ~(WIRE_ALIGN - 1);
     config->packet_bytes = carried < longest ? carried : longest;
     config->receive_packets = node->port.receive_packets;

@@ -54,7 +54,7 @@ static int xdp_provider_open(struct torc_node *node, char *error, size_t error_b
         .address = self->address,
         .ports = self->workers,
         .queues = (uint32_t)config->queues,
-        .packet_bytes = WIRE_PACKET_BYTES,
+        .packet_bytes = host_packet_bytes(config, torc_interface_mtu(self->address.ip)),
         .first_queue = (uint32_t)config->xdp.first_queue,
         .mode = (enum torc_xdp_mode)config->xdp.mode,
         .gathers = true,
@@ -105,7 +105,7 @@ static int dpdk_port_open(struct torc_node *node, char *error, size_t error_byte
         .queues = (uint16_t)config->queues,
         .descriptors = (uint16_t)config->dpdk.descriptors,
         .polls = config->idle == HOST_IDLE_POLL,
-        .packet_bytes = WIRE_PACKET_BYTES,
+        .packet_bytes = config->mtu != 0 ? host_packet_bytes(config, 0) : 0,
     };
     int result = torc_dpdk_open(&dpdk, &node->port.net, error, error_bytes);
     if (result != 0)
@@ -123,8 +123,8 @@ static uint32_t dpdk_plain_memory_mib(const struct host_config *config)
     struct dpdk_device device;
     if (config->dpdk.hugepages != 0 || dpdk_device_parse(&device, config->dpdk.device) != NULL)
         return 0;
-    const uint32_t mib = dpdk_device_memory_mib(
-        &device, (unsigned)config->queues, (unsigned)config->dpdk.descriptors);
+    const uint32_t mib = dpdk_device_memory_mib(&device, (unsigned)config->queues,
+        (unsigned)config->dpdk.descriptors, (unsigned)config->mtu);
     return mib > DPDK_PLAIN_MIB ? mib : 0;
 }
 

@@ -18,8 +18,8 @@ struct steer_worker {
     uint32_t asleep __attribute__((aligned(64))); /* 1 until a worker with a packet wakes it */
 } __attribute__((aligned(64)));
 
-void steer_init(
-    struct steer *steer, struct arena *arena, unsigned workers, unsigned queues, uint32_t slots)
+void steer_init(struct steer *steer, struct arena *arena, unsigned workers, unsigned queues,
+    uint32_t slots, uint32_t packet_bytes)
 {
     TORC_ASSERT(queues >= 1 && queues <= workers && workers <= TORC_WORKERS_MAX);
     steer->workers = workers;
@@ -29,9 +29,10 @@ void steer_init(
     steer->worker = ARENA_ARRAY(arena, struct steer_worker, workers);
     for (unsigned i = 0; i < queues * workers; i++)
         if (i / workers != i % workers)
-            mailbox_init(steer->in == NULL ? NULL : &steer->in[i], arena, slots);
+            mailbox_init_sized(
+                steer->in == NULL ? NULL : &steer->in[i], arena, slots, packet_bytes);
     for (unsigned i = queues; i < workers; i++)
-        mailbox_init(steer->out == NULL ? NULL : &steer->out[i], arena, slots);
+        mailbox_init_sized(steer->out == NULL ? NULL : &steer->out[i], arena, slots, packet_bytes);
     for (unsigned i = 0; i < workers && steer->worker != NULL; i++)
         steer->worker[i].collect = i + queues;
 }

@@ -27,11 +27,11 @@ struct steer {
 };
 
 /*
- * Cuts the mailboxes, of `slots` (a power of 2) packets each, from the arena; with base NULL only
- * counts. 1 <= queues <= workers <= TORC_WORKERS_MAX.
+ * Cuts the mailboxes, of `slots` (a power of 2) packets of `packet_bytes` each, from the arena;
+ * with base NULL only counts. 1 <= queues <= workers <= TORC_WORKERS_MAX.
  */
-void steer_init(
-    struct steer *steer, struct arena *arena, unsigned workers, unsigned queues, uint32_t slots);
+void steer_init(struct steer *steer, struct arena *arena, unsigned workers, unsigned queues,
+    uint32_t slots, uint32_t packet_bytes);
 
 /*
  * Worker with a queue, after its receive: passes on what belongs to others and closes the gaps.

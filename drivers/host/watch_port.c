@@ -17,7 +17,7 @@ static const char *link_text(enum torc_link_state link)
         return "network interface: down: no carrier, so nothing is sent or received: check the "
                "cable and the switch";
     case TORC_LINK_MTU_SMALL:
-        return "network interface: its MTU is too small: raise it to 1500";
+        return "network interface: its MTU is too small: raise it to 1280 or more";
     case TORC_LINK_REMOVED:
         return "network interface: its card is being removed from this machine, which waits for "
                "this node: stop it";

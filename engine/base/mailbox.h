@@ -19,12 +19,13 @@ struct mailbox_packet {
     struct torc_addr address; /* from whom, or to whom */
     uint32_t bytes;
     uint32_t ecn; /* enum torc_ecn, of a packet that was received */
-    uint8_t data[MAILBOX_PACKET_BYTES];
+    uint8_t data[];
 };
 
 struct mailbox {
-    struct mailbox_packet *slot;
+    uint8_t *slots;
     uint64_t mask;
+    uint64_t slot_bytes;
     uint64_t put __attribute__((aligned(64)));   /* written by the producer */
     uint64_t taken_seen;                         /* the producer's copy of `taken` */
     uint64_t full;                               /* how often the producer found no room */
@@ -32,8 +33,20 @@ struct mailbox {
     uint64_t put_seen;                           /* the consumer's copy of `put` */
 } __attribute__((aligned(64)));
 
-/* `slots` is a power of 2. */
-void mailbox_init(struct mailbox *mailbox, struct arena *arena, uint32_t slots);
+/* `slots` is a power of 2. Each holds a packet of `packet_bytes`. */
+void mailbox_init_sized(
+    struct mailbox *mailbox, struct arena *arena, uint32_t slots, uint32_t packet_bytes);
+
+static inline void mailbox_init(struct mailbox *mailbox, struct arena *arena, uint32_t slots)
+{
+    mailbox_init_sized(mailbox, arena, slots, MAILBOX_PACKET_BYTES);
+}
+
+static inline struct mailbox_packet *mailbox_slot(const struct mailbox *mailbox, uint64_t position)
+{
+    return (
+        struct mailbox_packet *)(mailbox->slots + (position & mailbox->mask) * mailbox->slot_bytes);
+}
 
 /* Producer. False, counted, if there is no room or the packet is longer than a slot. */
 bool mailbox_put(
@@ -52,7 +65,7 @@ static inline uint64_t mailbox_used(const struct mailbox *mailbox)
 static inline const struct mailbox_packet *mailbox_put_before(
     const struct mailbox *mailbox, uint64_t back)
 {
-    return &mailbox->slot[(mailbox->put - 1 - back) & mailbox->mask];
+    return mailbox_slot(mailbox, mailbox->put - 1 - back);
 }
 
 /* Consumer. The oldest packet, which stays in its place until mailbox_pop; NULL if there is none.

@@ -102,6 +102,7 @@ struct control_ring {
 struct control_image {
     uint8_t *bytes; /* [image_capacity] */
     uint32_t count;
+    bool is_fragmented;  /* a client needed several chunks for it */
     uint64_t generation; /* revision of the ring; 0: none */
     uint64_t made_ns;
 };

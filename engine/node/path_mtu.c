@@ -69,7 +69,8 @@ void worker_path_probe(struct worker *worker, uint32_t number, uint32_t packet_b
 /* ---- a search ---- */
 
 /* The first round tries the present length, and longer ones if that is due. Later rounds try all
- * that are longer than the best so far. */
+ * that are longer than the best so far. The shortest goes first: a driver may join a packet and a
+ * shorter one behind it (GSO), and a bridge passes such a pair whatever its MTU. */
 static void round_begin(struct worker *worker, uint32_t number)
 {
     struct chain_set *chains = &worker->vnodes.chains;
@@ -81,7 +82,7 @@ static void round_begin(struct worker *worker, uint32_t number)
     chain_end_packet(chains, link);
     path->first = link->next_number;
     path->probes = 0;
-    for (uint32_t i = 0, before = 0; i < LENGTHS; before = length_at(worker, i++)) {
+    for (uint32_t i = LENGTHS, before = 0; i-- > 0; before = length_at(worker, i)) {
         const uint32_t bytes = length_at(worker, i);
         if (bytes == before || bytes > top || bytes <= above)
             continue;

@@ -28,35 +28,35 @@ static void all_pieces_of_a_ring_can_be_fetched(void **state)
     const size_t capacity = ring_image_bytes(ring);
     struct control control = {.image_capacity = (uint32_t)capacity,
         .image = {{.bytes = fixture_memory(capacity)}, {.bytes = fixture_memory(capacity)}}};
-    assert_int_equal(ring_image_of(&control, 0)->generation, 0); /* there is none yet */
-    uint64_t begun[RINGS + 1] = {0};                             /* fetches, by the millisecond */
+    assert_int_equal(ring_image_of(&control, 0, 1024)->generation, 0); /* there is none yet */
+    uint64_t begun[RINGS + 1] = {0}; /* fetches, by the millisecond */
     for (uint64_t now = 1; now <= RINGS; now++) {
         publish(&control, ring, now);
-        begun[now] = ring_image_of(&control, 0)->generation;
+        begun[now] = ring_image_of(&control, 0, 1024)->generation;
         assert_true(begun[now] + 3 >= now); /* it is not old */
         for (uint64_t i = now > 2 ? now - 2 : 1; i < now; i++)
-            assert_int_equal(ring_image_of(&control, begun[i])->generation, begun[i]);
+            assert_int_equal(ring_image_of(&control, begun[i], 1024)->generation, begun[i]);
     }
     publish(&control, ring, 100);
-    assert_int_equal(ring_image_of(&control, 0)->generation, 100);
-    assert_int_equal(ring_image_of(&control, 3)->generation, 100); /* that is gone */
+    assert_int_equal(ring_image_of(&control, 0, 1024)->generation, 100);
+    assert_int_equal(ring_image_of(&control, 3, 1024)->generation, 100); /* that is gone */
     free(control.image[0].bytes);
     free(control.image[1].bytes);
     free(ring);
 }
 
 /* What comes in one piece is always the newest. */
-static void a_short_ring_is_never_old(void **state)
+static void a_ring_that_fits_one_chunk_is_never_old(void **state)
 {
     (void)state;
-    struct ring *ring = fixture_ring(8, 3, 3, 1);
+    struct ring *ring = fixture_ring(PARTITIONS, 5, 3, 1);
     const size_t capacity = ring_image_bytes(ring);
     struct control control = {.image_capacity = (uint32_t)capacity,
         .image = {{.bytes = fixture_memory(capacity)}, {.bytes = fixture_memory(capacity)}}};
     for (uint64_t revision = 1; revision < RINGS; revision++) {
         publish(&control, ring, revision);
         control.now_ns = 0;
-        assert_int_equal(ring_image_of(&control, 0)->generation, revision);
+        assert_int_equal(ring_image_of(&control, 0, (uint32_t)capacity)->generation, revision);
     }
     free(control.image[0].bytes);
     free(control.image[1].bytes);
@@ -66,6 +66,6 @@ static void a_short_ring_is_never_old(void **state)
 TEST_GROUP(ring_pieces_overtaken)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(all_pieces_of_a_ring_can_be_fetched),
-        cmocka_unit_test(a_short_ring_is_never_old)};
+        cmocka_unit_test(a_ring_that_fits_one_chunk_is_never_old)};
     return GROUP_RUN(tests);
 }

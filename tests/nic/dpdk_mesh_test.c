@@ -298,7 +298,7 @@ static void nodes_on_threads_of_their_own_lose_nothing(void **state)
     }
 }
 
-static void link_is_up_and_packets_too_large_for_it_are_named(void **state)
+static void link_is_up_and_buffers_hold_jumbo_frames(void **state)
 {
     (void)state;
     assert_int_equal(net[0]->ops->link(net[0]), TORC_LINK_UP);
@@ -308,9 +308,21 @@ static void link_is_up_and_packets_too_large_for_it_are_named(void **state)
     struct torc_net *large[2];
     struct torc_dpdk_mesh_config big = config;
     big.nodes = 2;
-    big.packet_bytes = 1900;
+    big.packet_bytes = 8972;
     assert_int_equal(torc_dpdk_mesh_open(&big, large, error, sizeof error), 0);
-    assert_int_equal(large[0]->ops->link(large[0]), TORC_LINK_MTU_SMALL);
+    assert_int_equal(large[0]->ops->link(large[0]), TORC_LINK_UP);
+    struct torc_tx out;
+    struct torc_rx in;
+    assert_int_equal(large[0]->ops->buffers(large[0], 0, &out, 1), 1);
+    assert_int_equal(out.capacity, 8972);
+    memset(out.data, 7, out.capacity);
+    out.bytes = out.capacity;
+    out.to = (struct torc_addr){ips[1], PORT};
+    large[0]->ops->send(large[0], 0, &out, 1, 0);
+    assert_int_equal(large[1]->ops->receive(large[1], 0, &in, 1, 0), 1);
+    assert_int_equal(in.bytes, 8972);
+    assert_int_equal(((const uint8_t *)in.data)[8971], 7);
+    large[1]->ops->release(large[1], 0);
     large[0]->ops->close(large[0]);
     large[1]->ops->close(large[1]);
 }
@@ -370,7 +382,7 @@ int main(void)
         T(the_largest_packet_arrives_whole, set_up),
         T(checksums_are_right_where_they_are_wanted, set_up_checksums),
         T(nodes_on_threads_of_their_own_lose_nothing, set_up_threads),
-        T(link_is_up_and_packets_too_large_for_it_are_named, set_up),
+        T(link_is_up_and_buffers_hold_jumbo_frames, set_up),
         T(what_cannot_be_is_refused_in_a_sentence, set_up),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -291,8 +291,8 @@ static bool needs_hugepages(const struct check *check)
 
 static void check_hugepages(struct check *check)
 {
-    const uint64_t wanted = dpdk_device_memory_mib(
-        &check->device, (unsigned)check->config->queues, (unsigned)check->config->dpdk.descriptors);
+    const uint64_t wanted = dpdk_device_memory_mib(&check->device, (unsigned)check->config->queues,
+        (unsigned)check->config->dpdk.descriptors, (unsigned)check->config->mtu);
     const int64_t node = numa_of_port(check);
     char folder[128];
     if (check->dpdk && check->config->dpdk.hugepages == 0 && needs_hugepages(check)) {

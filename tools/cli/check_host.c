@@ -160,8 +160,8 @@ static void check_memory(struct check *check)
 static void check_locked(struct check *check)
 {
     const uint64_t limit = check_limit(check, "Max locked memory");
-    const uint32_t least = dpdk_device_memory_mib(
-        &check->device, (unsigned)check->config->queues, (unsigned)check->config->dpdk.descriptors);
+    const uint32_t least = dpdk_device_memory_mib(&check->device, (unsigned)check->config->queues,
+        (unsigned)check->config->dpdk.descriptors, (unsigned)check->config->mtu);
     const uint32_t mib = least > DPDK_PLAIN_MIB ? least : DPDK_PLAIN_MIB;
     if (check->pci[0] == 0 || check->config->dpdk.hugepages != 0) {
         check_say(check, "locked_memory", CHECK_SKIPPED, "the configuration locks no memory");

@@ -21,8 +21,6 @@ static void dpdk_defaults(struct torc_dpdk_config *config)
         config->queues = config->ports;
     if (config->descriptors == 0)
         config->descriptors = DPDK_DESCRIPTORS;
-    if (config->packet_bytes == 0)
-        config->packet_bytes = DPDK_PACKET_BYTES;
 }
 
 static int dpdk_check(const struct dpdk_net *net, char *error, size_t bytes)
@@ -100,6 +98,26 @@ static uint32_t dpdk_receive_capacity(const struct dpdk_net *net)
     return taken > 0 && taken < net->descriptors_rx ? taken : net->descriptors_rx;
 }
 
+/* Limits packets to what the port carries. */
+static int dpdk_choose_packet_bytes(struct dpdk_net *net, char *error, size_t bytes)
+{
+    const uint32_t wanted = net->config.packet_bytes ? net->config.packet_bytes : DPDK_PACKET_BYTES;
+    const uint32_t kernel_mtu = dpdk_kernel_mtu(net);
+    uint32_t mtu = wanted + FRAME_IP_UDP_BYTES;
+    if (kernel_mtu > FRAME_IP_UDP_BYTES && kernel_mtu < mtu)
+        mtu = kernel_mtu;
+    const bool is_carried =
+        mtu <= net->info.max_mtu &&
+        mtu + RTE_ETHER_HDR_LEN + RTE_ETHER_CRC_LEN <= net->info.max_rx_pktlen &&
+        strcmp(net->device.driver, "net_af_xdp") != 0;
+    if (mtu > RTE_ETHER_MTU && !is_carried)
+        return dpdk_fail(error, bytes, TORC_EINVAL,
+            "%s: this device does not support an MTU of %u: set net.mtu lower", net->device.name,
+            mtu);
+    net->config.packet_bytes = mtu - FRAME_IP_UDP_BYTES;
+    return 0;
+}
+
 static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
 {
     int result = dpdk_check(net, error, bytes);
@@ -109,6 +127,8 @@ static int dpdk_open_port(struct dpdk_net *net, char *error, size_t bytes)
         result = dpdk_find(net, error, bytes);
     if (result == 0)
         result = dpdk_address(net, error, bytes);
+    if (result == 0)
+        result = dpdk_choose_packet_bytes(net, error, bytes);
     if (result != 0)
         return result;
     dpdk_events_watch(net);

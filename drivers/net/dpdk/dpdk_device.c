@@ -9,7 +9,8 @@
 #define AF_PACKET_FRAMES  1024u
 #define MEMIF_LOG2        10u
 #define EAL_OWN_MIB       64u
-#define QUEUE_MIB         32u /* enough for rings of QUEUE_DESCRIPTORS */
+#define QUEUE_MTU         2000u /* a smaller one fits the usual buffers */
+#define QUEUE_MIB         32u   /* enough for rings of QUEUE_DESCRIPTORS */
 #define QUEUE_DESCRIPTORS 4096u
 
 /* The value of KEY= in "NAME,KEY=VALUE,...", cut to `bytes`; false if there is none. */
@@ -109,11 +110,12 @@ static const char *device_netvsc(struct dpdk_device *device)
 }
 
 uint32_t dpdk_device_memory_mib(
-    const struct dpdk_device *device, unsigned queues, unsigned descriptors)
+    const struct dpdk_device *device, unsigned queues, unsigned descriptors, unsigned mtu)
 {
     const unsigned in_rings = descriptors * dpdk_device_rings(device);
+    const unsigned queue_mib = QUEUE_MIB * (1 + mtu / QUEUE_MTU);
     return EAL_OWN_MIB +
-           queues * QUEUE_MIB * ((in_rings + QUEUE_DESCRIPTORS - 1) / QUEUE_DESCRIPTORS);
+           queues * queue_mib * ((in_rings + QUEUE_DESCRIPTORS - 1) / QUEUE_DESCRIPTORS);
 }
 
 const char *dpdk_device_parse(struct dpdk_device *device, const char *text)

@@ -47,9 +47,9 @@ static inline unsigned dpdk_device_rings(const struct dpdk_device *device)
     return device->members > 0 ? device->members : 1;
 }
 
-/* Returns the MiB that DPDK needs at most for this device, with its own. */
+/* Returns the MiB that DPDK needs at most for this device, with its own. `mtu` may be 0. */
 uint32_t dpdk_device_memory_mib(
-    const struct dpdk_device *device, unsigned queues, unsigned descriptors);
+    const struct dpdk_device *device, unsigned queues, unsigned descriptors, unsigned mtu);
 
 struct dpdk_eal_args {
     int count;

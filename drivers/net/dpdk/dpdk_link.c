@@ -40,6 +40,14 @@ static bool link_kernel(const struct dpdk_net *net, bool *up, uint32_t *mtu)
     return known;
 }
 
+uint32_t dpdk_kernel_mtu(const struct dpdk_net *net)
+{
+    bool up;
+    uint32_t mtu = 0;
+    link_kernel(net, &up, &mtu);
+    return mtu;
+}
+
 static uint64_t link_now_ns(void)
 {
     struct timespec now;
@@ -47,7 +55,7 @@ static uint64_t link_now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000ull + (uint64_t)now.tv_nsec;
 }
 
-/* Has a router said lately that packets of ours were too big for it? */
+/* Has a router said lately that its MTU is too small for a cluster? */
 static bool link_too_big(struct dpdk_net *net)
 {
     uint64_t seen = 0;
@@ -136,7 +144,7 @@ enum torc_link_state dpdk_link(struct torc_net *base)
     if (!up)
         return TORC_LINK_DOWN;
     link_log_routes(net);
-    if (mtu < net->config.packet_bytes + FRAME_IP_UDP_BYTES || link_too_big(net))
+    if (mtu < FRAME_MTU_MIN || link_too_big(net))
         return TORC_LINK_MTU_SMALL;
     return TORC_LINK_UP;
 }

@@ -64,7 +64,8 @@ static bool mesh_make(
         snprintf(name, sizeof name, "torc_mesh_%u_%u", instance, i);
         mesh->ring[i] = rte_ring_create(name, slots, SOCKET_ID_ANY, flags);
         if (i == 0 || !config->one_thread)
-            mesh->pool[i] = dpdk_pool_create(mesh_pool_packets(config, slots), SOCKET_ID_ANY);
+            mesh->pool[i] = dpdk_pool_create(
+                mesh_pool_packets(config, slots), config->packet_bytes, SOCKET_ID_ANY);
         if (!mesh->ring[i] || (!mesh->pool[i] && (i == 0 || !config->one_thread)))
             return false;
     }

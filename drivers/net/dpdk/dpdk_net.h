@@ -86,8 +86,11 @@ struct dpdk_queue *dpdk_queue_create(
 void dpdk_queue_adopt(struct dpdk_queue *queue);
 void dpdk_queue_free(struct dpdk_queue *queue);
 
-/* A pool of at least `packets` buffers; NULL and rte_errno. */
-struct rte_mempool *dpdk_pool_create(uint32_t packets, int socket);
+/* Returns the MTU of the kernel's interface under the port; 0 if there is none. */
+uint32_t dpdk_kernel_mtu(const struct dpdk_net *net);
+
+/* A pool of at least `packets` buffers for payloads of `packet_bytes`; NULL and rte_errno. */
+struct rte_mempool *dpdk_pool_create(uint32_t packets, uint32_t packet_bytes, int socket);
 
 /* dpdk_mesh.c. One port of the mesh is closed; the last one takes the rest along. */
 void dpdk_mesh_release(struct dpdk_mesh *mesh);

@@ -18,14 +18,18 @@ int dpdk_fail(char *error, size_t bytes, int code, const char *format, ...)
     return -code;
 }
 
-struct rte_mempool *dpdk_pool_create(uint32_t packets, int socket)
+struct rte_mempool *dpdk_pool_create(uint32_t packets, uint32_t packet_bytes, int socket)
 {
     static unsigned count; /* names are never used twice in a process */
     char name[RTE_MEMPOOL_NAMESIZE];
     snprintf(name, sizeof name, "torc_pool_%u", count++);
     if (packets < 2 * DPDK_CACHE)
         packets = 2 * DPDK_CACHE;
-    return rte_pktmbuf_pool_create(name, packets, DPDK_CACHE, 0, DPDK_BUFFER_BYTES, socket);
+    /* Cards count receive buffers in KiB. A frame must fit one, behind the headroom. */
+    const uint32_t frame_bytes =
+        RTE_ALIGN_CEIL(DPDK_PAYLOAD_AT - RTE_PKTMBUF_HEADROOM + packet_bytes, 1024u);
+    const uint32_t bytes = RTE_MAX(RTE_PKTMBUF_HEADROOM + frame_bytes, DPDK_BUFFER_BYTES);
+    return rte_pktmbuf_pool_create(name, packets, DPDK_CACHE, 0, (uint16_t)bytes, socket);
 }
 
 /* The words of a buffer to send that tx_prepare writes in one go, as struct rte_mbuf has them. */

@@ -26,8 +26,8 @@
  *   struct rte_mbuf 128 | 64 unused | 64 that end with the headers | payload
  */
 #define DPDK_PAYLOAD_AT    192u
-#define DPDK_BUFFER_BYTES  (RTE_PKTMBUF_HEADROOM + 2048u) /* 1984 from the payload on */
-#define DPDK_PAYLOAD_MAX   (DPDK_BUFFER_BYTES - DPDK_PAYLOAD_AT)
+#define DPDK_BUFFER_BYTES  (RTE_PKTMBUF_HEADROOM + 2048u) /* without jumbo frames */
+#define DPDK_PAYLOAD_MAX   8972u                          /* at an MTU of 9000 */
 #define DPDK_SLOTS         1024u /* a power of 2: destinations whose headers are at hand */
 #define DPDK_LANES         TORC_DPDK_MESH_NODES
 #define DPDK_SLOT_NS       1000000000ull /* how long a slot is trusted before the table is asked */

@@ -33,6 +33,8 @@ static void start_choose(struct dpdk_net *net, uint16_t queues, unsigned without
     struct rte_eth_conf *conf = &net->conf;
     net->net.queues = without & WITHOUT_ODD_QUEUES ? rte_align32prevpow2(queues) : queues;
     memset(conf, 0, sizeof *conf);
+    if (net->config.packet_bytes + FRAME_IP_UDP_BYTES > RTE_ETHER_MTU)
+        conf->rxmode.mtu = net->config.packet_bytes + FRAME_IP_UDP_BYTES;
     if ((info->rx_offload_capa & checksums) == checksums)
         conf->rxmode.offloads |= checksums;
     if (net->config.vlan != 0)
@@ -61,9 +63,10 @@ static uint32_t start_pool_packets(const struct dpdk_net *net)
 
 static int start_make_queue(struct dpdk_net *net, uint16_t number, char *error, size_t bytes)
 {
-    struct rte_mempool *pool = net->af_xdp != NULL
-                                   ? dpdk_af_xdp_pool(net, start_pool_packets(net))
-                                   : dpdk_pool_create(start_pool_packets(net), net->socket);
+    const uint32_t packets = start_pool_packets(net);
+    struct rte_mempool *pool =
+        net->af_xdp != NULL ? dpdk_af_xdp_pool(net, packets)
+                            : dpdk_pool_create(packets, net->config.packet_bytes, net->socket);
     if (pool == NULL && rte_errno == EINVAL)
         return dpdk_fail(error, bytes, TORC_ENODEV,
             "%s: DPDK has no driver for pools of buffers: install librte-mempool-ring (apt install "
@@ -131,12 +134,6 @@ static int start_attempt(struct dpdk_net *net, char *error, size_t bytes)
     result = start_queues(net, error, bytes);
     if (result != 0)
         return result;
-    /* Larger packets than the port starts with are asked for; link() names what it has then. */
-    uint16_t mtu = 0;
-    const uint32_t wanted = net->config.packet_bytes + FRAME_IP_UDP_BYTES;
-    rte_eth_dev_get_mtu(net->port, &mtu);
-    if (mtu < wanted && net->info.if_index == 0)
-        rte_eth_dev_set_mtu(net->port, (uint16_t)wanted);
     result = rte_eth_dev_start(net->port);
     return result != 0 ? start_failed(net, result, error, bytes) : 0;
 }

@@ -49,8 +49,8 @@ static enum frame_kind parse_icmp(const struct frame_self *self, const struct pa
     if (ip->body_bytes < FRAME_ICMP_BYTES)
         return FRAME_MALFORMED;
     bool echo = ip->body[0] == ICMP_ECHO_REQUEST && ip->body[1] == 0;
-    bool too_big =
-        ip->body[0] == ICMP_UNREACHABLE && ip->body[1] == ICMP_TOO_BIG && icmp_quotes_us(self, ip);
+    bool too_big = ip->body[0] == ICMP_UNREACHABLE && ip->body[1] == ICMP_TOO_BIG &&
+                   frame_load16(ip->body + 6) < FRAME_MTU_MIN && icmp_quotes_us(self, ip);
     if (!echo && !too_big)
         return FRAME_NOT_FOR_US;
     if (frame_fold(frame_sum(ip->body, ip->body_bytes, 0)) != 0xffff)

@@ -11,13 +11,15 @@
 
 #include "drivers/net/ether/frame_checksum.h"
 
+#define FRAME_MTU_MIN 1280u /* the engine adapts to any MTU from this one on */
+
 enum frame_kind {
     FRAME_UDP,          /* a payload for one of our ports */
     FRAME_ARP_REQUEST,  /* who has our address? */
     FRAME_ARP_REPLY,    /* an answer to us */
     FRAME_ARP_NEWS,     /* somebody tells everybody where an address is */
     FRAME_ECHO,         /* ICMP echo request to us, checksum right */
-    FRAME_TOO_BIG,      /* ICMP: a router cannot pass on packets of ours for their size */
+    FRAME_TOO_BIG,      /* ICMP: a router on our path has an MTU below FRAME_MTU_MIN */
     FRAME_NOT_FOR_US,   /* another station, address, protocol or port */
     FRAME_BAD_CHECKSUM, /* IPv4, UDP or ICMP */
     FRAME_MALFORMED,    /* too short, lengths that cannot be, fragments */

@@ -130,7 +130,7 @@ static struct info_source info_accounts(const struct control *control, uint32_t 
 
 /* What a question is about; nothing for a kind that does not exist. */
 static struct info_source info_source(
-    struct control *control, const struct wire_info *info, uint32_t account)
+    struct control *control, const struct wire_info *info, uint32_t account, uint32_t capacity)
 {
     struct membership *m = control->membership;
     if (info->kind == WIRE_INFO_ACCOUNTS)
@@ -155,7 +155,7 @@ static struct info_source info_source(
     if (info->kind == WIRE_INFO_SNAPSHOT)
         return info_snapshot(control, info->offset);
     if (info->kind == WIRE_INFO_RING) {
-        const struct control_image *image = ring_image_of(control, info->generation);
+        const struct control_image *image = ring_image_of(control, info->generation, capacity);
         return (struct info_source){image->bytes, image->count, image->generation};
     }
     return (struct info_source){0};
@@ -180,11 +180,15 @@ void control_info(struct control *control, const struct wire_view *view, struct 
     control->counters.info_received++;
     if (view->header.length < WIRE_PACKET_MIN + sizeof(struct wire_chunk))
         return; /* too short for any answer */
+    const uint32_t longest = control->config.packet_bytes - WIRE_AUTH_BYTES;
+    const uint32_t length = view->header.length < longest ? view->header.length : longest;
+    uint32_t capacity =
+        (uint32_t)(length - WIRE_PACKET_MIN - sizeof(struct wire_chunk)) & ~(WIRE_ALIGN - 1);
     const uint32_t account = view->header.sender;
     const bool may_ask = info->kind == WIRE_INFO_RING || info->kind == WIRE_INFO_ACCOUNTS ||
                          accounts_is_admin(control->membership, account, from);
     struct info_source source =
-        may_ask ? info_source(control, info, account) : (struct info_source){0};
+        may_ask ? info_source(control, info, account, capacity) : (struct info_source){0};
     if (info->kind == WIRE_INFO_RING)
         levels_note_client(control->membership, view->header.number, from);
     header.receiver_incarnation = account;
@@ -198,10 +202,6 @@ void control_info(struct control *control, const struct wire_view *view, struct 
         control_trouble(control, reason, sizeof reason);
         source = (struct info_source){(const uint8_t *)reason, (uint32_t)strlen(reason), 0};
     }
-    const uint32_t longest = control->config.packet_bytes - WIRE_AUTH_BYTES;
-    const uint32_t length = view->header.length < longest ? view->header.length : longest;
-    uint32_t capacity =
-        (uint32_t)(length - WIRE_PACKET_MIN - sizeof(struct wire_chunk)) & ~(WIRE_ALIGN - 1);
     if (MUTANT(chunk_longer))
         capacity = WIRE_CHUNK_BYTES_MAX;
     uint32_t left = status == TORC_STATUS_OK || excused ? source.total - info->offset : 0;

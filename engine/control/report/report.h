@@ -30,8 +30,10 @@ void info_status_outdated(struct membership *m);
 uint64_t control_renewed(const struct control *control);
 /* Writes the counters as text into control->stats. */
 void control_stats_write(struct control *control);
-/* The image with that generation, or the newest one: for 0, or if there is no such image. */
-const struct control_image *ring_image_of(struct control *control, uint64_t generation);
+/* The image with that generation, or the newest one: for 0, or if there is no such image.
+ * `chunk_bytes` is how much of it one answer holds. */
+const struct control_image *ring_image_of(
+    struct control *control, uint64_t generation, uint32_t chunk_bytes);
 
 /* ---- diagnosis.c ---- */
 

@@ -2,21 +2,20 @@
  *
  * The ring as bytes, for clients, which fetch a long one in fragments. While a cluster changes
  * there is a new ring each millisecond, and a client must find all fragments of one. So an image
- * stays the newest one for a while, and is kept for as long again.
+ * that was handed out in fragments stays the newest one for a while, and is kept for as long again.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/control/report/report.h"
 
-#define IMAGE_SHORT     1024u    /* bytes that come in one piece on every path */
-#define IMAGE_HOLD_NS   2000000u /* a long one stays the newest for so long, */
-#define IMAGE_HOLD_PART 50000u   /* and this for each of its pieces */
+#define IMAGE_HOLD_NS   2000000u /* such an image stays the newest for so long, */
+#define IMAGE_HOLD_PART 50000u   /* and this for each KiB */
 
 static uint64_t hold_ns(const struct control_image *image)
 {
-    if (image->count <= IMAGE_SHORT || MUTANT(ring_pieces_overtaken))
+    if (!image->is_fragmented || MUTANT(ring_pieces_overtaken))
         return 0;
-    return IMAGE_HOLD_NS + (uint64_t)IMAGE_HOLD_PART * (image->count / IMAGE_SHORT);
+    return IMAGE_HOLD_NS + (uint64_t)IMAGE_HOLD_PART * (image->count / 1024);
 }
 
 static void image_write(struct control *control, struct control_image *image)
@@ -27,9 +26,10 @@ static void image_write(struct control *control, struct control_image *image)
     image->count = (uint32_t)count;
     image->generation = control->revision;
     image->made_ns = control->now_ns;
+    image->is_fragmented = false;
 }
 
-const struct control_image *ring_image_of(struct control *control, uint64_t generation)
+static struct control_image *image_choose(struct control *control, uint64_t generation)
 {
     struct control_image *newest = &control->image[control->image_newest];
     struct control_image *other = &control->image[1 - control->image_newest];
@@ -41,4 +41,12 @@ const struct control_image *ring_image_of(struct control *control, uint64_t gene
     image_write(control, other);
     control->image_newest = 1 - control->image_newest;
     return other;
+}
+
+const struct control_image *ring_image_of(
+    struct control *control, uint64_t generation, uint32_t chunk_bytes)
+{
+    struct control_image *image = image_choose(control, generation);
+    image->is_fragmented |= image->count > chunk_bytes;
+    return image;
 }

@@ -28,13 +28,13 @@ static struct setup make(unsigned workers, unsigned queues)
     struct setup setup = {0};
     struct arena arena;
     arena_init(&arena, NULL, 0);
-    steer_init(&setup.steer, &arena, workers, queues, SLOTS);
+    steer_init(&setup.steer, &arena, workers, queues, SLOTS, WIRE_PACKET_BYTES);
     size_t bytes = arena.used;
     setup.memory = aligned_alloc(64, bytes);
     assert_non_null(setup.memory);
     memset(setup.memory, 0, bytes);
     arena_init(&arena, setup.memory, bytes);
-    steer_init(&setup.steer, &arena, workers, queues, SLOTS);
+    steer_init(&setup.steer, &arena, workers, queues, SLOTS, WIRE_PACKET_BYTES);
     assert_int_equal(arena.used, bytes);
     return setup;
 }
