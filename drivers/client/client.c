@@ -35,7 +35,9 @@ static int refuse(char *error, size_t error_bytes, int code, const char *what)
 
 static int open_client(struct torc_client *client, char *error, size_t error_bytes)
 {
-    const uint32_t carried = wire_interface_packet_bytes(torc_path_mtu(client->config.seed[0]));
+    const uint32_t mtu = client->net != NULL ? client->net->packet_bytes + WIRE_IP_UDP_BYTES
+                                             : torc_path_mtu(client->config.seed[0]);
+    const uint32_t carried = wire_interface_packet_bytes(mtu);
     client->config.packet_bytes = carried > WIRE_PACKET_BYTES ? carried : WIRE_PACKET_BYTES;
     const uint32_t requests = client->config.requests;
     const size_t core_bytes = (client_core_bytes(&client->config) + 63) & ~(size_t)63;

@@ -23,7 +23,9 @@
 static uint32_t host_packet_bytes(const struct host_config *config, uint32_t interface_mtu)
 {
     const bool is_lower = config->mtu != 0 && (interface_mtu == 0 || config->mtu < interface_mtu);
-    const uint32_t mtu = is_lower ? (uint32_t)config->mtu : interface_mtu != 0 ? interface_mtu : 1500;
+    const uint32_t mtu = is_lower             ? (uint32_t)config->mtu
+                         : interface_mtu != 0 ? interface_mtu
+                                              : 1500;
     const uint32_t longer = socket_header_bytes(host_bound_address(config).ip) - WIRE_IP_UDP_BYTES;
     const uint32_t counted = mtu < 9000 ? mtu : 9000;
     return wire_interface_packet_bytes(counted > longer ? counted - longer : counted);
@@ -54,7 +56,7 @@ static int xdp_provider_open(struct torc_node *node, char *error, size_t error_b
         .address = self->address,
         .ports = self->workers,
         .queues = (uint32_t)config->queues,
-        .packet_bytes = host_packet_bytes(config, torc_interface_mtu(self->address.ip)),
+        .packet_bytes = host_packet_bytes(config, torc_interface_mtu(self->address)),
         .first_queue = (uint32_t)config->xdp.first_queue,
         .mode = (enum torc_xdp_mode)config->xdp.mode,
         .gathers = true,
