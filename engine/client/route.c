@@ -360,6 +360,7 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
      * Only the calls submitted so far: a callback may submit one that is refused at once, for ever.
      */
     const uint32_t end = core->submitted_put;
+    TORC_ASSERT(core->ring != NULL || !core->is_plain);
     if (core->ring != NULL && core->ring->partitions >= CLIENT_PREFETCH_PARTITIONS)
         prefetch_submitted(core, end);
     while (core->submitted_taken != end) {

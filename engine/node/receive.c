@@ -456,7 +456,7 @@ static __attribute__((noinline, flatten)) void receive_open(
     struct worker *worker, const struct torc_rx *rx, uint32_t count, enum wire_drop *drop)
 {
     struct wire_view *view = worker->view;
-    for (const struct torc_rx *end = rx + count; rx != end; rx++, view++, drop++) {
+    for (; count != 0; count--, rx++, view++, drop++) {
         *drop = wire_open(rx->data, rx->bytes, worker->cluster, view);
         if (TORC_LIKELY(*drop == WIRE_TAKEN))
             continue;
@@ -470,7 +470,7 @@ static __attribute__((noinline, flatten)) void receive_handle(
     struct worker *worker, const struct torc_rx *rx, uint32_t count, const enum wire_drop *drop)
 {
     const struct wire_view *view = worker->view;
-    for (const struct torc_rx *end = rx + count; rx != end; rx++, view++, drop++) {
+    for (; count != 0; count--, rx++, view++, drop++) {
         const bool is_mine = *drop == WIRE_TAKEN && rx->from.port != 0 &&
                              view->header.receiver_worker == worker->number;
         if (TORC_LIKELY(is_mine && view->header.type == WIRE_REQUEST))

@@ -282,6 +282,27 @@ static void frames_belong_in_the_packets_that_the_protocol_names(void **state)
         }
 }
 
+/* The walk over a packet's frames relies on each type's rule for this, and would not advance. */
+static void no_frame_is_shorter_than_its_head(void **state)
+{
+    (void)state;
+    struct wire_view view;
+    for (uint8_t packet_type = WIRE_HELLO; packet_type <= WIRE_ANSWER; packet_type++)
+        for (uint32_t i = 0; i < 2 * 256; i++) {
+            struct wire_builder builder;
+            wire_start(&builder, packet, sizeof packet,
+                &(struct wire_packet){.type = packet_type, .sender_incarnation = 1});
+            struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_EPOCH, sizeof *frame);
+            const uint32_t bytes = wire_seal(&builder, SAMPLE_CLUSTER);
+            frame->type = (uint8_t)(i / 2);
+            frame->length = (uint16_t)(i % 2 * WIRE_ALIGN);
+            assert_int_equal(
+                wire_open(packet, bytes, SAMPLE_CLUSTER, &view), WIRE_DROP_bad_frame_length);
+            assert_int_not_equal(
+                wire_open(packet, bytes | WIRE_SIGNED, SAMPLE_CLUSTER, &view), WIRE_TAKEN);
+        }
+}
+
 TEST_GROUP(wire_frames)
 {
     const struct CMUnitTest tests[] = {
@@ -299,6 +320,7 @@ TEST_GROUP(wire_frames)
         cmocka_unit_test(reply),
         cmocka_unit_test(info_and_chunk),
         cmocka_unit_test(refuse),
+        cmocka_unit_test(no_frame_is_shorter_than_its_head),
         cmocka_unit_test(many_frames_come_in_order),
         cmocka_unit_test(frames_belong_in_the_packets_that_the_protocol_names),
     };
