@@ -108,7 +108,7 @@ if get_option('dpdk')
   # docs/reference/performance.md has the counts that these are a tenth above.
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
     instructions = find_program('instructions')
-    foreach guard : [['1', '4290', '60'], ['8', '3650', '30']]
+    foreach guard : [['1', '3970', '60'], ['8', '3400', '30']]
       test('bench-instructions-' + guard[0], instructions,
         args: ['--max', guard[1], bench_chain, '--batch', guard[0], '--keys', '4000', '--loops',
                guard[2]],
@@ -121,7 +121,7 @@ if get_option('dpdk')
       args: ['--same-with', '--service', bench_chain, '--keys', '4000', '--loops', '20'],
       suite: ['bench', 'guard'], timeout: 120)
     test('bench-instructions-unloaded', instructions,
-      args: ['--max', '17400', bench_chain, '--window', '1', '--partitions', '1', '--keys', '4000',
+      args: ['--max', '17300', bench_chain, '--window', '1', '--partitions', '1', '--keys', '4000',
              '--loops', '1000'],
       suite: ['bench', 'guard'], timeout: 120)
     test('bench-flat', files('targets'),
