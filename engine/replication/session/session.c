@@ -36,7 +36,7 @@ struct session_table *session_create(struct arena *arena, struct session_shape s
     made.answer = ARENA_ARRAY(arena, struct session_slot, vnodes * stride);
     made.skipped = ARENA_ARRAY(arena, uint32_t, vnodes * stride);
     made.index_at = ARENA_ARRAY(arena, uint32_t, vnodes * places);
-    made.by_life = ARENA_ARRAY(arena, uint32_t, vnodes * places / 2);
+    made.by_opener = ARENA_ARRAY(arena, uint32_t, vnodes * places / 2);
     made.cold = ARENA_ARRAY(arena, struct session_cold, all);
     made.account = ARENA_ARRAY(arena, uint16_t, all);
     made.holder = ARENA_ARRAY(arena, uint32_t, vnodes * shape.windows);
@@ -81,7 +81,7 @@ struct session *session_look_up(
 bool session_by_opener(const struct session_table *table, uint32_t vnode,
     struct session_opener opener, struct wire_session *id)
 {
-    for (uint32_t link = *session_list_of(table, vnode, opener.life); link != 0;
+    for (uint32_t link = *session_list_of(table, vnode, opener.life, opener.nonce); link != 0;
          link = session_cold(table, vnode, link - 1)->next) {
         if (session_cold(table, vnode, link - 1)->nonce != opener.nonce)
             continue;
@@ -122,7 +122,7 @@ struct session *session_make(struct session_table *table, uint32_t vnode,
     *session_skipped_slot(table, &places[at], 0) = 0;
     table->index_at[&places[at] - table->place] = index;
     table->account[cold - table->cold] = wire_session_account(id);
-    uint32_t *list = session_list_of(table, vnode, opener.life);
+    uint32_t *list = session_list_of(table, vnode, opener.life, opener.nonce);
     *cold = (struct session_cold){.nonce = opener.nonce, .place = 1 + at, .next = *list};
     *list = 1 + index;
     return &places[at];
@@ -173,7 +173,7 @@ void session_close(struct session_table *table, uint32_t vnode, const struct wir
         session_keep_index(table, vnode, index);
     session->applied = 0;
     session_give_back(table, vnode, session);
-    uint32_t *link = session_list_of(table, vnode, session->life);
+    uint32_t *link = session_list_of(table, vnode, session->life, cold->nonce);
     while (*link != 1 + index)
         link = &session_cold(table, vnode, *link - 1)->next;
     *link = cold->next;

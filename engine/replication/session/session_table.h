@@ -72,7 +72,7 @@ struct session_vnode {
 struct session_cold {
     uint64_t nonce;
     uint32_t place; /* 1 + its place; 0: it is not open */
-    uint32_t next;  /* link to the next one in its list of by_life, or of unused ones */
+    uint32_t next;  /* link to the next one in its list of by_opener, or of unused ones */
 };
 
 /* Progress of restoring or clearing a vnode's sessions. */
@@ -115,7 +115,7 @@ struct session_table {
     uint32_t places_mask;
     uint32_t sessions, windows, window, stride;
     uint32_t *index_at;        /* per vnode and place */
-    uint32_t *by_life;         /* per vnode: places / 2 links, by the hash of a client's life */
+    uint32_t *by_opener;       /* per vnode: places / 2 links, by the hash of life and nonce */
     struct session_cold *cold; /* per vnode and index */
     uint16_t *account;         /* likewise; 0 if it is not open */
     uint32_t *holder;          /* per vnode and window: link to the session that has it */
@@ -157,12 +157,13 @@ static inline uint32_t session_index(
     return table->index_at[session - table->place];
 }
 
-/* The list of the vnode that has the sessions of a client with that life. */
+/* The list of the vnode that has the session of this opener. */
 static inline uint32_t *session_list_of(
-    const struct session_table *table, uint32_t vnode, uint64_t life)
+    const struct session_table *table, uint32_t vnode, uint64_t life, uint64_t nonce)
 {
-    const uint64_t home = life * UINT64_C(0x9E3779B97F4A7C15) >> (64 - table->places_log2);
-    return &table->by_life[(((size_t)vnode << table->places_log2) + home) / 2];
+    const uint64_t home =
+        (life ^ nonce) * UINT64_C(0x9E3779B97F4A7C15) >> (64 - table->places_log2);
+    return &table->by_opener[(((size_t)vnode << table->places_log2) + home) / 2];
 }
 
 /* The slot that the session with that index has while it has no window. */
