@@ -27,6 +27,8 @@ cluster:                      # the same on all nodes, with members in the same 
   session_idle: 60s           # default; a client that is idle for this long loses its session
   durability: memory          # default; disk: a write is answered when all replicas have synced it
   membership: live            # default; static: no members will be added, so each node reserves memory only for its share
+  members_max: 64             # default, or 1024 if more than 64 are listed; members that this node has memory for. The
+                              # cluster's limit rises once all members have a higher number, and never falls
   voters: 3                   # 1, 3, 5 or 7: how many members elect the leader; default: 1, 3 or 5, by the number of members
   on_loss: wait               # default; empty: a partition that lost all its replicas starts empty; not with durability: disk
   min_members: 1              # default; partitions with fewer replicas refuse writes

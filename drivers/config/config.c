@@ -96,6 +96,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
     const bool is_static = cluster->membership == HOST_MEMBERSHIP_STATIC;
     uint16_t workers = config->member[config->self].workers;
     node->peer_workers_max = TORC_WORKERS_MAX;
+    node->members_max = (uint16_t)config->members_max;
     node->vnodes_max = config->slots;
     node->places_max = (uint32_t)cluster->partitions + MORE_PLACES;
     if (node->places_max > RING_PLACES_MAX)

@@ -100,6 +100,7 @@ struct host_config {
     struct endpoint http; /* where the node answers HTTP; address 0: nowhere; port 0: not said */
     uint64_t http_login;  /* 1: required */
     struct host_tls tls;
+    uint64_t members_max;     /* that this node has memory for; 0: the default */
     uint64_t kv_bytes;        /* of the whole node */
     uint64_t log_bytes;       /* of one worker */
     uint64_t sessions_bytes;  /* for sessions beyond cluster.sessions; 0: the default */

@@ -170,6 +170,11 @@ static int check_cluster(const struct host_config *config, const struct config_r
             "%llu is more than the %llu replicas; write a number from 1 to %llu",
             (unsigned long long)cluster->min_members, (unsigned long long)cluster->replicas,
             (unsigned long long)cluster->replicas);
+    if (config->members_max != 0 && config->members_max < config->members)
+        return config_wrong(report, "cluster.members_max",
+            "%llu is less than the %u members; write a number from %u to %u",
+            (unsigned long long)config->members_max, config->members, config->members,
+            TORC_NODES_MAX);
     if (cluster->voters != 0 && (cluster->voters % 2 == 0 || cluster->voters > config->members))
         return config_wrong(report, "cluster.voters",
             "%llu voters do not fit %u members; write 1, 3, 5 or 7, and at most the number of "

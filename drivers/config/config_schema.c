@@ -66,6 +66,7 @@ static const struct config_field cluster_fields[] = {
     {"session_idle", AT(cluster.session_idle_ns), CONFIG_DURATION, SEC, DAY, NULL, "60s"},
     {"durability", AT(cluster.durability), CONFIG_CHOICE, 0, 0, durabilities, "memory"},
     {"membership", AT(cluster.membership), CONFIG_CHOICE, 0, 0, memberships, "live"},
+    {"members_max", AT(members_max), CONFIG_NUMBER, 64, TORC_NODES_MAX, NULL, ""},
     {"voters", AT(cluster.voters), CONFIG_NUMBER, 1, RAFT_VOTERS_MAX, NULL, ""},
     {"on_loss", AT(cluster.on_loss), CONFIG_CHOICE, 0, 0, losses, "wait"},
     {"min_members", AT(cluster.min_members), CONFIG_NUMBER, 1, TORC_REPLICAS_MAX, NULL, "1"},

@@ -248,6 +248,8 @@
     X(recovery_safe_until_now, "the report calls all writes up to the survey safe")                \
     X(recovery_of_any_report, "a command for an earlier report begins a forced election")          \
     X(recovered_cluster_ignored, "a client never returns to a cluster that was recovered")         \
+    X(members_rise_despite_down, "the limit of members rises while a member is down")              \
+    X(few_members_admitted, "a node without memory for the limit of members is taken up")          \
     X(leader_takes_forced_voter, "a leader takes up a node that has voted in a forced election")   \
     X(fenced_node_serves, "a node that a forced election left out goes on serving")                \
     X(generation_zero, "every new cluster has generation 0")                                       \

@@ -39,6 +39,7 @@ static const struct layout {
     [COMMAND_QUOTA] = {.bytes = sizeof(struct command_quota)},
     [COMMAND_QUOTAS] = {sizeof(struct command_quotas), sizeof(struct command_own_quota), 1,
         COMMAND_QUOTAS_MAX},
+    [COMMAND_MEMBERS] = {.bytes = sizeof(struct command_members)},
     [COMMAND_SESSIONS] = {.bytes = sizeof(struct command_sessions)},
 };
 
@@ -121,6 +122,12 @@ static bool locate_sound(const struct command_locate *locate)
     return true;
 }
 
+static bool members_sound(const struct command_members *command)
+{
+    return command->members_max <= TORC_NODES_MAX &&
+           is_zero(command->reserved, sizeof command->reserved);
+}
+
 bool command_sound(const void *bytes, size_t count)
 {
     const struct command_head *head = bytes;
@@ -167,6 +174,8 @@ bool command_sound(const void *bytes, size_t count)
         return quotas_sound(bytes);
     case COMMAND_SESSIONS:
         return sessions_sound(bytes);
+    case COMMAND_MEMBERS:
+        return members_sound(bytes);
     case COMMAND_ISOLATE:
         return ((const struct command_isolate *)bytes)->on <= 1;
     case COMMAND_REASON:
@@ -207,6 +216,8 @@ uint16_t command_level(const void *command)
         return LEVEL_ADDRESSES;
     case COMMAND_CLOCK:
         return LEVEL_TIME_OFFSET;
+    case COMMAND_MEMBERS:
+        return LEVEL_MEMBERS_MAX;
     case COMMAND_QUOTAS:
     case COMMAND_SESSIONS:
         return LEVEL_OWN_QUOTAS;

@@ -47,6 +47,7 @@ enum command_type {
     /* Reserved: 20, a log that begins behind a number. */
     COMMAND_QUOTA = 21,    /* how much a vnode may hold */
     COMMAND_CLOCK = 24,    /* the time of day has another offset from the cluster time */
+    COMMAND_MEMBERS = 26,  /* the cluster may have more members */
     COMMAND_QUOTAS = 28,   /* chains get quotas of their own, or that of their class again */
     COMMAND_SESSIONS = 29, /* how many sessions a vnode may have */
     COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
@@ -300,6 +301,13 @@ struct COMMAND_PACKED command_sessions {
     uint8_t reserved[6];
 };
 static_assert(sizeof(struct command_sessions) == 16, "sessions");
+
+struct COMMAND_PACKED command_members {
+    struct command_head head;
+    uint16_t members_max;
+    uint8_t reserved[6];
+};
+static_assert(sizeof(struct command_members) == 16, "members");
 
 struct COMMAND_PACKED command_transfers {
     struct command_head head;

@@ -181,6 +181,9 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_QUOTAS:
         state_apply_quotas(state, command, result);
         break;
+    case COMMAND_MEMBERS:
+        state_apply_members(state, command, result);
+        break;
     case COMMAND_SESSIONS:
         state_apply_sessions(state, command, result);
         break;

@@ -42,6 +42,8 @@ void state_isolate(struct state *state, uint16_t slot, struct state_result *resu
 /* Takes members that are down out of every chain that another member serves. */
 void state_settle(struct state *state, struct state_result *result);
 
+void state_apply_members(
+    struct state *state, const struct command_members *command, struct state_result *result);
 void state_apply_add(
     struct state *state, const struct command_add *add, struct state_result *result);
 void state_apply_up(struct state *state, const struct command_up *up, struct state_result *result);

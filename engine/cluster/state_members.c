@@ -107,6 +107,15 @@ void state_apply_add(
     result->ring = true;
 }
 
+void state_apply_members(
+    struct state *state, const struct command_members *command, struct state_result *result)
+{
+    if (command->members_max > state->slots_max)
+        state_refuse(result, TORC_STATUS_FULL, "this node has no memory for so many members");
+    else if (command->members_max > state->members_max)
+        state->members_max = command->members_max;
+}
+
 /* ---- other addresses ---- */
 
 /* A member's new address in a MOVE or LOCATE. */

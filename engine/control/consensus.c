@@ -105,6 +105,10 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
         consensus_fail(m, FAULT_RELEASE);
     if (m->consensus.fault == FAULT_RELEASE)
         return;
+    if (!fixed_config_command_fits(m, entry->data)) {
+        consensus_fail(m, FAULT_CONFIG);
+        return;
+    }
     state_apply(&m->state, entry->data, entry->bytes, &m->result);
     m->counters.commands++;
     m->counters.commands_refused += m->result.status != TORC_STATUS_OK;
@@ -164,7 +168,10 @@ static void apply(struct membership *m, uint64_t first, uint64_t count)
 static void install(struct membership *m, const struct raft_install *install)
 {
     if (!state_image_read(&m->state, install->data, install->bytes)) {
-        consensus_fail(m, FAULT_STORAGE);
+        struct command_form form;
+        const bool is_larger = state_image_form(install->data, install->bytes, &form) &&
+                               !fixed_config_members_fit(m, form.members_max);
+        consensus_fail(m, is_larger ? FAULT_CONFIG : FAULT_STORAGE);
         return;
     }
     if (m->state.level > level_own(m))

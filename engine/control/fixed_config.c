@@ -62,6 +62,28 @@ bool fixed_config_logs_fit(struct membership *m, const struct ring_class *class)
     return m->consensus.misfit[0] == 0;
 }
 
+bool fixed_config_members_fit(struct membership *m, uint16_t members_max)
+{
+    if (members_max > m->config.members_max && m->consensus.misfit[0] == 0)
+        text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+            "the cluster may have %u members, but this node has memory for %u: set "
+            "cluster.members_max to %u in its configuration",
+            members_max, m->config.members_max, members_max);
+    return m->consensus.misfit[0] == 0;
+}
+
+bool fixed_config_command_fits(struct membership *m, const void *command)
+{
+    switch (command_type(command)) {
+    case COMMAND_FORM:
+        return fixed_config_members_fit(m, ((const struct command_form *)command)->members_max);
+    case COMMAND_MEMBERS:
+        return fixed_config_members_fit(m, ((const struct command_members *)command)->members_max);
+    default: /* after a misfit, the state lacks a command */
+        return m->consensus.misfit[0] == 0;
+    }
+}
+
 /* Nodes that form a cluster must agree in everything, since any of them may be its first leader. */
 bool fixed_config_is_shared(const struct membership *m, const struct wire_present *present)
 {
@@ -126,6 +148,7 @@ const char *membership_config_fault(struct membership *m, uint32_t *kv_blocks)
     state_shape_set(&kept, &form);
     *kv_blocks = form.kv_blocks;
     const bool fits = fixed_config_fits(m, &kept.class[0]) &&
+                      fixed_config_members_fit(m, form.members_max) &&
                       (settings_kept(m) || fixed_config_logs_fit(m, &kept.class[0]));
     return fits ? NULL : m->consensus.misfit;
 }

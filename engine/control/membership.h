@@ -42,7 +42,7 @@ struct membership_store {
 /* 0 means the default where one is named. */
 struct membership_config {
     uint64_t disk;        /* id of this node's data directory, drawn when it was made; not 0 */
-    uint16_t members_max; /* 0: TORC_NODES_MAX; alike on every node */
+    uint16_t members_max; /* that this node has memory for; 0: TORC_NODES_MAX */
     uint16_t voters;      /* 0: the largest odd number up to 5 and the members */
     uint32_t capacity;    /* vnodes that each configured member may hold; 0: any number */
     /* Of this node; 0: not reported, and the quota of vnodes stays as the cluster was formed. */

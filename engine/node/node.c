@@ -49,7 +49,7 @@ void node_config_defaults(struct node_config *config)
         config->parked_packets = NODE_PARKED_DEFAULT;
     if (config->present_interval_ns == 0)
         config->present_interval_ns = NODE_PRESENT_DEFAULT;
-    /* Alike on every node, however many members its own configuration names. */
+    /* Two steps only, since the configurations of nodes may name different members. */
     const uint16_t max =
         config->ring.members > NODE_MEMBERS_DEFAULT ? TORC_NODES_MAX : NODE_MEMBERS_DEFAULT;
     if (config->members_max == 0)

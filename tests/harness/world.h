@@ -163,6 +163,8 @@ bool world_may_wipe(const struct world *world, unsigned id);
 void world_workers(struct world *world, unsigned id, unsigned workers);
 /* A node that is down has memory for so many sessions in each vnode when it starts. */
 void world_sessions(struct world *world, unsigned id, uint16_t sessions);
+/* Likewise, for so many members. */
+void world_members_max(struct world *world, unsigned id, uint16_t members_max);
 /* The workers that the node has, or had when it ran last. */
 unsigned world_workers_of(const struct world *world, unsigned id);
 /* Its disk, for faults and for a look at what it did (drivers/disk/sim.h). */

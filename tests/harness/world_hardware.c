@@ -32,6 +32,12 @@ void world_sessions(struct world *world, unsigned id, uint16_t sessions)
     world->node[id].config.membership.sessions = sessions;
 }
 
+void world_members_max(struct world *world, unsigned id, uint16_t members_max)
+{
+    world->node[id].config.members_max = members_max;
+    world->node[id].config.membership.members_max = members_max;
+}
+
 unsigned world_first_workers(const struct world_config *config, unsigned id)
 {
     struct prng prng = {config->seed ^ 0xc07e5ull * id};

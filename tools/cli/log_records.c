@@ -63,6 +63,8 @@ static const char *command_name(enum command_type type)
         return "quota";
     case COMMAND_QUOTAS:
         return "quotas";
+    case COMMAND_MEMBERS:
+        return "members";
     case COMMAND_SESSIONS:
         return "sessions";
     }

@@ -189,6 +189,7 @@ static const struct cli_item exclusions[] = {
     {"fenced", "it runs, but has the data from before a forced recovery: stop it, empty its "
                "data_dir, and start it again"},
     {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
+    {"members_max", "it runs, but needs the cluster.members_max of the other nodes"},
     {"older_release", "it runs, but its release does not support the cluster's level: upgrade it"},
     {0},
 };

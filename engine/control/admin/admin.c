@@ -256,6 +256,17 @@ static void name_as_before(struct membership *m, struct wire_admin *admin)
         text_print(admin->name, sizeof admin->name, "n%u", admin->id);
 }
 
+/* True if the cluster has no place for a new member. The operator was told so, or asks again. */
+static bool is_full(struct membership *m, const struct operator_request *to, uint32_t id)
+{
+    char words[WIRE_ANSWER_TEXT];
+    if (state_members(&m->state) < m->state.members_max || state_member(&m->state, id) != NULL)
+        return false;
+    if (members_max_advise(m, words, sizeof words))
+        operator_answer(m, to, TORC_STATUS_FULL, words);
+    return true;
+}
+
 /* Checks a request to add a member. True if it was answered, and needs no command. */
 static bool add_answered(
     struct membership *m, const struct operator_request *to, const struct wire_admin *admin)
@@ -272,7 +283,7 @@ static bool add_answered(
         fault = "either all members have IPv4 addresses, or all have IPv6 addresses: give the "
                 "address of the family that torc member list shows";
     if (fault == NULL)
-        return added_otherwise(m, to, admin);
+        return added_otherwise(m, to, admin) || is_full(m, to, admin->id);
     operator_answer(m, to, TORC_STATUS_INVALID, fault);
     return true;
 }

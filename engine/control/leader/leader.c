@@ -129,7 +129,7 @@ static bool propose_form(struct membership *m)
         .config_hash = m->control->config.config_hash,
         .partitions = spec->partitions,
         .replicas = spec->replicas,
-        .members_max = m->config.members_max,
+        .members_max = members_max_first(m),
         .hash = spec->hash,
         .claim = spec->claim,
         .on_loss =
@@ -389,7 +389,7 @@ static void lead_propose(struct membership *m)
         lead_claim(m))
         return;
     if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m) || sessions_propose(m) ||
-                                settings_propose(m)))
+                                members_max_propose(m) || settings_propose(m)))
         return;
     if (m->state.claimed &&
         (leader_plan_chains(m) || quotas_propose(m) || capacity_propose_quota(m) ||

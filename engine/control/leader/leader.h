@@ -229,6 +229,14 @@ void quotas_tell(struct membership *m, struct text *text);
 
 /* Reports to the leader what this node's heads use, if that is due. NULL: this node leads. */
 void quotas_report(struct membership *m, const struct peer *leader);
+/* ---- members_max.c ---- */
+
+/* Returns the limit of members for a new cluster. */
+uint16_t members_max_first(const struct membership *m);
+/* Proposes a higher limit if all members have memory for it. True if it did. */
+bool members_max_propose(struct membership *m);
+/* Writes what the operator of a full cluster can do. False: ask again later. */
+bool members_max_advise(struct membership *m, char *words, size_t bytes);
 
 /* ---- sessions.c ---- */
 

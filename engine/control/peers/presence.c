@@ -332,6 +332,9 @@ static enum peer_fault fault_of(const struct membership *m, const struct peer *p
         return PEER_SMALL_MTU;
     if (present->level < m->state.level && !MUTANT(older_admitted))
         return PEER_OLDER_RELEASE;
+    if (present->members_max != 0 && present->members_max < m->state.members_max &&
+        !MUTANT(few_members_admitted))
+        return PEER_FEW_MEMBERS;
     return PEER_FINE;
 }
 

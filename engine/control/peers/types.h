@@ -21,6 +21,7 @@ enum peer_fault {
     PEER_NO_MEMBER, /* by this node's cluster state */
     PEER_OTHER_VERSION,
     PEER_OLDER_RELEASE,     /* it does not support the cluster's level */
+    PEER_FEW_MEMBERS,       /* it has no memory for the cluster's limit of members */
     PEER_OTHER_HISTORY,     /* its state is that of another cluster with the same name */
     PEER_FENCED,            /* a forced election has left it out, and it has stopped serving */
     PEER_ISOLATED,          /* packets of data do not reach the member */

@@ -40,6 +40,9 @@ static const char *fault_text(enum peer_fault fault)
     case PEER_OLDER_RELEASE:
         return " runs a release that does not support the cluster's level: install the release "
                "that the other members have";
+    case PEER_FEW_MEMBERS:
+        return " has memory for fewer members than the cluster may have: give it the "
+               "cluster.members_max of the other nodes";
     case PEER_ISOLATED:
         return " is isolated, since it answers heartbeats but data packets do not reach it or the "
                "others: check its firewall (one UDP port a worker), MTU and cabling";
@@ -304,6 +307,8 @@ const char *diagnosis_exclusion(struct membership *m, uint32_t id)
         return "other_history";
     if (is_refused_for(m, peer, PEER_OTHER_ADDRESS))
         return "other_address";
+    if (is_refused_for(m, peer, PEER_FEW_MEMBERS))
+        return "members_max";
     if (is_dropped(m, peer))
         return dropped_was_unsigned(m) ? "unsigned" : "other_key";
     return is_refused_for(m, peer, PEER_OLDER_RELEASE) ? "older_release" : NULL;

@@ -24,7 +24,8 @@
 #define CLUSTER_KEYS                                                                               \
     "the keys name, partitions, replicas, service, hash, claim, window, sessions, "                \
     "session_window, "                                                                             \
-    "session_idle, durability, membership, voters, on_loss, min_members, heartbeat, lease, "       \
+    "session_idle, durability, membership, members_max, voters, on_loss, min_members, heartbeat, " \
+    "lease, "                                                                                      \
     "voter_away, data_away, form, form_wait, compare_every, members"
 #define SMALLEST                                                                                   \
     "{node: 1, cluster: {name: demo, partitions: 64, replicas: 1, members: [{id: 1, name: a, "     \
