@@ -83,7 +83,8 @@ int host_services_check(const struct torc_node *node, char *error, size_t error_
         "cluster.service: this node has no service %s; add its shared object to services", name);
 }
 
-/* Members with another service, or another revision of it, would not reach the same state. */
+/* Members with another service would not reach the same state. Nodes that form a cluster need the
+ * same revision, too; afterwards the engine compares revisions. */
 void host_services_config(const struct torc_node *node, struct node_config *config)
 {
     const struct torc_service_type *type = find(node, node->config.cluster.service);
@@ -96,7 +97,7 @@ void host_services_config(const struct torc_node *node, struct node_config *conf
     const int bytes = snprintf(text, sizeof text, "service %s %u", type->name, type->revision);
     config->config_hash = XXH3_64bits_withSeed(text, (size_t)bytes, config->config_hash);
     config->fixed_hash =
-        (uint32_t)XXH3_64bits_withSeed(text, (size_t)bytes, config->fixed_hash) | 1u;
+        (uint32_t)XXH3_64bits_withSeed(type->name, strlen(type->name), config->fixed_hash) | 1u;
 }
 
 int torc_node_add_service(struct torc_node *node, const struct torc_service_type *type, char *error)

@@ -250,6 +250,10 @@
     X(recovered_cluster_ignored, "a client never returns to a cluster that was recovered")         \
     X(members_rise_despite_down, "the limit of members rises while a member is down")              \
     X(few_members_admitted, "a node without memory for the limit of members is taken up")          \
+    X(revision_despite_down, "a service's revision rises while a member is down")                  \
+    X(revision_not_given, "a snapshot lacks the revision of its service")                          \
+    X(older_revision_serves, "a node serves although it lacks the revision in force")              \
+    X(other_revision_is_up, "a member is up although it acts as another revision")                 \
     X(leader_takes_forced_voter, "a leader takes up a node that has voted in a forced election")   \
     X(fenced_node_serves, "a node that a forced election left out goes on serving")                \
     X(generation_zero, "every new cluster has generation 0")                                       \

@@ -40,6 +40,7 @@ static const struct layout {
     [COMMAND_QUOTAS] = {sizeof(struct command_quotas), sizeof(struct command_own_quota), 1,
         COMMAND_QUOTAS_MAX},
     [COMMAND_MEMBERS] = {.bytes = sizeof(struct command_members)},
+    [COMMAND_REVISION] = {.bytes = sizeof(struct command_revision)},
     [COMMAND_SESSIONS] = {.bytes = sizeof(struct command_sessions)},
 };
 
@@ -176,6 +177,8 @@ bool command_sound(const void *bytes, size_t count)
         return sessions_sound(bytes);
     case COMMAND_MEMBERS:
         return members_sound(bytes);
+    case COMMAND_REVISION:
+        return ((const struct command_revision *)bytes)->reserved == 0;
     case COMMAND_ISOLATE:
         return ((const struct command_isolate *)bytes)->on <= 1;
     case COMMAND_REASON:
@@ -217,7 +220,7 @@ uint16_t command_level(const void *command)
     case COMMAND_CLOCK:
         return LEVEL_TIME_OFFSET;
     case COMMAND_MEMBERS:
-        return LEVEL_MEMBERS_MAX;
+    case COMMAND_REVISION:
     case COMMAND_QUOTAS:
     case COMMAND_SESSIONS:
         return LEVEL_OWN_QUOTAS;

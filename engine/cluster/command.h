@@ -48,6 +48,7 @@ enum command_type {
     COMMAND_QUOTA = 21,    /* how much a vnode may hold */
     COMMAND_CLOCK = 24,    /* the time of day has another offset from the cluster time */
     COMMAND_MEMBERS = 26,  /* the cluster may have more members */
+    COMMAND_REVISION = 27, /* a service acts as a newer revision */
     COMMAND_QUOTAS = 28,   /* chains get quotas of their own, or that of their class again */
     COMMAND_SESSIONS = 29, /* how many sessions a vnode may have */
     COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
@@ -308,6 +309,14 @@ struct COMMAND_PACKED command_members {
     uint8_t reserved[6];
 };
 static_assert(sizeof(struct command_members) == 16, "members");
+
+struct COMMAND_PACKED command_revision {
+    struct command_head head;
+    uint16_t class_number; /* of any class with that service */
+    uint16_t revision;
+    uint32_t reserved;
+};
+static_assert(sizeof(struct command_revision) == 16, "revision");
 
 struct COMMAND_PACKED command_transfers {
     struct command_head head;

@@ -125,6 +125,26 @@ static void tune_apply(
 
 /* ---- apply ---- */
 
+static void dispatch_limit(struct state *state, const void *command, struct state_result *result)
+{
+    switch (command_type(command)) {
+    case COMMAND_QUOTA:
+        state_apply_quota(state, command, result);
+        break;
+    case COMMAND_QUOTAS:
+        state_apply_quotas(state, command, result);
+        break;
+    case COMMAND_SESSIONS:
+        state_apply_sessions(state, command, result);
+        break;
+    case COMMAND_MEMBERS:
+        state_apply_members(state, command, result);
+        break;
+    default:
+        TORC_ASSERT(false);
+    }
+}
+
 static void dispatch(struct state *state, const void *command, struct state_result *result)
 {
     const struct command_clock *clock = command;
@@ -176,16 +196,13 @@ static void dispatch(struct state *state, const void *command, struct state_resu
         state_apply_class(state, command, result);
         break;
     case COMMAND_QUOTA:
-        state_apply_quota(state, command, result);
-        break;
     case COMMAND_QUOTAS:
-        state_apply_quotas(state, command, result);
-        break;
-    case COMMAND_MEMBERS:
-        state_apply_members(state, command, result);
-        break;
     case COMMAND_SESSIONS:
-        state_apply_sessions(state, command, result);
+    case COMMAND_MEMBERS:
+        dispatch_limit(state, command, result);
+        break;
+    case COMMAND_REVISION:
+        state_apply_revision(state, command, result);
         break;
     case COMMAND_SETTINGS:
         state_apply_settings(state, command, result);

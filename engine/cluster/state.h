@@ -198,6 +198,9 @@ void state_create(struct state *state, struct arena *arena, uint32_t partitions,
 void state_apply(
     struct state *state, const void *command, size_t bytes, struct state_result *result);
 
+/* Returns the revision that the classes of a service have; 0: none. */
+uint16_t state_revision(const struct state *state, const char *service);
+
 /* Makes the state with which the cluster goes on after so many forced elections. `is_lost` is by
  * slot. */
 void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost);

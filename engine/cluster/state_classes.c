@@ -181,6 +181,7 @@ static struct ring_class class_of(const struct state *state, const struct comman
     class.first = state->places;
     class.stage = class.replicas_wanted = 0;
     memcpy(class.service, command->service, sizeof class.service);
+    class.revision = state_revision(state, class.service);
     return class;
 }
 

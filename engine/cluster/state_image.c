@@ -69,6 +69,7 @@ static struct image_class class_of(const struct state *state, uint16_t number)
         .min_members = class->min_members,
         .stage = class->stage,
         .replicas_wanted = class->replicas_wanted,
+        .revision = class->revision,
         .kv_blocks = class->kv_blocks,
         .kv_first = class->kv_first,
         .bucket_next = number == 0 ? state->bucket_next : 0,

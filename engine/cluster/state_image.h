@@ -58,7 +58,8 @@ struct COMMAND_PACKED image_class {
     int64_t day_offset_ms;            /* of the first class; else 0 */
     char service[32];
     /* Only in version 4. */
-    uint8_t unused[30];
+    uint8_t unused[28];
+    uint16_t revision;
     uint8_t stage, replicas_wanted;
 };
 static_assert(sizeof(struct image_class) == 128, "image class");

@@ -100,6 +100,7 @@ static bool classes_open(const struct state *state, struct image *image)
             .min_members = record.min_members,
             .stage = record.stage,
             .replicas_wanted = record.replicas_wanted,
+            .revision = record.revision,
             .kv_blocks = (uint32_t)record.kv_blocks,
             .kv_first = (uint32_t)record.kv_first,
             .first = (uint32_t)places};
@@ -214,6 +215,7 @@ static void read_rows(struct state *state, const struct image *image)
     first->kv_blocks = image->class[0].kv_blocks;
     first->stage = image->class[0].stage;
     first->replicas_wanted = image->class[0].replicas_wanted;
+    first->revision = image->class[0].revision;
     for (uint16_t i = 1; i < image->count; i++) {
         struct ring_class class = image->class[i];
         class.session_window = first->session_window;

@@ -44,6 +44,8 @@ void state_settle(struct state *state, struct state_result *result);
 
 void state_apply_members(
     struct state *state, const struct command_members *command, struct state_result *result);
+void state_apply_revision(
+    struct state *state, const struct command_revision *command, struct state_result *result);
 void state_apply_add(
     struct state *state, const struct command_add *add, struct state_result *result);
 void state_apply_up(struct state *state, const struct command_up *up, struct state_result *result);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Raises the cluster's level (engine/wire/level.h).
+ * Raises the cluster's level (engine/wire/level.h), and the revisions of services.
  */
+#include <string.h>
+
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"
 
@@ -27,6 +29,28 @@ void state_apply_level(
     if (command->level <= state->level)
         return;
     state->level = command->level;
+    result->ring = true;
+    fence_chains(state, result);
+}
+
+uint16_t state_revision(const struct state *state, const char *service)
+{
+    for (uint16_t i = 0; i < state->classes; i++)
+        if (strcmp(state->class[i].service, service) == 0)
+            return state->class[i].revision;
+    return 0;
+}
+
+/* The new epochs keep entries of the revision from a member that has not checked its service. */
+void state_apply_revision(
+    struct state *state, const struct command_revision *command, struct state_result *result)
+{
+    if (command->class_number >= state->classes ||
+        command->revision <= state->class[command->class_number].revision)
+        return;
+    for (uint16_t i = 0; i < state->classes; i++)
+        if (strcmp(state->class[i].service, state->class[command->class_number].service) == 0)
+            state->class[i].revision = command->revision;
     result->ring = true;
     fence_chains(state, result);
 }

@@ -59,7 +59,7 @@ struct control_protect {
 
 /* A service of this node beside the key-value store. */
 struct control_service {
-    const char *name; /* NULL: none */
+    const char *name; /* NULL: none, or the mark is the oldest revision of an earlier row */
     uint64_t mark;    /* as a PRESENT tells it */
     bool shares;      /* it can serve some buckets beside other services */
 };

@@ -8,7 +8,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"
-#include "engine/control/internal.h"
+#include "engine/control/leader/leader.h"
 
 struct shape_key {
     const char *key;             /* in the configuration */
@@ -84,6 +84,17 @@ bool fixed_config_command_fits(struct membership *m, const void *command)
     }
 }
 
+/* True if the sender can act as some revision of the cluster's service that this node can. */
+static bool shares_revision(const struct membership *m, const struct wire_present *present)
+{
+    const char *name = m->control->config.first_service;
+    if (name == NULL)
+        return true;
+    const struct service_range own = revisions_own(m, name);
+    const struct service_range its = service_range_in(present->service, WIRE_SERVICES, name);
+    return own.oldest <= its.newest && its.oldest <= own.newest;
+}
+
 /* Nodes that form a cluster must agree in everything, since any of them may be its first leader. */
 bool fixed_config_is_shared(const struct membership *m, const struct wire_present *present)
 {
@@ -91,7 +102,28 @@ bool fixed_config_is_shared(const struct membership *m, const struct wire_presen
     const bool exists = m->consensus.has_state || (present->flags & WIRE_PRESENT_STATE) != 0 ||
                         MUTANT(forms_with_other_settings);
     return present->config_hash == config->config_hash ||
-           (exists && config->fixed_hash != 0 && present->fixed_hash == config->fixed_hash);
+           (exists && config->fixed_hash != 0 && present->fixed_hash == config->fixed_hash &&
+               shares_revision(m, present));
+}
+
+void fixed_config_revision_differs(struct membership *m)
+{
+    text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+        "this node's service %s cannot act as the revision of the other members: install their "
+        "shared object, or one with more earlier_revisions",
+        m->state.class[0].service);
+    consensus_fail(m, FAULT_CONFIG);
+}
+
+static void check_revision(struct membership *m, const struct ring_class *class)
+{
+    const struct service_range own = revisions_own(m, class->service);
+    if (own.exists && own.newest < class->revision && m->consensus.misfit[0] == 0 &&
+        !MUTANT(older_revision_serves))
+        text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+            "the cluster uses revision %u of the service %s, but this node has revision %u: "
+            "install the shared object of the other members",
+            class->revision, class->service, own.newest);
 }
 
 bool fixed_config_service_fits(struct membership *m)
@@ -100,6 +132,9 @@ bool fixed_config_service_fits(struct membership *m)
     if (configured != NULL && strcmp(configured, formed) != 0 && m->consensus.misfit[0] == 0 &&
         !MUTANT(misfit_taken))
         misfit(m, "service", configured, formed);
+    for (uint16_t i = 0; i < m->state.classes; i++)
+        if (m->state.class[i].revision != 0)
+            check_revision(m, &m->state.class[i]);
     return m->consensus.misfit[0] == 0;
 }
 

@@ -8,7 +8,7 @@ engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes
   'leader/digests_member.c', 'leader/disks.c', 'leader/isolated.c', 'leader/leader.c', 'leader/leader_chains.c',
   'leader/leave.c', 'leader/pace.c', 'leader/quotas.c', 'leader/quotas_member.c',
   'leader/racks.c', 'leader/restarts.c', 'leader/resume_chains.c', 'leader/services.c',
-  'leader/members_max.c', 'leader/sessions.c', 'leader/settings.c',
+  'leader/members_max.c', 'leader/revisions.c', 'leader/sessions.c', 'leader/settings.c',
   'leader/survivors.c', 'leader/transfers.c', 'leader/voters.c')
 engine_sources += files('peers/address_change.c', 'peers/history.c', 'peers/non_members.c', 'peers/packets.c',
   'peers/presence.c')

@@ -110,8 +110,11 @@ static const char *node_config_wrong(const struct node_config *config)
     if (node_service(config) == NULL)
         return "the service that the cluster uses is not on this node: name its shared object "
                "under services";
-    if (config->service_count > NODE_SERVICES_MAX)
-        return "the node has too many services";
+    uint32_t marks = config->service_count;
+    for (uint32_t i = 0; i < config->service_count; i++)
+        marks += config->services[i]->earlier_revisions != 0;
+    if (marks > NODE_SERVICES_MAX)
+        return "the node has too many services; one with earlier_revisions counts twice";
     if (config->packet_bytes < WIRE_PACKET_BYTES_MIN)
         return HEALTH_MTU_SMALL;
     if (config->packet_bytes > WIRE_JUMBO_BYTES || config->packet_bytes % WIRE_ALIGN != 0)
@@ -143,10 +146,14 @@ static struct control_config node_control_config(const struct node_config *confi
     const struct torc_service_type *first = node_service(config);
     made.first_is_alone = first != NULL && first != &kv_type && !service_shares(first);
     made.first_keeps_all = made.first_is_alone && first->ops->evict == NULL;
-    for (uint32_t i = 0; i < config->service_count; i++)
-        made.service[i] = (struct control_service){.name = config->services[i]->name,
-            .mark = service_mark(config->services[i]),
-            .shares = service_shares(config->services[i])};
+    for (uint32_t i = 0, marks = config->service_count; i < config->service_count; i++) {
+        const struct torc_service_type *type = config->services[i];
+        made.service[i] = (struct control_service){.name = type->name,
+            .mark = service_mark(type->name, type->revision),
+            .shares = service_shares(type)};
+        if (type->earlier_revisions != 0 && marks < WIRE_SERVICES)
+            made.service[marks++].mark = service_mark(type->name, service_range_of(type).oldest);
+    }
     return made;
 }
 

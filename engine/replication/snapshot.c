@@ -29,7 +29,8 @@ int vnode_piece_read(
         const uint64_t ahead = frozen->ahead | (uint64_t)frozen->recoveries
                                                    << WIRE_RECORD_RAISE_SHIFT;
         const struct wire_vnode_record record = {
-            .time = MUTANT(time_not_given) ? 0 : frozen->time_ms,
+            .time = (MUTANT(time_not_given) ? 0 : frozen->time_ms) | (uint64_t)frozen->revision
+                                                                         << WIRE_RECORD_RAISE_SHIFT,
             .limits = MUTANT(limit_not_given) ? 0 : limits,
             .ahead = MUTANT(raise_not_given) ? 0 : ahead,
             .raised = frozen->raised};
@@ -84,11 +85,13 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
             return -TORC_EINVAL;
         memcpy(&record, records, sizeof record);
         memcpy(&base, (const uint8_t *)records + sizeof record, bytes - sizeof record);
-        if (record.time > WIRE_TIME_MAX || !vnode_clock_restore(set, vnode, &base) ||
+        if ((record.time > WIRE_TIME_MAX && !services_has_users(&set->services)) ||
+            !vnode_clock_restore(set, vnode, &base) ||
             (record.limits != 0 && !wire_limits_are_sane(record.limits)) ||
             !vnode_raise_taken(set, vnode, number, &record))
             return -TORC_EINVAL;
-        set->chains.chain[vnode].time_ms = record.time;
+        set->chains.chain[vnode].time_ms = record.time & WIRE_TIME_MAX;
+        set->services.revision[vnode] = (uint16_t)(record.time >> WIRE_RECORD_RAISE_SHIFT);
         vnode_limits_set(set, vnode, record.limits);
         return 0;
     case WIRE_SNAPSHOT_SERVICE:

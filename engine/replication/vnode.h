@@ -101,6 +101,7 @@ struct vnode_frozen {
     uint64_t raised;                 /* likewise */
     struct wire_time_base time_base; /* likewise */
     uint16_t recoveries;             /* likewise */
+    uint16_t revision;               /* likewise */
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;

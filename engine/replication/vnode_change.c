@@ -234,7 +234,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
             return false;
         vnode_limits_set(set, vnode, 0);
         set->chains.chain[vnode].ahead = set->raised[vnode] = 0;
-        set->vnode[vnode].recoveries = 0;
+        set->vnode[vnode].recoveries = set->services.revision[vnode] = 0;
         set->time_base[vnode] = (struct wire_time_base){0};
         if (!MUTANT(cleared_keeps_time)) /* a log's first entry may be a CLOCK, which reads it */
             set->chains.chain[vnode].time_ms = 0;

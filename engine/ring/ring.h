@@ -105,6 +105,7 @@ struct ring_class {
     uint8_t order;            /* enum ring_eviction_order, of its buckets; likewise */
     uint8_t stage;            /* enum ring_stage; clients have 0 */
     uint8_t replicas_wanted;  /* N falls to this; 0: it stays */
+    uint16_t revision;        /* of its service, by the last REVISION; 0: none, as to clients */
     uint32_t partitions;      /* Q, 1..TORC_PARTITIONS_MAX */
     uint32_t first;           /* place of partition 0; ring_build and ring_build_chains set it */
     uint32_t step[6];         /* likewise: floor(2^160 / Q), most significant word first */

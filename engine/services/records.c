@@ -51,10 +51,12 @@ static struct torc_command store_command(const struct torc_command *command, uin
     return changed;
 }
 
-/* The command as the user's function gets it, with times of day. */
-static struct torc_command user_command(const struct torc_command *command)
+/* The command as the user's function gets it, with times of day and the revision. */
+static struct torc_command user_command(
+    const struct record_service *user, uint32_t vnode, const struct torc_command *command)
 {
     struct torc_command changed = *command;
+    changed.revision = service_acts_as(service_range_of(user->type), user->revision[vnode]);
     changed.time_ms = command->day_ms;
     changed.day_ahead_ms = 0;
     if ((command->flags & TORC_COMMAND_EXPIRES) != 0)
@@ -105,7 +107,7 @@ static void records_apply(struct torc_service *service, uint32_t vnode,
     struct torc_record record = fetch(service, vnode, command, user->value);
     const bool existed = record.exists;
     const uint64_t version = record.version;
-    const struct torc_command asked = user_command(command);
+    const struct torc_command asked = user_command(user, vnode, command);
     user_enter(user->type->name, "write", command->operation);
     const uint16_t returned = user->type->write(&asked, &record);
     user_leave();
@@ -133,7 +135,7 @@ static void records_read(struct torc_service *service, uint32_t vnode,
         return;
     const struct torc_record record = fetch(service, vnode, command, user->value);
     struct torc_record reply = {.value = user->answer};
-    struct torc_command asked = user_command(command);
+    struct torc_command asked = user_command(user, vnode, command);
     asked.argument >>= 32;
     user_enter(user->type->name, "read", command->operation);
     const uint16_t status = user->type->read(&asked, &record, &reply);
@@ -150,7 +152,8 @@ static void records_read(struct torc_service *service, uint32_t vnode,
 }
 
 struct torc_service *records_init(struct record_service *records,
-    const struct torc_service_type *type, struct torc_service *store, uint8_t *buffers)
+    const struct torc_service_type *type, struct torc_service *store, uint8_t *buffers,
+    const uint16_t *revision)
 {
     *records = (struct record_service){.service = {.ops = &records->ops, .hash = store->hash},
         .ops = {.name = type->name,
@@ -158,7 +161,8 @@ struct torc_service *records_init(struct record_service *records,
             .accepts = type->accepts,
             .read = records_read},
         .type = type,
-        .store = store};
+        .store = store,
+        .revision = revision};
     records->value = buffers;
     records->answer = buffers + TORC_VALUE_BYTES_MAX;
     return &records->service;

@@ -30,8 +30,10 @@ const char *service_wrong(const struct torc_service_type *type)
     if (type->name == NULL || !ring_name_is_valid(type->name) ||
         (strcmp(type->name, "kv") == 0 && type != &kv_type))
         return "has no valid name: set `name` to 1 to 31 letters, digits and . _ -, other than kv";
-    if ((type->reserved[0] | type->reserved[1] | type->reserved[2]) != 0)
+    if ((type->reserved[0] | type->reserved[1]) != 0)
         return "sets `reserved`, which must be 0";
+    if (type->earlier_revisions > type->revision)
+        return "has more `earlier_revisions` than its `revision` allows: the first revision is 0";
     const bool has_memory = type->ops != NULL || type->bytes != NULL || type->create != NULL;
     if (type->write == NULL && !has_memory)
         return "has no function `write`, and so can do nothing";
@@ -50,8 +52,26 @@ const char *service_wrong(const struct torc_service_type *type)
     return NULL;
 }
 
-uint64_t service_mark(const struct torc_service_type *type)
+uint64_t service_mark(const char *name, uint16_t revision)
 {
-    const uint64_t name = ring_hash_quick(type->name, strlen(type->name));
-    return (name & ((UINT64_C(1) << 48) - 1)) | (uint64_t)type->revision << 48;
+    const uint64_t hash = ring_hash_quick(name, strlen(name));
+    return (hash & ((UINT64_C(1) << 48) - 1)) | (uint64_t)revision << 48;
+}
+
+struct service_range service_range_in(const void *marks, uint32_t count, const char *name)
+{
+    const uint64_t wanted = service_mark(name, 0);
+    struct service_range range = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t mark;
+        memcpy(&mark, (const uint8_t *)marks + i * sizeof mark, sizeof mark);
+        if (mark == 0 || !service_mark_is_alike(mark, wanted))
+            continue;
+        const uint16_t revision = (uint16_t)(mark >> 48);
+        if (!range.exists)
+            range = (struct service_range){revision, revision, true};
+        else if (revision < range.oldest)
+            range.oldest = revision;
+    }
+    return range;
 }

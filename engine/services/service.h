@@ -17,7 +17,31 @@
 const char *service_wrong(const struct torc_service_type *type);
 
 /* By which nodes tell each other what services they have: the name's hash, and the revision. */
-uint64_t service_mark(const struct torc_service_type *type);
+uint64_t service_mark(const char *name, uint16_t revision);
+
+/* The revisions that a node's service can act as. */
+struct service_range {
+    uint16_t oldest, newest;
+    bool exists; /* false: the node lacks the service */
+};
+
+static inline struct service_range service_range_of(const struct torc_service_type *type)
+{
+    return (struct service_range){
+        (uint16_t)(type->revision - type->earlier_revisions), type->revision, true};
+}
+
+/* Finds a service among a node's marks, which need no alignment. The first mark with its name has
+ * the newest revision, and a second one the oldest. */
+struct service_range service_range_in(const void *marks, uint32_t count, const char *name);
+
+/* Returns the revision that a service acts as where that one is recorded; 0 if none is. */
+static inline uint16_t service_acts_as(struct service_range range, uint16_t recorded)
+{
+    return recorded < range.oldest   ? range.oldest
+           : recorded > range.newest ? range.newest
+                                     : recorded;
+}
 
 /* Are two marks of services with one name, whatever their revisions? */
 static inline bool service_mark_is_alike(uint64_t mark, uint64_t other)

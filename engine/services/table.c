@@ -15,7 +15,9 @@ void services_create(struct services *services, struct arena *arena,
     const bool has_store = first == &kv_type || service_shares(first);
     *services =
         (struct services){.vnodes = config->vnodes, .indirect = has_store ? 0 : config->vnodes};
-    struct torc_service *base = has_store ? NULL : user_create(arena, first, config);
+    services->revision = ARENA_ARRAY(arena, uint16_t, config->vnodes);
+    struct torc_service *base =
+        has_store ? NULL : user_create(arena, first, config, services->revision);
     if (has_store)
         services->store = kv_create(arena, config->vnodes, config->blocks, config->frozen_blocks);
     const uint32_t others = has_store ? count : 0;
@@ -31,7 +33,7 @@ void services_create(struct services *services, struct arena *arena,
     for (uint32_t i = 0; i < others; i++)
         if (service_shares(types[i]))
             services->numbered[services->count++] =
-                records_init(&records[i], types[i], base, buffers);
+                records_init(&records[i], types[i], base, buffers, services->revision);
     for (uint32_t i = 0; i < config->vnodes; i++)
         services->of_vnode[i] = base;
     TORC_ASSERT(services_number(services, first->name) != SERVICE_NONE);

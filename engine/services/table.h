@@ -22,6 +22,7 @@ struct services {
     struct kv_store *store;         /* service 0, or NULL if that has memory of its own */
     struct torc_service **of_vnode; /* [vnodes] */
     struct torc_service **numbered; /* [count] */
+    uint16_t *revision;             /* [vnodes] that the last RAISE entry named; 0: none did */
 };
 
 /*
@@ -50,6 +51,12 @@ void services_keys_ahead(const struct services *services, const struct torc_ahea
 static inline bool services_is_store(const struct services *services, uint32_t vnode)
 {
     return services->store != NULL && services->of_vnode[vnode] == services->numbered[0];
+}
+
+/* True if the worker has a user's service. */
+static inline bool services_has_users(const struct services *services)
+{
+    return services->store == NULL || services->count > 1;
 }
 
 /* Returns OK if the service accepts such a write, else the status that refuses it. */

@@ -16,11 +16,22 @@ static struct torc_service *enter(
     return user_service_of(service)->inner;
 }
 
+/* The command as the inner service gets it. */
+static struct torc_command revised(
+    struct torc_service *service, uint32_t vnode, const struct torc_command *command)
+{
+    const struct user_service *user = user_service_of(service);
+    struct torc_command changed = *command;
+    changed.revision = service_acts_as(user->range, user->revision[vnode]);
+    return changed;
+}
+
 static void user_apply(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
+    const struct torc_command asked = revised(service, vnode, command);
     struct torc_service *inner = enter(service, "apply", command->operation);
-    inner->ops->apply(inner, vnode, command, answer);
+    inner->ops->apply(inner, vnode, &asked, answer);
     user_leave();
 }
 
@@ -28,8 +39,9 @@ static void user_read(struct torc_service *service, uint32_t vnode,
     const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
     struct torc_answer *answer)
 {
+    const struct torc_command asked = revised(service, vnode, command);
     struct torc_service *inner = enter(service, "read", command->operation);
-    inner->ops->read(inner, vnode, command, out, out_bytes, answer);
+    inner->ops->read(inner, vnode, &asked, out, out_bytes, answer);
     user_leave();
 }
 
@@ -79,7 +91,7 @@ FORWARD(uint64_t, due, (vnode), uint32_t vnode)
 #define PASS(operation) .operation = inner->ops->operation != NULL ? user_##operation : NULL
 
 struct torc_service *user_create(struct arena *arena, const struct torc_service_type *type,
-    const struct torc_service_config *config)
+    const struct torc_service_config *config, const uint16_t *revision)
 {
     uint8_t *memory = ARENA_ARRAY(arena, uint8_t, type->bytes(config));
     struct user_service *user = ARENA_ARRAY(arena, struct user_service, 1);
@@ -89,6 +101,8 @@ struct torc_service *user_create(struct arena *arena, const struct torc_service_
     TORC_ASSERT(inner != NULL);
     *inner = (struct torc_service){.ops = type->ops, .hash = ring_hash_in};
     *user = (struct user_service){.inner = inner,
+        .range = service_range_of(type),
+        .revision = revision,
         .service = {.ops = &user->ops, .hash = ring_hash_in},
         .ops = {
             .name = type->name,

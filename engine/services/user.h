@@ -26,6 +26,8 @@ struct user_service {
     struct torc_service service; /* what the engine has; first */
     struct torc_service_ops ops;
     struct torc_service *inner; /* the user's object */
+    struct service_range range;
+    const uint16_t *revision; /* that of struct services */
 };
 
 static inline struct user_service *user_service_of(struct torc_service *service)
@@ -35,7 +37,7 @@ static inline struct user_service *user_service_of(struct torc_service *service)
 
 /* Returns an instance from the arena, or NULL if that only counts. */
 struct torc_service *user_create(struct arena *arena, const struct torc_service_type *type,
-    const struct torc_service_config *config);
+    const struct torc_service_config *config, const uint16_t *revision);
 
 /* ---- records.c: a service of records, which has only apply, accepts and read ---- */
 
@@ -44,13 +46,15 @@ struct record_service {
     struct torc_service_ops ops;
     const struct torc_service_type *type;
     struct torc_service *store;
-    uint8_t *value;  /* of the record that a command works on */
-    uint8_t *answer; /* of a read */
+    const uint16_t *revision; /* that of struct services */
+    uint8_t *value;           /* of the record that a command works on */
+    uint8_t *answer;          /* of a read */
 };
 
 /* `buffers` has RECORDS_BYTES, and all services of a worker may share it. */
 #define RECORDS_BYTES (2 * (size_t)TORC_VALUE_BYTES_MAX)
 struct torc_service *records_init(struct record_service *records,
-    const struct torc_service_type *type, struct torc_service *store, uint8_t *buffers);
+    const struct torc_service_type *type, struct torc_service *store, uint8_t *buffers,
+    const uint16_t *revision);
 
 #endif

@@ -101,7 +101,8 @@ struct WIRE_PACKED wire_vnode_record {
     uint64_t ahead;  /* versions are so much higher than the numbers of their entries, */
     uint64_t raised; /* since this entry: RAISE, or one with WIRE_RESTORES; 0, both: since none */
 };
-/* From this bit on, `ahead` has the forced elections that RAISE entries have named. */
+/* From this bit on, `ahead` has the forced elections that RAISE entries have named, and `time` the
+ * revision of the service. */
 #define WIRE_RECORD_RAISE_SHIFT 48u
 static_assert(sizeof(struct wire_vnode_record) == 32, "vnode record");
 /* Behind it, unless all is 0: how the vnode's times convert, by its CLOCK entries. */

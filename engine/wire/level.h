@@ -24,6 +24,7 @@
     X(SESSIONS, 2, "more clients per partition")                                                   \
     X(OWN_QUOTAS, 2, "partitions that borrow memory")                                              \
     X(RECOVERY, 2, "forced recovery")                                                              \
+    X(REVISIONS, 2, "new revisions of services without a stop")                                    \
     X(MEMBERS_MAX, 2, "more members than the cluster began with")                                  \
     X(JUMBO, 2, "jumbo frames")                                                                    \
     X(SETTINGS, 2, "settings that change in place")

@@ -175,6 +175,9 @@ static inline uint64_t wire_epoch_first(uint32_t recoveries)
     return (uint64_t)recoveries << 32 | 1;
 }
 
+/* The argument of RAISE has the forced elections, and from this bit on the service's revision. */
+#define WIRE_RAISE_REVISION_SHIFT 16u
+
 /* Head of every frame. Frames of no vnode, such as LINK_ACK, have class, partition and epoch 0. */
 struct WIRE_PACKED wire_frame {
     uint8_t type; /* enum wire_frame_type */
@@ -215,7 +218,7 @@ enum wire_operation {
     WIRE_OP_CLEAR = 12, /* written by the head: removes some keys of the request's bucket, which
                            goes. Argument: engine/replication/operations/removed_buckets.c */
     WIRE_OP_CLOCK = 13, /* written by the head: the argument is the offset of the time of day */
-    WIRE_OP_RAISE = 14, /* written by the head: skips versions. Argument: the forced elections */
+    WIRE_OP_RAISE = 14, /* written by the head: skips versions, and raises the revision */
     /* the key-value store's; a service of your own numbers 16 to 127 itself */
     WIRE_OP_PUT = 16,
     WIRE_OP_DELETE = 17, /* argument: the version that the key must have, 0: any */

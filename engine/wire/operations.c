@@ -47,8 +47,8 @@ static bool clock_is_sound(const struct wire_request *request)
 
 static bool raise_is_sound(const struct wire_request *request)
 {
-    return has_no_session(request) && request->argument != 0 &&
-           request->argument <= WIRE_RECOVERIES_MAX;
+    return has_no_session(request) && request->argument != 0 && request->argument <= UINT32_MAX &&
+           (uint16_t)request->argument <= WIRE_RECOVERIES_MAX;
 }
 
 static bool always(const struct wire_request *request)

@@ -65,6 +65,8 @@ struct torc_command {
     uint64_t time_ms;
     uint64_t expiry_ms; /* with TORC_COMMAND_EXPIRES, else undefined: when the key is to be gone */
     uint16_t bucket;    /* the same key in two buckets is two keys; 0: the first */
+    /* Since release 0.2.0: the revision that the service must act as; see `earlier_revisions`. */
+    uint16_t revision;
     /* Since release 0.2.0, for services with `due`: */
     uint64_t day_ms;      /* the time of day, with the other properties of time_ms */
     int64_t day_ahead_ms; /* add it to an expiry to get the time of day at which the key is gone */
@@ -498,13 +500,20 @@ struct torc_service_type {
     const char *name; /* letters, digits, . _ -; shorter than TORC_SERVICE_NAME_BYTES; not "kv" */
     /*
      * Raise it when the same commands would lead to another state or to other answers than before.
-     * Nodes with different revisions never share a partition: stop all of them before you start the
-     * first one with the new revision. Where durability is `disk`, nodes execute parts of their
-     * logs again at start, each another part: there an operation must go on doing what it did, and
-     * new behavior needs a new number.
+     * Nodes share a partition only if they act as the same revision.
      */
     uint16_t revision;
-    uint16_t reserved[3]; /* 0 */
+    /*
+     * Since release 0.2.0: how many revisions before `revision` the service can act as, too. Each
+     * command says which one it must be, and gets exactly the result that this revision gave. It is
+     * the earliest one until torc upgrade finish, so nodes can be restarted one after the other.
+     *
+     * With 0, stop all nodes before you start the first one with a new revision. Where durability
+     * is `disk`, nodes execute parts of their logs again at start, each another part: there an
+     * operation must then go on doing what it did, and new behavior needs a new number.
+     */
+    uint16_t earlier_revisions;
+    uint16_t reserved[2]; /* 0 */
 
     /*
      * A service of records. `write` executes a write and returns a status. With TORC_STATUS_OK the

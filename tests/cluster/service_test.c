@@ -172,7 +172,8 @@ static void hear_services(void *context, const struct world_heard *heard)
         view.header.type != WIRE_PRESENT)
         return;
     const struct wire_present *present = (const struct wire_present *)view.frames;
-    assert_true(present->service[0] == service_mark(&tally) && present->service[1] == 0);
+    assert_true(present->service[0] == service_mark(tally.name, tally.revision) &&
+                present->service[1] == 0);
     *advertised |= 1u << heard->id;
 }
 

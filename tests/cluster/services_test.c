@@ -16,6 +16,7 @@
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
+#include "tests/harness/upgrade.h"
 
 #define MS TALE_MS
 
@@ -247,12 +248,162 @@ static void who_comes_without_the_service_gets_none_of_it(void **state)
     world_destroy(world);
 }
 
+/* ---- revisions ---- */
+
+#define KEYS 20u
+
+/* Revision 0 is `pairs`. Each later one counts by one more. */
+static uint16_t revised_write(const struct torc_command *command, struct torc_record *record)
+{
+    torc_record_set_number(
+        record, torc_record_number(record) + (2 + command->revision) * (int64_t)command->argument);
+    return TORC_STATUS_OK;
+}
+
+static void install(struct world *world, unsigned id, uint16_t revision, uint16_t earlier)
+{
+    static struct torc_service_type type[WORLD_NODES_MAX + 1];
+    static const struct torc_service_type *installed[WORLD_NODES_MAX + 1];
+    if (world_node(world, id) != NULL)
+        world_kill(world, id);
+    type[id] = pairs;
+    type[id].write = revision != 0 ? revised_write : pairs_write;
+    type[id].revision = revision;
+    type[id].earlier_revisions = earlier;
+    installed[id] = &type[id];
+    world_service(world, id, &installed[id]);
+    world_start(world, id);
+}
+
+/* Adds 1 to each key, and checks what it has then. */
+static void count_to(struct caller *caller, uint16_t bucket, unsigned sum)
+{
+    char value[16];
+    snprintf(value, sizeof value, "%u", sum);
+    for (unsigned key = 0; key < KEYS; key++) {
+        assert_int_equal(call(caller, bucket, ADD, key, 1), TORC_STATUS_OK);
+        reads(caller, bucket, key, value);
+    }
+}
+
+static void assert_unfinished(struct world *world, const char *words)
+{
+    const struct wire_answer answer = upgrade_ask(world);
+    if (answer.status != TORC_STATUS_MISMATCH || strstr(answer.text, words) == NULL)
+        fail_msg("status %u: %s", answer.status, answer.text);
+}
+
+/* Each restart makes other replicas answer, and on disk replays entries of both revisions. */
+static void check_rolling(struct world *world, uint16_t bucket, unsigned nodes, bool is_on_disk)
+{
+    struct caller *caller = caller_new(world);
+    unsigned sum = 0;
+    for (unsigned id = 1; id <= nodes; id++) {
+        if (id == nodes) {
+            assert_unfinished(world, "has only revision 0 of the service pairs");
+            world_kill(world, id);
+            world_run(world, 2000 * MS);
+            assert_unfinished(world, "is down");
+        }
+        install(world, id, 1, 1);
+        durable_whole(world);
+        count_to(caller, bucket, sum += 2);
+    }
+    assert_int_equal(upgrade_ask(world).status, TORC_STATUS_OK);
+    world_run(world, 100 * MS);
+    count_to(caller, bucket, sum += 3);
+    for (unsigned id = 1; id <= nodes && is_on_disk; id++)
+        world_kill(world, id);
+    for (unsigned id = 1; id <= nodes && is_on_disk; id++)
+        world_start(world, id);
+    durable_whole(world);
+    for (unsigned id = 1; id <= nodes; id++) {
+        count_to(caller, bucket, sum += 3);
+        install(world, id, 2, 2);
+        durable_whole(world);
+    }
+    assert_int_equal(upgrade_ask(world).status, TORC_STATUS_OK);
+    world_run(world, 100 * MS);
+    count_to(caller, bucket, sum + 4);
+    caller_end(caller);
+}
+
+static struct world *begin_alone(void)
+{
+    struct world *world = world_create(
+        &(struct world_config){.nodes = 3, .service = &pairs, .class.kv_blocks = 2000});
+    durable_whole(world);
+    return world;
+}
+
+static void a_revision_changes_by_a_rolling_restart(void **state)
+{
+    (void)state;
+    struct world *world = begin_alone();
+    check_rolling(world, 0, 3, false);
+    world_destroy(world);
+}
+
+static void a_revision_of_a_bucket_on_disk_changes_likewise(void **state)
+{
+    (void)state;
+    struct world *world = begin(RING_DURABILITY_DISK, 0);
+    struct load *load = operator_of(world);
+    assert_int_equal(create(world, load, "pairs"), TORC_STATUS_OK);
+    durable_whole(world);
+    check_rolling(world, 1, 4, true);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+static void a_node_needs_the_revision_in_force(void **state)
+{
+    (void)state;
+    struct world *world = begin_alone();
+    char trouble[CONTROL_TROUBLE_BYTES];
+    for (unsigned id = 1; id <= 3; id++) {
+        install(world, id, 1, 1);
+        durable_whole(world);
+    }
+    install(world, 3, 2, 1); /* too early: it cannot act as revision 0 */
+    world_run(world, 3000 * MS);
+    assert_int_equal(state_member(world_newest(world), 3)->state, STATE_DOWN);
+    install(world, 3, 1, 1);
+    durable_whole(world);
+    assert_int_equal(upgrade_ask(world).status, TORC_STATUS_OK);
+    install(world, 2, 2, 1);
+    durable_whole(world);
+    install(world, 3, 0, 0);
+    world_run(world, 3000 * MS);
+    assert_int_equal(state_member(world_newest(world), 3)->state, STATE_DOWN);
+    world_destroy(world);
+
+    world = begin(RING_DURABILITY_MEMORY, 0); /* where only a bucket has the service */
+    struct load *load = operator_of(world);
+    assert_int_equal(create(world, load, "pairs"), TORC_STATUS_OK);
+    for (unsigned id = 1; id <= 4; id++) {
+        durable_whole(world);
+        install(world, id, 1, 1);
+    }
+    durable_whole(world);
+    assert_int_equal(upgrade_ask(world).status, TORC_STATUS_OK);
+    install(world, 3, 0, 0);
+    world_run(world, 3000 * MS);
+    node_trouble(world_node(world, 3), trouble, sizeof trouble);
+    assert_non_null(strstr(trouble, "uses revision 1 of the service pairs"));
+    load_destroy(load);
+    world_destroy(world);
+}
+
 TEST_GROUP(services)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_bucket_has_its_service),
         cmocka_unit_test(a_member_without_the_service_is_named),
         cmocka_unit_test(who_comes_without_the_service_gets_none_of_it),
+        cmocka_unit_test(a_revision_changes_by_a_rolling_restart),
+        cmocka_unit_test(a_revision_of_a_bucket_on_disk_changes_likewise),
+        cmocka_unit_test(a_node_needs_the_revision_in_force),
     };
     return GROUP_RUN(tests);
 }

@@ -165,6 +165,8 @@ void world_workers(struct world *world, unsigned id, unsigned workers);
 void world_sessions(struct world *world, unsigned id, uint16_t sessions);
 /* Likewise, for so many members. */
 void world_members_max(struct world *world, unsigned id, uint16_t members_max);
+/* Likewise, the node has this service in place of its own. The pointer's address must stay. */
+void world_service(struct world *world, unsigned id, const struct torc_service_type *const *type);
 /* The workers that the node has, or had when it ran last. */
 unsigned world_workers_of(const struct world *world, unsigned id);
 /* Its disk, for faults and for a look at what it did (drivers/disk/sim.h). */

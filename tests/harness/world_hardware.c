@@ -38,6 +38,11 @@ void world_members_max(struct world *world, unsigned id, uint16_t members_max)
     world->node[id].config.membership.members_max = members_max;
 }
 
+void world_service(struct world *world, unsigned id, const struct torc_service_type *const *type)
+{
+    world->node[id].config.services = type;
+}
+
 unsigned world_first_workers(const struct world_config *config, unsigned id)
 {
     struct prng prng = {config->seed ^ 0xc07e5ull * id};

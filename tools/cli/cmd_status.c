@@ -210,7 +210,8 @@ const struct cli_verb cli_verbs_status[] = {
                 "clock_behind_ms (how far its clock is from the others', if more than 100), "
                 "lacks_service (of some bucket, so that it gets no partitions of that bucket), "
                 "excluded (why it is down although it runs: unsigned, other_key, older_release, "
-                "other_address, other_history, members_max or fenced), copy_needed (its drain "
+                "other_revision, other_address, other_history, members_max or fenced), copy_needed "
+                "(its drain "
                 "waits, so as not "
                 "to leave "
                 "one copy)"},

@@ -49,6 +49,47 @@ static bool has_answered(const json_t *row)
     return json_is_integer(json_object_get(row, "level_max"));
 }
 
+/* Returns a row for each user's service that has partitions. */
+static json_t *services_of(json_t *status)
+{
+    static const char prefix[] = "cluster.revision.";
+    json_t *rows = json_array(), *value;
+    const char *key;
+    json_object_foreach(status, key, value)
+    {
+        char newest[64];
+        if (strncmp(key, prefix, sizeof prefix - 1) != 0)
+            continue;
+        const char *name = key + sizeof prefix - 1;
+        snprintf(newest, sizeof newest, "cluster.revision_max.%s", name);
+        json_t *max = json_object_get(status, newest);
+        json_array_append_new(rows, json_pack("{s:s, s:O, s:O}", "name", name, "revision", value,
+                                        "revision_max", max != NULL ? max : value));
+    }
+    return rows;
+}
+
+static bool has_newer(const json_t *service)
+{
+    return status_number(service, "revision_max") > status_number(service, "revision");
+}
+
+/* Sets `ready` and `next` by the services, unless the level comes first. */
+static void conclude_services(json_t *survey, bool is_ready)
+{
+    json_t *row;
+    size_t i;
+    json_array_foreach(json_object_get(survey, "services"), i, row)
+    {
+        if (!has_newer(row) || json_is_string(json_object_get(survey, "next")))
+            continue;
+        json_object_set_new(survey, "ready", json_boolean(is_ready));
+        cli_set_text(survey, "next",
+            is_ready ? "torc upgrade finish, once the new shared object has proved itself"
+                     : "start every node with the new shared object, one after the other");
+    }
+}
+
 /* Adds `level_max`, `ready` and `next` to a survey that has `level` and `members`. */
 static void conclude(json_t *survey)
 {
@@ -99,6 +140,8 @@ static json_t *survey_ask(const struct cli *cli, struct torc_client *client, int
             json_array_append_new(json_object_get(survey, "members"),
                 ask_member(json_array_get(members, i), client, cli->timeout_ns / 8));
         conclude(survey);
+        json_object_set_new(survey, "services", services_of(status.json));
+        conclude_services(survey, json_object_get(status.json, "cluster.revision_ready") != NULL);
     }
     status_free(&status);
     return survey;
@@ -130,6 +173,20 @@ static void print_member(const json_t *row)
     }
 }
 
+static void print_services(const json_t *survey)
+{
+    json_t *row;
+    size_t i;
+    json_array_foreach(json_object_get(survey, "services"), i, row)
+    {
+        printf("the service %s acts as revision %lld", status_text(row, "name"),
+            status_number(row, "revision"));
+        if (has_newer(row))
+            printf("; the newest that is installed is %lld", status_number(row, "revision_max"));
+        putchar('\n');
+    }
+}
+
 static void print_survey(const json_t *survey)
 {
     const long long level = status_number(survey, "level");
@@ -141,6 +198,11 @@ static void print_survey(const json_t *survey)
     printf("%6s  %-14s %-9s %-10s %s\n", "node", "name", "release", "supports",
         "last client of an older release");
     json_array_foreach(json_object_get(survey, "members"), i, row) print_member(row);
+    if (json_array_size(json_object_get(survey, "services")) > 0)
+        putchar('\n');
+    print_services(survey);
+    if (highest <= level && json_is_string(json_object_get(survey, "next")))
+        printf("\nnext: %s\n", status_text(survey, "next"));
     if (highest <= level)
         return;
     puts("\nthe upgrade brings:");
@@ -192,6 +254,8 @@ static int finish(const struct cli *cli, struct torc_client *client, const json_
             "the cluster is at level %lld now; releases that support less cannot run in it\n", to);
         print_features(from, to);
     }
+    if (!cli->json)
+        print_services(after);
     json_decref(after);
     return CLI_DONE;
 }
@@ -226,7 +290,8 @@ const struct cli_verb cli_verbs_upgrade[] = {
                 "every node can go back.\n\nfinish raises the level, which turns on the new "
                 "release's features. It is refused while a member is down or runs the old "
                 "release. Afterwards there is no way back but a backup from before. Programs with "
-                "an older libtorc go on working.",
+                "an older libtorc go on working.\n\nIn the same way, finish turns on a new "
+                "revision of a service that all nodes have.",
         .words = CLI_ITEMS({"finish", "raise the level to the highest that all nodes support"}),
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or there is no leader"},
             {"2", "the command line is wrong"},
@@ -234,7 +299,8 @@ const struct cli_verb cli_verbs_upgrade[] = {
             {"4", "the cluster cannot be reached"}),
         .fields = CLI_ITEMS({"level", "of the cluster"},
             {"level_max", "the highest that any node supports"},
-            {"ready", "true: finish would raise the level"},
+            {"ready", "true: finish would raise the level, or a revision"},
+            {"services", "name, revision (in force) and revision_max (the newest on any node)"},
             {"next", "what to do next; null: nothing"},
             {"members", "node, name, state, release and level_max (null: it does not answer), "
                         "old_client (address of the last client of an older release that fetched "

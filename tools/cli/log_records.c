@@ -65,6 +65,8 @@ static const char *command_name(enum command_type type)
         return "quotas";
     case COMMAND_MEMBERS:
         return "members";
+    case COMMAND_REVISION:
+        return "revision";
     case COMMAND_SESSIONS:
         return "sessions";
     }

@@ -190,6 +190,8 @@ static const struct cli_item exclusions[] = {
                "data_dir, and start it again"},
     {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
     {"members_max", "it runs, but needs the cluster.members_max of the other nodes"},
+    {"other_revision", "it runs, but its service cannot act as the revision in force: install "
+                       "the shared object of the others, or one with more earlier_revisions"},
     {"older_release", "it runs, but its release does not support the cluster's level: upgrade it"},
     {0},
 };
@@ -540,6 +542,8 @@ void status_print(const struct status *status)
     print_changes(json);
     if (json_object_get(json, "cluster.level_ready") != NULL)
         puts("\nall nodes run the new release: torc upgrade finish turns its features on");
+    if (json_object_get(json, "cluster.revision_ready") != NULL)
+        puts("\nall nodes have a new revision of a service: torc upgrade finish turns it on");
     if (json_object_get(json, "cluster.transfers") != NULL)
         puts("\ntransfers are paused, so no lost replica is replaced: torc transfers resume");
 }

@@ -338,6 +338,39 @@ static void propose(
         request->request = 0;
 }
 
+/* Proposes a command that another one follows. The operator repeats the request. */
+static void propose_unanswered(struct membership *m, const void *command)
+{
+    if (m->consensus.inflight == 0)
+        (void)consensus_propose(m, command);
+}
+
+/* The last step of an upgrade. */
+static void revise(struct membership *m, const struct operator_request *from)
+{
+    const struct revision_verdict verdict = revisions_verdict(m);
+    const struct state_member *member = verdict.obstacle;
+    char words[WIRE_ANSWER_TEXT] = "";
+    if (verdict.ready != 0 && m->state.level >= LEVEL_REVISIONS) {
+        const struct command_revision command = {.head = command_head(COMMAND_REVISION, 0),
+            .class_number = verdict.class->number,
+            .revision = verdict.ready};
+        propose_unanswered(m, &command);
+        return;
+    }
+    if (verdict.is_unknown && member->state == STATE_UP)
+        return; /* until it is heard, or down */
+    if (verdict.is_unknown)
+        text_print(words, sizeof words, "node %u (%s) is down: start it or remove it", member->id,
+            member->name);
+    else if (member != NULL)
+        text_print(words, sizeof words,
+            "node %u (%s) has only revision %u of the service %s: install the new shared object, "
+            "and restart it",
+            member->id, member->name, verdict.in_force, verdict.class->service);
+    operator_answer(m, from, member != NULL ? TORC_STATUS_MISMATCH : TORC_STATUS_OK, words);
+}
+
 static void upgrade(struct membership *m, const struct operator_request *from)
 {
     const struct level_verdict verdict = levels_verdict(m);
@@ -346,7 +379,14 @@ static void upgrade(struct membership *m, const struct operator_request *from)
     if (verdict.level != 0) {
         const struct command_raise raise = {
             .head = command_head(COMMAND_LEVEL, 0), .level = verdict.level};
-        propose(m, from, &raise, false);
+        if (revisions_verdict(m).ready != 0)
+            propose_unanswered(m, &raise);
+        else
+            propose(m, from, &raise, false);
+        return;
+    }
+    if (member == NULL) {
+        revise(m, from);
         return;
     }
     if (verdict.is_down && member->state == STATE_UP)
@@ -354,11 +394,11 @@ static void upgrade(struct membership *m, const struct operator_request *from)
     if (verdict.is_down)
         text_print(words, sizeof words, "node %u (%s) is down: start it or remove it", member->id,
             member->name);
-    else if (member != NULL)
+    else
         text_print(words, sizeof words,
             "node %u (%s) supports only level %u: upgrade it or remove it", member->id,
             member->name, m->state.level);
-    operator_answer(m, from, member != NULL ? TORC_STATUS_MISMATCH : TORC_STATUS_OK, words);
+    operator_answer(m, from, TORC_STATUS_MISMATCH, words);
 }
 
 static void lead_admin(

@@ -267,6 +267,11 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
     if (!same && member->incarnation != 0 &&
         (!lease_book_ended(&m->leader.leases, slot) || others_go_first(m, slot)))
         return false;
+    if (revisions_exclude(m, slot)) {
+        if (peer == &self) /* its former incarnation would stay up for as long as it leads */
+            fixed_config_revision_differs(m);
+        return false;
+    }
     if (sessions_are_too_many(m, peer->memory.sessions))
         return sessions_lower(m, peer->memory.sessions);
     return propose_up(m, slot, peer);

@@ -7,6 +7,7 @@
 #define LEADER_LEADER_H
 
 #include "engine/control/internal.h"
+#include "engine/services/service.h"
 #include "engine/shared/transfer.h"
 
 /* ---- leader.c ---- */
@@ -237,6 +238,26 @@ uint16_t members_max_first(const struct membership *m);
 bool members_max_propose(struct membership *m);
 /* Writes what the operator of a full cluster can do. False: ask again later. */
 bool members_max_advise(struct membership *m, char *words, size_t bytes);
+
+/* ---- revisions.c ---- */
+
+struct revision_verdict {
+    const struct ring_class *class;      /* the first one of the service */
+    const struct state_member *obstacle; /* to a newer revision; NULL: none */
+    bool is_unknown;                     /* it is down or silent; else it lacks that revision */
+    uint16_t in_force, newest;           /* the newest that any member has */
+    uint16_t ready;                      /* the revision to propose; 0: none */
+};
+
+struct service_range revisions_own(const struct membership *m, const char *name);
+/* True if the peer has the service, and acts as the same revision as this node. */
+bool revisions_agree(const struct membership *m, const struct peer *peer, const char *name);
+/* True if the member runs, but would act as another revision of the first class's service than
+ * those that are up. */
+bool revisions_exclude(struct membership *m, uint16_t slot);
+/* Of a service that is ready for a newer revision, or else of one with an obstacle; or all 0. */
+struct revision_verdict revisions_verdict(struct membership *m);
+void revisions_tell(struct membership *m, struct text *text);
 
 /* ---- sessions.c ---- */
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Services of buckets. A bucket with a service of its own is made only if every member that is up
- * has this service in the same revision. A member that comes later without it gets no partitions of
- * that bucket, and the status names it.
+ * has this service, and acts as the same revision. A member that comes later without it gets no
+ * partitions of that bucket, and the status names it.
  */
 #include <string.h>
 
@@ -24,23 +24,17 @@ static const struct control_service *own_service(const struct membership *m, con
     return NULL;
 }
 
-/*
- * The mark with which the member reported a service of that name; 0: it has none. UNKNOWN: it has
- * not reported under its current incarnation.
- */
-#define MARK_UNKNOWN UINT64_MAX
-static uint64_t mark_of_member(struct membership *m, uint16_t slot, uint64_t wanted)
+/* True if the member has not reported its services under its current incarnation. */
+static bool is_unknown(struct membership *m, const struct state_member *member)
 {
-    const struct state_member *member = &m->state.member[slot];
-    if (member->id == own_id(m))
-        return wanted;
-    const struct peer *peer = peer_of(m, member);
-    if (peer == NULL)
-        return MARK_UNKNOWN;
-    for (uint32_t i = 0; i < WIRE_SERVICES; i++)
-        if (peer->service[i] != 0 && service_mark_is_alike(peer->service[i], wanted))
-            return peer->service[i];
-    return 0;
+    return member->id != own_id(m) && peer_of(m, member) == NULL;
+}
+
+/* True unless the member is known to lack this node's service, or to act as another revision. */
+static bool agrees(struct membership *m, const struct state_member *member, const char *name)
+{
+    const struct peer *peer = member->id != own_id(m) ? peer_of(m, member) : NULL;
+    return peer == NULL || revisions_agree(m, peer, name);
 }
 
 /* Every member has the service of the first class, or it would not be one. */
@@ -64,8 +58,7 @@ bool services_suffice(struct membership *m, uint16_t slot, const struct ring_cla
     const struct control_service *own = own_service(m, class->service);
     if (own == NULL) /* so this node cannot tell which revision the others need */
         return m->state.member[slot].id != own_id(m);
-    const uint64_t mark = mark_of_member(m, slot, own->mark);
-    return mark == own->mark || mark == MARK_UNKNOWN;
+    return agrees(m, &m->state.member[slot], class->service);
 }
 
 static const char *fault_of(struct membership *m, const char *who, const char *what)
@@ -77,7 +70,7 @@ static const char *fault_of(struct membership *m, const char *who, const char *w
 bool services_are_known(struct membership *m, const char *name)
 {
     for (uint16_t i = 0; i < m->state.slots && !is_everywhere(m, name); i++)
-        if (m->state.member[i].state == STATE_UP && mark_of_member(m, i, 0) == MARK_UNKNOWN)
+        if (m->state.member[i].state == STATE_UP && is_unknown(m, &m->state.member[i]))
             return false;
     return true;
 }
@@ -102,14 +95,15 @@ const char *services_fault(struct membership *m, const char *name)
                "cluster, as cluster.service";
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        const uint64_t mark = mark_of_member(m, i, own->mark);
-        if (member->state != STATE_UP || mark == own->mark)
+        if (member->state != STATE_UP || agrees(m, member, name))
             continue;
+        const bool has_it =
+            service_range_in(peer_of(m, member)->service, WIRE_SERVICES, name).exists;
         return fault_of(m, member->name,
-            mark == 0 ? " has no such service: add its shared object to services in its "
-                        "configuration, and restart it"
-                      : " has another revision of this service: install the same shared object on "
-                        "each node, and restart them");
+            !has_it ? " has no such service: add its shared object to services in its "
+                      "configuration, and restart it"
+                    : " has another revision of this service: install the same shared object on "
+                      "each node, and restart them");
     }
     return NULL;
 }

@@ -86,6 +86,8 @@ static void status_member(
     const bool is_up =
         member->state == STATE_UP && !has_restarted(m, member) && consensus_leader_id(m) != 0;
     const char *excluded = is_up ? NULL : diagnosis_exclusion(m, member->id);
+    if (excluded == NULL && !is_up && m->leader.leading && revisions_exclude(m, slot))
+        excluded = "other_revision";
     if (excluded != NULL)
         text_format(text, " excluded=%s", excluded);
     const char *lacked = m->leader.leading ? services_lacked(m, slot) : NULL;
@@ -391,6 +393,7 @@ static void status_lines(struct membership *m, struct text *text)
     if (state_transfers_paused(state))
         text_add(text, "cluster.transfers paused\n");
     levels_tell(m, text);
+    revisions_tell(m, text);
     text_add_line(text, "node.published ", m->ring.published);
     text_add_line(text, "node.adopted ", m->ring.adopted);
     text_add_line(text, "node.lease_us ",

@@ -119,6 +119,7 @@ struct vnode_frozen *vnode_frozen_begin(
         .ahead = set->chains.chain[vnode].ahead,
         .raised = set->raised[vnode],
         .recoveries = set->vnode[vnode].recoveries,
+        .revision = MUTANT(revision_not_given) ? 0 : set->services.revision[vnode],
         .time_base = set->time_base[vnode]};
     history_cut(&frozen->history, number);
     if (for_whom == VNODE_FOR_JOINER)

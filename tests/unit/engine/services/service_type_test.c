@@ -55,7 +55,8 @@ static void what_is_wrong_is_said(void **state)
     SAYS("name", type.name = "two words");
     SAYS("name", type.name = "kv");
     SAYS("name", type.name = "12345678901234567890123456789012");
-    SAYS("reserved", type.reserved[2] = 1);
+    SAYS("reserved", type.reserved[1] = 1);
+    SAYS("earlier_revisions", type.earlier_revisions = 1);
     SAYS("write", type.write = NULL);
     SAYS("both", type.ops = kv_type.ops);
     SAYS("lacks one of", type.write = NULL, type.ops = kv_type.ops);
@@ -114,9 +115,10 @@ static void a_call_of_a_users_code_has_a_name(void **state)
     const struct torc_service_config config = {.vnodes = 3, .blocks = 10};
     assert_null(service_wrong(&type));
     struct arena counting = memory_counting();
-    assert_null(user_create(&counting, &type, &config));
+    static const uint16_t revision[64];
+    assert_null(user_create(&counting, &type, &config, revision));
     struct arena arena = memory_counted(counting);
-    struct torc_service *service = user_create(&arena, &type, &config);
+    struct torc_service *service = user_create(&arena, &type, &config, revision);
     const struct torc_command command = {.operation = 17, .argument = 5, .sequence = 9};
     struct torc_answer answer;
     service->ops->apply(service, 2, &command, &answer);
