@@ -42,6 +42,7 @@ lab_tests = {
   'lab-histories': files('lab_histories'),
   'lab-recover': [files('lab_recover'), 'memory'],
   'lab-recover-disk': [files('lab_recover'), 'disk'],
+  'lab-rolling': files('lab_rolling'),
   'lab-http': files('../http/lab_http'),
   'client-cli': files('client_cli'),
   'client-scan': files('client_scan'),
