@@ -227,17 +227,20 @@ static void echo_answer(
     struct echo *echo, const struct world_heard *heard, uint8_t answer, uint64_t number)
 {
     struct echo_node *node = &echo->node[heard->id];
+    const char *fault = "an answer to nothing that came from there";
     for (unsigned i = 0; i < ECHO_QUESTIONS; i++) {
         struct echo_question *question = &node->question[i];
         if (question->answer != answer || question->number != number ||
             question->from.ip != heard->other.ip || question->from.port != heard->other.port)
             continue;
-        if (question->bytes < heard->bytes)
-            echo_break(echo, heard, "an answer that is longer than what it answers");
-        question->answer = 0;
-        return;
+        if (question->bytes >= heard->bytes) {
+            question->answer = 0;
+            return;
+        }
+        /* A PRESENT may be repeated with the same nonce, and with an address behind it. */
+        fault = "an answer that is longer than what it answers";
     }
-    echo_break(echo, heard, "an answer to nothing that came from there");
+    echo_break(echo, heard, fault);
 }
 
 /*
