@@ -8,6 +8,9 @@
 #include "bench/load.h"
 #include "drivers/disk/open.h"
 
+#define CASES_ROUNDS_MAX  100u
+#define CASES_SMALL_BYTES 1300u /* of a value that fits one packet */
+
 struct cases_options {
     uint32_t value_bytes;
     uint32_t keys;
@@ -17,6 +20,7 @@ struct cases_options {
     uint32_t puts;     /* of 100 calls, where most are reads */
     uint32_t every_us; /* between two ring swaps */
     uint32_t cores;
+    uint32_t mtu;
     double seconds;   /* measured of each side of a comparison */
     const char *data; /* folder for logs on disk, and how they are written */
     enum disk_driver driver;
@@ -29,6 +33,7 @@ bool case_unloaded(const struct cases_options *options);
 bool case_swap(const struct cases_options *options);
 bool case_workers(const struct cases_options *options);
 bool case_keys(const struct cases_options *options);
+bool case_large(const struct cases_options *options);
 bool case_durable(const struct cases_options *options);
 
 /* ---- what they share: cases.c ---- */

@@ -45,6 +45,7 @@ static bool cluster_ports(struct cluster *cluster)
         .base_port = CLUSTER_PORT,
         .ports = (uint16_t)cluster->config.cores,
         .descriptors = CLUSTER_DESCRIPTORS,
+        .packet_bytes = wire_interface_packet_bytes(cluster->config.mtu),
         .one_thread = !cluster->config.threads};
     if (torc_dpdk_mesh_open(&mesh, net, error, sizeof error) != 0)
         return cluster_complain("ports", error);
@@ -166,6 +167,7 @@ static bool cluster_nodes(struct cluster *cluster)
         .services = services,
         .service_count = cluster->config.service,
         .config_hash = 1,
+        .packet_bytes = wire_interface_packet_bytes(cluster->config.mtu),
         .receive_packets = CLUSTER_DESCRIPTORS,
         .members_max = spec.members,
         .vnodes_max = spec.partitions + cluster->config.service_bucket,
@@ -193,6 +195,7 @@ static bool cluster_client(struct cluster *cluster, struct cluster_core *core)
         .destinations_max = wanted->nodes * wanted->cores,
         .session_window = cluster_window(wanted, 4, CLIENT_SESSION_MAX),
         .packet_requests = wanted->batch,
+        .packet_bytes = wire_interface_packet_bytes(wanted->mtu),
         .is_signed = wanted->protect != SEAL_NONE,
         .spread_reads = wanted->spread_reads};
     client_config_defaults(&config);

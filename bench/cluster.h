@@ -48,6 +48,7 @@ struct cluster_config {
     uint32_t more_keys;   /* that the load may add */
     uint32_t value_bytes; /* of each, and key_bytes */
     uint32_t key_bytes;
+    uint32_t mtu;                    /* of all ports; 0: 1500 */
     uint32_t window;                 /* calls of a client at once */
     uint32_t batch;                  /* requests a packet of a client's, at most */
     uint64_t step_ns;                /* of the clock; 0: real time */

@@ -61,7 +61,7 @@ if get_option('dpdk')
     link_with: host_seal, dependencies: [engine_dep, crypt_dep, net_dpdk_dep, libdpdk, net_ring, isal])
   bench_cluster_deps = [engine_dep, host_dep, net_dpdk_dep, libdpdk, net_ring, isal, threads]
   bench_cases = static_library('bench_cases',
-    files('cases.c', 'case_durable.c', 'case_keys.c', 'case_reads.c', 'case_swap.c',
+    files('cases.c', 'case_durable.c', 'case_keys.c', 'case_large.c', 'case_reads.c', 'case_swap.c',
       'case_unloaded.c', 'case_workers.c', 'clock.c', 'cluster.c', 'cluster_disk.c', 'load.c'), bench_memory,
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: bench_cluster_deps)
@@ -103,6 +103,10 @@ if get_option('dpdk')
       args: [case, '--json', '--keys', '4000', '--seconds', '0.1', '--rounds', '1'],
       suite: 'bench', is_parallel: false, timeout: 60)
   endforeach
+
+  test('bench-cluster-large', bench_cluster_check,
+    args: ['large', '--json', '--value', '16384', '--keys', '100', '--seconds', '0.1', '--rounds', '1'],
+    suite: 'bench', is_parallel: false, timeout: 60)
 
   # The guard of the hot path: counts, which are alike everywhere with this compiler and these flags.
   # docs/reference/performance.md has the counts that these are a tenth above.

@@ -17,6 +17,7 @@ VALUES = [64, 1024]
 # The kinds of bench/instructions that are also timed, with their options of bench-chain.
 KINDS = {"overwrite": "", "value-104": "--value 104", "value-256": "--value 256", "value-1024": "--value 1024",
          "new": "--kind new", "expiring": "--kind expiring"}
+LARGE = [(16384, 1500), (16384, 9000), (1048576, 1500), (1048576, 9000)]       # bytes of a value, and the MTU
 SLOW_SYNC_US = 500
 SCALE_PUTS = [1, 4, 16]
 WINDOWS = [1, 16, 256]
@@ -64,7 +65,7 @@ def parts(quick: bool) -> dict[str, Part]:
     def cluster(case: str, options: str) -> Part:
         return Part(f"build/bench/bench-cluster {case} {size(options, '--keys 4000 --seconds 0.1 --rounds 1')}")
 
-    found = {f"peers-{name}": script(f"bench/peers {name} {size('', '--quick')}") for name in PEERS}
+    found = {f"peers-{name}": script(f"bench/peers {name} {size('', '--quick')}") for name in [*PEERS, "workloads", "memory"]}
     for batch in BATCHES:
         found[f"put-{batch}"] = chain(f"--batch {batch}", "--seconds 1 --rounds 50")
         found[f"sign-{batch}"] = chain(f"--batch {batch} --protect sign", "--seconds 1 --rounds 5")
@@ -75,6 +76,8 @@ def parts(quick: bool) -> dict[str, Part]:
     for kind, options in KINDS.items():
         found[f"kind-{kind}"] = chain(options, "--keys 100000 --seconds 0.3 --rounds 15 --floor-log 16")
     found["partitions"] = chain("--partitions 65536", "--seconds 1 --rounds 50")
+    for value, mtu in LARGE:
+        found[f"large-{value}-{mtu}"] = cluster(f"large --value {value} --mtu {mtu}", "--seconds 1")
     found["unloaded"] = cluster("unloaded", "--keys 1000 --seconds 2 --rounds 20")
     found["reads"] = cluster("reads", "--seconds 1")
     found["keys"] = cluster("keys --value 8", "--keys 10000000 --seconds 0.1")

@@ -5,7 +5,7 @@ import math
 from collections.abc import Callable
 from typing import Any
 
-from page_parts import BATCHES, PEERS, SCALE_PUTS, SLOW_SYNC_US, VALUES, WINDOWS, Part
+from page_parts import BATCHES, LARGE, PEERS, SCALE_PUTS, SLOW_SYNC_US, VALUES, WINDOWS, Part
 from peer.table import number
 
 # The parts of bench/instructions, grouped by how their names begin. All others count as "other".
@@ -60,13 +60,45 @@ def machine(run: Run) -> str:
     return f"Machine: {run.machine}."
 
 
-def peers(run: Run) -> str:
+def peer_table(found: list[dict[str, Any]], unit: str, more: list[list[str]]) -> str:
+    """The last column compares servers and client together with those of Redis with WAIT 2 under the same load."""
+    def total(row: dict[str, Any]) -> float:
+        return float(row["servers_cpu_us"] + row["client_cpu_us"])
+
+    redis = {row["load"]: total(row) for row in found if row["name"].startswith("Redis") and "WAIT" in row["name"]}
     rows = [[row["name"], row["load"],
-             *figures(row, "ops_per_s", "servers_cpu_us", "client_cpu_us", "p50_us", "p99_us")]
-            for name in PEERS for row in run[f"peers-{name}"]["rows"]]
-    rows += [[DPDK, per_packet(batch), *one_core(run, batch), "included", "-", "-"] for batch in BATCHES]
-    heads = ["", "load", "writes/s", "servers, CPU µs", "client, CPU µs", "p50 µs", "p99 µs"]
-    return f"{table(heads, rows, 2)}\n\nCommands: `bench/peers {' '.join(PEERS)}`, {run.commands('put-1', 'put-8')}."
+             *figures(row, "ops_per_s", "servers_cpu_us", "client_cpu_us", "p50_us", "p99_us"),
+             f"{total(row) / redis[row['load']]:.2f}" if row["load"] in redis else "-"] for row in found]
+    heads = ["", "load", unit, "servers, CPU µs", "client, CPU µs", "p50 µs", "p99 µs", "CPU relative to Redis"]
+    return table(heads, rows + more, 2)
+
+
+def peers(run: Run) -> str:
+    found = [row for name in PEERS for row in run[f"peers-{name}"]["rows"]]
+    more = [[DPDK, per_packet(batch), *one_core(run, batch), "included", "-", "-", "-"] for batch in BATCHES]
+    return (f"{peer_table(found, 'writes/s', more)}\n\n"
+            f"Commands: `bench/peers {' '.join(PEERS)}`, {run.commands('put-1', 'put-8')}.")
+
+
+def workloads(run: Run) -> str:
+    found = sorted(run["peers-workloads"]["rows"], key=lambda row: row["load"])
+    return f"{peer_table(found, 'calls/s', [])}\n\nCommand: {run.commands('peers-workloads')}."
+
+
+def memory(run: Run) -> str:
+    found = run["peers-memory"]["rows"]
+    heads = [f"One replica, {found[0]['load']}", *(row["name"] for row in found)]
+    rows = [["bytes of memory per key", *(number(row["bytes_per_key"]) for row in found)]]
+    return f"{table(heads, rows)}\n\nCommand: {run.commands('peers-memory')}."
+
+
+def large(run: Run) -> str:
+    rows = []
+    for value, mtu in LARGE:
+        seen = run[f"large-{value}-{mtu}"]
+        rows.append([f"{value // 1024:,} KiB, MTU {mtu}", *figures(seen, "packets", "gb_per_s", "floor_gb_per_s", "ratio")])
+    heads = ["Value", "packets per put", "GB/s", "floor, GB/s", "relative to the floor"]
+    return f"{table(heads, rows)}\n\nCommand: {run.commands('large-{}-{}'.format(*LARGE[0]))}."
 
 
 def headline(run: Run) -> str:
@@ -199,6 +231,7 @@ def control(run: Run) -> str:
 
 DOCUMENTS: dict[str, dict[str, Callable[[Run], str]]] = {
     "docs/reference/performance.md": {block.__name__: block for block in (
-        machine, peers, put, instructions, kinds, engine, cores, disk, recovery, join, scale, syscalls, plan, control)},
+        machine, peers, workloads, memory, put, instructions, kinds, large, engine, cores, disk, recovery, join, scale,
+        syscalls, plan, control)},
     "README.md": {"headline": headline},
 }
