@@ -144,7 +144,8 @@ uint32_t client_mtu_passes(const struct client_core *core)
     return passes < core->packet_bytes ? passes : core->packet_bytes;
 }
 
-/* Sends a probe of each length that is not known to pass. */
+/* Sends a probe of each length that is not known to pass. The shortest goes first: a socket joins a
+ * packet and a shorter one behind it (GSO), and a bridge passes such a pair whatever its MTU. */
 static void ask(struct client_core *core)
 {
     struct client_mtu *mtu = &core->mtu;
@@ -154,7 +155,7 @@ static void ask(struct client_core *core)
         mtu->to = core->ring_fetch.to; /* the seed that is asked for the ring, in its turn */
     else if (mtu->rounds > 1 && mtu->answered == 0)
         mtu->to = client_draw_member(core); /* the first may be down */
-    for (uint32_t i = 0; i < end; i++) {
+    for (uint32_t i = end; i-- > 0;) {
         const struct wire_packet header = {.type = WIRE_INFO,
             .sender = core->config.account,
             .sender_worker = core->config.instance,
