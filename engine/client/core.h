@@ -169,10 +169,13 @@ static inline bool client_is_silent(const struct client_destination *destination
     return destination->timeouts >= CLIENT_SILENT;
 }
 
-/* The packet_bytes for a path with that MTU, as wire_start counts: signatures take their room. */
+/* The packet_bytes for a path with that MTU, as wire_start counts: signatures take their room.
+ * Such packets fit the send buffers. */
 static inline uint32_t client_mtu_packet_bytes(const struct client_core *core, uint32_t mtu)
 {
-    return wire_mtu_packet_bytes(mtu) - (core->config.is_signed ? WIRE_AUTH_BYTES : 0);
+    const uint32_t own = core->config.packet_bytes + WIRE_IP_UDP_BYTES;
+    return wire_mtu_packet_bytes(mtu < own ? mtu : own) -
+           (core->config.is_signed ? WIRE_AUTH_BYTES : 0);
 }
 
 /* Call it for any answer of the destination. */

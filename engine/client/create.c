@@ -49,7 +49,7 @@ static bool config_is_sound(const struct client_config *config)
            within(config->large, 1, 1024) && within(config->packet_window, 1, CLIENT_WINDOW_MAX) &&
            config->first_window > 0 && within(config->packet_requests, 1, UINT16_MAX) &&
            within(config->part_window, 1, 64) &&
-           within(config->packet_bytes, WIRE_PACKET_BYTES, UINT16_MAX) &&
+           within(config->packet_bytes, WIRE_MTU_MIN - WIRE_IP_UDP_BYTES, UINT16_MAX) &&
            within(config->rto_min_ns, 1, config->rto_max_ns) && config->rto_initial_ns > 0 &&
            config->fetch_retry_ns > 0 && config->ring_poll_ns > 0;
 }
@@ -162,7 +162,9 @@ struct client_core *client_core_create(
     core->free_requests = config->requests;
     client_wheel_init(
         &core->wheel, &core->requests[0].timer, (uint32_t)sizeof(struct client_request));
-    client_packets_are(core, WIRE_PACKET_BYTES);
+    client_packets_are(core, config->packet_bytes < WIRE_PACKET_BYTES
+                                 ? client_mtu_packet_bytes(core, WIRE_MTU_FULL)
+                                 : WIRE_PACKET_BYTES);
     core->session_mask = config->session_window - 1;
     core->packet_number = client_random(core) << 32;
     core->life = prng_next(&(struct prng){~config->random}) | 1;

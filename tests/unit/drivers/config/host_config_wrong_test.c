@@ -180,6 +180,9 @@ static const struct {
         "from 0 to 65535, or a name such as zone-a"},
     {18, "  bind: \"::\"",
         "t.yaml:18:9: net.bind: the members have IPv4 addresses; write one, or 0.0.0.0"},
+    {17, "  driver: xdp\n  bind: 0.0.0.0",
+        "t.yaml:18:9: net.bind: only net.driver: socket has it; leave it out, and give the member "
+        "the card's address"},
     {18, "  bind: 0.0.0.0:65535",
         "t.yaml:18:9: net.bind: 2 workers from port 65535 on need ports past 65535; choose a port "
         "up to 65534"},
@@ -396,6 +399,20 @@ static void test_a_name_that_means_this_machine_alone_is_refused(void **state)
         "which other members cannot reach; write its network address, or correct /etc/hosts");
 }
 
+static void test_ipv6_needs_the_driver_socket(void **state)
+{
+    (void)state;
+    struct host_config config;
+    char error[HOST_ERROR_BYTES];
+    static const char text[] = "net: {driver: xdp}\n"
+                               "node: 1\n"
+                               "cluster: {name: a, partitions: 1, replicas: 1, members: [\n"
+                               "  {id: 1, name: a, address: \"2001:db8::1\"}]}\n";
+    assert_int_equal(parse(text, &config, error), -TORC_ECONFIG);
+    assert_string_equal(error, "t.yaml:1:15: net.driver: xdp supports only IPv4; write socket, or "
+                               "give the members IPv4 addresses");
+}
+
 /* libyaml would need minutes for each of these texts. */
 static void test_deep_nesting_and_many_anchors_are_refused_where_they_begin(void **state)
 {
@@ -435,6 +452,7 @@ TEST_GROUP(host_config_wrong)
         cmocka_unit_test(test_texts_that_are_no_mapping_are_named),
         cmocka_unit_test(test_the_example_in_messages_is_valid),
         cmocka_unit_test(test_a_name_that_means_this_machine_alone_is_refused),
+        cmocka_unit_test(test_ipv6_needs_the_driver_socket),
         cmocka_unit_test(test_a_missing_driver_is_named_with_those_there_are),
         cmocka_unit_test(test_each_listed_driver_has_a_provider),
         cmocka_unit_test(test_deep_nesting_and_many_anchors_are_refused_where_they_begin),
