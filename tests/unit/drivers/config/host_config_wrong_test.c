@@ -115,9 +115,8 @@ static const struct {
     {4, "  partitions: [64]",
         "t.yaml:4:15: cluster.partitions: found a list; expected a whole number from 1 to 65536"},
     {16, "net: 3\nx:",
-        "t.yaml:16:6: net: found a single value; expected the keys driver, bind, queues, "
-        "join_percent, "
-        "xdp, dpdk"},
+        "t.yaml:16:6: net: found a single value; expected the keys driver, bind, queues, mtu, "
+        "join_percent, xdp, dpdk"},
     {17, "  driver: {socket: 1}",
         "t.yaml:17:11: net.driver: found a group of keys; expected 1 to 31 letters, digits, dots, "
         "hyphens or underscores"},
