@@ -35,6 +35,11 @@ bench_control = executable('bench-control', files('control.c', 'control_cluster.
   include_directories: [include, root], dependencies: [engine_dep, isal])
 test('bench-control', bench_control, args: ['--nodes', '20', '--partitions', '64'], suite: 'bench',
   is_parallel: false, timeout: 60)
+bench_divide = executable('bench-divide', files('divide.c'), c_args: '-D_GNU_SOURCE',
+  include_directories: [include, root], dependencies: engine_dep)
+if get_option('b_sanitize') == 'none'
+  test('bench-divide', bench_divide, suite: ['bench', 'timing'], is_parallel: false, timeout: 120)
+endif
 
 # Guards of what a put costs beside instructions. The counts are the same on every machine, and these
 # limits are a twentieth above them. Sanitizers would add system calls, and cannot be traced.

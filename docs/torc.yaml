@@ -16,7 +16,7 @@ cores: 2-3                    # default: torc chooses; a processor for each work
 
 cluster:                      # the same on all nodes, with members in the same order
   name: lab                   # letters, digits, . _ -; nodes with another name belong to another cluster
-  partitions: 64              # 1 to 65536; cannot be changed later
+  partitions: 64              # 1 to 65536, in a new cluster; later, how many of them this node has memory for (docs/operating/sizing.md)
   replicas: 3                 # 1 to 8: replicas of each partition in a new cluster; torc bucket change alters them later, and durability and on_loss
   service: kv                 # default: the key-value store; or the name of one of services, which then serves the bucket default; cannot be changed later
   hash: xxh3                  # default; or sha1: the hash that assigns keys to partitions

@@ -276,7 +276,7 @@ int client_submit(struct torc_client *client, struct client_call *call, int32_t 
     call->context = slot;
     const int status = scanned == CLIENT_NO_SCAN
                            ? client_core_submit(client->core, call)
-                           : client_core_scan(client->core, call, (uint16_t)scanned);
+                           : client_core_scan(client->core, call, (uint32_t)scanned);
     if (status == 0) {
         client->slot_free = slot->next_free;
         client->wake_ns = 0;

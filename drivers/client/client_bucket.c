@@ -78,11 +78,16 @@ enum torc_read_level client_bucket_level(const struct torc_client *client)
     return bucket != NULL ? (enum torc_read_level)bucket->read : TORC_READ_LINEARIZABLE;
 }
 
+const struct ring_class *client_bucket_class(const struct torc_client *client, uint16_t id)
+{
+    const struct ring_bucket *bucket = client_core_bucket(client->core, id);
+    return bucket != NULL ? &client_ring_table(client)->class[bucket->class] : NULL;
+}
+
 uint32_t client_bucket_partitions(const struct torc_client *client)
 {
-    const struct ring *ring = client_ring_table(client);
-    const struct ring_bucket *bucket = client_core_bucket(client->core, client->bucket);
-    return bucket != NULL ? ring->class[bucket->class].partitions : 0;
+    const struct ring_class *class = client_bucket_class(client, client->bucket);
+    return class != NULL ? class->partitions : 0;
 }
 
 void client_bucket_describe(
@@ -102,7 +107,8 @@ void client_bucket_describe(
         .durability = class->durability == RING_DURABILITY_DISK ? TORC_DURABILITY_DISK
                                                                 : TORC_DURABILITY_MEMORY,
         .eviction = eviction_of(bucket),
-        .group = bucket->class};
+        .group = bucket->class,
+        .divisions = (uint16_t) class->divisions};
     memcpy(info->name, bucket->name, sizeof info->name);
     const char *service = class->service[0] != 0 ? class->service : "kv";
     memcpy(info->service, service, strlen(service));
@@ -168,6 +174,9 @@ static bool has_names(const struct torc_bucket_info *wanted)
 static bool settings_are_valid(const struct torc_bucket_info *wanted, uint32_t fields)
 {
     const uint32_t both = TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY;
+    if ((fields & TORC_BUCKET_PARTITIONS) != 0)
+        return (fields & ~(uint32_t)TORC_BUCKET_SHARED) == TORC_BUCKET_PARTITIONS &&
+               wanted->partitions >= 1 && wanted->partitions <= TORC_PARTITIONS_MAX;
     return (fields & SETTINGS_FIELDS) == 0 ||
            ((fields & ~(uint32_t)SETTINGS_FIELDS) == 0 && (fields & both) != both &&
                ((fields & TORC_BUCKET_REPLICAS) == 0 ||
@@ -192,10 +201,20 @@ static struct wire_admin settings_question(const struct torc_bucket_info *wanted
     return question;
 }
 
+static struct wire_admin division_question(const struct torc_bucket_info *wanted)
+{
+    struct wire_admin question = {
+        .verb = WIRE_VERB_DIVIDE, .first = WIRE_DIVIDE_WIDEST, .last = wanted->partitions};
+    memcpy(question.name, wanted->name, strlen(wanted->name));
+    return question;
+}
+
 static struct wire_admin question_of(const struct torc_client *client, enum torc_bucket_verb verb,
     const struct torc_bucket_info *wanted, uint32_t fields)
 {
     struct ring_image_class class = {0};
+    if (verb == TORC_BUCKET_CHANGE && (fields & TORC_BUCKET_PARTITIONS) != 0)
+        return division_question(wanted);
     if (verb == TORC_BUCKET_CHANGE && (fields & SETTINGS_FIELDS) != 0)
         return settings_question(wanted, fields);
     if (verb == TORC_BUCKET_CREATE)
@@ -219,6 +238,8 @@ static struct wire_admin question_of(const struct torc_client *client, enum torc
 static const char *level_fault(const struct wire_admin *question, uint16_t level)
 {
     struct ring_bucket bucket;
+    if (question->verb == WIRE_VERB_DIVIDE)
+        return level < LEVEL_DIVISION ? torc_status_text(TORC_STATUS_UPGRADE) : NULL;
     if (question->verb == WIRE_VERB_SETTINGS)
         return level < LEVEL_SETTINGS ? torc_status_text(TORC_STATUS_UPGRADE) : NULL;
     memcpy(&bucket, question->bucket, sizeof bucket);

@@ -17,6 +17,19 @@
 #include "engine/base/assert.h"
 #include "engine/client/client.h"
 
+/* A question of a scan. It is asked again if its range was divided. */
+struct client_scan_call {
+    uint64_t cursor;
+    uint64_t deadline_ns;
+    uint64_t timed_ns; /* when a frozen scan asked for a short piece; 0: it is another call */
+    const void *prefix;
+    struct scan_parts *parts; /* allocated; NULL: one answer is the whole piece */
+    uint16_t prefix_bytes;
+    uint16_t bucket;
+    uint8_t level;
+    bool frozen, has_moment, count;
+};
+
 /* Stands between a call of the engine and a callback of the public header. */
 struct client_call_slot {
     torc_callback callback;
@@ -30,12 +43,10 @@ struct client_call_slot {
     uint32_t first; /* slot that counts the answers of a call to each replica: the first of them */
     bool is_write;
     union {
-        uint32_t left;       /* in that slot, which is kept until all have come */
-        uint32_t partitions; /* of a scan's bucket */
+        uint32_t left;  /* in that slot, which is kept until all have come */
+        uint32_t roots; /* of a scan's bucket */
     };
-    uint64_t cursor;   /* of a scan */
-    bool frozen;       /* likewise */
-    uint64_t timed_ns; /* when a frozen scan asked for a short piece; 0: it is another call */
+    struct client_scan_call scan;
 };
 #define CLIENT_NO_SLOT UINT32_MAX
 
@@ -147,7 +158,7 @@ uint64_t client_deadline(uint64_t timeout_ns);
 
 #define CLIENT_NO_SCAN (-1)
 /*
- * Hands a call over to the core: a scan of partition `scanned`, or CLIENT_NO_SCAN. The caller has
+ * Hands a call over to the core: a scan of the range `scanned`, or CLIENT_NO_SCAN. The caller has
  * checked that a slot is free. On success that slot is taken, and is the context of `call->done`,
  * which gives it back.
  */
@@ -197,6 +208,9 @@ void client_turn(struct torc_client *client);
 bool client_poll_until(struct torc_client *client, const bool *flag, uint64_t until_ns);
 /* Runs the client for `pause_ns`, but not beyond `until_ns`. */
 void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_ns);
+
+/* The class of a bucket; NULL: the ring has no such bucket. Valid until the next poll. */
+const struct ring_class *client_bucket_class(const struct torc_client *client, uint16_t id);
 
 /* Asks the leader for a change, as torc_client_change. */
 struct wire_admin;

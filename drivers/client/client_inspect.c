@@ -10,6 +10,7 @@
 
 #include "drivers/client/client_host.h"
 #include "engine/base/address_book.h"
+#include "engine/ring/range.h"
 
 #define LOOK_AGAIN_NS 10000000u
 
@@ -66,7 +67,7 @@ int torc_client_partition(
         return -TORC_ENOTFOUND;
     const uint32_t place = ring->class[number].first + partition;
     memset(info, 0, sizeof *info);
-    ring_point_decimal(ring->class[number].partitions, partition + 1, info->point);
+    ring_partition_point(&ring->class[number], partition, info -> point);
     const uint16_t owner = ring->owner[place];
     info->owner = owner == RING_NO_MEMBER ? 0 : ring->member[owner].id;
     info->length = ring->chain_length[place];

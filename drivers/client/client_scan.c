@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Scans. A cursor holds the number of a partition, and the first position in it that is still to
- * come. The cursor of a frozen scan only says that the partition is not complete; its moment holds
- * the position.
+ * Scans. A cursor holds a range of hashes (engine/ring/range.h), and the first place in it that is
+ * still to come. The cursor of a frozen scan only says that the range is not complete; its moment
+ * holds the position.
  */
 #include <torc/scan.h>
 
+#include <stdlib.h>
 #include <string.h>
 
 #include <torc/service.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/client/scan_parts.h"
 #include "engine/kv/kv.h"
 
 #define SCAN_INSIDE    1u  /* stands for a place in cursors of frozen scans */
@@ -24,12 +26,19 @@ static_assert(sizeof((struct torc_moment){0}.at) == sizeof(struct torc_cursor), 
 
 /* ---- a piece ---- */
 
-/* The cursor after a piece that ends at `place` of its partition. */
+static uint32_t range_of(uint64_t cursor)
+{
+    return (uint32_t)(cursor / TORC_SCAN_PLACES);
+}
+
+/* The cursor after a piece that ends at `place` of its range. */
 static uint64_t cursor_after(const struct client_call_slot *slot, uint64_t place)
 {
-    const uint64_t end = (uint64_t)slot->partitions * TORC_SCAN_PLACES;
-    const uint64_t next = slot->cursor - slot->cursor % TORC_SCAN_PLACES + place;
-    return next < end ? next : 0;
+    const uint32_t range = range_of(slot->scan.cursor);
+    if (place < TORC_SCAN_PLACES)
+        return range * TORC_SCAN_PARTITION + place;
+    const uint32_t next = ring_range_next(slot->roots, range);
+    return next != RING_NO_RANGE ? next * TORC_SCAN_PARTITION : 0;
 }
 
 /* Fills in the keys and the next cursor from an answer. False: it is no answer to this scan. */
@@ -38,10 +47,10 @@ static bool take_answer(const struct client_call_slot *slot, const struct client
 {
     struct torc_scan_head head;
     struct torc_scan_frozen_head frozen;
-    const uint32_t head_bytes = slot->frozen ? sizeof frozen : sizeof head;
+    const uint32_t head_bytes = slot->scan.frozen ? sizeof frozen : sizeof head;
     if (result->value == NULL || result->value_bytes < head_bytes)
         return false;
-    if (slot->frozen) {
+    if (slot->scan.frozen) {
         memcpy(&frozen, result->value, sizeof frozen);
         piece->cursor = cursor_after(slot, frozen.ended != 0 ? TORC_SCAN_PLACES : SCAN_INSIDE);
         piece->keys = frozen.keys;
@@ -51,19 +60,21 @@ static bool take_answer(const struct client_call_slot *slot, const struct client
         }
     } else {
         memcpy(&head, result->value, sizeof head);
-        if (head.next <= slot->cursor % TORC_SCAN_PLACES || head.next > TORC_SCAN_PLACES)
+        if (head.next <= slot->scan.cursor % TORC_SCAN_PLACES || head.next > TORC_SCAN_PLACES)
             return false;
         piece->cursor = cursor_after(slot, head.next);
         piece->keys = head.keys;
     }
     piece->result.value = result->value + head_bytes;
     piece->result.value_bytes = result->value_bytes - head_bytes;
+    if (slot->scan.parts != NULL && slot->scan.count)
+        piece->result.value_bytes = 0;
     return true;
 }
 
-static void ended(void *context, const struct client_result *result)
+static void end_piece(struct client_call_slot *slot, const struct client_result *result)
 {
-    struct client_call_slot *slot = context;
+    struct scan_parts *parts = slot->scan.parts;
     struct torc_client *client = slot->client;
     const torc_scanned_callback callback = slot->scanned;
     void *callers = slot->context;
@@ -71,24 +82,117 @@ static void ended(void *context, const struct client_result *result)
                                      .status = result->status,
                                      .retries = result->retries,
                                      .stale = result->stale},
-        .cursor = slot->frozen ? cursor_after(slot, 0) : slot->cursor,
-        .again = slot->frozen && result->status == TORC_STATUS_MISMATCH};
+        .cursor = slot->scan.frozen ? cursor_after(slot, 0) : slot->scan.cursor,
+        .again = slot->scan.frozen && result->status == TORC_STATUS_MISMATCH};
     if (!take_answer(slot, result, &piece) &&
         result->outcome == TORC_DONE) { /* a service answered something else */
         piece.result.outcome = TORC_REFUSED;
         piece.result.status = TORC_STATUS_NO_SERVICE;
     }
-    if (slot->frozen && slot->timed_ns != 0 && result->outcome == TORC_DONE && result->retries == 0)
-        client->piece_ns = client_now_ns() - slot->timed_ns;
+    if (slot->scan.frozen && slot->scan.timed_ns != 0 && result->outcome == TORC_DONE &&
+        result->retries == 0)
+        client->piece_ns = client_now_ns() - slot->scan.timed_ns;
     client_give_slot(slot);
     client->ended++;
     const bool inside = client->inside;
     client->inside = true;
     callback(callers, &piece);
     client->inside = inside;
+    free(parts);
 }
 
 /* ---- questions ---- */
+
+static void answered(void *context, const struct client_result *result);
+
+/* Returns the range to ask for, by the newest ring. RING_NO_RANGE: there is no memory. */
+static uint32_t range_to_ask(struct client_call_slot *slot)
+{
+    struct client_scan_call *scan = &slot->scan;
+    const struct ring_class *class = client_bucket_class(slot->client, scan->bucket);
+    const uint32_t range = range_of(scan->cursor), place = scan->cursor % TORC_SCAN_PLACES;
+    if (class == NULL || !ring_range_exists(ring_roots(class), range) || scan->has_moment ||
+        ring_range_narrowed(class, range) == range)
+        return range;
+    if (place == 0 || scan->frozen) {
+        scan->cursor = ring_range_narrowed(class, range) * TORC_SCAN_PARTITION;
+        return range_of(scan->cursor);
+    }
+    if (scan->parts == NULL) {
+        scan->parts = malloc(sizeof *scan->parts);
+        if (scan->parts == NULL)
+            return RING_NO_RANGE;
+        scan_parts_begin(
+            scan->parts, client_core_bucket(slot->client->core, scan->bucket)->id, range, place);
+    }
+    return scan_parts_range(scan->parts, class);
+}
+
+/* The key of a frozen scan's question is in the slot's copy. Only the tail answers it. */
+static struct client_call call_of(struct client_call_slot *slot)
+{
+    static const uint8_t wanted[] = {TORC_SCAN_KEYS, TORC_SCAN_COUNT};
+    const struct client_scan_call *scan = &slot->scan;
+    struct client_call call = {.key = &wanted[scan->count && scan->parts == NULL],
+        .key_bytes = 1,
+        .value = scan->prefix,
+        .value_bytes = scan->prefix_bytes,
+        .argument = scan->cursor % TORC_SCAN_PLACES,
+        .bucket = scan->bucket,
+        .level = scan->level,
+        .deadline_ns = scan->deadline_ns,
+        .done = answered,
+        .context = slot};
+    if (scan->frozen) {
+        call.key = slot->client->copy[slot - slot->client->slots];
+        call.key_bytes = sizeof(struct torc_scan_frozen);
+        call.argument = 0;
+        call.level = TORC_READ_TAIL;
+    }
+    return call;
+}
+
+static void ask_again(struct client_call_slot *slot)
+{
+    const uint32_t range = range_to_ask(slot);
+    struct client_call call = call_of(slot);
+    if (range == RING_NO_RANGE || client_core_scan(slot->client->core, &call, range) != 0)
+        end_piece(
+            slot, &(struct client_result){.outcome = TORC_REFUSED, .status = TORC_STATUS_BUSY});
+    slot->client->wake_ns = 0;
+}
+
+static void take_part(struct client_call_slot *slot, struct client_result result)
+{
+    struct scan_parts *parts = slot->scan.parts;
+    const enum scan_parts_progress progress =
+        scan_parts_take(parts, slot->roots, result.value, result.value_bytes);
+    result.value = progress == SCAN_PARTS_COMPLETE ? parts->answer : NULL;
+    result.value_bytes = parts->bytes;
+    if (progress == SCAN_PARTS_MORE)
+        ask_again(slot);
+    else
+        end_piece(slot, &result);
+}
+
+static void answered(void *context, const struct client_result *result)
+{
+    struct client_call_slot *slot = context;
+    const struct ring_class *class = client_bucket_class(slot->client, slot->scan.bucket);
+    const bool is_divided = result->status == TORC_STATUS_WRONG_PARTITION && class != NULL &&
+                            client_now_ns() < slot->scan.deadline_ns;
+    if (class != NULL)
+        slot->roots = ring_roots(class);
+    if (is_divided && slot->scan.has_moment)
+        end_piece(
+            slot, &(struct client_result){.outcome = TORC_REFUSED, .status = TORC_STATUS_MISMATCH});
+    else if (is_divided)
+        ask_again(slot);
+    else if (slot->scan.parts != NULL && result->outcome == TORC_DONE)
+        take_part(slot, *result);
+    else
+        end_piece(slot, result);
+}
 
 static bool is_sound(const struct torc_scan *scan)
 {
@@ -101,9 +205,8 @@ static bool is_sound(const struct torc_scan *scan)
     return !scan->records && !scan->all_buckets && scan->moment.snapshot == 0;
 }
 
-/* The question of a frozen scan, which only the tail answers. Its key stays in the slot. */
-static void ask_frozen(struct torc_client *client, const struct torc_scan *scan,
-    struct client_call_slot *slot, struct client_call *call)
+static void keep_frozen_question(
+    struct torc_client *client, const struct torc_scan *scan, struct client_call_slot *slot)
 {
     struct torc_scan_frozen question = {.wanted = TORC_SCAN_KEYS,
         .all_buckets = scan->all_buckets,
@@ -112,18 +215,24 @@ static void ask_frozen(struct torc_client *client, const struct torc_scan *scan,
         question.wanted = scan->count ? TORC_SCAN_COUNT : TORC_SCAN_RECORDS;
     const uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
     question.reads = (uint8_t)(reads < TORC_SCAN_READS_MAX ? reads : TORC_SCAN_READS_MAX);
-    slot->timed_ns = reads > 1 ? 0 : client_now_ns();
+    slot->scan.timed_ns = reads > 1 ? 0 : client_now_ns();
     memcpy(&question.from, scan->moment.at, sizeof question.from);
-    call->key = memcpy(client->copy[slot - client->slots], &question, sizeof question);
-    call->key_bytes = sizeof question;
-    call->argument = 0;
-    call->level = TORC_READ_TAIL;
+    memcpy(client->copy[slot - client->slots], &question, sizeof question);
+}
+
+/* False if the class has no such range. It may get one by a division that the ring lacks. */
+static bool has_range(struct torc_client *client, const struct ring_class *class, uint32_t range)
+{
+    if (class->divisions != 0)
+        return ring_range_exists(ring_roots(class), range);
+    if (range >= class->partitions)
+        client_core_look(client->core);
+    return range < class->partitions;
 }
 
 int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     torc_scanned_callback callback, void *context)
 {
-    static const uint8_t wanted[] = {TORC_SCAN_KEYS, TORC_SCAN_COUNT};
     if (client == NULL || callback == NULL || !is_sound(scan))
         return -TORC_EINVAL;
     if (scan->prefix_bytes >
@@ -132,28 +241,32 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     const int status = client_find_slot(client);
     if (status != 0 || client_ring_table(client) == NULL)
         return status != 0 ? status : -TORC_EAGAIN;
-    const uint32_t partitions = client_bucket_partitions(client);
-    const uint64_t partition = scan->cursor / TORC_SCAN_PLACES;
-    if (partitions != 0 && partition >= partitions)
+    const struct ring_class *class = client_bucket_class(client, client->bucket);
+    if (scan->cursor / TORC_SCAN_PLACES >= RING_RANGES_MAX ||
+        (class != NULL && !has_range(client, class, range_of(scan->cursor))))
         return -TORC_EINVAL;
     struct client_call_slot *slot = &client->slots[client->slot_free];
     slot->scanned = callback;
     slot->context = context;
-    slot->cursor = scan->cursor;
-    slot->partitions = partitions;
-    slot->frozen = scan->frozen;
-    struct client_call call = {.key = &wanted[scan->count],
-        .key_bytes = 1,
-        .value = scan->prefix,
-        .value_bytes = (uint32_t)scan->prefix_bytes,
-        .argument = scan->cursor % TORC_SCAN_PLACES,
+    slot->roots = class != NULL ? ring_roots(class) : 1;
+    slot->scan = (struct client_scan_call){.cursor = scan->cursor,
+        .deadline_ns = client_deadline(scan->timeout_ns),
+        .prefix = scan->prefix,
+        .prefix_bytes = (uint16_t)scan->prefix_bytes,
         .bucket = client->bucket,
         .level = (uint8_t)scan->level,
-        .deadline_ns = client_deadline(scan->timeout_ns),
-        .done = ended};
+        .frozen = scan->frozen,
+        .has_moment = scan->moment.snapshot != 0,
+        .count = scan->count};
     if (scan->frozen)
-        ask_frozen(client, scan, slot, &call);
-    return client_submit(client, &call, (uint16_t)partition);
+        keep_frozen_question(client, scan, slot);
+    const uint32_t range = range_to_ask(slot);
+    struct client_call call = call_of(slot);
+    const int code =
+        range != RING_NO_RANGE ? client_submit(client, &call, (int32_t)range) : -TORC_ENOMEM;
+    if (code != 0)
+        free(slot->scan.parts);
+    return code;
 }
 
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key)

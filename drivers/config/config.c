@@ -10,6 +10,7 @@
 
 #include "drivers/config/config_internal.h"
 #include "drivers/config/config_syntax.h"
+#include "engine/control/control.h"
 
 #define FILE_BYTES_MAX (1u << 20) /* 1024 members take a tenth of it */
 
@@ -59,9 +60,6 @@ void host_config_free(struct host_config *config)
     memset(config, 0, sizeof *config);
 }
 
-/* Partitions that classes made later may have, all together; alike on every node. */
-#define MORE_PLACES 4096u
-
 void host_config_node(const struct host_config *config, struct node_config *node)
 {
     const struct host_cluster *cluster = &config->cluster;
@@ -98,7 +96,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
     node->peer_workers_max = TORC_WORKERS_MAX;
     node->members_max = (uint16_t)config->members_max;
     node->vnodes_max = config->slots;
-    node->places_max = (uint32_t)cluster->partitions + MORE_PLACES;
+    node->places_max = (uint32_t)cluster->partitions + CONTROL_MORE_PLACES;
     if (node->places_max > RING_PLACES_MAX)
         node->places_max = RING_PLACES_MAX;
     node->kv_vnodes = config_worker_vnodes(config->kv_vnodes, workers);

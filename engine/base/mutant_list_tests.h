@@ -6,7 +6,10 @@
 #ifndef BASE_MUTANT_LIST_TESTS_H
 #define BASE_MUTANT_LIST_TESTS_H
 
+#include "engine/base/mutant_list_divide.h"
+
 #define TEST_MUTANTS(X)                                                                            \
+    DIVIDE_MUTANTS(X)                                                                              \
     X(member_not_asked, "clients send reads that name a member to any replica")                    \
     X(refused_is_stored, "what a service's refused command did to its record is kept")             \
     X(quota_without_the_dead, "the quota is raised to more than a member that is down can hold")   \

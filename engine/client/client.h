@@ -124,11 +124,12 @@ void client_core_restart(struct client_core *core, const struct client_config *c
 int client_core_submit(struct client_core *core, const struct client_call *call);
 
 /*
- * The same for a scan of a partition of the call's bucket: `key`, `value` and `argument` as the
+ * The same for a scan of one partition's range (engine/ring/range.h) in the call's bucket. It is
+ * refused with WRONG_PARTITION if the range is divided. `key`, `value` and `argument` as the
  * operation SCAN has them (torc/service.h); operation and class are filled in here. -TORC_EAGAIN
  * also if there is no ring yet.
  */
-int client_core_scan(struct client_core *core, struct client_call *call, uint16_t partition);
+int client_core_scan(struct client_core *core, struct client_call *call, uint32_t range);
 
 /*
  * In done() of a write with an unknown outcome, before any submit: the same request goes on, so it

@@ -78,7 +78,7 @@ struct client_core {
     uint32_t payload_max;  /* bytes of key and value of a request that fits a packet */
     bool sent_long;        /* packets went out that a path with WIRE_MTU_MIN would not take */
     struct client_request *requests;
-    uint64_t *expiry;       /* [requests] of those with WIRE_EXPIRES; of a scan its partition */
+    uint64_t *expiry;       /* [requests] of those with WIRE_EXPIRES; of a scan its range */
     uint32_t *free_request; /* stack */
     uint32_t free_requests;
     uint32_t *submitted; /* a circle of submitted_mask + 1 places, in the order of the calls */
@@ -347,6 +347,9 @@ void client_dispatch(struct client_core *core, struct client_request *request);
  * its worker, if that is still in the chain. */
 void client_reroute(struct client_core *core, struct client_request *request,
     const struct client_destination *before);
+/* Call it when the head has refused a request's key. True: the request is a write whose key has
+ * moved to a child, and was sent there. */
+bool client_write_moves(struct client_core *core, struct client_request *request);
 /* True if both are the same worker, with the same incarnation. */
 bool client_same_core(const struct client_destination *a, const struct client_destination *b);
 /* A read that was not answered, or not served: another member is asked next. */
@@ -357,9 +360,20 @@ void client_dispatch_large(struct client_core *core);
 
 /* ---- scan.c ---- */
 
-/* Finds the place of a scan's partition in the ring in use. False: the request is no scan, or the
- * ring has no such bucket or partition. */
+/* Finds the place of a scan's range in the ring in use. False: the request is no scan, or the ring
+ * has no such bucket, or no partition with that range. */
 bool client_scan_route(const struct client_core *core, struct client_request *request);
+/* Call it if that failed. True: the range is older or newer than the ring, and the scan was refused
+ * or waits for another ring. */
+bool client_scan_is_stale(struct client_core *core, struct client_request *request);
+
+/* ---- divided.c ---- */
+
+/* Moves sessions and calls to their places in a later ring, and begins the sessions of new
+ * partitions. No call may be on a session's list. */
+void client_places_follow(struct client_core *core, const struct ring *ring);
+/* Makes a write as if it had never been sent. Only if it is certain to have had no effect. */
+void client_write_renew(struct client_core *core, struct client_request *request);
 
 /* ---- session.c ---- */
 

@@ -162,6 +162,8 @@ static __attribute__((noinline)) void not_ok(
             client_session_lost(core, request->partition);
         return;
     case TORC_STATUS_WRONG_PARTITION:
+        if (client_write_moves(core, request))
+            return;
         client_ring_want(core);
         end_with(core, request, TORC_REFUSED, reply);
         return;

@@ -74,7 +74,8 @@ static bool is_another_life(const struct ring *old, const struct ring *new)
         client_rings_are_disjoint(old, new))
         return true; /* the old ring may be of a cluster that lost voters had formed */
     for (uint16_t i = 0; i < old->classes; i++)
-        if (old->class[i].partitions != new->class[i].partitions ||
+        if (ring_roots(&old->class[i]) != ring_roots(&new->class[i]) ||
+            old->class[i].partitions > new->class[i].partitions ||
             old->class[i].hash != new->class[i].hash)
             return true;
     if (old->epoch != new->epoch)
@@ -116,7 +117,9 @@ static void uproot(struct client_core *core, struct client_request *request, boo
     }
     if (session_ends && !client_is_read(request))
         unnumber(core, request);
-    request->routed = false;
+    /* A write that its session knows stays there, even if its key has moved (divided.c). */
+    request->routed = !client_is_read(request) && (request->number != 0 || request->opening) &&
+                      !MUTANT(sent_write_follows_key);
     request->place = CLIENT_ANYWHERE;
     if (!stays)
         client_park(core, request, CLIENT_UNROUTED);
@@ -136,24 +139,17 @@ static void uproot_all(struct client_core *core, bool sessions_end)
     }
 }
 
-/* Prepares sessions for the partitions from this place on. */
-static void begin_sessions(struct client_core *core, const struct ring *ring, uint32_t from)
-{
-    const size_t window = core->config.session_window;
-    for (uint32_t i = from; i < ring->partitions; i++) {
-        core->sessions[i].numbers = &core->numbers[i * window];
-        client_session_reset(&core->sessions[i]);
-    }
-    memset(&core->numbers[from * window], 0xff,
-        sizeof core->numbers[0] * (ring->partitions - from) * window);
-}
-
 static void reset_sessions(struct client_core *core, const struct ring *ring)
 {
+    const size_t numbers = core->config.session_window;
     for (uint32_t i = 0; i < core->ready_sessions; i++)
         core->sessions[core->ready_session[i]].ready = false;
     core->ready_sessions = 0;
-    begin_sessions(core, ring, 0);
+    for (uint32_t i = 0; i < ring->partitions; i++) {
+        core->sessions[i].numbers = &core->numbers[i * numbers];
+        client_session_reset(&core->sessions[i]);
+    }
+    memset(core->numbers, 0xff, sizeof core->numbers[0] * ring->partitions * numbers);
     uint32_t window = core->config.session_window;
     while (window > ring->class[0].session_window && window > 1)
         window /= 2;
@@ -259,7 +255,9 @@ static void replace_in_flight(struct client_core *core)
         const struct client_destination *before = &core->destinations_before[request->destination];
         client_reroute(core, request, before);
         const bool moved = !client_same_core(before, &core->destinations[request->destination]);
-        if (!moved && !(request->state == CLIENT_DELAYED && client_refused_for_ring(request)))
+        const bool is_lost = client_is_scan(request) && !request->routed;
+        if (!moved && !is_lost &&
+            !(request->state == CLIENT_DELAYED && client_refused_for_ring(request)))
             continue;
         core->counters.moved += moved;
         request->tries = 1; /* an answer may be for the first sending */
@@ -314,7 +312,7 @@ void client_ring_adopt(struct client_core *core)
     if (sessions_end)
         reset_sessions(core, ring);
     else
-        begin_sessions(core, ring, former->partitions); /* of classes that are new */
+        client_places_follow(core, ring);
     use_ring(core, ring);
     core->ring_image = bytes;
     core->ring_crc = crc;

@@ -180,11 +180,26 @@ void client_reroute(struct client_core *core, struct client_request *request,
     const struct ring_bucket *bucket = bucket_of(core, request);
     if (client_is_scan(request))
         (void)client_scan_route(core, request);
-    else if (request->bucket == 0 || bucket != NULL) /* else it stays until it is refused */
-        route(core, request, bucket);
+    else if (!request->routed && (request->bucket == 0 || bucket != NULL))
+        route(core, request, bucket); /* without its bucket, it stays until it is refused */
     if (client_is_read(request))
         request->place = place_of(core, request, before);
     request->destination = destination_of(core, request);
+}
+
+__attribute__((noinline)) bool client_write_moves(
+    struct client_core *core, struct client_request *request)
+{
+    const struct ring_bucket *bucket = bucket_of(core, request);
+    struct client_request routed = *request;
+    if (client_is_read(request) || (request->bucket != 0 && bucket == NULL))
+        return false;
+    route(core, &routed, bucket);
+    if (routed.partition == request->partition)
+        return false;
+    client_write_renew(core, request);
+    client_dispatch(core, request);
+    return true;
 }
 
 /* Gives a read its number: its slot, and which use of the slot it is. */
@@ -259,7 +274,8 @@ static bool prepare(struct client_core *core, struct client_request *request)
             request->bucket != 0 ? bucket == NULL : request->class >= core->ring->classes) &&
         !client_scan_route(core, request)) {
         client_ring_want(core); /* it may have been made since */
-        client_end(core, request, 0, TORC_STATUS_NO_BUCKET);
+        if (!client_scan_is_stale(core, request))
+            client_end(core, request, 0, TORC_STATUS_NO_BUCKET);
         return false;
     }
     if (!request->routed)

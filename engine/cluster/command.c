@@ -36,6 +36,7 @@ static const struct layout {
     [COMMAND_TRANSFERS] = {.bytes = sizeof(struct command_transfers)},
     [COMMAND_LEVEL] = {.bytes = sizeof(struct command_raise)},
     [COMMAND_CLOCK] = {.bytes = sizeof(struct command_clock)},
+    [COMMAND_DIVIDE] = {.bytes = sizeof(struct command_divide)},
     [COMMAND_QUOTA] = {.bytes = sizeof(struct command_quota)},
     [COMMAND_QUOTAS] = {sizeof(struct command_quotas), sizeof(struct command_own_quota), 1,
         COMMAND_QUOTAS_MAX},
@@ -129,6 +130,12 @@ static bool members_sound(const struct command_members *command)
            is_zero(command->reserved, sizeof command->reserved);
 }
 
+static bool divide_sound(const struct command_divide *command)
+{
+    return command->what >= COMMAND_DIVIDE_GOAL && command->what <= COMMAND_DIVIDE_END &&
+           command->reserved == 0;
+}
+
 bool command_sound(const void *bytes, size_t count)
 {
     const struct command_head *head = bytes;
@@ -158,6 +165,8 @@ bool command_sound(const void *bytes, size_t count)
         return settings_sound(bytes);
     case COMMAND_BUCKET:
         return bucket_sound(bytes);
+    case COMMAND_DIVIDE:
+        return divide_sound(bytes);
     case COMMAND_ACCOUNT:
         return ((const struct command_account *)bytes)->what - 1 < WIRE_ACCOUNT_REMOVE;
     case COMMAND_DRAIN:
@@ -211,6 +220,8 @@ uint16_t command_level(const void *command)
         return ring_bucket_level(&((const struct command_bucket *)command)->bucket);
     case COMMAND_SETTINGS:
         return LEVEL_SETTINGS;
+    case COMMAND_DIVIDE:
+        return LEVEL_DIVISION;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
     case COMMAND_ADD:

@@ -53,6 +53,7 @@ enum command_type {
     COMMAND_SESSIONS = 29, /* how many sessions a vnode may have */
     COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
     COMMAND_LOCATE = 31,   /* as MOVE, with IPv6 addresses and racks */
+    COMMAND_DIVIDE = 36,   /* a class is to have more partitions, or one division goes on */
 };
 
 struct COMMAND_PACKED command_head {
@@ -324,6 +325,24 @@ struct COMMAND_PACKED command_transfers {
 };
 static_assert(sizeof(struct command_transfers) == 40, "transfers");
 
+enum command_divide_what {
+    COMMAND_DIVIDE_GOAL = 1,    /* from an operator */
+    COMMAND_DIVIDE_PREPARE = 2, /* the leader has chosen the parent */
+    COMMAND_DIVIDE_MOVE = 3,    /* all its members have a slot for the child */
+    COMMAND_DIVIDE_END = 4,     /* all have moved the upper half: the child gets a chain */
+};
+struct COMMAND_PACKED command_divide {
+    struct command_head head;
+    uint8_t what; /* enum command_divide_what */
+    uint8_t class_number;
+    uint16_t share;     /* END: the child's part of the quota, in RING_DIVISION_SHARES */
+    uint32_t partition; /* the parent; GOAL: or WIRE_DIVIDE_WIDEST */
+    uint32_t goal;      /* GOAL: partitions that the class is to have */
+    uint32_t reserved;
+    uint64_t epoch; /* the parent's chain epoch; GOAL: 0 */
+};
+static_assert(sizeof(struct command_divide) == 32, "divide");
+
 /* LEVEL */
 struct COMMAND_PACKED command_raise {
     struct command_head head;
@@ -363,7 +382,7 @@ enum command_step_type {
     COMMAND_RESTART = 6, /* a chain that may start empty does, with this member */
     COMMAND_RESUME =
         7, /* a chain all of whose full members restarted goes on from this one's log */
-    /* Kept: 8 and 9 a vnode is to be divided, and was; 10 two are to be united. */
+    /* Reserved: 8 to 10. */
 };
 
 struct COMMAND_PACKED command_step {

@@ -44,7 +44,8 @@ static uint32_t slack_of(const struct lending *lending, uint32_t place, enum len
     const uint32_t quota = state_quota(state, place);
     uint64_t keeps = most(use->used, 1);
     /* A joiner applies entries later than the head, which confirms a lower quota. */
-    if (state_halted(state, place) || (kind != LENDING_RELIEF && state->chain[place].joined != 0))
+    if (state_halted(state, place) || state_is_halving(state, place) ||
+        (kind != LENDING_RELIEF && state->chain[place].joined != 0))
         return 0;
     if (kind == LENDING_AMPLE && !MUTANT(lenders_ask_in_turn))
         keeps += use->used / 2 + 1;

@@ -207,6 +207,9 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_SETTINGS:
         state_apply_settings(state, command, result);
         break;
+    case COMMAND_DIVIDE:
+        state_apply_divide(state, command, result);
+        break;
     case COMMAND_BUCKET:
         state_apply_bucket(state, command, result);
         break;
@@ -337,5 +340,5 @@ bool state_sound(const struct state *state)
     for (uint32_t p = 0; p < state->places; p++)
         if (!chain_sound(state, p))
             return false;
-    return members_sound(state) && state_buckets_sound(state);
+    return members_sound(state) && state_buckets_sound(state) && state_division_sound(state);
 }

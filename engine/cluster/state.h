@@ -14,6 +14,7 @@
  *   state_transfers.c  limits on transfers
  *   state_level.c    the level                   state_recover.c  a forced election
  *   state_quotas.c   quotas of classes and chains, and the limit of sessions
+ *   state_divide.c   partitions that divide
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
@@ -78,7 +79,7 @@ static inline bool state_overlaps(
 
 struct state_chain {
     uint64_t epoch; /* chain epoch */
-    uint64_t begun; /* epoch at which it began empty; 0: never claimed */
+    uint64_t begun; /* epoch at which it began empty, or was divided; 0: never claimed */
     uint8_t length; /* full members; 0: all were lost, or never claimed */
     uint8_t joined; /* 1: a joiner stands behind them */
     uint8_t leaver; /* 1 + position of the full member that is to give the chain up; 0: none */
@@ -87,6 +88,20 @@ struct state_chain {
                            serves nothing here; it may have kept its log (durability: disk) */
     uint16_t lost;      /* slot of the last full member of a chain without one, or STATE_NO_SLOT */
     uint32_t quota;     /* its own, in blocks: lower or higher than its class's; 0: that one */
+    uint16_t parent;    /* as in struct ring_branch */
+    uint32_t range;     /* likewise, if its class is divided */
+};
+
+/* The partitions that an operator has asked for, and the division that is under way. */
+struct COMMAND_PACKED state_division {
+    uint64_t epoch;     /* at which the phase began */
+    uint32_t goal;      /* partitions that the class is to have; 0: none is asked for */
+    uint32_t from;      /* that it had when the operator asked */
+    uint16_t class;     /* stays when the goal is reached */
+    uint16_t partition; /* the parent, if there is a phase or `is_chosen` */
+    uint8_t phase;      /* enum ring_division_phase */
+    uint8_t is_chosen;  /* 1: the operator has named the parent */
+    uint16_t reserved;
 };
 
 /* Limits on transfers, as in struct wire_transfer_limits. Each is 1 + what an operator set; 0: the
@@ -124,7 +139,8 @@ struct state {
     uint16_t
         sessions_max; /* that every member that is up has memory for in a vnode; 0: not known */
     uint64_t settings_epoch; /* in which a class last entered a stage (rule 17); 0: none has */
-    int64_t day_offset_ms;   /* the time of day minus the cluster time (rule 14) */
+    struct state_division division;
+    int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
     uint16_t account_last;         /* id of the account that was added last */
     uint16_t *owner;               /* [places_max] scratch of the claim */
@@ -136,6 +152,7 @@ struct state_result {
     uint16_t status; /* enum torc_status: OK, INVALID, FULL, NOT_FOUND, MISMATCH */
     bool changed;    /* something */
     bool ring;       /* the ring: the epoch grew */
+    bool too_large;  /* it was refused only because this node lacks memory for more partitions */
     uint32_t lost_count;
     uint32_t lost[STATE_LOST]; /* partitions that would be lost, the first of lost_count */
     char text[STATE_TEXT];     /* why not, and what to do */
@@ -185,6 +202,33 @@ const char *state_settings_fault(
 bool state_class_serves(const struct state *state, const struct ring_class *class);
 /* True if no chain of the class has a joiner, or a member too many. */
 bool state_class_may_shrink(const struct state *state, const struct ring_class *class);
+/* ---- divisions ---- */
+
+/* The place of the partition that is being divided; RING_NO_PLACE: none is. */
+static inline uint32_t state_dividing(const struct state *state)
+{
+    const struct state_division *division = &state->division;
+    return division->phase != RING_DIVISION_NONE
+               ? state->class[division->class].first + division->partition
+               : RING_NO_PLACE;
+}
+
+/* True while the chain pauses for its division. It takes no joiner then. */
+static inline bool state_is_halving(const struct state *state, uint32_t place)
+{
+    return state->division.phase == RING_DIVISION_MOVES && state_dividing(state) == place;
+}
+
+/* The range of the partition at a place (engine/ring/range.h). */
+uint32_t state_range_of(const struct state *state, uint32_t place);
+/* True if any class has had a division. */
+bool state_is_divided(const struct state *state);
+/* True if the chain may begin a division: all its members serve, and none joins or leaves. */
+bool state_may_divide(const struct state *state, uint32_t place);
+/* Refuses a GOAL that no memory would help, or answers one that changes nothing. False: it would be
+ * applied. */
+bool state_goal_is_answered(
+    const struct state *state, const struct command_divide *command, struct state_result *result);
 
 /* ---- commands ---- */
 
@@ -327,6 +371,8 @@ size_t state_image_bytes_max(const struct state *state); /* of any state that fi
 void state_image_write(const struct state *state, uint8_t *out);
 /* The command that formed the cluster of an image. False: the bytes are no image. */
 bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *form);
+/* The partitions of all classes in an image; 0: the bytes are no image. */
+uint32_t state_image_places(const uint8_t *image, size_t bytes);
 /* False, and nothing changed, if the bytes are no image, or the cluster is too large. */
 bool state_image_read(struct state *state, const uint8_t *image, size_t bytes);
 

@@ -25,6 +25,9 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
     struct state_chain *chain = &state->chain[partition];
     TORC_ASSERT(chain->epoch <= state->epoch + 1);
     chain->epoch = state->epoch + 1;
+    if (state_dividing(state) == partition &&
+        (state->division.phase == RING_DIVISION_PREPARES || chain->length == 0))
+        state->division.phase = RING_DIVISION_NONE; /* the leader begins it again */
     TORC_ASSERT(state_chain_is_sound(chain, state_replicas(state, partition),
         state_class_of(state, partition), state->slots, chain->epoch));
     result->ring = true;
@@ -329,7 +332,8 @@ static bool step_apply(
     case COMMAND_JOIN:
         if (position >= 0 || chain->length == 0 || chain->joined != 0 || chain->restarted != 0 ||
             chain->length > state_class_of(state, p)->replicas ||
-            state->member[step->slot].flags != 0)
+            state->member[step->slot].flags != 0 ||
+            (state_is_halving(state, p) && !MUTANT(join_during_division)))
             return false;
         state_replicas(state, p)[chain->length] = named;
         chain->joined = 1;

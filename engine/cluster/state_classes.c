@@ -172,6 +172,7 @@ static struct ring_class class_of(const struct state *state, const struct comman
     struct ring_class class = state->class[0]; /* limits that all have in common */
     class.number = state->classes;
     class.partitions = command->partitions;
+    class.divisions = 0;
     class.replicas = command->replicas;
     class.hash = command->hash;
     class.durability = command->durability;
@@ -189,6 +190,7 @@ const char *state_class_fault(const struct state *state, const struct ring_class
 {
     struct ring_class shaped = state->class[0]; /* limits that all have in common */
     shaped.partitions = class->partitions;
+    shaped.divisions = 0;
     shaped.replicas = class->replicas;
     shaped.hash = class->hash;
     shaped.durability = class->durability;
@@ -225,6 +227,7 @@ void state_apply_class(
     if (fault == NULL && state->claimed && up == 0)
         fault = "no member is up that could hold partitions";
     if (fault != NULL) {
+        result->too_large = class.partitions > state->places_max - state->places;
         state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
         return;
     }

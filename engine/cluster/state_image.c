@@ -41,7 +41,7 @@ static struct command_form form_of(const struct state *state)
     const struct ring_class *first = &state->class[0];
     return (struct command_form){.cluster = state->cluster,
         .config_hash = state->config_hash,
-        .partitions = first->partitions,
+        .partitions = ring_roots(first),
         .replicas = first->replicas,
         .members_max = state->members_max,
         .hash = first->hash,
@@ -63,6 +63,7 @@ static struct image_class class_of(const struct state *state, uint16_t number)
     struct image_class record = {.number = class->number,
         .replicas = class->replicas,
         .partitions = class->partitions,
+        .divisions = class->divisions,
         .hash = class->hash,
         .on_loss = class->on_loss,
         .durability = class->durability,
@@ -96,6 +97,7 @@ static struct image_head head_of(const struct state *state)
         .level = state->level,
         .sessions_max = state->sessions_max,
         .form = form_of(state),
+        .division = state->division,
         .has_accounts = version_of(state) == IMAGE_LONG && state->accounts.changes != 0};
 }
 
@@ -134,6 +136,7 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
         .leaver = chain->leaver,
         .flags = chain->flags,
         .lost = chain->lost,
+        .parent = chain->parent,
         .restarted = chain->restarted,
         .quota = chain->quota};
     memcpy(out, &record, sizes.chain);

@@ -39,7 +39,8 @@ struct COMMAND_PACKED image_head {
     /* Only in version 4. */
     uint8_t has_accounts;
     uint16_t sessions_max;
-    uint8_t unused[53];
+    struct state_division division;
+    uint8_t unused[29];
     uint64_t settings_epoch;
 };
 
@@ -58,7 +59,8 @@ struct COMMAND_PACKED image_class {
     int64_t day_offset_ms;            /* of the first class; else 0 */
     char service[32];
     /* Only in version 4. */
-    uint8_t unused[28];
+    uint32_t divisions; /* its last so many partitions are children */
+    uint8_t unused[24];
     uint16_t revision;
     uint8_t stage, replicas_wanted;
 };
@@ -89,7 +91,8 @@ struct COMMAND_PACKED image_chain {
     uint16_t restarted;
     /* Only in version 4. */
     uint32_t quota;
-    uint8_t unused[12];
+    uint16_t parent; /* of a child; else 0 */
+    uint8_t unused[10];
     /* struct image_replica[N + 2] of its class */
 };
 

@@ -83,16 +83,17 @@ static bool classes_open(const struct state *state, struct image *image)
     for (uint16_t i = 0; i < image->head.classes; i++) {
         struct image_class record = {0};
         memcpy(&record, image->classes + i * image->sizes.class, image->sizes.class);
-        if (!class_is_known(&record) || record.number != i || record.partitions < 1 ||
-            record.partitions > RING_PLACES_MAX || record.replicas < 1 ||
-            record.replicas > state->replicas_max || record.kv_blocks > UINT32_MAX ||
-            record.kv_first > UINT32_MAX ||
+        if (!class_is_known(&record) || record.number != i ||
+            record.partitions <= record.divisions || record.partitions > RING_PLACES_MAX ||
+            record.replicas < 1 || record.replicas > state->replicas_max ||
+            record.kv_blocks > UINT32_MAX || record.kv_first > UINT32_MAX ||
             memchr(record.service, 0, sizeof record.service) == NULL ||
-            (i == 0 &&
-                (record.partitions != form->partitions || record.replicas != form->replicas)))
+            (i == 0 && (record.partitions - record.divisions != form->partitions ||
+                           record.replicas != form->replicas)))
             return false;
         image->class[i] = (struct ring_class){.number = i,
             .partitions = record.partitions,
+            .divisions = record.divisions,
             .replicas = (uint8_t)record.replicas,
             .hash = record.hash,
             .on_loss = record.on_loss,
@@ -165,6 +166,17 @@ bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *f
     return head.magic == IMAGE_MAGIC && head.version >= IMAGE_FORMER && head.version <= IMAGE_LONG;
 }
 
+uint32_t state_image_places(const uint8_t *bytes, size_t count)
+{
+    const struct state largest = {.places_max = RING_PLACES_MAX,
+        .replicas_max = TORC_REPLICAS_MAX,
+        .slots_max = TORC_NODES_MAX};
+    struct image image;
+    if (!image_open(&largest, bytes, count, &image))
+        return 0;
+    return image.class[image.count - 1].first + image.class[image.count - 1].partitions;
+}
+
 static void read_member(struct state_member *member, const uint8_t *at, struct image_sizes sizes)
 {
     struct image_member record = {0};
@@ -204,6 +216,7 @@ static struct state_chain read_chain(struct image_sizes sizes, const struct ring
         .leaver = record.leaver,
         .flags = record.flags,
         .lost = record.lost,
+        .parent = record.parent,
         .restarted = record.restarted,
         .quota = record.quota};
 }
@@ -216,6 +229,8 @@ static void read_rows(struct state *state, const struct image *image)
     first->stage = image->class[0].stage;
     first->replicas_wanted = image->class[0].replicas_wanted;
     first->revision = image->class[0].revision;
+    first->divisions = image->class[0].divisions;
+    state->places = first->partitions = image->class[0].partitions;
     for (uint16_t i = 1; i < image->count; i++) {
         struct ring_class class = image->class[i];
         class.session_window = first->session_window;
@@ -261,12 +276,16 @@ static bool records_sound(const struct image *image)
         for (uint32_t p = 0; p < class->partitions; p++, at += chain_bytes(image->sizes, class)) {
             struct ring_replica replicas[TORC_REPLICAS_MAX + 2];
             const struct state_chain chain = read_chain(image->sizes, class, at, replicas);
-            if (!state_chain_is_sound(
+            if (chain.parent >= (p < ring_roots(class) ? 1 : p) ||
+                !state_chain_is_sound(
                     &chain, replicas, class, image->head.slots, image->head.epoch))
                 return false;
         }
     }
-    return buckets_sound(image);
+    const struct state_division *division = &image->head.division;
+    return buckets_sound(image) && division->class < image->count &&
+           division->partition < image->class[division->class].partitions &&
+           division->phase <= RING_DIVISION_MOVES;
 }
 
 bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
@@ -280,6 +299,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->committed = image.first.committed;
     state->day_offset_ms = image.first.day_offset_ms;
     state->transfers = image.first.transfers;
+    state->division = head->division;
     read_rows(state, &image);
     state_accounts_read(state, image.accounts, image.accounts_bytes);
     state->claimed = head->claimed != 0;
@@ -298,5 +318,6 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
         state->chain[p] = read_chain(image.sizes, class, at, state_replicas(state, p));
         at += chain_bytes(image.sizes, class);
     }
+    state_find_ranges(state);
     return true;
 }

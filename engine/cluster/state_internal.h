@@ -79,6 +79,12 @@ void state_apply_sessions(
     struct state *state, const struct command_sessions *command, struct state_result *result);
 void state_apply_level(
     struct state *state, const struct command_raise *command, struct state_result *result);
+void state_apply_divide(
+    struct state *state, const struct command_divide *command, struct state_result *result);
+/* Sets the ranges of all chains from their parents. */
+void state_find_ranges(struct state *state);
+/* True if the division fits the classes and chains. */
+bool state_division_sound(const struct state *state);
 void state_apply_steps(
     struct state *state, const struct command_steps *steps, struct state_result *result);
 void state_apply_reset(

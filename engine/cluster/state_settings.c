@@ -54,6 +54,8 @@ const char *state_settings_fault(
     if (aim.replicas < class->min_members)
         return "chains would be shorter than min_members, and refuse all writes: lower "
                "cluster.min_members on each node first";
+    if (state->division.goal != 0 && state->division.class == class->number)
+        return "its partitions are being divided: try again when torc transfers shows no division";
     if (!state->claimed || (!state_class_serves(state, class) && !MUTANT(settings_while_waiting)))
         return "a partition waits for its data: bring its nodes back first; torc status shows them";
     return NULL;

@@ -41,6 +41,7 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
         .begun = chain->begun,
         .length = state_halted(state, partition) ? 0 : chain->length,
         .joined = chain->joined,
+        .parent = chain->parent,
         .leaver = chain->leaver,
         .flags = (chain->flags & STATE_CHAIN_CAPPED) != 0 ? RING_CHAIN_CAPPED : 0,
         .quota = chain->quota};
@@ -69,6 +70,10 @@ struct ring *build_ring(struct membership *m, void *memory)
         .buckets = state->buckets,
         .level = state->level,
         .sessions_max = state->sessions_max,
+        .division = {.epoch = state->division.epoch,
+            .class = state->division.class,
+            .partition = state->division.partition,
+            .phase = state->division.phase},
         .accounts = state->accounts};
     const char *why = NULL;
     TORC_ASSERT(state->claimed && state->epoch > m->ring.published);

@@ -95,21 +95,37 @@ void consensus_begin(struct membership *m, bool initial)
 
 /* ---- applying ---- */
 
+/* Stops this node, since the other members have more partitions than it has memory for. */
+static void fail_for_places(struct membership *m)
+{
+    text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+        "the cluster has more than %u partitions, for which this node lacks memory: give it the "
+        "cluster.partitions of the other nodes",
+        m->state.places_max);
+    consensus_fail(m, FAULT_CONFIG);
+}
+
 static void applied_command(struct membership *m, const struct raft_entry *entry)
 {
     const uint64_t epoch = m->state.epoch;
+    const uint32_t places = m->state.places;
     /* A node that skipped a command would have another state than the others, so it stops serving.
      * An older release was installed on it while the cluster's level rose. */
     if ((!command_sound(entry->data, entry->bytes) || command_level(entry->data) > level_own(m)) &&
         !MUTANT(later_command_skipped))
         consensus_fail(m, FAULT_RELEASE);
-    if (m->consensus.fault == FAULT_RELEASE)
+    if (m->consensus.fault == FAULT_RELEASE || m->result.too_large)
         return;
     if (!fixed_config_command_fits(m, entry->data)) {
         consensus_fail(m, FAULT_CONFIG);
         return;
     }
     state_apply(&m->state, entry->data, entry->bytes, &m->result);
+    m->result.too_large &= m->state.level >= LEVEL_DIVISION; /* below it, all nodes refuse alike */
+    if (m->result.too_large)
+        fail_for_places(m);
+    if (command_type(entry->data) == COMMAND_DIVIDE && m->state.places != places)
+        divide_applied(m);
     m->counters.commands++;
     m->counters.commands_refused += m->result.status != TORC_STATUS_OK;
     /* Only these change which members there are. A large cluster has many more of the others. */
@@ -124,7 +140,7 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
         levels_dismiss_older(m);
     /* Not after steps of chains: there are so many that no client could fetch all pieces of one
      * text. */
-    if (type != COMMAND_STEPS)
+    if (type != COMMAND_STEPS && type != COMMAND_DIVIDE)
         info_status_outdated(m);
     if (m->leader.leading)
         operator_applied(m, entry->index);
@@ -171,6 +187,8 @@ static void install(struct membership *m, const struct raft_install *install)
         struct command_form form;
         const bool is_larger = state_image_form(install->data, install->bytes, &form) &&
                                !fixed_config_members_fit(m, form.members_max);
+        if (state_image_places(install->data, install->bytes) > m->state.places_max)
+            fail_for_places(m);
         consensus_fail(m, is_larger ? FAULT_CONFIG : FAULT_STORAGE);
         return;
     }

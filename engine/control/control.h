@@ -86,6 +86,9 @@ struct control_config {
         struct ring *ring, void (*release)(struct ring *ring, void *context), void *context);
 };
 
+/* A node has memory for so many partitions beside those that its configuration names. */
+#define CONTROL_MORE_PLACES 4096u
+
 /* Partitions of all classes that there is memory for. */
 static inline uint32_t control_places(const struct control_config *config)
 {

@@ -106,8 +106,11 @@ static void report_vnode(struct reporting *reporting, const struct shared_report
 {
     const struct state *state = &reporting->m->state;
     uint64_t partition = __atomic_load_n(&report->place, __ATOMIC_ACQUIRE);
+    uint64_t name = __atomic_load_n(&report->name, __ATOMIC_ACQUIRE);
     uint64_t caught_up = __atomic_load_n(&report->caught_up, __ATOMIC_ACQUIRE);
     uint64_t gave_up = __atomic_load_n(&report->gave_up, __ATOMIC_ACQUIRE);
+    if (partition != SHARED_NO_PLACE)
+        partition = state_place_of(state, (uint32_t)name);
     if (partition >= state->places)
         return;
     const struct state_chain *chain = &state->chain[partition];
@@ -141,7 +144,7 @@ static bool kept_is_due(struct membership *m, const struct peer *leader)
     const struct state_member *self = state_member(&m->state, own_id(m));
     const bool counts = self != NULL && self->incarnation == m->control->config.incarnation;
     const uint64_t to = (uint64_t)counts << 32 | (leader != NULL ? leader->id : own_id(m));
-    if (m->control->shared->kept == NULL)
+    if (m->control->shared->kept == NULL && !divide_has_more_places(m))
         return false;
     if (m->heartbeat.kept_to != to) {
         m->heartbeat.kept_to = to;
@@ -163,9 +166,14 @@ static void report(struct membership *m, const struct peer *leader)
         for (uint32_t i = 0; i < worker->report_count; i++)
             report_vnode(&reporting, &worker->report[i]);
     }
+    struct wire_fact fact;
+    if (divide_own_fact(m, &fact))
+        reporting_add(&reporting, &fact);
     m->heartbeat.reports_open = reporting.any;
     if (kept_is_due(m, leader)) {
-        struct wire_fact fact;
+        fact = (struct wire_fact){.what = WIRE_FACT_PLACES, .partition = m->state.places_max};
+        if (divide_has_more_places(m))
+            reporting_add(&reporting, &fact);
         m->heartbeat.kept_at_ns = membership_now(m) + KEPT_HEARTBEATS * m->config.heartbeat_ns;
         for (uint32_t p = 0; recovered_next(m, &p, &fact); p++)
             reporting_add(&reporting, &fact);

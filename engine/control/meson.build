@@ -2,13 +2,14 @@
 engine_sources += files('build_ring.c', 'clocks.c', 'consensus.c', 'control.c', 'fixed_config.c', 'heartbeat.c',
   'lease_length.c', 'levels.c', 'membership.c', 'publish.c')
 engine_sources += files('admin/accounts.c', 'admin/admin.c', 'admin/bucket_request.c', 'admin/recovery.c',
-  'admin/recovery_survey.c', 'admin/settings_request.c', 'admin/staged.c')
+  'admin/recovery_survey.c', 'admin/settings_request.c', 'admin/staged.c', 'admin/divide_request.c')
 engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes.c',
   'leader/clock_vote.c', 'leader/copies.c', 'leader/digests.c',
-  'leader/digests_member.c', 'leader/disks.c', 'leader/isolated.c', 'leader/leader.c', 'leader/leader_chains.c',
+  'leader/digests_member.c', 'leader/disks.c', 'leader/divide.c',
+  'leader/isolated.c', 'leader/leader.c', 'leader/leader_chains.c',
   'leader/leave.c', 'leader/pace.c', 'leader/quotas.c', 'leader/quotas_member.c',
   'leader/racks.c', 'leader/restarts.c', 'leader/resume_chains.c', 'leader/services.c',
-  'leader/members_max.c', 'leader/revisions.c', 'leader/sessions.c', 'leader/settings.c',
+  'leader/members_max.c', 'leader/revisions.c', 'leader/sessions.c', 'leader/settings.c', 'leader/spread.c',
   'leader/survivors.c', 'leader/transfers.c', 'leader/voters.c')
 engine_sources += files('peers/address_change.c', 'peers/history.c', 'peers/non_members.c', 'peers/packets.c',
   'peers/presence.c')

@@ -76,6 +76,19 @@ uint64_t kv_blocks_kept(const struct kv_store *kv);
  * at the start. All members must call this at the same entry. */
 void kv_evict_by_age(struct kv_store *kv, uint32_t vnode, bool by_age);
 
+/* The move of one half of a vnode's keys. The vnode must not be frozen, and takes no command. */
+#define KV_NO_VNODE UINT32_MAX
+struct ring_cut;
+struct kv_division {
+    const struct ring_cut *cut;
+    uint32_t from;
+    uint32_t to;      /* an empty vnode; KV_NO_VNODE: the keys are dropped */
+    uint32_t home;    /* the next home bucket; 0 at first */
+    bool moves_lower; /* else the upper half moves */
+};
+/* Looks at about `budget` keys and home buckets. True: all keys are where they belong. */
+bool kv_divide(struct kv_store *kv, struct kv_division *division, uint32_t budget);
+
 struct kv_item;
 
 /*

@@ -3,7 +3,7 @@
  * Shared by the files of the key-value store: commands (kv.c), items (kv_item.c), the index
  * (kv_index.c), quotas and the growth of the index (kv_segments.c), expiry (kv_due.c), eviction
  * (kv_evict.c), frozen snapshots (kv_frozen.c), restoring and clearing a vnode (kv_restore.c),
- * scans (kv_scan.c) and digests (kv_digest.c).
+ * scans (kv_scan.c), digests (kv_digest.c) and divisions (kv_divide.c).
  *
  *   index   home buckets, chosen by hash ──► overflow bucket ──► ...     per vnode
  *             slot: 16-bit tag, block ─┐

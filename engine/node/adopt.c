@@ -11,6 +11,7 @@
 #include "engine/cluster/lending.h"
 #include "engine/node/worker.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/replication/send/datagram.h"
 #include "engine/services/table.h"
 
@@ -207,13 +208,20 @@ static uint32_t adopt_link(
     return number;
 }
 
+/* When the vnode must have begun. One that is divided is ahead of the ring until that has the
+ * child. */
+static uint64_t adopt_begun(const struct vnode_set *set, uint32_t vnode, uint32_t place)
+{
+    return vnode_is_divided(set, vnode) ? set->ring->division.epoch : set->ring->chain_begun[place];
+}
+
 static void adopt_change(struct worker *worker, const struct ring *ring, uint32_t vnode,
     uint32_t place, uint8_t position)
 {
     const struct ring_replica *chain = ring_chain(ring, place);
     const struct ring_class *class = ring_class_of(ring, place);
     struct chain_place to = {.epoch = ring->chain_epoch[place],
-        .begun = ring->chain_begun[place],
+        .begun = adopt_begun(&worker->vnodes, vnode, place),
         .position = position,
         .length = ring->chain_length[place],
         .joined = ring->joined[place],
@@ -299,7 +307,8 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     uint8_t position =
         self == RING_NO_MEMBER ? places : worker_position(ring, place, self, worker->number);
     bool is_present = position < places;
-    bool same = vnode != VNODE_NONE && set->chains.cold[vnode].begun == ring->chain_begun[place];
+    bool same =
+        vnode != VNODE_NONE && set->chains.cold[vnode].begun == adopt_begun(set, vnode, place);
     worker->seen_epoch[place] = ring->chain_epoch[place];
     if (vnode != VNODE_NONE && !is_present &&
         adopt_keeps(worker, ring, vnode, place, self, short_chains)) {
@@ -370,13 +379,10 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
 
     if (self != RING_NO_MEMBER && ring->member[self].incarnation != worker->incarnation)
         self = RING_NO_MEMBER; /* the ring has another incarnation of this node */
-    TORC_ASSERT(ring->class[0].partitions == worker->vnodes.partitions &&
-                ring->partitions <= worker->vnodes.places);
     worker->vnodes.lost_slots = 0;
     worker->vnodes.crowded = false;
     worker->vnodes.unreserved = VNODE_UNRESERVED_UNKNOWN;
-    if (worker->vnodes.disk != NULL && worker->vnodes.disk->unplaced > 0)
-        vnode_restore_place_all(&worker->vnodes);
+    worker_adopt_places(worker, ring);
     for (uint32_t first = 0; first < ring->partitions; first += ADOPT_GLANCE) {
         const uint32_t left = ring->partitions - first;
         const uint32_t count = left < ADOPT_GLANCE ? left : ADOPT_GLANCE;
@@ -387,6 +393,8 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
             if (ring->chain_epoch[p] != worker->seen_epoch[p])
                 adopt_chain(worker, ring, p, self, SHORT_CHAINS_KEPT);
     }
+    if (worker->vnodes.lost_slots == 0 && !vnode_division_prepare(&worker->vnodes))
+        worker->vnodes.lost_slots++;
     if (worker->keeps_unneeded && !MUTANT(kept_holds_memory))
         adopt_kept(worker, ring, self);
     worker->vnodes.out_of_memory = false;
@@ -516,6 +524,8 @@ static void adopt_report(void *context, uint32_t vnode)
                 now.chain_epoch != report->chain_epoch;
     if (news)
         __atomic_store_n(&report->chain_epoch, 0, __ATOMIC_RELEASE);
+    __atomic_store_n(
+        &report->name, (uint64_t)chain->class << 16 | chain->partition, __ATOMIC_RELEASE);
     __atomic_store_n(&report->place, now.place, __ATOMIC_RELEASE);
     __atomic_store_n(&report->caught_up, now.caught_up, __ATOMIC_RELEASE);
     __atomic_store_n(&report->gave_up, now.gave_up, __ATOMIC_RELEASE);

@@ -13,6 +13,8 @@ struct inside_vnode inside_vnode(const struct node *node, unsigned worker, uint3
     const struct vnode_set *set = &node->worker[worker]->vnodes;
     const struct chain *chain = &set->chains.chain[number];
     return (struct inside_vnode){.place = set->vnode[number].place,
+        .class = chain->class,
+        .partition = chain->partition,
         .position = chain->position,
         .length = chain->length,
         .epoch = chain->epoch,

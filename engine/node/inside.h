@@ -13,6 +13,7 @@
 /* One vnode as it stands. */
 struct inside_vnode {
     uint32_t place; /* of its partition in the ring */
+    uint16_t class, partition;
     uint8_t position, length;
     uint64_t epoch;
     uint64_t last, released, committed, applied;

@@ -185,6 +185,7 @@ static struct node *node_take(struct arena *arena, const struct node_config *con
         return NULL;
     node->restore = restore;
     node->shared.kept = kept;
+    node->shared.kept_first = config->plan->partitions;
     node->shared.workers = workers;
     node->shared.worker = side;
     node->control = control;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Which partitions a node finds on its disk, by class and number. Those of class 0 are known from
- * the configuration. Others become known as their records are read, in any order.
+ * Which partitions a node finds on its disk, by class and number. The first ones of class 0 are
+ * known from the configuration. Others become known as their records are read, in any order.
  */
 #include "engine/node/restore_streams.h"
 
@@ -45,8 +45,8 @@ static uint32_t *find(const struct restore *restore, uint32_t name)
 
 uint32_t restore_index(const struct restore *restore, uint16_t class, uint16_t partition)
 {
-    if (class == 0)
-        return partition < restore->partitions ? partition : RESTORE_NONE;
+    if (class == 0 && partition < restore->partitions)
+        return partition;
     const uint32_t found = *find(restore, (uint32_t) class << 16 | partition);
     return found != 0 ? restore->partitions + found - 1 : RESTORE_NONE;
 }

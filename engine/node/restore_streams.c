@@ -24,8 +24,6 @@ _Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WI
 _Static_assert(DISK_WRITER_NO_SPACE == (int)DISK_FULL && DISK_WRITER_DEAD == (int)DISK_DEAD,
     "and how it does, too");
 
-enum restore_pass { RESTORE_LOOK, RESTORE_PIECES, RESTORE_RECORDS };
-
 static struct restore_vnode *vnode_of(
     const struct restore *restore, uint16_t class, uint16_t partition)
 {
@@ -62,14 +60,13 @@ static uint8_t served_by(struct restore *restore, const struct journal_begin *be
     return number;
 }
 
-/* True if the partition exists. In other classes than 0, each one does that a record names. */
+/* True if there is memory for the partition. Each one exists that a record names. */
 static bool partition_sound(struct restore *restore, uint16_t class, uint16_t partition)
 {
-    if (restore_index(restore, class, partition) != RESTORE_NONE)
+    if (restore_index(restore, class, partition) != RESTORE_NONE ||
+        restore_index_add(restore, class, partition))
         return true;
-    if (class != 0)
-        return restore_index_add(restore, class, partition);
-    restore->report.partition = partition;
+    restore->report.partition = class == 0 ? partition : 0;
     return false;
 }
 
@@ -80,6 +77,10 @@ static bool record_sound(struct restore *restore, const struct disk_scan_item *i
     if (!journal_record_is_known(item->kind, item->body, item->bytes) ||
         !partition_sound(restore, head->class, head->partition))
         return false;
+    if (item->kind == JOURNAL_HEIR) {
+        const uint16_t child = ((const struct journal_heir *)head)->child;
+        return child > head->partition && partition_sound(restore, head->class, child);
+    }
     if (item->kind != JOURNAL_PLACES)
         return true;
     const struct journal_place *place = (const struct journal_place *)(head + 1);
@@ -88,6 +89,40 @@ static bool record_sound(struct restore *restore, const struct disk_scan_item *i
         if (!partition_sound(restore, place[i].class, place[i].partition))
             return false;
     return head->number == count;
+}
+
+/* The child builds on the parent's snapshot, until it has one of its own. */
+static void look_heir(
+    struct restore *restore, const struct recovery_pass *pass, const struct restore_vnode *parent)
+{
+    const struct journal_heir *heir = pass->item.body;
+    struct restore_vnode *child = vnode_of(restore, heir->head.class, heir->child);
+    struct restore_coming from = parent->whole;
+    if (heir->life >= restore->life)
+        restore->life = heir->life + 1;
+    from.base.life = heir->life;
+    from.base.epoch = heir->epoch;
+    from.base.begun = heir->begun;
+    if (from.stream != pass->stream->number || !look_newer(child, &from, from.stream))
+        return;
+    child->base = from.base;
+    child->stream = from.stream;
+    child->segment = from.segment;
+    child->parent = 1 + (uint32_t)(parent - restore->vnode);
+    child->heir_batch = pass->item.batch;
+    child->heir_offset = pass->item.offset;
+}
+
+static void look_whole(struct restore_vnode *vnode, const struct journal_head *head)
+{
+    vnode->whole = vnode->coming;
+    vnode->whole.base.places = head->place - vnode->whole.base.place;
+    if (!look_newer(vnode, &vnode->whole, vnode->whole.stream))
+        return;
+    vnode->base = vnode->whole.base;
+    vnode->stream = vnode->whole.stream;
+    vnode->segment = vnode->whole.segment;
+    vnode->parent = 0;
 }
 
 /* Follows the records of snapshots, to find the newest complete one of each vnode. */
@@ -126,14 +161,11 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
         coming->base.former = piece->part == WIRE_SNAPSHOT_FORMER;
         coming->ended = coming->base.former ? piece->ends != 0 : piece->ends == JOURNAL_ENDS_ALL;
     } else if (item->kind == JOURNAL_WHOLE) {
-        if (coming->stream == stream && coming->ended && head->number == coming->base.number &&
-            look_newer(vnode, coming, stream)) {
-            vnode->base = coming->base;
-            vnode->base.places = head->place - coming->base.place;
-            vnode->stream = coming->stream;
-            vnode->segment = coming->segment;
-        }
+        if (coming->stream == stream && coming->ended && head->number == coming->base.number)
+            look_whole(vnode, head);
         coming->stream = 0;
+    } else if (item->kind == JOURNAL_HEIR) {
+        look_heir(restore, pass, vnode);
     } else if (item->kind == JOURNAL_LEFT && vnode->stream == stream &&
                vnode->base.epoch <= head->number) {
         vnode->stream = 0; /* with a newer epoch, the vnode came back before LEFT was written */
@@ -157,18 +189,22 @@ static bool assign(struct node *node, uint32_t index)
 {
     const struct restore *restore = node->restore;
     struct restore_vnode *vnode = &restore->vnode[index];
-    const uint32_t partition =
-        index < restore->partitions ? index : restore->name[index - restore->partitions];
+    const bool is_copy = vnode->parent != 0 && !vnode->shares; /* of the parent, until HEIR */
+    const uint32_t partition = restore_name(restore, is_copy ? vnode->parent - 1 : index);
+    struct vnode_base base = vnode->base;
     const uint32_t own = vnode->stream - TORC_DISK_STREAM_WORKER;
     uint32_t best = own;
-    if (own >= node->shared.workers) {
+    if (vnode->shares) {
+        best = restore->vnode[vnode->parent - 1].worker;
+    } else if (own >= node->shared.workers) {
         best = 0;
         for (uint32_t i = 1; i < node->shared.workers; i++)
             if (node->restore->kept[i] < node->restore->kept[best])
                 best = i;
     }
-    vnode->slot =
-        vnode_restore_begin(&node->worker[best]->vnodes, (uint16_t)partition, &vnode->base);
+    if (vnode->parent != 0)
+        base.begun = 0; /* until HEIR, it is a replica of no chain */
+    vnode->slot = vnode_restore_begin(&node->worker[best]->vnodes, (uint16_t)partition, &base);
     if (vnode->slot == VNODE_NONE)
         return false;
     vnode->worker = (uint16_t)best;
@@ -180,8 +216,11 @@ static bool assign(struct node *node, uint32_t index)
 static int assign_all(struct node *node)
 {
     struct restore *restore = node->restore;
-    for (uint32_t p = 0; p < restore->partitions + restore->others; p++) {
-        if (restore->vnode[p].stream == 0)
+    const uint32_t count = restore->partitions + restore->others;
+    restore_link_heirs(restore);
+    for (uint32_t i = 0; i < 2 * count; i++) { /* children that share go after their parents */
+        const uint32_t p = i % count;
+        if (restore->vnode[p].stream == 0 || restore->vnode[p].shares != (i >= count))
             continue;
         if (restore->vnode[p].base.served_by == SERVICE_NONE)
             return -TORC_ENOTFOUND;
@@ -199,14 +238,21 @@ static int assign_all(struct node *node)
 
 /* ---- PIECES, RECORDS ---- */
 
-/* True if the record follows the BEGIN of the vnode's newest snapshot, in the same stream. Places
- * cannot show this, since a vnode that left and came back may have lower ones. */
-static bool record_counts(const struct recovery_pass *pass, const struct restore_vnode *vnode)
+/* Places cannot show this, since a vnode that left and came back may have lower ones. */
+bool restore_follows_base(const struct recovery_pass *pass, const struct restore_vnode *vnode)
 {
     const struct disk_scan_item *item = &pass->item;
     if (vnode->stream != pass->stream->number || item->batch < vnode->base.batch)
         return false;
     return item->batch > vnode->base.batch || item->offset > vnode->base.offset;
+}
+
+/* True if a record with the vnode's name belongs to it. */
+static bool record_counts(
+    const struct node *node, const struct recovery_pass *pass, const struct restore_vnode *vnode)
+{
+    return restore_follows_base(pass, vnode) && restore_follows_heir(pass, vnode) &&
+           !restore_is_unborn(node, vnode);
 }
 
 /*
@@ -220,24 +266,17 @@ static void replay_places(struct node *node, const struct recovery_pass *pass)
     const struct journal_place *place = (const struct journal_place *)(head + 1);
     for (uint64_t i = 0; i < head->number; i++, place++) {
         const struct restore_vnode *vnode = vnode_of(restore, place->class, place->partition);
-        if (record_counts(pass, vnode))
+        if (record_counts(node, pass, vnode))
             vnode_restore_check_count(
                 &node->worker[vnode->worker]->vnodes, vnode->slot, place->place, item->batch);
     }
 }
 
-static int replay(struct node *node, const struct recovery_pass *pass, enum restore_pass which)
+int restore_record(struct node *node, const struct recovery_pass *pass, enum restore_pass which,
+    const struct restore_vnode *vnode)
 {
     const struct disk_scan_item *item = &pass->item;
-    const struct restore *restore = node->restore;
     const struct journal_head *head = item->body;
-    const struct restore_vnode *vnode = vnode_of(restore, head->class, head->partition);
-    if (item->kind == JOURNAL_PLACES && which == RESTORE_RECORDS)
-        replay_places(node, pass);
-    if (item->kind == JOURNAL_PLACES ||
-        item->kind == JOURNAL_LEFT || /* written for its earlier slot */
-        !record_counts(pass, vnode))
-        return 0;
     struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
     if (which == RESTORE_PIECES) {
         const bool of_it =
@@ -249,7 +288,24 @@ static int replay(struct node *node, const struct recovery_pass *pass, enum rest
     }
     if (item->kind != JOURNAL_PIECE)
         journal_restored(set->disk->journal, vnode->slot, item);
+    if (item->kind == JOURNAL_HEIR)
+        return restore_heir(node, pass, vnode);
     return vnode_restore_record(set, vnode->slot, item->kind, head, item->bytes);
+}
+
+static int replay(struct node *node, const struct recovery_pass *pass, enum restore_pass which)
+{
+    const struct disk_scan_item *item = &pass->item;
+    const struct journal_head *head = item->body;
+    const struct restore_vnode *vnode = vnode_of(node->restore, head->class, head->partition);
+    if (item->kind == JOURNAL_PLACES && which == RESTORE_RECORDS)
+        replay_places(node, pass);
+    if (item->kind == JOURNAL_PLACES || item->kind == JOURNAL_LEFT) /* of its earlier slot */
+        return 0;
+    const int error = restore_for_heirs(node, pass, which, vnode);
+    if (error != 0 || !record_counts(node, pass, vnode))
+        return error;
+    return restore_record(node, pass, which, vnode);
 }
 
 /* ---- passes ---- */
@@ -333,13 +389,16 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     const bool behind = stream->damaged > 0 && (in_it || journal->batch < stream->damaged);
     /* the log of a worker that no longer exists may be older than what another stream lost */
     const bool former = !same_stream && !MUTANT(former_believed);
-    const bool damaged = behind || (former && end_damaged(restore, vnode->stream));
+    const bool is_unborn = restore_is_unborn(node, vnode);
+    const bool damaged = behind || is_unborn || (former && end_damaged(restore, vnode->stream));
     const uint8_t suspect = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
     if (behind)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
+    set->chains.chain[vnode->slot].partition = (uint16_t)restore_name(restore, index);
     vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect);
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
-        .is_present = 1,
+        .begun = set->chains.cold[vnode->slot].begun,
+        .is_present = !is_unborn,
         .worker = vnode->worker,
         .suspect = set->disk->vnode[vnode->slot].suspect & (JOURNAL_TORN | JOURNAL_DAMAGED)};
     set->disk->vnode[vnode->slot].kept = kept;

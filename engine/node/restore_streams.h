@@ -29,6 +29,12 @@ struct restore_vnode {
     uint32_t slot;
     uint16_t worker; /* RESTORE_NOWHERE: none */
     struct restore_coming coming;
+    struct restore_coming whole; /* the last one in the stream that is being read */
+    /* A child without a snapshot has its parent's as `base`. Indexes are + 1; 0: none. */
+    uint32_t parent;
+    uint32_t first_heir, next_heir;   /* the children that build on this vnode's records */
+    uint64_t heir_batch, heir_offset; /* where its HEIR is */
+    bool shares;                      /* the parent builds on the same snapshot */
 };
 
 struct restore_stream {
@@ -69,6 +75,28 @@ struct restore {
 /* For worker 0: gets a request to remove such a segment, if it is due. Returns 0 or 1. */
 uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
 
+/* True if the record follows the BEGIN of the vnode's snapshot, in the same stream. */
+bool restore_follows_base(const struct recovery_pass *pass, const struct restore_vnode *vnode);
+/* Restores a record into the vnode, if it belongs to this pass. */
+enum restore_pass { RESTORE_LOOK, RESTORE_PIECES, RESTORE_RECORDS };
+int restore_record(struct node *node, const struct recovery_pass *pass, enum restore_pass which,
+    const struct restore_vnode *vnode);
+
+/* ---- restore_heirs.c ---- */
+
+/* After LOOK: lists each child without a snapshot at its parent. */
+void restore_link_heirs(struct restore *restore);
+/* False for a record of a child that lies before its HEIR. */
+bool restore_follows_heir(const struct recovery_pass *pass, const struct restore_vnode *vnode);
+/* Restores a record of `parent` into its children that are restored without it. */
+int restore_for_heirs(struct node *node, const struct recovery_pass *pass, enum restore_pass which,
+    const struct restore_vnode *parent);
+/* Restores a HEIR into the vnode, which continues as the parent or as the child. */
+int restore_heir(
+    struct node *node, const struct recovery_pass *pass, const struct restore_vnode *vnode);
+/* True if the vnode is a child, and its HEIR was not reached. */
+bool restore_is_unborn(const struct node *node, const struct restore_vnode *vnode);
+
 /* ---- restore_partitions.c ---- */
 
 /* NULL when the arena only counts. */
@@ -77,6 +105,12 @@ struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_
 /* restore_index returns a partition's index in restore->vnode, or RESTORE_NONE. */
 #define RESTORE_NONE UINT32_MAX
 uint32_t restore_index(const struct restore *restore, uint16_t class, uint16_t partition);
+
+/* Returns class << 16 and partition. */
+static inline uint32_t restore_name(const struct restore *restore, uint32_t index)
+{
+    return index < restore->partitions ? index : restore->name[index - restore->partitions];
+}
 
 /* Adds a partition that was not found before. False: there are too many. */
 bool restore_index_add(struct restore *restore, uint16_t class, uint16_t partition);

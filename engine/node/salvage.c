@@ -49,7 +49,7 @@ int node_salvage_find(
     TORC_ASSERT(set->ring == NULL); /* the node has made no step */
     if (!apply_rest(set, found->slot))
         return -TORC_ENOMEM;
-    *replica = (struct node_salvaged){.begun = found->base.begun,
+    *replica = (struct node_salvaged){.begun = set->chains.cold[found->slot].begun,
         .last_epoch = chain->last_epoch,
         .last = chain->applied,
         .time_ms = chain->time_ms,

@@ -10,6 +10,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/services/table.h"
 #include "engine/wire/operations.h"
 
@@ -123,6 +124,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->vnodes.limits = ARENA_ARRAY(arena, uint64_t, vnodes);
     w->vnodes.raised = ARENA_ARRAY(arena, uint64_t, vnodes);
     w->vnodes.time_base = ARENA_ARRAY(arena, struct wire_time_base, vnodes);
+    w->vnodes.division = ARENA_ARRAY(arena, struct vnode_division, 1);
     w->vnodes.by_place = ARENA_ARRAY(arena, uint32_t, places);
     w->seen_epoch = ARENA_ARRAY(arena, uint64_t, places);
     w->link_by_peer = ARENA_ARRAY(arena, uint32_t, (size_t)w->members * w->workers_max);
@@ -375,6 +377,8 @@ static void worker_read_ring(struct worker *worker)
 static void worker_tidy(struct worker *worker, struct torc_burst *burst)
 {
     vnode_tidy(&worker->vnodes, &burst->wake_ns);
+    if (worker->ring != NULL && TORC_UNLIKELY(worker->ring->division.phase != RING_DIVISION_NONE))
+        worker_divide(worker, &burst->wake_ns);
     if (TORC_LIKELY(worker->vnodes.lost_slots == 0 && !worker->vnodes.out_of_memory))
         return;
     worker_adopt_again(worker);

@@ -10,6 +10,7 @@
  *   timed.c    how long things take
  *   silence.c  which peers do not answer on the data path
  *   digests.c  comparisons of replicas, between control and the worker
+ *   divisions.c  places that move when a partition is divided, and its report
  *   transfers.c  limits and progress of joins
  */
 #ifndef NODE_WORKER_H
@@ -18,6 +19,7 @@
 #include "engine/base/monotonic.h"
 #include "engine/node/node.h"
 #include "engine/replication/vnode.h"
+#include "engine/ring/range.h"
 #include "engine/shared/shared.h"
 
 #define WORKER_SCAN_NS     10000000u /* how often a few vnodes are looked after */
@@ -108,6 +110,7 @@ struct worker {
     /* Links of the chain that is being adopted: it does not name them yet. */
     uint32_t coming[WORKER_CHAIN_LINKS];
     uint32_t coming_count;
+    struct ring_layout layout; /* of the ring by which tables have their places */
     struct wire_view view[TORC_RX_BURST];
 };
 
@@ -144,6 +147,12 @@ uint32_t worker_link(struct worker *worker, uint16_t member, uint16_t peer_worke
 /* credit.c: now and then. The first reads every vnode if a chain has changed. */
 void worker_share_credit(struct worker *worker);
 void worker_report_round_trip(struct worker *worker);
+
+/* divisions.c: call it with each ring, before its chains are adopted. Gives all vnodes their
+ * places. */
+void worker_adopt_places(struct worker *worker, const struct ring *ring);
+/* Continues the worker's part in a division, and reports it. */
+void worker_divide(struct worker *worker, uint64_t *wake_ns);
 
 /* transfers.c: now and then, and before a ring is adopted. */
 void worker_read_bandwidth(struct worker *worker);

@@ -7,6 +7,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/apply.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/wire/operations.h"
 
 #define DEFERRED_US 5000u /* until the client repeats a write that was deferred */
@@ -126,6 +127,9 @@ static __attribute__((noinline)) void vnode_apply_own(
         break;
     case WIRE_OP_CLEAR:
         vnode_clear_apply(set, vnode, entry);
+        break;
+    case WIRE_OP_DIVIDE:
+        vnode_divide_apply(set, vnode, entry);
         break;
     case WIRE_OP_LIMITS:
         vnode_limits_apply(set, vnode, entry);

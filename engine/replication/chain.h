@@ -67,6 +67,7 @@ enum chain_refuses {
     CHAIN_REFUSES_DISK_FULL = 8, /* the disk of a later member is full: disk_full.c */
     CHAIN_REFUSES_OUTSIDE = 16,  /* it has left the chain, and keeps its data on disk */
     CHAIN_REFUSES_NO_QUOTA = 32, /* its log has no LIMITS entry yet: limits.c */
+    CHAIN_REFUSES_DIVIDING = 64, /* it pauses for its division: divide.c */
 };
 
 /* All that a put reads or writes of a vnode, in two cache lines: of thousands of vnodes, none is in
@@ -109,7 +110,7 @@ static_assert(PARK_NONE == 0, "in chain.unusual");
 
 /* What a vnode needs only when its chain changes, or something went wrong. */
 struct chain_cold {
-    uint64_t begun; /* epoch at which the chain began empty */
+    uint64_t begun; /* epoch at which the chain began empty, or was divided */
     uint64_t base;  /* last entry that this member had at the change (rule 5) */
     struct epoch_history history;
     /* of a tail with a joiner; the joiner uses `serial` and `agreed`, too */

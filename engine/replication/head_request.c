@@ -23,13 +23,22 @@ __attribute__((noinline)) bool vnode_places_key_any(const struct ring *ring,
     const struct ring_class *class, const struct wire_request *request, uint64_t hash,
     uint16_t partition, uint16_t *position)
 {
+    const uint32_t roots = ring_roots(class);
+    uint32_t root;
+    if (request->bucket == 0 && class->hash == TORC_HASH_XXH3 &&
+        ring_root_near(roots, hash, &root)) {
+        *position = ring_position(roots, hash, root);
+        return ring_descend(class, root, *position) == partition;
+    }
     const struct ring_bucket *bucket =
         ring_bucket_find(ring->bucket, ring->buckets, request->bucket);
     if (bucket == NULL)
         return false; /* it was removed meanwhile */
     const struct ring_hash place = ring_hash_part(
         (enum torc_hash) class->hash, bucket, hash, wire_request_key(request), request->key_bytes);
-    *position = ring_position(class->partitions, ring_hash_top(&place), partition);
+    for (root = partition; root >= roots;)
+        root = class->branch[root].parent;
+    *position = ring_position(roots, ring_hash_top(&place), root);
     return ring_partition(class, &place) == partition;
 }
 
@@ -88,7 +97,7 @@ void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_reques
 
 bool head_takes_entries(const struct vnode_set *set, uint32_t vnode)
 {
-    return !set->draining &&
+    return !set->draining && (set->chains.chain[vnode].refuses & CHAIN_REFUSES_DIVIDING) == 0 &&
            (!set->no_space || !set->vnode[vnode].durable || MUTANT(full_disk_ends_sessions));
 }
 
@@ -199,7 +208,7 @@ static bool vnode_refused(
     } else if ((refuses & CHAIN_REFUSES_UNRAISED) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
         vnode_raise_append(set, vnode);
-    } else if ((refuses & CHAIN_REFUSES_NO_QUOTA) != 0) {
+    } else if ((refuses & (CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_DIVIDING)) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
     } else if (!set->chains.lease) {
         COUNT(set->counters->refused_no_lease);
@@ -259,7 +268,12 @@ void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_reque
     struct torc_answer answer;
     enum session_verdict verdict =
         session_request(set->sessions, vnode, request, caller->life, set->chains.now_ns, &answer);
-    if (verdict != SESSION_NEW) {
+    uint16_t position;
+    const uint64_t hash = vnode_hash(request);
+    const bool belongs = vnode_places_key(
+        set->ring, vnode_class(set, vnode), request, hash, caller->partition, &position);
+    /* D8: the key may have moved to a child since the write took effect here. */
+    if (verdict != SESSION_NEW && (belongs || !MUTANT(key_before_session))) {
         head_answer_known(set, vnode, verdict, caller, &answer);
         return;
     }
@@ -270,10 +284,7 @@ void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_reque
         vnode_reply(set, caller, untimely, 0, VNODE_BUSY_DELAY_US);
         return;
     }
-    uint16_t position;
-    uint64_t hash = vnode_hash(request);
-    if (vnode_places_key(
-            set->ring, vnode_class(set, vnode), request, hash, caller->partition, &position))
+    if (belongs)
         head_append(set, vnode, request, hash, position, caller);
     else
         vnode_reply(set, caller, TORC_STATUS_WRONG_PARTITION, 0, 0);

@@ -5,10 +5,9 @@ engine_sources += files('apply.c', 'apply_alone.c', 'chain_change.c', 'commit.c'
 engine_sources += files('join/join_log.c', 'join/join_pace.c', 'join/join_source.c', 'join/join_state.c',
   'join/joiner.c')
 engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journal/durability_change.c', 'journal/durable.c',
- 
-  'journal/journal_replay.c', 'journal/journal_snapshot.c', 'journal/journal_write.c')
+  'journal/journal_heir.c', 'journal/journal_replay.c', 'journal/journal_snapshot.c', 'journal/journal_write.c')
 engine_sources += files('operations/backup_versions.c',
-  'operations/clock.c', 'operations/digest.c', 'operations/expiry.c',
+  'operations/clock.c', 'operations/digest.c', 'operations/divide.c', 'operations/expiry.c',
   'operations/frozen_scan.c', 'operations/limits.c', 'operations/limits_need.c',
   'operations/raise.c', 'operations/removed_buckets.c')
 engine_sources += files('send/datagram.c', 'send/outbox.c', 'send/pending.c', 'send/reply.c', 'send/send.c',

@@ -59,9 +59,15 @@ static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
         status = set->vnode[vnode].join != VNODE_JOIN_NONE ? TORC_STATUS_WRONG_NODE : status;
     else
         status = read_refusal_strict(set, vnode, frame);
-    if (status == TORC_STATUS_OK && !read_belongs(set, vnode, request))
-        status = TORC_STATUS_WRONG_PARTITION;
-    return status;
+    if (status != TORC_STATUS_OK)
+        return status;
+    if (TORC_UNLIKELY(set->vnode[vnode].halved)) /* D4 */
+        return TORC_STATUS_SETTLING;
+    if (TORC_LIKELY(read_belongs(set, vnode, request)))
+        return TORC_STATUS_OK;
+    /* The chain may have been divided since this member left it. */
+    return (chain->refuses & CHAIN_REFUSES_OUTSIDE) != 0 ? TORC_STATUS_WRONG_NODE
+                                                         : TORC_STATUS_WRONG_PARTITION;
 }
 
 /* ---- answering ---- */
@@ -183,7 +189,7 @@ static void read_on_its_way(struct vnode_set *set, uint32_t vnode,
     struct wire_frame frame = {
         .class = chain->class, .partition = chain->partition, .epoch = chain->epoch};
     const struct vnode_caller caller = vnode_caller_of(&frame, request, client.address);
-    if (!chain_is_ready(&set->chains, vnode)) {
+    if (!chain_is_ready(&set->chains, vnode) || set->vnode[vnode].halved) {
         vnode_reply(set, &caller, TORC_STATUS_SETTLING, 0, VNODE_BUSY_DELAY_US);
     } else if (set->chains.cold[vnode].counted && !MUTANT(read_down_counted)) {
         /* The joiner may have been promoted, and all members that the read passed removed. */

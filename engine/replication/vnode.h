@@ -33,6 +33,7 @@ enum vnode_use {
     VNODE_IN_CHAIN = 1,
     VNODE_CLEARING = 2, /* left its chain; its state is cleared step by step */
     VNODE_KEPT = 3,     /* recovered from disk, and in no chain yet */
+    VNODE_HEIR = 4,     /* the child of a division, until a ring has its chain */
 };
 
 /* The phase of a joiner. NONE: its state is complete, or the vnode is no joiner. */
@@ -55,6 +56,7 @@ struct vnode {
     bool durable;           /* its class has durability disk */
     bool differs;           /* its state differs from that of the other replicas: digest.c */
     bool refused_full;      /* as tail, it answered FULL since its last report */
+    bool halved;            /* it lacks keys that its ring still sends here: divide.c */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
     uint16_t recoveries;    /* forced elections for which it has skipped versions: raise.c */
     uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
@@ -193,6 +195,7 @@ struct vnode_wait {
 struct shared_worker;
 
 struct vnode_disk;
+struct vnode_division;
 
 /* All vnodes of a worker and what they share. vnode i is chain i. */
 struct vnode_set {
@@ -262,6 +265,7 @@ struct vnode_set {
     struct vnode_digest digest;
     uint64_t *awaited; /* [vnodes * awaited_words] entries that a head answers: head_answers.c */
     uint32_t awaited_words;
+    struct vnode_division *division; /* operations/divide.h */
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */

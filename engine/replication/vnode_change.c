@@ -6,6 +6,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
 #define VNODE_CLEAR_BUDGET 256u /* steps of a clear or a thaw in one loop */
@@ -109,6 +110,8 @@ static uint8_t vnode_refusals(
         refuses |= CHAIN_REFUSES_TOO_FEW;
     if (place->leased)
         refuses |= CHAIN_REFUSES_UNLEASED;
+    if (vnode_is_dividing(set, vnode) && !MUTANT(writes_behind_divide))
+        refuses |= CHAIN_REFUSES_DIVIDING;
     if (vnode_disk_lacks_quota(set, vnode))
         refuses |= CHAIN_REFUSES_NO_QUOTA;
     return refuses;
@@ -127,6 +130,7 @@ void vnode_change(
     chain_change(&set->chains, vnode, place);
     chain->refuses = vnode_refusals(set, vnode, place);
     vnode_raise_check(set, vnode);
+    state->halved = vnode_is_divided(set, vnode) || vnode_division_holds(set, vnode);
     state->gave_up = 0;
     state->tail_link = tail_link;
     state->read_answered = state->read_asked;
@@ -193,13 +197,15 @@ void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
-    TORC_ASSERT(state->use == VNODE_IN_CHAIN || state->use == VNODE_KEPT);
+    TORC_ASSERT(state->use != VNODE_FREE && state->use != VNODE_CLEARING);
+    vnode_division_left(set, vnode);
     vnode_send_on(set, vnode);
     vnode_end_epoch(set, vnode, NULL);
     vnode_join_end(set, vnode);
     chain_leave(&set->chains, vnode);
     vnode_disk_void(set, vnode);
-    set->by_place[state->place] = VNODE_NONE;
+    if (state->place != RING_NO_PLACE)
+        set->by_place[state->place] = VNODE_NONE;
     state->use = VNODE_CLEARING;
     chain->applied = 0;
     chain->time_ms = 0;
@@ -210,7 +216,7 @@ void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
 
 /* ---- in each loop ---- */
 
-static bool vnode_thaws(const struct vnode_set *set, uint32_t vnode)
+bool vnode_thaws(const struct vnode_set *set, uint32_t vnode)
 {
     for (uint32_t i = 0; i < VNODE_FROZEN; i++)
         if (set->frozen[i].id != 0 && set->frozen[i].vnode == vnode)

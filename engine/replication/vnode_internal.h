@@ -240,6 +240,8 @@ void vnode_report(struct vnode_set *set, uint32_t vnode);
 /* limits.c: sets the vnode's quota by the argument of its last LIMITS entry, or 0 if there was
  * none. False: the slot is free and others still use its memory, so call again. */
 bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits);
+/* Returns the quota in force, in blocks. */
+uint64_t vnode_limits_blocks(const struct vnode_set *set, uint32_t vnode);
 /* A LIMITS entry is applied. */
 void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 /* Returns the argument of LIMITS that the ring wants for a vnode in a chain. */
@@ -322,6 +324,8 @@ static inline bool vnode_any_is_overdue(const struct vnode_set *set)
 void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode);
 void vnode_clear_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 
+/* True while a snapshot of the vnode exists, or is being freed. */
+bool vnode_thaws(const struct vnode_set *set, uint32_t vnode);
 /* Clears a bounded part of the vnode's state. True: nothing is left. */
 bool vnode_clear(struct vnode_set *set, uint32_t vnode);
 /* The same of its sessions alone. */
@@ -348,7 +352,8 @@ static inline bool vnode_places_usual_key(const struct ring *ring, const struct 
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position)
 {
     uint32_t near;
-    if (TORC_LIKELY(class->hash == TORC_HASH_XXH3 && ring_partition_near(class, hash, &near))) {
+    if (TORC_LIKELY(class->hash == TORC_HASH_XXH3 && class->divisions == 0 &&
+                    ring_root_near(class->partitions, hash, &near))) {
         *position = ring_position(class->partitions, hash, near);
         return near == partition;
     }

@@ -15,6 +15,8 @@ const char *ring_class_fault(const struct ring_class *class)
 {
     if (class->partitions < 1 || class->partitions > TORC_PARTITIONS_MAX)
         return "there must be 1 to 65536 partitions";
+    if (class->divisions >= class->partitions)
+        return "a class must begin with at least one partition";
     if (class->replicas < 1 || class->replicas > TORC_REPLICAS_MAX)
         return "there must be 1 to 8 replicas";
     if (class->hash != TORC_HASH_XXH3 && class->hash != TORC_HASH_SHA1)

@@ -4,6 +4,7 @@
 #include <isa-l/crc.h>
 #include <string.h>
 
+#include "engine/ring/range.h"
 #include "engine/ring/table.h"
 
 #define IMAGE_CRC_START   (offsetof(struct ring_image_head, crc) + sizeof(uint32_t))
@@ -89,7 +90,9 @@ static void write_class(const struct ring_class *class, uint8_t *out)
         .on_loss = class->on_loss,
         .durability = class->durability,
         .min_members = class->min_members,
+        .needs = class->divisions != 0 ? RING_IMAGE_DIVIDED : 0,
         .kv_blocks = class->kv_blocks,
+        .divisions = class->divisions,
         .service = "kv"};
     if (class->service[0] != 0)
         memcpy(record.service, class->service, sizeof record.service);
@@ -128,6 +131,7 @@ static void write_partition(
         .length = ring->chain_length[place],
         .joined = ring->joined[place],
         .leaver = ring->leaver[place],
+        .parent = ring->branch[place].parent,
         .flags = ring->chain_flags[place] & RING_CHAIN_WAITING};
     memcpy(out, &record, sizeof record);
     out += sizeof record;
@@ -203,7 +207,8 @@ static bool open_classes(struct image *image)
         memcpy(
             &record, image->bytes + image->layout.classes + image->layout.class * i, sizeof record);
         const bool is_known =
-            record.needs == 0 && (record.hash == TORC_HASH_XXH3 || record.hash == TORC_HASH_SHA1);
+            (record.needs == 0 || (record.needs == RING_IMAGE_DIVIDED && record.divisions != 0)) &&
+            (record.hash == TORC_HASH_XXH3 || record.hash == TORC_HASH_SHA1);
         image->is_unknown[i] = !is_known;
         if ((!is_known && i == 0) || record.replicas > TORC_REPLICAS_MAX)
             return false;
@@ -218,7 +223,8 @@ static bool open_classes(struct image *image)
             .durability = known(record.durability, RING_DURABILITY_DISK),
             .hash = is_known ? record.hash : TORC_HASH_XXH3,
             .replicas = (uint8_t)record.replicas,
-            .partitions = record.partitions};
+            .partitions = record.partitions,
+            .divisions = record.needs == RING_IMAGE_DIVIDED ? record.divisions : 0};
         memcpy(image->shape.class[i].service, record.service, sizeof record.service - 1);
     }
     return true;
@@ -312,6 +318,7 @@ static struct ring_chain_spec read_chain(
         .length = record->length,
         .joined = record->joined,
         .leaver = record->leaver,
+        .parent = class->divisions != 0 ? record->parent : 0,
         .flags = record->flags & RING_CHAIN_WAITING};
     for (size_t i = 0; i < image_replicas(class); i++)
         chain.replica[i] = (struct ring_replica){replica[i].member, replica[i].worker};
@@ -392,5 +399,5 @@ struct ring *ring_image_read(const uint8_t *image, size_t bytes, void *memory)
                 ring->owner[class->first + p] = owner;
         }
     }
-    return ring_index_members(ring) ? ring : NULL;
+    return ring_index_members(ring) && ring_link_branches(ring) ? ring : NULL;
 }

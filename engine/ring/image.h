@@ -46,6 +46,8 @@ struct RING_PACKED ring_image_head {
 };
 static_assert(sizeof(struct ring_image_head) == 64, "image head");
 
+#define RING_IMAGE_DIVIDED 1u /* in `needs` of a class */
+
 struct RING_PACKED ring_image_class {
     uint16_t number;      /* 0 for the first, and so on */
     uint16_t replicas;    /* N; so many replicas and two has each of its partition records */
@@ -55,9 +57,10 @@ struct RING_PACKED ring_image_class {
     uint8_t durability;   /* enum ring_durability */
     uint8_t cell_bits;    /* 0; kept: a partition has 1 << cell_bits cells */
     uint16_t min_members; /* to TORC_REPLICAS_MAX */
-    uint16_t needs;       /* 0; a reader cannot use the buckets of a class with an unknown bit */
+    uint16_t needs;       /* a reader cannot use the buckets of a class with an unknown bit */
     uint64_t kv_blocks;
-    uint64_t reserved;
+    uint32_t divisions; /* with RING_IMAGE_DIVIDED: its last so many partitions are children */
+    uint32_t reserved;
     char service[32]; /* name of the service that has its keys, with a terminating 0 */
 };
 static_assert(sizeof(struct ring_image_class) == 64, "image class");
@@ -87,7 +90,7 @@ struct RING_PACKED ring_image_partition {
     uint8_t joined;       /* 1: a joiner stands behind them */
     uint8_t leaver;       /* 1 + position of the leaver; 0: none */
     uint8_t flags;        /* enum ring_chain_flag */
-    uint16_t reserved;
+    uint16_t parent;      /* of a child: the partition that it was divided from; else 0 */
     struct ring_image_replica chain[]; /* [N + 2], head first */
 };
 static_assert(sizeof(struct ring_image_partition) == 16, "image partition");

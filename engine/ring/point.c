@@ -112,7 +112,9 @@ static bool hash_reaches(
 uint32_t ring_partition_edge(
     const struct ring_class *class, const struct ring_hash *hash, uint32_t near)
 {
-    if (!hash_reaches(class, hash, near + 1))
-        return near;
-    return near + 1 == class->partitions ? 0 : near + 1; /* past the last point: wraps */
+    const uint32_t roots = ring_roots(class);
+    uint32_t root = near;
+    if (hash_reaches(class, hash, near + 1))
+        root = near + 1 == roots ? 0 : near + 1; /* past the last point: wraps */
+    return ring_descend(class, root, ring_position(roots, ring_hash_top(hash), root));
 }

@@ -12,7 +12,8 @@
  *
  * Partition i (0..Q-1) holds the hashes h with floor(h / step) == i, where step = floor(2^160/Q);
  * the few hashes past Q*step wrap to partition 0. Its point is (i+1)*step: a key falls on the
- * point after its hash.
+ * point after its hash. These first Q partitions are the roots of the class. A partition may be
+ * divided later (range.h), and the places of all later classes then rise by one.
  *
  * A ring is one block of memory: the caller gives it, nothing inside points outside, so a ring is
  * freed as one and can be read by any number of threads while it is published (publish.h).
@@ -86,6 +87,31 @@ struct ring_replica {
     uint16_t worker; /* the core of that member that owns this vnode */
 };
 
+/* How a partition of a divided class came about. 0 names no partition here: no child has it. */
+struct ring_branch {
+    uint32_t range;   /* the hashes that it has now */
+    uint16_t parent;  /* that it was divided from; 0 in a root */
+    uint16_t next[2]; /* [0]: the parent's next child; [1]: its own first child */
+    uint16_t reserved;
+};
+
+enum ring_division_phase {
+    RING_DIVISION_NONE = 0,
+    RING_DIVISION_PREPARES = 1, /* members take a slot for the child; any change calls it off */
+    RING_DIVISION_MOVES = 2,    /* the parent pauses, and its members move the upper half */
+};
+
+/* The division that is under way. A cluster has one at a time. Ring images do not have it. */
+struct ring_division {
+    uint64_t epoch; /* at which the phase began */
+    uint16_t class;
+    uint16_t partition; /* the parent */
+    uint8_t phase;      /* enum ring_division_phase */
+    uint8_t reserved[3];
+};
+/* The child's part of the parent's quota is counted in so many shares. */
+#define RING_DIVISION_SHARES 65536u
+
 /* The settings of a class, equal on every node and known to clients. All classes have the limits of
  * sessions and logs of class 0, which every cluster has. */
 struct ring_class {
@@ -106,10 +132,12 @@ struct ring_class {
     uint8_t stage;            /* enum ring_stage; clients have 0 */
     uint8_t replicas_wanted;  /* N falls to this; 0: it stays */
     uint16_t revision;        /* of its service, by the last REVISION; 0: none, as to clients */
-    uint32_t partitions;      /* Q, 1..TORC_PARTITIONS_MAX */
+    uint32_t partitions;      /* 1..TORC_PARTITIONS_MAX: its Q roots, and one for each division */
+    uint32_t divisions;       /* that it has had */
     uint32_t first;           /* place of partition 0; ring_build and ring_build_chains set it */
     uint32_t step[6];         /* likewise: floor(2^160 / Q), most significant word first */
     char service[32];         /* name of its service; "": the key-value store, "kv" */
+    const struct ring_branch *branch; /* [partitions] in a ring, if the class is divided */
 };
 
 static inline bool ring_class_is_moving_to_disk(const struct ring_class *class)
@@ -134,6 +162,12 @@ static inline bool ring_class_change_is_sound(const struct ring_class *class)
         class->durability == RING_DURABILITY_MEMORY && class->on_loss == RING_ON_LOSS_WAIT;
     return class->replicas_wanted < class->replicas && class->stage <= RING_STAGE_LEASED &&
            (class->stage == RING_STAGE_NONE || is_plain);
+}
+
+/* The number of partitions with which the class began. */
+static inline uint32_t ring_roots(const struct ring_class *class)
+{
+    return class->partitions - class->divisions;
 }
 
 /*
@@ -167,6 +201,7 @@ struct ring_spec {
     uint16_t level;                   /* engine/wire/level.h */
     uint16_t sessions_max;            /* as in struct ring */
     struct account_table accounts;
+    struct ring_division division;
 };
 
 /* What a packet needs comes first: one cache line. */
@@ -203,6 +238,8 @@ struct ring {
     /* A ring read from an image has 0 in these two. */
     uint16_t sessions_max; /* that every member has memory for in each vnode; 0: not known */
     uint32_t *quota;       /* [partitions] the chain's own quota in blocks; 0: that of its class */
+    struct ring_branch *branch; /* [partitions] */
+    struct ring_division division;
     struct ring_class class[RING_CLASSES_MAX];
     struct account_table accounts; /* none in a ring read from an image */
 };
@@ -300,26 +337,52 @@ static inline struct ring_hash ring_hash_known(
 }
 
 /*
- * The rare half of ring_partition: `hash` may lie at or past the point of partition `near`;
+ * The rare half of ring_partition: `hash` may lie at or past the point of the root `near`;
  * compares all 160 bits.
  */
 uint32_t ring_partition_edge(
     const struct ring_class *class, const struct ring_hash *hash, uint32_t near);
 
-/* The other half, by the upper 64 bits of a hash. False: the partition is *near or the next. */
-static inline bool ring_partition_near(const struct ring_class *class, uint64_t top, uint32_t *near)
+/* The root of so many that has a hash, by its upper 64 bits. False: it is *near or the next. */
+static inline bool ring_root_near(uint64_t roots, uint64_t top, uint32_t *near)
 {
-    const uint64_t count = class->partitions;
-    *near = (uint32_t)((unsigned __int128)top * count >> 64);
-    return top * count < 0 - count;
+    *near = (uint32_t)((unsigned __int128)top * roots >> 64);
+    return top * roots < 0 - roots;
 }
 
-/* Returns a hash's position in its partition, in 1/65,536, from the upper 64 bits of the hash.
- * Returns 0 if these bits alone name the partition before. */
-static inline uint16_t ring_position(uint32_t partitions, uint64_t top, uint32_t partition)
+/* Returns a hash's position in its root, in 1/65,536, from the upper 64 bits of the hash. Returns 0
+ * if these bits alone name the root before. */
+static inline uint16_t ring_position(uint32_t roots, uint64_t top, uint32_t root)
 {
-    const uint32_t near = (uint32_t)((unsigned __int128)top * partitions >> 64);
-    return near == partition ? (uint16_t)(top * partitions >> 48) : 0;
+    const uint32_t near = (uint32_t)((unsigned __int128)top * roots >> 64);
+    return near == root ? (uint16_t)(top * roots >> 48) : 0;
+}
+
+/* The partition that has a position of a root. Each division goes by the position's next bit. */
+static inline uint32_t ring_descend(
+    const struct ring_class *class, uint32_t root, uint32_t position)
+{
+    uint32_t partition = root;
+    if (class->divisions == 0)
+        return root;
+    for (uint32_t child = class->branch[root].next[1]; child != 0; position <<= 1) {
+        const uint32_t is_upper = position >> 15 & 1;
+        partition = is_upper != 0 ? child : partition;
+        child = class->branch[child].next[is_upper];
+    }
+    return partition;
+}
+
+/* The common half of ring_partition, by the upper 64 bits of a hash. False: they do not decide, and
+ * *near is the root for ring_partition_edge. */
+static inline bool ring_partition_near(const struct ring_class *class, uint64_t top, uint32_t *near)
+{
+    if (TORC_LIKELY(class->divisions == 0))
+        return ring_root_near(class->partitions, top, near);
+    if (!ring_root_near(ring_roots(class), top, near))
+        return false;
+    *near = ring_descend(class, *near, ring_position(ring_roots(class), top, *near));
+    return true;
 }
 
 /*
@@ -373,13 +436,14 @@ struct ring *ring_build(const struct ring_spec *spec, void *memory, const char *
 
 /* One chain as control has it, for ring_build_chains. */
 struct ring_chain_spec {
-    uint64_t epoch; /* chain epoch: 1 to the ring's */
-    uint64_t begun; /* epoch at which it began empty: 1 to `epoch` */
-    uint8_t length; /* full members: to N + 1 of its class; 0 only if it is waiting */
-    uint8_t joined; /* 1: replica[length] is a joiner */
-    uint8_t leaver; /* 1 + position of the leaver, a full member; 0: none */
-    uint8_t flags;  /* enum ring_chain_flag */
-    uint32_t quota; /* its own; 0: that of its class */
+    uint64_t epoch;  /* chain epoch: 1 to the ring's */
+    uint64_t begun;  /* epoch at which it began empty: 1 to `epoch` */
+    uint8_t length;  /* full members: to N + 1 of its class; 0 only if it is waiting */
+    uint8_t joined;  /* 1: replica[length] is a joiner */
+    uint8_t leaver;  /* 1 + position of the leaver, a full member; 0: none */
+    uint8_t flags;   /* enum ring_chain_flag */
+    uint32_t quota;  /* its own; 0: that of its class */
+    uint16_t parent; /* the partition of its class that it was divided from; 0 in a root */
     struct ring_replica replica[TORC_REPLICAS_MAX + 2];
 };
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/base/arena.h"
+#include "engine/ring/range.h"
 
 /* Sets the sizes of a ring's tables, and takes them from the arena, which may only count. */
 static void shape_cut(const struct ring_shape *shape, struct arena *arena, struct ring *ring)
@@ -31,6 +32,7 @@ static void shape_cut(const struct ring_shape *shape, struct arena *arena, struc
     ring->member = ARENA_ARRAY(arena, struct ring_member, shape->members);
     ring->by_id = ARENA_ARRAY(arena, uint16_t, 1u << ring->by_id_bits);
     ring->owner = ARENA_ARRAY(arena, uint16_t, partitions);
+    ring->branch = ARENA_ARRAY(arena, struct ring_branch, partitions);
     ring->bucket = ARENA_ARRAY(arena, struct ring_bucket, shape->buckets);
     ring->accounts.row = ARENA_ARRAY(arena, struct account, shape->account_slots);
 }
@@ -69,7 +71,7 @@ struct ring *ring_shape_lay(const struct ring_shape *shape, void *memory)
         struct ring_class *class = &ring->class[i];
         *class = shape->class[i];
         class->first = first;
-        ring_step(class->partitions, class->step);
+        ring_step(ring_roots(class), class->step);
         first += class->partitions;
     }
     return ring;
@@ -166,6 +168,7 @@ static struct ring *begin(
     for (uint32_t i = 0; i < spec->accounts.slots; i++)
         ring->accounts.row[i] = spec->accounts.row[i];
     ring->sessions_max = spec->sessions_max;
+    ring->division = spec->division;
     ring->accounts.slots = spec->accounts.slots;
     ring->accounts.changes = spec->accounts.changes;
     for (uint16_t i = 0; i < ring->buckets; i++) {
@@ -185,7 +188,7 @@ struct ring *ring_build(const struct ring_spec *spec, void *memory, const char *
 {
     struct ring_shape shape = shape_of(spec);
     *why = spec_fault(spec, &shape);
-    if (*why == NULL && spec->more != 0)
+    if (*why == NULL && (spec->more != 0 || spec->class.divisions != 0))
         *why = "a cluster is configured with one class";
     for (uint16_t i = 0; *why == NULL && i < spec->members; i++)
         if (spec->member[i].state == RING_MEMBER_UNUSED)
@@ -223,6 +226,7 @@ void ring_chain_set(struct ring *ring, uint32_t place, const struct ring_chain_s
     ring->leaver[place] = chain->leaver;
     ring->chain_flags[place] = chain->flags;
     ring->quota[place] = chain->quota;
+    ring->branch[place].parent = chain->parent;
     for (int i = 0; i < ring->stride; i++)
         row[i] = i < chain->length + chain->joined ? chain->replica[i]
                                                    : (struct ring_replica){RING_NO_MEMBER, 0};
@@ -242,5 +246,8 @@ struct ring *ring_build_chains(const struct ring_spec *spec, const struct ring_c
     struct ring *ring = begin(spec, &shape, memory, why);
     for (uint32_t i = 0; ring != NULL && i < ring->partitions; i++)
         ring_chain_set(ring, i, &chain[i]);
-    return ring;
+    if (ring == NULL || ring_link_branches(ring))
+        return ring;
+    *why = "a partition must be divided from an earlier one, whose range is wide enough";
+    return NULL;
 }

@@ -57,6 +57,7 @@ static inline bool shared_lease_read(const struct shared_lease *lease, struct sh
  */
 struct shared_report {
     uint64_t place;       /* of its partition in the ring; SHARED_NO_PLACE: the slot is free */
+    uint64_t name;        /* class << 16 and partition: a newer ring may have other places */
     uint64_t chain_epoch; /* that the vnode is in */
     uint64_t caught_up;   /* as tail: chain epoch in which the joiner was reported; 0: none */
     uint64_t gave_up;     /* as leaver: chain epoch in which it gave the chain up; 0: none */
@@ -92,6 +93,7 @@ struct shared_transfer {
  */
 struct shared_kept {
     uint64_t last;       /* number of the last entry */
+    uint64_t begun;      /* of its chain */
     uint32_t is_present; /* 1: there is something */
     uint16_t worker;     /* that has it */
     uint16_t
@@ -123,6 +125,8 @@ struct shared_worker {
     uint64_t quiet;            /* while draining: nothing under way */
     uint64_t reports;          /* grows when a caught_up or a gave_up below changed */
     uint64_t usage_news;       /* grows when the leader should hear of a head's memory soon */
+    uint64_t division_share;   /* the child's part of the quota; written before `divided` */
+    uint64_t divided;          /* chain epoch in which it has done its phase of a division */
     uint64_t disk;             /* where durability is disk: enum disk_writer_state of its log */
     uint64_t disk_failed;      /* segments given up, as a write failed; below, its errno */
     uint64_t disk_live;        /* bytes that the newest snapshots of its vnodes take */
@@ -165,11 +169,11 @@ struct shared {
     struct shared_lease lease;   /* written by control */
     uint64_t renew;              /* written by control: grows when snapshots of all are wanted */
     uint64_t bandwidth;          /* likewise: of this node for transfers (shared/transfer.h) */
-    /* [places] What was kept of partitions of class 0, by partition; then of others, in the order
-     * of kept_name. NULL: no class is on disk. */
+    /* [places] What was kept of the first `kept_first` partitions of class 0, by partition; then of
+     * others, in the order of kept_name. NULL: no class is on disk. */
     struct shared_kept *kept;
     const uint32_t *kept_name; /* [kept_others] class << 16 and partition, in rising order */
-    uint32_t kept_others;
+    uint32_t kept_first, kept_others;
     uint16_t kept_else; /* `suspect` of partitions without an entry: enum wire_kept_suspect */
     uint32_t workers;
     struct shared_worker *worker; /* [workers] */

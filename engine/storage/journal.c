@@ -9,9 +9,9 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes)
     static const uint32_t min[] = {[JOURNAL_BEGIN] = sizeof(struct journal_begin),
         [JOURNAL_PIECE] = sizeof(struct journal_piece),
         [JOURNAL_ENTRY] = sizeof(struct journal_head) + sizeof(struct journal_former),
-        [JOURNAL_ANEW] = sizeof(struct journal_head)};
+        [JOURNAL_HEIR] = sizeof(struct journal_heir)};
     const struct journal_piece *piece = body;
-    if (kind < JOURNAL_BEGIN || kind > JOURNAL_ANEW || bytes < sizeof(struct journal_head) ||
+    if (kind < JOURNAL_BEGIN || kind > JOURNAL_HEIR || bytes < sizeof(struct journal_head) ||
         bytes < min[kind])
         return false;
     return kind != JOURNAL_PIECE ||

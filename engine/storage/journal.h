@@ -12,6 +12,7 @@
  *   CUT       the log was truncated after this number
  *   LEFT      the vnode left this worker
  *   DOUBT     the log is suspect: records before here may be missing; 0: no longer
+ *   HEIR      the vnode was divided behind its last entry
  *   PLACES    how many records each vnode has, which shows later whether one is missing
  *
  * One batch has the records of all vnodes that came meanwhile. When a batch and all before it are
@@ -38,7 +39,7 @@ enum journal_kind {
     JOURNAL_DOUBT = 8,
     JOURNAL_PLACES = 9,
     JOURNAL_ANEW = 10,
-    JOURNAL_HEIR = 11, /* reserved, and refused: the vnode begins as a half of another */
+    JOURNAL_HEIR = 11, /* from LEVEL_DIVISION on */
 };
 
 /* Every record begins with it. */
@@ -67,6 +68,16 @@ struct WIRE_PACKED journal_begin_served {
     char service[32]; /* its name, with a terminating 0 */
 };
 static_assert(sizeof(struct journal_begin_served) == 72, "begin served");
+
+/* A record of the parent; its number is that of the last entry. A struct ring_cut follows. */
+struct WIRE_PACKED journal_heir {
+    struct journal_head head;
+    uint64_t life, epoch, begun; /* of both halves, as in a BEGIN */
+    uint64_t limits[2];          /* of the parent and the child, as in a LIMITS entry */
+    uint16_t child;              /* its partition */
+    uint16_t reserved[3];
+};
+static_assert(sizeof(struct journal_heir) == 64, "heir");
 
 struct WIRE_PACKED journal_piece {
     struct journal_head head;

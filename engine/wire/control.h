@@ -140,10 +140,11 @@ enum wire_fact_what {
     WIRE_FACT_GAVE_UP = 2,   /* from the leaver: it no longer serves the chain */
     WIRE_FACT_KEPT = 3,      /* after a restart: what the sender's disk has of the chain */
     WIRE_FACT_STOPPING = 4,  /* the sender is about to stop: take it out of its chains */
-    WIRE_FACT_DIVIDED = 5,   /* reserved, and refused: the sender divided the vnode */
+    WIRE_FACT_DIVIDED = 5,   /* from a full member: it has done this phase of a division */
     WIRE_FACT_CLEARED = 6,   /* from the head: a removed bucket has no keys left */
     WIRE_FACT_DIFFERS = 7,   /* from a full member: its replica differs, and is to leave */
     WIRE_FACT_USAGE = 9,     /* from the head: what the vnode uses and needs (wire_usage) */
+    WIRE_FACT_PLACES = 10,   /* the sender has memory for `partition` partitions of all classes */
     WIRE_FACT_PREPARED =
         12, /* the sender obeys the stage of settings that began in `chain_epoch` */
 };
@@ -157,7 +158,7 @@ struct WIRE_PACKED wire_fact {
     uint32_t partition;   /* its class << 16, and its number */
     uint8_t what;         /* enum wire_fact_what */
     uint8_t suspect;      /* KEPT: enum wire_kept_suspect; else 0 */
-    uint16_t worker;      /* KEPT: that has it; CLEARED: the bucket; else 0 */
+    uint16_t worker;      /* KEPT: that has it; CLEARED: the bucket; DIVIDED: the child's share */
     uint64_t chain_epoch; /* in which the fact holds; KEPT: the last number of the log */
 };
 /* A fact USAGE, from LEVEL_OWN_QUOTAS on. Amounts are in blocks. */
@@ -251,7 +252,11 @@ enum wire_verb {
     WIRE_VERB_UPGRADE = 17,  /* raises the level to the highest that all members support */
     WIRE_VERB_RECOVER = 20,  /* to the node that wrote the report with the number `first` */
     WIRE_VERB_SETTINGS = 24, /* of the bucket `name`; `bucket` holds a struct wire_settings */
+    /* The class of the bucket `name` is to have `last` partitions. `first`: the one to divide, or
+     * WIRE_DIVIDE_WIDEST. Without a name, the class is `id`. */
+    WIRE_VERB_DIVIDE = 25,
 };
+#define WIRE_DIVIDE_WIDEST UINT32_MAX
 enum wire_admin_flag {
     WIRE_ADMIN_FORCE = 1, /* REMOVE, DRAIN, PLAN_COMMIT: even if one copy is left */
 };

@@ -175,6 +175,8 @@ static bool fact_sound(const struct wire_fact *fact)
         return fact->suspect == 0 && fact->worker != 0;
     if (fact->what == WIRE_FACT_PREPARED)
         return fact->partition == 0 && fact->suspect == 0 && fact->worker == 0;
+    if (fact->what == WIRE_FACT_DIVIDED || fact->what == WIRE_FACT_PLACES)
+        return fact->suspect == 0;
     if (fact->what == WIRE_FACT_STOPPING && (fact->partition != 0 || fact->chain_epoch != 0))
         return false;
     return (fact->what == WIRE_FACT_STOPPING || fact->what == WIRE_FACT_CAUGHT_UP ||

@@ -27,6 +27,7 @@
     X(REVISIONS, 2, "new revisions of services without a stop")                                    \
     X(MEMBERS_MAX, 2, "more members than the cluster began with")                                  \
     X(JUMBO, 2, "jumbo frames")                                                                    \
+    X(DIVISION, 2, "partitions that divide")                                                       \
     X(SETTINGS, 2, "settings that change in place")
 
 enum level_feature {

@@ -207,7 +207,7 @@ enum wire_operation {
     WIRE_OP_TIME = 4,          /* written by the head: time passes although nobody writes. Session,
                                   number and argument 0 */
     WIRE_OP_DIGEST = 5,        /* reserved */
-    WIRE_OP_DIVIDE = 6,        /* reserved: the last entry of a vnode that is divided */
+    WIRE_OP_DIVIDE = 6,        /* written by the head: members divide here. Argument: its epoch */
     WIRE_OP_LIMITS = 7,        /* written by the head: another quota of the vnode. Argument: blocks,
                                   not 0, and perhaps WIRE_LIMITS_POLICY; the other upper bits
                                   are kept for a version of the service */

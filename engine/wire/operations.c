@@ -51,6 +51,11 @@ static bool raise_is_sound(const struct wire_request *request)
            (uint16_t)request->argument <= WIRE_RECOVERIES_MAX;
 }
 
+static bool divide_is_sound(const struct wire_request *request)
+{
+    return has_no_session(request) && request->argument != 0;
+}
+
 static bool always(const struct wire_request *request)
 {
     (void)request;
@@ -67,6 +72,10 @@ const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
     [WIRE_OP_NOOP] = {.name = "none", .sender = WIRE_SENDER_HEAD, .is_sound = has_no_session},
     /* Any entry moves the time, so reads check for expiry by themselves. */
     [WIRE_OP_TIME] = {.name = "time", .sender = WIRE_SENDER_HEAD, .is_sound = time_is_sound},
+    [WIRE_OP_DIVIDE] = {.name = "divide",
+        .level = LEVEL_DIVISION,
+        .sender = WIRE_SENDER_HEAD,
+        .is_sound = divide_is_sound},
     [WIRE_OP_LIMITS] = {.name = "limits",
         .sender = WIRE_SENDER_HEAD,
         .is_sound = limits_is_sound,

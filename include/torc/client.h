@@ -468,8 +468,9 @@ struct torc_bucket_info {
     char service[32]; /* name of the one that has the keys; the key-value store is "kv". To create a
                          bucket, "" means: as the first */
     enum torc_eviction eviction;
-    uint16_t group; /* buckets with the same number share partitions and memory. In statistics,
-                       class.GROUP.NAME is about them. To create a bucket: ignored */
+    uint16_t group;     /* buckets with the same number share partitions and memory. In statistics,
+                           class.GROUP.NAME is about them. To create a bucket: ignored */
+    uint16_t divisions; /* so many of its partitions come from divisions. Likewise ignored */
 };
 
 /* Bucket number `index`, from 0, by rising id. -TORC_EAGAIN: no ring yet; -TORC_ENOTFOUND. */
@@ -491,6 +492,9 @@ enum torc_bucket_field {
     TORC_BUCKET_LOSS_WAIT = 1024,  /* on_loss becomes wait, */
     TORC_BUCKET_LOSS_EMPTY = 2048, /* or empty */
     TORC_BUCKET_SHARED = 4096,     /* the other buckets of the group may change, too */
+    /* Partitions are divided until the bucket's group has so many; its present number stops that.
+     * It needs a call of its own, which returns at once: torc_client_transfers shows the rest. */
+    TORC_BUCKET_PARTITIONS = 8192,
 };
 
 /*

@@ -33,10 +33,9 @@ struct torc_ring_info {
 int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct torc_ring_info *info);
 
 struct torc_partition_info {
-    char point[TORC_DECIMAL_BYTES]; /* (index + 1) * step; a key belongs to the next point after its
-                                       hash */
-    uint32_t owner;                 /* node id */
-    uint32_t length;                /* of the chain */
+    char point[TORC_DECIMAL_BYTES];         /* a key belongs to the next point after its hash */
+    uint32_t owner;                         /* node id */
+    uint32_t length;                        /* of the chain */
     uint32_t chain[TORC_REPLICAS_MAX + 1];  /* node ids, head first */
     uint32_t worker[TORC_REPLICAS_MAX + 1]; /* the core of that node */
     uint64_t epoch;                         /* of the ring that last changed the chain */

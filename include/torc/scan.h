@@ -4,14 +4,14 @@
  * scan may pause for any time, and any client may continue it from the cursor of its last piece.
  *
  * A key that exists from the first piece to the last comes exactly once, whatever happens to the
- * cluster meanwhile. A key that is written or deleted meanwhile comes once or not at all. Each
- * piece shows the bucket as it is at one moment after the call, as a get does. Keys come in no
+ * cluster meanwhile. A key that is written or deleted meanwhile comes once or not at all. A
+ * piece shows each key as it is at some moment after the call, as a get does. Keys come in no
  * particular order.
  *
  * A frozen scan shows each partition as it was at one moment after its first question. For that the
  * partition's last replica keeps what changes meanwhile, up to a limit. If the client does not ask
- * for 2 s, if too much changes, or if the replicas change, the cluster forgets that moment. Then
- * the scan says so (`again`), and the partition comes anew, as of a later moment.
+ * for 2 s, if too much changes, or if it is divided or its replicas change, the cluster forgets
+ * that moment. Then the scan says so (`again`), and the partition comes anew, as of a later moment.
  */
 #ifndef TORC_SCAN_H
 #define TORC_SCAN_H
@@ -46,7 +46,8 @@ struct torc_scan {
     uint64_t reserved[4];       /* 0 */
 };
 
-/* Cursors that are multiples of it begin a partition. */
+/* Cursors that are multiples of it begin a partition. Until partitions are divided, N times it
+ * begins partition N. Afterwards, cursors do not always rise, and all earlier ones stay valid. */
 #define TORC_SCAN_PARTITION (UINT64_C(1) << 28)
 
 /* A piece. */

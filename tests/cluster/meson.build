@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 
 cluster_groups = [
-  'accounts', 'addresses', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'congestion', 'damage', 'decoder', 'delta', 'digest', 'drops', 'durable', 'evict',
+  'accounts', 'addresses', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'congestion', 'damage', 'decoder', 'delta', 'digest',
+  'divide', 'divide_disk', 'drops', 'durable', 'evict',
   'evict_order', 'isolated', 'join',
   'kept', 'large', 'lending', 'level', 'liar', 'limits', 'live', 'loss', 'member', 'members_max', 'mtu', 'nat', 'order', 'path', 'plan', 'protect', 'questions', 'recovery', 'restored', 'round_trip', 'salvage', 'service', 'services',
   'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'transfers',

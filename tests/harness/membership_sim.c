@@ -252,6 +252,8 @@ static void fake_vnode(struct sim *sim, struct sim_node *node, uint32_t partitio
         *vnode = (struct fake_vnode){.chain_epoch = epoch, .since_ns = sim->now_ns};
         report->caught_up = report->gave_up = 0;
         report->place = place >= 0 ? partition : SHARED_NO_PLACE;
+        report->name = (uint32_t)ring_name_of(ring, partition).class << 16 |
+                       ring_name_of(ring, partition).partition;
         report->chain_epoch = epoch;
     }
     report->bytes = (uint64_t)sim->filled * QUOTA_BLOCK_BYTES;

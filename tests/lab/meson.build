@@ -29,6 +29,7 @@ lab_tests = {
   'lab-disk-hangs': files('lab_disk_hangs'),
   'lab-members': files('lab_members'),
   'lab-grow': files('lab_grow'),
+  'lab-resize': files('lab_resize'),
   'lab-plan': files('lab_plan'),
   'lab-double': files('lab_double'),
   'lab-backup': files('lab_backup'),
@@ -49,7 +50,7 @@ lab_tests = {
   'client-bucket': files('client_bucket'),
 }
 # The matrix and shorter labs cover the main paths of these.
-long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble']
+long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble', 'lab-resize']
 foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []), timeout: 300)

@@ -8,6 +8,7 @@
 #include "engine/base/prng.h"
 #include "engine/client/client.h"
 #include "tests/sim/buckets.h"
+#include "tests/sim/divides.h"
 #include "tests/sim/planner.h"
 #include "tests/sim/settings.h"
 
@@ -24,6 +25,7 @@ struct admin {
     struct prng sizes;      /* of buckets: drawn apart */
     struct prng orders;     /* likewise: of eviction */
     struct prng settings;   /* likewise: of classes */
+    struct prng divides;    /* likewise: of divisions */
     struct prng levels;     /* likewise: when to finish an upgrade */
     struct wire_admin word; /* the one that is under way, or was last */
     uint64_t next_ns;       /* of the next word */
@@ -43,6 +45,8 @@ static const char *verb_name(uint32_t verb)
         "?", "add", "remove", "drain", "reset", "transfer", "bucket"};
     if (verb == WIRE_VERB_SETTINGS)
         return "settings";
+    if (verb == WIRE_VERB_DIVIDE)
+        return "divide";
     if (verb == WIRE_VERB_UPGRADE)
         return "upgrade";
     return names[verb < 7 ? verb : 0];
@@ -235,8 +239,8 @@ bool admin_is_crowded(const struct admin *admin)
 bool admin_mended(const struct admin *admin)
 {
     struct wire_admin word;
-    return settings_rest(fate_state(admin->fate)) && !word_members(admin, &word) &&
-           !word_bucket(admin, &word);
+    return settings_rest(fate_state(admin->fate)) && fate_state(admin->fate)->division.goal == 0 &&
+           !word_members(admin, &word) && !word_bucket(admin, &word);
 }
 
 /* ---- saying them ---- */
@@ -305,6 +309,7 @@ static void speak(struct admin *admin, uint64_t now_ns)
         admin->repeats--;
     } else {
         if (!due && !word_resize(admin, &admin->word) &&
+            !divides_word(admin->plan, fate_state(admin->fate), &admin->divides, &admin->word) &&
             !settings_word(admin->plan, fate_state(admin->fate), &admin->settings, &admin->word))
             admin->word = word_any(admin);
         draw_order(admin);
@@ -340,6 +345,7 @@ struct admin *admin_create(struct world *world, const struct plan *plan, const s
         .sizes = {plan->seed ^ 0x517e5ull},
         .orders = {plan->seed ^ 0x01de57ull},
         .settings = {plan->seed ^ 0x5e771ull},
+        .divides = {plan->seed ^ 0xd171dull},
         .levels = {plan->seed ^ 0xf1215ull},
         .story = story,
         .context = context};

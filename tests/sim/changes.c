@@ -34,6 +34,8 @@ void changes_tell(FILE *out, uint64_t at_us, uint8_t command, const struct chang
         (unsigned long long)state->epoch);
     for (uint16_t i = 0; i < state->classes && command == COMMAND_QUOTA; i++)
         fprintf(out, "| quota %u ", state_class(state, i)->kv_blocks);
+    if (command == COMMAND_DIVIDE)
+        fprintf(out, "| goal %u, phase %u ", state->division.goal, state->division.phase);
     for (uint16_t i = 0; i < state->slots; i++)
         tell_member(out, &before->member[i], &state->member[i]);
     for (uint32_t p = 0; p < state->places; p++) {

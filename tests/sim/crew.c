@@ -44,7 +44,8 @@ struct crew_client {
 struct crew_key {
     uint64_t version; /* the last that was seen, so that a cas sometimes matches */
     uint16_t name_bytes;
-    uint32_t place; /* 1 + that of its partition; 0: no ring was seen that has its bucket */
+    uint32_t place;  /* 1 + that of its partition; 0: no ring was seen that has its bucket */
+    uint32_t places; /* in the ring that had it there */
     char name[22];
 };
 
@@ -114,8 +115,11 @@ static bool call_was_crowded(const struct crew_client *client, const struct hist
     const struct crew *crew = client->crew;
     if (op->kind == HISTORY_GET || core->ring == NULL)
         return false;
-    const struct client_session *session =
-        &core->sessions[crew_place(crew, op->key % crew->plan->keys)];
+    const unsigned key = op->key % crew->plan->keys;
+    const struct state_key wanted = {
+        .name = crew->key[key].name, .bucket = buckets_id(crew->plan, key)};
+    const uint32_t place = state_key_place(core->ring, &wanted);
+    const struct client_session *session = &core->sessions[place != RING_NO_PLACE ? place : 0];
     return session->full_ns != 0 && session->full_ns + CREW_SESSION_NS > world_now_ns(crew->world);
 }
 
@@ -416,9 +420,11 @@ unsigned crew_place(const struct crew *crew, unsigned key)
 {
     struct crew_key *known = &crew->key[key];
     const struct state_key wanted = {.name = known->name, .bucket = buckets_id(crew->plan, key)};
-    if (known->place == 0) {
-        const uint32_t place = state_key_place(world_ring(crew->world), &wanted);
-        known->place = place != RING_NO_PLACE ? place + 1 : 0;
+    const struct ring *ring = world_ring(crew->world);
+    if (known->place == 0 || known->places != ring->partitions) {
+        const uint32_t place = state_key_place(ring, &wanted);
+        known->place = place != RING_NO_PLACE ? place + 1 : known->place;
+        known->places = ring->partitions;
     }
     return known->place != 0 ? known->place - 1 : 0;
 }

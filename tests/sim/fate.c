@@ -7,13 +7,14 @@
 #include <string.h>
 
 #include "engine/node/internal.h"
+#include "engine/ring/range.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/run.h"
 
 /* A chain began anew. */
 struct fate_loss {
-    uint32_t place;
+    uint32_t name, range;
     uint64_t at_ns;
     uint64_t begun; /* its epoch */
 };
@@ -21,6 +22,12 @@ struct fate_loss {
 /* An entry of Raft changed the ring. */
 struct fate_change {
     uint64_t index, term, at_ns;
+};
+
+/* A parent paused for its division. Its log goes on under another `begun`. */
+struct fate_division {
+    uint32_t name;
+    uint64_t epoch, life;
 };
 
 struct fate {
@@ -41,6 +48,8 @@ struct fate {
     size_t changes, change_capacity;
     uint32_t recoveries;
     bool *is_doomed; /* [places] a forced election left out all full members of the chain */
+    struct fate_division *division;
+    unsigned divisions;
     void (*watch)(void *, const void *, size_t);
     void *watch_context;
     char broken[256];
@@ -77,6 +86,7 @@ void fate_destroy(struct fate *fate)
     free(fate->memory);
     free(fate->loss);
     free(fate->change);
+    free(fate->division);
     free(fate);
 }
 
@@ -120,7 +130,8 @@ static void began_anew(struct fate *fate, uint32_t place)
         fate->capacity = fate->capacity * 2 + 16;
         fate->loss = realloc(fate->loss, fate->capacity * sizeof *fate->loss);
     }
-    fate->loss[fate->losses++] = (struct fate_loss){.place = place,
+    fate->loss[fate->losses++] = (struct fate_loss){.name = state_name_of(&fate->state, place),
+        .range = state_range_of(&fate->state, place),
         .at_ns = world_now_ns(fate->world),
         .begun = fate->state.chain[place].begun};
 }
@@ -187,11 +198,46 @@ static void look(struct fate *fate, uint8_t command, const struct state_member *
         uint16_t alone = fate->alone[p];
         if (before->length > 0 && now->length == 0)
             look_at_lost(fate, p, alone != STATE_NO_SLOT ? &members[alone] : NULL, command);
-        if (before->begun != 0 && now->begun != before->begun)
+        if (before->begun != 0 && now->begun != before->begun &&
+            fate_life(fate, state_name_of(state, p), now->begun) !=
+                fate_life(fate, state_name_of(state, p), before->begun))
             began_anew(fate, p);
         if (before->leaver == 0 && now->leaver != 0)
             look_at_leaver(fate, p);
     }
+}
+
+uint64_t fate_life(const struct fate *fate, uint32_t name, uint64_t begun)
+{
+    for (unsigned i = 0; i < fate->divisions; i++)
+        if (fate->division[i].epoch == begun && fate->division[i].name == name)
+            return fate->division[i].life;
+    return begun;
+}
+
+static void note_division(struct fate *fate)
+{
+    const struct state *state = &fate->state;
+    if (state->division.phase != RING_DIVISION_MOVES ||
+        (fate->divisions > 0 && fate->division[fate->divisions - 1].epoch == state->division.epoch))
+        return;
+    const uint32_t place = state_dividing(state), name = state_name_of(state, place);
+    const uint64_t life = fate_life(fate, name, state->chain[place].begun);
+    fate->division = realloc(fate->division, (fate->divisions + 1) * sizeof *fate->division);
+    fate->division[fate->divisions++] =
+        (struct fate_division){.name = name, .epoch = state->division.epoch, .life = life};
+}
+
+/* Moves what was remembered of later classes to their new places. */
+static void note_child(struct fate *fate)
+{
+    const struct state *state = &fate->state;
+    const struct ring_class *class = &state->class[state->division.class];
+    const uint32_t child = class->first + class->partitions - 1, later = state->places - 1 - child;
+    memmove(&fate->before[child + 1], &fate->before[child], later * sizeof *fate->before);
+    memmove(&fate->alone[child + 1], &fate->alone[child], later * sizeof *fate->alone);
+    fate->before[child] = (struct state_chain){0};
+    fate->alone[child] = STATE_NO_SLOT;
 }
 
 static void apply(struct fate *fate, const struct raft_entry *entry)
@@ -200,7 +246,11 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
     struct state_result result;
     memcpy(members, fate->state.member, sizeof members);
     remember(fate);
+    const uint32_t places = fate->state.places;
     state_apply(&fate->state, entry->data, entry->bytes, &result);
+    note_division(fate);
+    if (command_type(entry->data) == COMMAND_DIVIDE && fate->state.places != places)
+        note_child(fate);
     if (fate->trace != NULL)
         changes_tell(fate->trace, (world_now_ns(fate->world) - RUN_BEGIN_NS) / 1000,
             command_type(entry->data), &(struct changes_before){members, fate->before},
@@ -226,9 +276,15 @@ static void copy(struct fate *fate, const struct membership *live)
     if (!state_image_read(&fate->state, image, bytes) || !state_sound(&fate->state))
         broken(fate, "a node's state is none");
     free(image);
+    note_division(fate);
     fate->applied = live->consensus.applied;
     if (fate->watch != NULL)
         fate->watch(fate->watch_context, NULL, 0);
+}
+
+static uint32_t place_of_loss(const struct fate *fate, unsigned loss)
+{
+    return state_place_of(&fate->state, fate->loss[loss].name);
 }
 
 /* The state goes back to that of a forced election's winner. */
@@ -241,7 +297,9 @@ static void rewind_to(struct fate *fate, const struct membership *live)
     copy(fate, live);
     fate->changed_ns = world_now_ns(fate->world);
     for (unsigned i = 0; i < fate->losses; i++)
-        if (fate->loss[i].begun <= state->chain[fate->loss[i].place].begun)
+        if (fate->loss[i].begun <= (place_of_loss(fate, i) != RING_NO_PLACE
+                                           ? state->chain[place_of_loss(fate, i)].begun
+                                           : 0))
             fate->loss[kept++] = fate->loss[i];
     fate->losses = kept;
     for (uint32_t p = 0; p < state->places; p++) {
@@ -354,7 +412,10 @@ static uint32_t life_at(const struct fate *fate, uint32_t place, uint64_t ns)
 {
     uint32_t life = 0;
     for (unsigned i = 0; i < fate->losses; i++)
-        life += fate->loss[i].place == place && fate->loss[i].at_ns <= ns;
+        life += fate->loss[i].name >> 16 == state_class_of(&fate->state, place)->number &&
+                fate->loss[i].at_ns <= ns &&
+                ring_range_is_within(ring_roots(state_class_of(&fate->state, place)),
+                    state_range_of(&fate->state, place), fate->loss[i].range);
     return life;
 }
 

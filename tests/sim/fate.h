@@ -41,6 +41,10 @@ const struct state *fate_state(const struct fate *fate);
 /* Does the newest state have that member, as it runs now, in the chain, in full? */
 bool fate_is_full(const struct fate *fate, uint32_t place, unsigned id);
 
+/* The `begun` with which the log of a partition really began. A division changes `begun`, and the
+ * parent's log goes on. `name` is the partition's class << 16, and its number. */
+uint64_t fate_life(const struct fate *fate, uint32_t name, uint64_t begun);
+
 /* How people call the partition at a place of the newest state. Returns `name`. */
 const char *fate_partition(const struct fate *fate, uint32_t place, char name[STORY_NAME_BYTES]);
 

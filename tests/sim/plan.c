@@ -10,6 +10,7 @@
 #include "tests/sim/crowds.h"
 #include "tests/sim/digests.h"
 #include "tests/sim/disaster.h"
+#include "tests/sim/divides.h"
 #include "tests/sim/settings.h"
 #include "tests/sim/upgrades.h"
 
@@ -378,6 +379,9 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     if (is_fresh)
         draw_mtu(&plan);
     settings_draw(&plan, options->settings, is_fresh && !is_rough(seed, options));
+    /* fate.c cannot take back a division, as a forced election may. */
+    const bool may_divide = !is_rough(seed, options) && !options->recover;
+    divides_draw(&plan, options->divides && may_divide, is_fresh && may_divide);
     upgrades_draw(&plan, options->upgrades, is_fresh);
     draw_addresses(&plan, options, is_fresh);
     if (options->recover)

@@ -37,6 +37,7 @@ struct plan {
     bool resizes;                 /* the operator changes buckets that evict */
     bool settings;                /* the operator changes replicas and on_loss, */
     bool moves_to_disk;           /* and durability */
+    uint32_t divides;             /* the operator divides partitions, up to so many times */
     bool orders;                  /* the operator chooses between both orders of eviction */
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
@@ -90,6 +91,7 @@ struct plan_options {
     bool crowds;    /* more clients than windows, whatever the seed draws */
     bool skew;      /* keys gather in a few partitions, likewise */
     bool recover;   /* most voters are lost, and an operator recovers the cluster */
+    bool divides;   /* partitions are divided, whatever the seed draws */
     bool digests;   /* replicas are compared, whatever the seed draws */
     bool plans;     /* an operator more, who plans changes and limits transfers */
     bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */

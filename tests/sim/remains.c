@@ -29,11 +29,11 @@ static void tell_member(struct world *world, const struct state_member *member, 
 static const struct shared_kept *kept_of(
     const struct shared *shared, const struct state *state, uint32_t place)
 {
-    if (shared->kept == NULL || place < state->class[0].partitions)
+    if (shared->kept == NULL || (place < shared->kept_first && place < state->class[0].partitions))
         return shared->kept != NULL ? &shared->kept[place] : NULL;
     for (uint32_t i = 0; i < shared->kept_others; i++)
         if (shared->kept_name[i] == state_name_of(state, place))
-            return &shared->kept[state->class[0].partitions + i];
+            return &shared->kept[shared->kept_first + i];
     return NULL;
 }
 
@@ -88,4 +88,8 @@ void remains_tell(struct world *world, FILE *out)
             tell_member(world, &state->member[i], out);
     for (uint32_t p = 0; p < state->places; p++)
         tell_chain(world, state, p, out);
+    if (state->division.goal != 0)
+        fprintf(out, "  class %u is to have %u partitions; partition %u is in phase %u\n",
+            state->division.class, state->division.goal, state->division.partition,
+            state->division.phase);
 }

@@ -51,7 +51,11 @@ struct rules {
     struct world *world;
     const struct fate *fate;
     unsigned nodes;
-    uint32_t places;           /* partitions of all classes that there ever are */
+    uint32_t places; /* partitions of all classes that there ever are */
+    /* Divisions move places. So each partition gets a row in these tables when it is first seen. */
+    uint32_t rows;
+    uint32_t *name; /* [places] of each row: class << 16, and partition */
+    uint32_t *row;  /* [RING_CLASSES_MAX * places] 1 + the row of a partition; 0: it has none */
     struct rules_ghost *ghost; /* [places] */
     struct rules_seen *seen;   /* [(nodes + 1) * places] */
     struct rules_entry *entries_seen;
@@ -72,6 +76,8 @@ struct rules *rules_create(
     rules->fate = fate;
     rules->nodes = config->nodes;
     rules->places = places;
+    rules->name = calloc(places, sizeof *rules->name);
+    rules->row = calloc((size_t)RING_CLASSES_MAX * places, sizeof *rules->row);
     rules->ghost = calloc(places, sizeof *rules->ghost);
     size_t vnodes = (size_t)places * (config->nodes + 1);
     rules->seen = calloc(vnodes, sizeof *rules->seen);
@@ -87,6 +93,8 @@ void rules_destroy(struct rules *rules)
 {
     for (uint32_t p = 0; p < rules->places; p++)
         free(rules->ghost[p].entry);
+    free(rules->name);
+    free(rules->row);
     free(rules->ghost);
     free(rules->seen);
     pages_give(rules->entries_seen, rules->entries_bytes);
@@ -95,20 +103,40 @@ void rules_destroy(struct rules *rules)
     free(rules);
 }
 
-static struct rules_seen *seen_of(struct rules *rules, uint32_t place, unsigned id)
+static uint32_t row_of(struct rules *rules, uint16_t class, uint16_t partition)
 {
-    return &rules->seen[(size_t)id * rules->places + place];
+    uint32_t *row = &rules->row[(size_t) class * rules->places + partition];
+    if (*row == 0) {
+        rules->name[rules->rows] = (uint32_t) class << 16 | partition;
+        *row = ++rules->rows;
+    }
+    return *row - 1;
+}
+
+static uint32_t row_of_vnode(struct rules *rules, const struct vnode_set *set, uint32_t vnode)
+{
+    return row_of(rules, set->chains.chain[vnode].class, set->chains.chain[vnode].partition);
+}
+
+static uint32_t row_of_inside(struct rules *rules, const struct inside_vnode *vnode)
+{
+    return row_of(rules, vnode->class, vnode->partition);
+}
+
+static struct rules_seen *seen_of(struct rules *rules, uint32_t row, unsigned id)
+{
+    return &rules->seen[(size_t)id * rules->places + row];
 }
 
 __attribute__((format(printf, 4, 5))) static void broken(
-    struct rules *rules, unsigned id, uint32_t place, const char *format, ...)
+    struct rules *rules, unsigned id, uint32_t row, const char *format, ...)
 {
     if (rules->broken[0] != 0)
         return;
     char name[STORY_NAME_BYTES];
     int used = snprintf(rules->broken, sizeof rules->broken, "at %llu us node %u, partition %s: ",
         (unsigned long long)(world_now_ns(rules->world) - RUN_BEGIN_NS) / 1000, id,
-        fate_partition(rules->fate, place, name));
+        story_partition((uint16_t)(rules->name[row] >> 16), (uint16_t)rules->name[row], name));
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(rules->broken + used, sizeof rules->broken - (size_t)used, format, arguments);
@@ -165,9 +193,9 @@ static uint64_t entry_digest(const struct wire_entry *entry)
 
 /* Number s is committed as that entry. */
 static void commit_entry(
-    struct rules *rules, unsigned id, uint32_t place, uint64_t s, struct rules_entry entry)
+    struct rules *rules, unsigned id, uint32_t row, uint64_t s, struct rules_entry entry)
 {
-    struct rules_ghost *ghost = &rules->ghost[place];
+    struct rules_ghost *ghost = &rules->ghost[row];
     if (entry.sequence != s)
         return; /* it was released before it was seen, or a later entry has taken its slot */
     if (s >= ghost->capacity) {
@@ -179,12 +207,12 @@ static void commit_entry(
     }
     if (ghost->entry[s] == 0 && entry.request != 0 && !once_add(&rules->once, entry.request) &&
         !rules->defers)
-        broken(rules, id, place, "committed a second entry, %llu, of one request (rule 11)",
+        broken(rules, id, row, "committed a second entry, %llu, of one request (rule 11)",
             (unsigned long long)s);
     if (ghost->entry[s] == 0)
         ghost->entry[s] = entry.digest;
     else if (ghost->entry[s] != entry.digest)
-        broken(rules, id, place,
+        broken(rules, id, row,
             "committed another entry %llu than was committed before (rules 1, 9)",
             (unsigned long long)s);
 }
@@ -215,7 +243,7 @@ static void see_commits(struct rules *rules, unsigned id, const struct inside_vn
     if (vnode->committed - from >= RULES_WINDOW)
         from = vnode->committed; /* a snapshot */
     for (uint64_t s = from + 1; s <= vnode->committed; s++)
-        commit_entry(rules, id, vnode->place, s,
+        commit_entry(rules, id, row_of_inside(rules, vnode), s,
             s > seen->last && s <= vnode->released ? (struct rules_entry){0}
                                                    : seen->entry[s % RULES_WINDOW]);
 }
@@ -229,17 +257,17 @@ static bool is_full(const struct rules_seen *seen)
 
 static void check_others(struct rules *rules, unsigned id, const struct inside_vnode *vnode)
 {
-    const struct rules_seen *seen = seen_of(rules, vnode->place, id);
+    const struct rules_seen *seen = seen_of(rules, row_of_inside(rules, vnode), id);
     for (unsigned i = 1; is_full(seen) && i <= rules->nodes; i++) {
-        const struct rules_seen *other = seen_of(rules, vnode->place, i);
+        const struct rules_seen *other = seen_of(rules, row_of_inside(rules, vnode), i);
         if (i == id || other->epoch != seen->epoch || !is_full(other))
             continue;
         if (seen->committed > other->last)
-            broken(rules, id, vnode->place,
+            broken(rules, id, row_of_inside(rules, vnode),
                 "takes %llu for committed, but full member %u has only %llu (rule 4: commit)",
                 (unsigned long long)seen->committed, i, (unsigned long long)other->last);
         if (other->position + 1 == seen->position && seen->last > other->last)
-            broken(rules, id, vnode->place,
+            broken(rules, id, row_of_inside(rules, vnode),
                 "has %llu entries, its predecessor %u only %llu (rule 2: prefix)",
                 (unsigned long long)seen->last, i, (unsigned long long)other->last);
     }
@@ -265,7 +293,7 @@ static void check_epoch(struct rules *rules, unsigned id, const struct inside_vn
     struct rules_seen *seen, uint64_t begun)
 {
     if (vnode->epoch < seen->epoch)
-        broken(rules, id, vnode->place, "goes back from chain epoch %llu to %llu",
+        broken(rules, id, row_of_inside(rules, vnode), "goes back from chain epoch %llu to %llu",
             (unsigned long long)seen->epoch, (unsigned long long)vnode->epoch);
     if (vnode->last < seen->last || begun != seen->begun)
         forget_entries(seen, vnode->epoch); /* a joiner that asked for a snapshot */
@@ -276,8 +304,8 @@ static void check_epoch(struct rules *rules, unsigned id, const struct inside_vn
 static void check_vnode(
     struct rules *rules, unsigned id, const struct inside_vnode *vnode, uint64_t begun)
 {
-    struct rules_seen *seen = seen_of(rules, vnode->place, id);
-    struct rules_ghost *ghost = &rules->ghost[vnode->place];
+    struct rules_seen *seen = seen_of(rules, row_of_inside(rules, vnode), id);
+    struct rules_ghost *ghost = &rules->ghost[row_of_inside(rules, vnode)];
     if (begun > ghost->begun)
         ghost_anew(ghost, begun);
     if (begun < ghost->begun) { /* has not heard that its chain is none any more */
@@ -293,16 +321,17 @@ static void check_vnode(
         return;
     bool full = is_full(seen);
     if (same && full && (vnode->last < seen->last || vnode->committed < seen->committed))
-        broken(rules, id, vnode->place, "went back from %llu/%llu to %llu/%llu",
+        broken(rules, id, row_of_inside(rules, vnode), "went back from %llu/%llu to %llu/%llu",
             (unsigned long long)seen->last, (unsigned long long)seen->committed,
             (unsigned long long)vnode->last, (unsigned long long)vnode->committed);
     if (full && (vnode->committed > vnode->last || vnode->applied > vnode->committed))
-        broken(rules, id, vnode->place,
+        broken(rules, id, row_of_inside(rules, vnode),
             "last %llu, committed %llu, applied %llu do not go together (rule 11)",
             (unsigned long long)vnode->last, (unsigned long long)vnode->committed,
             (unsigned long long)vnode->applied);
     if (full && vnode->last - vnode->committed > world_ring(rules->world)->class[0].window)
-        broken(rules, id, vnode->place, "has more uncommitted entries than its window");
+        broken(
+            rules, id, row_of_inside(rules, vnode), "has more uncommitted entries than its window");
     if (!same || vnode->last < seen->last)
         seen->last = 0; /* look at all of the log again */
     see_entries(rules, vnode, seen);
@@ -313,20 +342,25 @@ static void check_vnode(
     check_others(rules, id, vnode);
 }
 
-static bool has_vnode(const struct node *node, uint32_t place)
+static bool has_vnode(const struct node *node, uint32_t name)
 {
-    for (uint32_t w = 0; w < node->shared.workers; w++)
-        if (node->worker[w]->vnodes.by_place[place] != VNODE_NONE)
+    for (uint32_t w = 0; w < node->shared.workers; w++) {
+        const struct vnode_set *set = &node->worker[w]->vnodes;
+        const uint32_t place = set->ring != NULL
+                                   ? ring_place(set->ring, (uint16_t)(name >> 16), (uint16_t)name)
+                                   : RING_NO_PLACE;
+        if (place != RING_NO_PLACE && set->by_place[place] != VNODE_NONE)
             return true;
+    }
     return false;
 }
 
 /* Vnodes that are gone from all workers of the node. */
 static void forget_gone(struct rules *rules, unsigned id, const struct node *node)
 {
-    for (uint32_t p = 0; p < rules->places; p++) {
-        struct rules_seen *seen = seen_of(rules, p, id);
-        if (seen->epoch != 0 && !has_vnode(node, p))
+    for (uint32_t row = 0; row < rules->rows; row++) {
+        struct rules_seen *seen = seen_of(rules, row, id);
+        if (seen->epoch != 0 && !has_vnode(node, rules->name[row]))
             forget_entries(seen, 0);
     }
 }
@@ -336,32 +370,32 @@ static void forget_gone(struct rules *rules, unsigned id, const struct node *nod
  * a tail's word needs it too.
  */
 static void check_lease(
-    struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t place, uint32_t i)
+    struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t row, uint32_t i)
 {
-    struct rules_seen *seen = seen_of(rules, place, id);
+    struct rules_seen *seen = seen_of(rules, row, id);
     uint64_t now = fate_state(rules->fate)->changes + 1;
     if (seen->kept == now || !set->chains.lease || !is_full(seen) ||
         set->vnode[i].gave_up == seen->epoch)
         return;
-    if (fate_is_full(rules->fate, place, id)) {
+    if (fate_is_full(rules->fate, state_place_of(fate_state(rules->fate), rules->name[row]), id)) {
         seen->kept = now;
         return;
     }
-    broken(rules, id, place,
+    broken(rules, id, row,
         "holds a lease in chain epoch %llu, and the chain goes on without it (rule 6)",
         (unsigned long long)seen->epoch);
 }
 
 /* Nothing that check_vnode looks at changed, as after most steps. */
-static bool is_as_seen(struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t i)
+static bool is_as_seen(
+    struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t i, uint64_t begun)
 {
     const struct chain *chain = &set->chains.chain[i];
-    const struct rules_seen *seen = seen_of(rules, set->vnode[i].place, id);
-    uint64_t begun = set->chains.cold[i].begun;
+    const struct rules_seen *seen = seen_of(rules, row_of_vnode(rules, set, i), id);
     return chain->epoch == seen->epoch && chain->committed == seen->committed &&
            log_last(set->chains.log, i) == seen->last && chain->position == seen->position &&
            chain->length == seen->length && begun == seen->begun &&
-           begun == rules->ghost[set->vnode[i].place].begun;
+           begun == rules->ghost[row_of_vnode(rules, set, i)].begun;
 }
 
 /* Where memory is lent, a vnode counts with what it uses if that is more. */
@@ -407,12 +441,14 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
     for (uint32_t i = 0; i < vnodes; i++) {
         if (set->vnode[i].use != VNODE_IN_CHAIN)
             continue;
-        if (!is_as_seen(rules, id, set, i)) {
+        const uint32_t row = row_of_vnode(rules, set, i);
+        const uint64_t life = fate_life(rules->fate, rules->name[row], set->chains.cold[i].begun);
+        if (!is_as_seen(rules, id, set, i, life)) {
             struct inside_vnode vnode = inside_vnode(node, worker, i);
             rules->defers |= set->ring != NULL && vnode.sessions > set->ring->class[0].sessions;
-            check_vnode(rules, id, &vnode, set->chains.cold[i].begun);
+            check_vnode(rules, id, &vnode, life);
         }
-        check_lease(rules, id, set, set->vnode[i].place, i);
+        check_lease(rules, id, set, row, i);
     }
     if (inside_log_used(node, worker) > inside_log_capacity(node, worker))
         broken(rules, id, 0, "the log stream uses more memory than it has");
@@ -436,14 +472,16 @@ void rules_check_quiet(struct rules *rules)
         for (unsigned w = 0; w < world_workers_of(rules->world, id); w++)
             check_quotas(rules, id, w);
     const struct ring *ring = world_ring(rules->world);
-    for (uint32_t p = 0; p < rules->places; p++) {
+    for (uint32_t p = 0; p < ring->partitions; p++) {
         const struct ring_replica *chain = ring_chain(ring, p);
-        const struct rules_seen *head = seen_of(rules, p, ring->member[chain[0].member].id);
+        const uint32_t row =
+            row_of(rules, ring_name_of(ring, p).class, ring_name_of(ring, p).partition);
+        const struct rules_seen *head = seen_of(rules, row, ring->member[chain[0].member].id);
         for (unsigned i = 0; i < ring->chain_length[p]; i++) {
             unsigned id = ring->member[chain[i].member].id;
-            const struct rules_seen *seen = seen_of(rules, p, id);
+            const struct rules_seen *seen = seen_of(rules, row, id);
             if (seen->last != head->last || seen->committed != head->last)
-                broken(rules, id, p,
+                broken(rules, id, row,
                     "is stuck: the head has %llu, it has %llu and takes %llu for "
                     "committed",
                     (unsigned long long)head->last, (unsigned long long)seen->last,

@@ -10,6 +10,7 @@
 #include "engine/replication/chain.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/checker.h"
+#include "tests/sim/divides.h"
 #include "tests/sim/expiry.h"
 #include "tests/sim/remains.h"
 #include "tests/sim/run_internal.h"
@@ -69,6 +70,14 @@ static void run_watch(void *context, unsigned id, unsigned worker)
     run_look(run);
 }
 
+static void aim_at_division(struct run *run)
+{
+    const uint8_t phase = fate_state(run->fate)->division.phase;
+    if (phase != run->division_phase && run->weather != NULL)
+        run->is_aimed |= weather_hasten(run->weather);
+    run->division_phase = phase;
+}
+
 static void run_watch_control(void *context, unsigned id)
 {
     struct run *run = context;
@@ -87,6 +96,7 @@ static void run_watch_control(void *context, unsigned id)
     planner_look(run->planner);
     transfer_rules_look(run->transfers, id);
     weather_reported(run->weather, id);
+    aim_at_division(run);
     if (run->plan.world.compare_ns != 0)
         sim_digests_follow(&run->digests, run->world, id);
     if (run->whole_ns == 0 && world_whole(run->world))
@@ -126,7 +136,7 @@ static bool run_over(struct world *world, void *context)
     struct run *run = context;
     if (run->moments++ % 16 == 0 && net_sim_under_way(world_net(world)) > RUN_UNDER_WAY_MAX)
         run_fail(run, "storm", "more packets are under way than any load explains");
-    return !run->result.passed;
+    return !run->result.passed || run->is_aimed;
 }
 
 static bool is_busy(const struct wire_frame *frame)
@@ -158,6 +168,7 @@ static void run_weather(struct run *run, uint64_t ns)
         uint64_t until = next < end_ns ? next : end_ns;
         if (until > world_now_ns(run->world))
             world_run_until(run->world, run_over, run, until - world_now_ns(run->world));
+        run->is_aimed = false;
         run_look(run);
         weather_turn(run->weather);
     }
@@ -270,6 +281,7 @@ static void run_count(struct run *run)
     result->repaired = run->digests.repaired;
     result->plans = planner_compared(run->planner);
     result->trains = world_trains(run->world).cut;
+    result->divisions = divides_done(fate_state(run->fate));
     result->stalls = transfer_rules_stalls(run->transfers);
 }
 

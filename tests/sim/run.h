@@ -30,8 +30,9 @@ struct run_result {
     uint64_t packets, entries, virtual_ns;
     uint64_t pieces, moments;    /* that a client that scans got */
     uint64_t compared, repaired; /* chains; replicas that were changed on purpose */
-    uint64_t plans, stalls;      /* plans compared with their results; transfers that stood still */
-    uint64_t trains;             /* that were cut into their packets */
+    uint64_t divisions;
+    uint64_t plans, stalls; /* plans compared with their results; transfers that stood still */
+    uint64_t trains;        /* that were cut into their packets */
     uint64_t
         failed_ns; /* world time of the failure; of a history: when the last call of it ended */
 };

@@ -45,7 +45,9 @@ struct run {
     struct disaster disaster;
     struct sim_digests digests;
     uint64_t whole_ns; /* all chains were at full strength for the first time */
-    uint64_t few_ns;   /* from then on the planner had left too few members to survive a crash */
+    uint8_t division_phase;
+    bool is_aimed;   /* a fault has been moved to an earlier time */
+    uint64_t few_ns; /* from then on the planner had left too few members to survive a crash */
     uint64_t moments;
     uint64_t healed_ns; /* everything healed then, and all nodes served */
     uint64_t busy_sent; /* answers BUSY that were sent */

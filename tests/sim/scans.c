@@ -8,9 +8,11 @@
 #include <torc/service.h>
 
 #include "engine/client/client.h"
+#include "engine/client/scan_parts.h"
 #include "engine/kv/kv.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
+#include "tests/sim/state.h"
 
 #define SCANS_PAUSE_NS 300000u /* between two pieces: less than most faults last */
 
@@ -37,7 +39,9 @@ struct scans {
     bool stopped, asks;
     uint64_t next_ns, asked_ns;
     uint16_t bucket;
-    uint16_t partition;
+    uint32_t range; /* RING_NO_RANGE: the scan has ended */
+    struct scan_parts *parts;
+    bool has_parts; /* the range was divided while the scan was in it */
     uint32_t place; /* the next piece begins there */
     uint64_t pieces;
     bool *came; /* [keys] in the piece */
@@ -52,8 +56,17 @@ struct scans {
 static void break_off(struct scans *scans, const char *why)
 {
     if (scans->broken[0] == 0)
-        snprintf(scans->broken, sizeof scans->broken, "a scan of bucket %u, partition %u: %s",
-            scans->bucket, scans->partition, why);
+        snprintf(scans->broken, sizeof scans->broken, "a scan of bucket %u, range %u: %s",
+            scans->bucket, scans->range, why);
+}
+
+/* The class of the bucket that is scanned; NULL: the client's ring does not have it yet. */
+static const struct ring_class *class_of(const struct scans *scans)
+{
+    const struct ring *ring = client_core_ring(scans->core);
+    const struct ring_bucket *bucket =
+        ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, scans->bucket) : NULL;
+    return bucket != NULL ? &ring->class[bucket->class] : NULL;
 }
 
 /* The key's place within its partition. */
@@ -91,9 +104,12 @@ static bool is_asked(const struct scans *scans, unsigned key, uint32_t place, ui
     const struct ring *ring = client_core_ring(scans->core);
     if (buckets_id(scans->plan, key) != scans->bucket)
         return false;
-    const struct ring_name name = ring_name_of(ring, crew_place(scans->crew, key));
+    const struct state_key wanted = {.name = crew_key(scans->crew, key), .bucket = scans->bucket};
+    const struct ring_class *class = class_of(scans);
     const uint32_t at = place_of(scans, key);
-    return name.partition == scans->partition && at >= place && at < next;
+    return at >= place && at < next &&
+           ring_range_is_within(ring_roots(class),
+               ring_range_of(class, state_key_place(ring, &wanted) - class->first), scans->range);
 }
 
 /* Whoever is not there was not there at some moment since the question. */
@@ -132,7 +148,19 @@ static void take_piece(struct scans *scans, const uint8_t *value, uint32_t bytes
     note_missing(scans, head.next);
     scans->pieces++;
     scans->place = head.next % TORC_SCAN_PLACES;
-    scans->partition += head.next == TORC_SCAN_PLACES;
+    if (head.next == TORC_SCAN_PLACES)
+        scans->range = ring_range_next(ring_roots(class_of(scans)), scans->range);
+}
+
+static void take_part(struct scans *scans, const struct client_result *result)
+{
+    const enum scan_parts_progress progress = scan_parts_take(
+        scans->parts, ring_roots(class_of(scans)), result->value, result->value_bytes);
+    scans->has_parts = progress == SCAN_PARTS_MORE;
+    if (progress == SCAN_PARTS_MALFORMED)
+        break_off(scans, "a part of it is malformed");
+    if (progress == SCAN_PARTS_COMPLETE)
+        take_piece(scans, scans->parts->answer, scans->parts->bytes);
 }
 
 /* ---- frozen scans ---- */
@@ -220,7 +248,7 @@ static void take_frozen(struct scans *scans, const struct client_result *result)
         return;
     note_moment(scans);
     freeze_anew(scans);
-    scans->partition++;
+    scans->range = ring_range_next(ring_roots(class_of(scans)), scans->range);
 }
 
 /* What failed is asked for again: a scan goes on from its cursor, a frozen one begins the partition
@@ -234,39 +262,48 @@ static void done(void *context, const struct client_result *result)
         freeze_anew(scans);
     else if (scans->is_frozen)
         take_frozen(scans, result);
+    else if (scans->has_parts)
+        take_part(scans, result);
     else
         take_piece(scans, result->value, result->value_bytes);
 }
 
 /* ---- questions ---- */
 
-/* The partitions of the bucket that is scanned; 0: the client's ring does not have it yet. */
-static uint32_t partitions(const struct scans *scans)
+static uint32_t range_to_ask(struct scans *scans)
 {
-    const struct ring *ring = client_core_ring(scans->core);
-    const struct ring_bucket *bucket =
-        ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, scans->bucket) : NULL;
-    return bucket != NULL ? ring->class[bucket->class].partitions : 0;
+    const struct ring_class *class = class_of(scans);
+    if (class == NULL || scans->frozen.question.snapshot != 0)
+        return scans->range;
+    if (scans->place == 0)
+        scans->range = ring_range_narrowed(class, scans->range);
+    if (!scans->has_parts && ring_range_narrowed(class, scans->range) != scans->range) {
+        scan_parts_begin(scans->parts, scans->bucket, scans->range, scans->place);
+        scans->has_parts = true;
+    }
+    return scans->has_parts ? scan_parts_range(scans->parts, class) : scans->range;
 }
 
 static void ask(struct scans *scans)
 {
     static const uint8_t wanted = TORC_SCAN_KEYS;
-    if (scans->partition >= partitions(scans)) {
+    if (scans->range == RING_NO_RANGE || class_of(scans) == NULL) {
         scans->bucket = buckets_id(scans->plan, prng_below(&scans->prng, scans->plan->keys));
-        scans->partition = 0;
+        scans->range = 0;
         scans->place = 0;
         scans->is_frozen = prng_below(&scans->prng, 2) == 0;
         freeze_anew(scans);
     }
-    scans->asked_ns = world_now_ns(scans->world);
+    const uint64_t now_ns = world_now_ns(scans->world);
+    if (!scans->has_parts)
+        scans->asked_ns = now_ns;
     if (scans->frozen.question.snapshot == 0)
         scans->frozen.begun_ns = scans->asked_ns;
     struct client_call call = {.key = &wanted,
         .key_bytes = 1,
         .bucket = scans->bucket,
         .argument = scans->place,
-        .deadline_ns = scans->asked_ns + scans->plan->deadline_ns,
+        .deadline_ns = now_ns + scans->plan->deadline_ns,
         .done = done,
         .context = scans};
     if (scans->is_frozen) {
@@ -277,8 +314,8 @@ static void ask(struct scans *scans)
         call.argument = 0;
         call.level = WIRE_READ_TAIL;
     }
-    scans->next_ns = scans->asked_ns + SCANS_PAUSE_NS;
-    scans->asks = client_core_scan(scans->core, &call, scans->partition) == 0;
+    scans->next_ns = now_ns + SCANS_PAUSE_NS;
+    scans->asks = client_core_scan(scans->core, &call, range_to_ask(scans)) == 0;
 }
 
 static void step(void *context, struct torc_burst *burst)
@@ -317,6 +354,7 @@ struct scans *scans_create(
         .prng.state = plan->seed ^ 0x5ca95,
         .bytes = client_core_bytes(&config),
         .number = plan->clients + 2, /* behind the operator and the stranger */
+        .parts = malloc(sizeof *scans->parts),
         .came = calloc(plan->keys, sizeof scans->came[0]),
         .frozen = {.version = calloc(plan->keys, sizeof(uint64_t)),
             .value = calloc(plan->keys, sizeof(uint64_t))}};
@@ -331,6 +369,7 @@ void scans_destroy(struct scans *scans)
     if (scans == NULL)
         return;
     pages_give(scans->memory, scans->bytes);
+    free(scans->parts);
     free(scans->came);
     free(scans->frozen.version);
     free(scans->frozen.value);

@@ -56,6 +56,7 @@ static void usage(FILE *out)
         "  --skew        keys gather in a few partitions, which borrow memory\n"
         "  --settings    an operator changes replicas, durability and on_loss\n"
         "  --recover     most voters are lost at some moment, and an operator recovers the rest\n"
+        "  --divides     an operator divides partitions\n"
         "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
         "                10000 on, a quarter of the worlds have that anyway\n"
         "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
@@ -191,6 +192,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --skew");
     if (options->run.plan.settings)
         printf(" --settings");
+    if (options->run.plan.divides)
+        printf(" --divides");
     if (options->run.plan.upgrades)
         printf(" --upgrades");
     if (options->run.plan.recover)
@@ -221,7 +224,7 @@ static int run_all(const struct options *options)
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
     uint64_t compared = 0, repaired = 0, upgraded = 0;
     uint64_t recovered = 0;
-    uint64_t plans = 0, stalls = 0, trains = 0;
+    uint64_t plans = 0, stalls = 0, trains = 0, divisions = 0;
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
         struct run_result r = run_seed(options->seed + i, &options->run);
@@ -238,6 +241,7 @@ static int run_all(const struct options *options)
         plans += r.plans;
         stalls += r.stalls;
         trains += r.trains;
+        divisions += r.divisions;
         if (options->json)
             print_json(options->seed + i, &r);
         else if (!r.passed)
@@ -258,6 +262,8 @@ static int run_all(const struct options *options)
     if (!options->json && options->run.plan.plans)
         printf("%" PRIu64 " plans compared with their results, %" PRIu64 " transfers stood still\n",
             plans, stalls);
+    if (!options->json && options->run.plan.divides)
+        printf("%" PRIu64 " partitions were divided\n", divisions);
     if (!options->json && options->run.plan.trains)
         printf("%" PRIu64 " trains were cut\n", trains);
     if (!options->json)
@@ -287,6 +293,7 @@ enum {
     OPTION_CROWDS,
     OPTION_SKEW,
     OPTION_SETTINGS,
+    OPTION_DIVIDES,
     OPTION_UPGRADES,
     OPTION_RECOVER,
     OPTION_UNEQUAL,
@@ -344,6 +351,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_SETTINGS:
         plan->settings = true;
+        return 0;
+    case OPTION_DIVIDES:
+        plan->divides = true;
         return 0;
     case OPTION_UPGRADES:
         plan->upgrades = true;
@@ -451,11 +461,12 @@ int main(int argc, char **argv)
         {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
         {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
         {"crowds", 0, NULL, OPTION_CROWDS}, {"skew", 0, NULL, OPTION_SKEW},
-        {"settings", 0, NULL, OPTION_SETTINGS}, {"upgrades", 0, NULL, OPTION_UPGRADES},
-        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
-        {"topology", 0, NULL, OPTION_TOPOLOGY}, {"uniform", 0, NULL, OPTION_UNIFORM},
-        {"recover", 0, NULL, OPTION_RECOVER}, {"addresses", 0, NULL, OPTION_ADDRESSES},
-        {"help", 0, NULL, OPTION_HELP}, {NULL, 0, NULL, 0}};
+        {"settings", 0, NULL, OPTION_SETTINGS}, {"divides", 0, NULL, OPTION_DIVIDES},
+        {"upgrades", 0, NULL, OPTION_UPGRADES}, {"unequal", 0, NULL, OPTION_UNEQUAL},
+        {"trains", 0, NULL, OPTION_TRAINS}, {"topology", 0, NULL, OPTION_TOPOLOGY},
+        {"uniform", 0, NULL, OPTION_UNIFORM}, {"recover", 0, NULL, OPTION_RECOVER},
+        {"addresses", 0, NULL, OPTION_ADDRESSES}, {"help", 0, NULL, OPTION_HELP},
+        {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

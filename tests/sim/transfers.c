@@ -9,6 +9,7 @@
 #include "engine/node/internal.h"
 #include "tests/harness/tamper.h"
 #include "tests/harness/world_inside.h"
+#include "tests/sim/divides.h"
 
 #define MS         UINT64_C(1000000)
 #define LOOK_NS    (10 * MS)
@@ -43,6 +44,7 @@ struct transfer_rules {
     struct transfer_limits limits;
     uint64_t queue_named_ns; /* when all transfers that have not begun last had a reason */
     uint64_t stalls;
+    uint32_t divisions;
     struct watched_node node[WORLD_NODES_MAX + 1];
     char broken[200];
     struct watched chain[];
@@ -198,9 +200,20 @@ static enum transfer_why why_at(
     struct transfer_side side;
     if (m == NULL)
         return TRANSFER_NODE_SILENT;
-    if (m->state.epoch < state->chain[place].epoch || !transfers_own(m, place, &side))
+    if (m->state.epoch < state->chain[place].epoch || m->state.places != state->places ||
+        !transfers_own(m, place, &side))
         return TRANSFER_OLD_RING;
     return side.why;
+}
+
+/* The worker's ring may lack a division, and then has other places. */
+static uint32_t vnode_of(const struct vnode_set *set, const struct state *state, uint32_t place)
+{
+    const uint32_t name = state_name_of(state, place);
+    const uint32_t its = set->ring != NULL
+                             ? ring_place(set->ring, (uint16_t)(name >> 16), (uint16_t)name)
+                             : RING_NO_PLACE;
+    return its != RING_NO_PLACE ? set->by_place[its] : VNODE_NONE;
 }
 
 /* What the joiner has, read from its vnode and not from its reports. */
@@ -213,7 +226,7 @@ static uint64_t mark_of(
     if (node == NULL || joiner.worker >= node->control->shared->workers)
         return mark;
     const struct vnode_set *set = &node->worker[joiner.worker]->vnodes;
-    const uint32_t vnode = set->by_place[place];
+    const uint32_t vnode = vnode_of(set, state, place);
     if (vnode == VNODE_NONE)
         return mark;
     for (uint32_t i = 0; i < VNODE_FETCHES; i++)
@@ -233,7 +246,7 @@ static uint64_t stage_at(
     if (node == NULL || tail.worker >= node->control->shared->workers)
         return 0;
     const struct vnode_set *set = &node->worker[tail.worker]->vnodes;
-    const uint32_t vnode = set->by_place[place];
+    const uint32_t vnode = vnode_of(set, state, place);
     if (vnode == VNODE_NONE)
         return 0;
     const struct chain_cold *cold = &set->chains.cold[vnode];
@@ -297,6 +310,17 @@ static void look_at_queue(struct transfer_rules *rules)
             fate_partition(rules->fate, unnamed, name));
 }
 
+static void follow_divisions(struct transfer_rules *rules, const struct state *state)
+{
+    const struct ring_class *class = &state->class[state->division.class];
+    for (; rules->divisions < divides_done(state); rules->divisions++) {
+        struct watched *child = &rules->chain[class->first + class->partitions - 1];
+        memmove(
+            child + 1, child, (size_t)(&rules->chain[state->places - 1] - child) * sizeof *child);
+        *child = (struct watched){0};
+    }
+}
+
 void transfer_rules_look(struct transfer_rules *rules, unsigned id)
 {
     if (rules == NULL)
@@ -304,6 +328,7 @@ void transfer_rules_look(struct transfer_rules *rules, unsigned id)
     const struct state *state = fate_state(rules->fate);
     const uint64_t now_ns = world_now_ns(rules->world);
     note_limits(rules, id);
+    follow_divisions(rules, state);
     if (state->changes != rules->changes)
         look_at_counts(rules, state);
     rules->changes = state->changes;

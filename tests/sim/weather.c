@@ -317,6 +317,18 @@ void weather_reported(struct weather *weather, unsigned id)
         weather_stall_node(weather, id);
 }
 
+bool weather_hasten(struct weather *weather)
+{
+    const unsigned kind = prng_below(&weather->prng, 2) == 0
+                              ? WEATHER_RESTART
+                              : prng_below(&weather->prng, WEATHER_KINDS);
+    if (weather->at_ns[kind] == UINT64_MAX || prng_below(&weather->prng, 2) == 0)
+        return false;
+    weather->at_ns[kind] = world_now_ns(weather->world) + 1 +
+                           prng_below(&weather->prng, 100000u << prng_below(&weather->prng, 8));
+    return true;
+}
+
 static void weather_clock(struct weather *weather)
 {
     unsigned id = draw_node(weather);

@@ -27,6 +27,9 @@ void weather_turn(struct weather *weather);
  */
 void weather_reported(struct weather *weather, unsigned id);
 
+/* Draws whether one of the plan's faults comes within the next milliseconds. */
+bool weather_hasten(struct weather *weather);
+
 /*
  * Everything heals. If a member restarted since the cluster did, the whole cluster restarts, since
  * nothing else would help it: a new era.

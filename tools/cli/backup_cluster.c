@@ -9,6 +9,7 @@
 #include <torc/account.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/ring/range.h"
 #include "tools/cli/backup_source.h"
 #include "tools/cli/frozen.h"
 
@@ -104,14 +105,16 @@ static bool take_partition(void *context, const struct frozen_partition *partiti
     for (const struct frozen_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next)
         if (!backup_write_records(group->writer, where, chunk->data, chunk->bytes))
             return false;
-    backup_bar_draw(&group->bar, ++group->writer->partitions, group->bar_partitions,
-        group->writer->summary.keys);
+    group->writer->partitions += partition->is_last;
+    backup_bar_draw(
+        &group->bar, group->writer->partitions, group->bar_partitions, group->writer->summary.keys);
     return true;
 }
 
-static void note_unread(void *context, uint32_t partition)
+static void note_unread(void *context, uint32_t partition, uint32_t rest)
 {
     struct cluster *cluster = context;
+    cluster->group.rest[partition] = rest;
     cluster->group.reason[partition] = BACKUP_UNREACHABLE;
 }
 
@@ -149,6 +152,12 @@ static int read_group(struct cluster *cluster)
         .patience_ns = has_waited ? 0 : cluster->options->wait_ns};
     if (!choose_bucket(cluster))
         return CLI_DONE;
+    const struct ring_class *class = client_bucket_class(group->client, cluster->asked);
+    group->bar_partitions += class->partitions - group->partitions;
+    group->partitions = class->partitions;
+    group->roots = ring_roots(class);
+    for (uint32_t p = 0; p < class->partitions; p++)
+        group->range[p] = ring_range_of(class, p);
     memset(group->reason, BACKUP_FINE, group->partitions);
     const int status = frozen_run(&scan);
     if (status != CLI_DONE)

@@ -188,13 +188,21 @@ static bool load_services(struct directories *all)
 
 /* ---- the newest replica ---- */
 
+/* True if the node has divided its replica, and the cluster stopped before the division ended. */
+static bool is_halved(const struct state *state, uint32_t place, const struct stopped_node *node)
+{
+    return state_is_halving(state, place) &&
+           node->replica[place].log.begun == state->division.epoch;
+}
+
 /* True if the node's replica is that of a full member of the chain, or of its last one. */
 static bool is_member(const struct state *state, uint32_t place, const struct stopped_node *node)
 {
     const struct state_chain *chain = &state->chain[place];
     const uint16_t slot = state_slot(state, node->disk->identity.node);
     if (slot == STATE_NO_SLOT || state->member[slot].disk != node->disk_id ||
-        node->replica[place].log.begun != chain->begun || is_outdated(state, node))
+        (node->replica[place].log.begun != chain->begun && !is_halved(state, place, node)) ||
+        is_outdated(state, node))
         return false;
     return chain->length != 0 ? state_position(state, place, slot) >= 0 : chain->lost == slot;
 }
@@ -270,24 +278,42 @@ static bool take_records(void *context, const uint8_t *records, uint32_t bytes)
     return backup_write_records(copy->all->writer, copy->where, records, bytes);
 }
 
+static bool write_replica(struct directories *all, const struct stopped_node *node,
+    const struct node_salvaged *replica, uint32_t name)
+{
+    const char *prefix = all->options->prefix;
+    struct copy copy = {.all = all,
+        .replica = replica,
+        .where = {.bucket = all->bucket[name >> 16][0], .number = (uint16_t)name}};
+    const int result = node_salvage_read(
+        node->engine, replica, prefix, (uint32_t)strlen(prefix), take_records, &copy);
+    if (result != 0 && result != -TORC_ESTOPPED)
+        cli_say(all->cli, "%s: partition %u cannot be scanned", node->path, copy.where.number);
+    return result == 0;
+}
+
+/* Writes the upper half of a replica, which the cluster state does not know yet. */
+static bool write_child(struct directories *all, const struct stopped_node *node, uint32_t place)
+{
+    const struct ring_class *class = state_class_of(all->state, place);
+    struct node_salvaged child;
+    if (node_salvage_find(node->engine, class->number, (uint16_t) class->partitions, &child) == 0)
+        return write_replica(all, node, &child, state_name_of(all->state, place));
+    all->reason[place] = BACKUP_DAMAGED;
+    return true;
+}
+
 /* Writes the partitions whose source is this node. */
 static bool write_node(struct directories *all, struct stopped_node *node, struct backup_bar *bar)
 {
-    const char *prefix = all->options->prefix;
     for (uint32_t place = 0; place < all->state->places; place++) {
         if (all->source[place] != node)
             continue;
         if (node->engine == NULL && !stopped_node_load(node, all->state, &all->services))
             return false;
-        const uint32_t name = state_name_of(all->state, place);
-        struct copy copy = {.all = all,
-            .replica = &node->replica[place].log,
-            .where = {.bucket = all->bucket[name >> 16][0], .number = (uint16_t)name}};
-        const int result = node_salvage_read(
-            node->engine, copy.replica, prefix, (uint32_t)strlen(prefix), take_records, &copy);
-        if (result != 0 && result != -TORC_ESTOPPED)
-            cli_say(all->cli, "%s: partition %u cannot be scanned", node->path, copy.where.number);
-        if (result != 0)
+        if (!write_replica(
+                all, node, &node->replica[place].log, state_name_of(all->state, place)) ||
+            (is_halved(all->state, place, node) && !write_child(all, node, place)))
             return false;
         backup_bar_draw(
             bar, ++all->writer->partitions, all->state->places, all->writer->summary.keys);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/ring/range.h"
 #include "tools/cli/backup_source.h"
 
 #define ROUNDS_MAX 16u /* of calls for a key that keeps changing; then the last answers count */
@@ -148,7 +149,7 @@ static bool save_bucket(struct backup_group *group, const struct backup_bucket *
     uint32_t partition, struct piece *piece)
 {
     const struct torc_scanned *scanned = &piece->scanned;
-    uint64_t cursor = partition * TORC_SCAN_PARTITION;
+    uint64_t cursor = group->rest[partition] * TORC_SCAN_PARTITION;
     (void)torc_client_use(group->client, bucket->id);
     do {
         piece->scanned = (struct torc_scanned){0};
@@ -162,7 +163,8 @@ static bool save_bucket(struct backup_group *group, const struct backup_bucket *
             return false;
         cursor = scanned->cursor;
     } while (group->reason[partition] != BACKUP_UNREACHABLE && cursor != 0 &&
-             cursor / TORC_SCAN_PARTITION == partition);
+             ring_range_is_within(
+                 group->roots, (uint32_t)(cursor / TORC_SCAN_PARTITION), group->range[partition]));
     return true;
 }
 
@@ -172,15 +174,16 @@ static void take_probe(void *context, const struct torc_scanned *scanned)
         *(uint8_t *)context = BACKUP_UNCONFIRMED;
 }
 
-/* False if the ring says that no replica of this partition of the client's bucket is up. */
-static bool has_replica(const struct torc_client *client, uint32_t partition)
+/* False if the ring says that no replica of this range of the client's bucket is up. */
+static bool has_replica(const struct torc_client *client, uint32_t range)
 {
     const struct ring *ring = client_ring_table(client);
     const struct ring_bucket *bucket =
         ring_bucket_find(ring->bucket, ring->buckets, client->bucket);
     if (bucket == NULL)
         return false;
-    const uint32_t place = ring->class[bucket->class].first + partition;
+    const struct ring_class *class = &ring->class[bucket->class];
+    const uint32_t place = class->first + ring_range_partition(class, range);
     for (uint32_t i = 0; i < ring->chain_length[place]; i++)
         if (ring_member_serves(ring->member[ring_chain(ring, place)[i].member].state))
             return true;
@@ -194,8 +197,8 @@ bool backup_replicas(struct backup_group *group)
     /* Ask all partitions at once, so that those whose replicas are silent cost one timeout
      * together. */
     for (uint32_t p = 0; p < group->partitions; p++)
-        if (group->reason[p] == BACKUP_UNREACHABLE && has_replica(group->client, p))
-            (void)scan(group, p * TORC_SCAN_PARTITION, take_probe, &group->reason[p]);
+        if (group->reason[p] == BACKUP_UNREACHABLE && has_replica(group->client, group->rest[p]))
+            (void)scan(group, group->rest[p] * TORC_SCAN_PARTITION, take_probe, &group->reason[p]);
     settle(group);
     struct piece *piece = malloc(sizeof *piece);
     bool fine = piece != NULL || CLI_FAIL(writer->cli, false, "out of memory");

@@ -38,6 +38,8 @@ struct backup_group {
     uint32_t buckets, partitions;
     uint16_t bucket[RING_BUCKETS_MAX];
     uint8_t reason[TORC_PARTITIONS_MAX]; /* enum backup_reason */
+    /* Of each partition: its range when the scan began, and where its unread part begins. */
+    uint32_t roots, range[TORC_PARTITIONS_MAX], rest[TORC_PARTITIONS_MAX];
     struct backup_bar bar;
     uint64_t bar_partitions; /* of all groups */
 };

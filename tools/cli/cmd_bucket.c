@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "drivers/client/client_host.h"
 #include "tools/cli/bucket_view.h"
 #include "tools/cli/cli.h"
+#include "tools/cli/partition.h"
 
 /* What the options say; one command runs in a process. */
 static struct torc_bucket_info wanted;
@@ -80,7 +82,7 @@ SETTING(replicas, TORC_BUCKET_REPLICAS)
 SETTING(hash, 0)
 SETTING(durability, TORC_BUCKET_DURABILITY)
 SETTING(service, 0)
-SETTING(partitions, 0)
+SETTING(partitions, TORC_BUCKET_PARTITIONS)
 SETTING(part, 0)
 SETTING(read, TORC_BUCKET_READ)
 SETTING(ttl, TORC_BUCKET_TTL)
@@ -109,6 +111,13 @@ static const char *take_shared(struct cli *cli, const char *value)
     return NULL;
 }
 
+static const char *take_force(struct cli *cli, const char *value)
+{
+    (void)value;
+    cli->force = true;
+    return NULL;
+}
+
 static const struct cli_row rows[] = {
     {"--replicas", "N", "replicas of each key (the cluster's setting)", 0, take_replicas},
     {"--hash", "xxh3|sha1", "create: the hash function for its keys (the cluster's setting)", 0,
@@ -130,8 +139,11 @@ static const struct cli_row rows[] = {
         0, take_service},
     {"--partitions", "Q",
         "create: number of partitions, if the bucket gets partitions of its own (the cluster's "
-        "setting)",
+        "setting). change: divides the partitions, for all buckets that share them, until there "
+        "are "
+        "so many; their present number stops that",
         0, take_partitions},
+    {"--force", NULL, "change --partitions: " PARTITION_FORCE_HELP, 0, take_force},
     {"--part", "all|tag|delimiter:C",
         "create: the part of a key that is hashed to choose its partition: all of it, the text in "
         "{braces} as in Redis Cluster, or the text before the first character C (all)",
@@ -207,9 +219,21 @@ static int request(const struct cli *cli, struct torc_client *client, enum torc_
     return code;
 }
 
+static bool may_divide(const struct cli *cli, struct torc_client *client)
+{
+    struct torc_bucket_info bucket;
+    for (uint32_t i = 0; torc_client_bucket_info(client, i, &bucket) == 0; i++)
+        if (strcmp(bucket.name, wanted.name) == 0 && bucket.partitions < wanted.partitions)
+            return partition_may_divide(cli, client, client_bucket_class(client, bucket.id));
+    return true;
+}
+
 static int change(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb)
 {
     struct torc_changed result = {0};
+    if (verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
+        !may_divide(cli, client))
+        return CLI_NO;
     const int code = request(cli, client, verb, &result);
     if (cli->json && code != -TORC_EINVAL) {
         json_t *json = json_object();
@@ -221,7 +245,9 @@ static int change(const struct cli *cli, struct torc_client *client, enum torc_b
     if (code == 0) {
         if (!cli->json && result.text[0] != 0)
             printf("%s\n", result.text);
-        if (!cli->json && verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0)
+        if (!cli->json && verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0)
+            puts("torc transfers --watch shows the divisions until they have ended");
+        else if (!cli->json && verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0)
             puts("the change has begun; torc status shows it until it has ended");
         return CLI_DONE;
     }
@@ -253,6 +279,9 @@ static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
             "%s cannot change: create another bucket, and copy the keys", fixed_option);
     else if (*verb == TORC_BUCKET_CHANGE && (given & ~(uint32_t)TORC_BUCKET_SHARED) == 0)
         fault = "nothing to change: torc help bucket lists the options";
+    else if (*verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
+             (given & ~(uint32_t)TORC_BUCKET_SHARED) != TORC_BUCKET_PARTITIONS)
+        return CLI_FAIL(cli, CLI_USAGE, "--partitions needs a command without other settings");
     else if (*verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0 &&
              (given & ~(uint32_t)OF_PARTITIONS) != 0)
         return CLI_FAIL(cli, CLI_USAGE,
@@ -323,6 +352,7 @@ const struct cli_verb cli_verbs_bucket[] = {
         .examples = CLI_ITEMS({"bucket create sessions --read local", "makes a bucket"},
             {"bucket create cache --evict oldest --memory 4GiB", "makes a cache"},
             {"bucket change default --durability disk", "moves the default bucket to disk"},
+            {"bucket change default --partitions 128", "divides its partitions"},
             {"put user1 on --bucket sessions", "stores a value in it"},
             {"bucket create pages --service visits",
                 "makes a bucket whose keys your service visits handles"}),

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tools/cli/change.h"
+#include "tools/cli/partition.h"
 
 #define POLL_NS     200000000u  /* between two checks of a member that drains */
 #define PROGRESS_NS 1000000000u /* between two lines of progress */
@@ -346,12 +347,9 @@ static bool range(const struct cli *cli, const char *text, struct torc_change *w
     return false;
 }
 
-static int run_partition(struct cli *cli)
+int partition_reset(struct cli *cli)
 {
     struct torc_change what = {.verb = TORC_PARTITION_RESET};
-    if (strcmp(cli->argument[0], "reset") != 0)
-        return CLI_FAIL(
-            cli, CLI_USAGE, "%s: unknown command; the only one is reset", cli->argument[0]);
     if (!range(cli, cli->argument[1], &what))
         return CLI_USAGE;
     if (!cli->accept_loss)
@@ -400,19 +398,4 @@ const struct cli_verb cli_verbs_member[] = {
         .arguments_min = 1,
         .arguments_max = 2,
         .run = run_member},
-    {.name = "partition",
-        .usage = "reset P|P-Q|all --accept-loss",
-        .what = "give up the lost data of partitions, so that they are served again",
-        .more = "A partition that has lost all its replicas is not served: it waits for a node "
-                "that has its data. If no such node will return, reset lets it start again without "
-                "that data. torc status lists these partitions. P is the number of a partition, "
-                "P-Q a range. A partition stays as it is if a running node has its data.",
-        .fields = CLI_ITEMS(CHANGE_FIELDS),
-        .examples = CLI_ITEMS({"partition reset 3-7 --accept-loss",
-            "partitions 3 to 7 start empty if no running node has their data"}),
-        .also = "partitions reset",
-        .options = CLI_CLUSTER | CLI_RESET,
-        .arguments_min = 2,
-        .arguments_max = 2,
-        .run = run_partition},
     {0}};

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/ring/range.h"
 #include "tools/cli/load.h"
 
 #define WATCH_NS 500000000u /* between two checks whether to end */
@@ -79,7 +80,7 @@ static const char *point_text(const struct ring *ring, uint32_t place)
 {
     static char point[RING_DECIMAL_BYTES];
     const struct ring_name name = ring_name_of(ring, place);
-    return ring_point_decimal(ring->class[name.class].partitions, name.partition + 1u, point);
+    return ring_partition_point(&ring->class[name.class], name.partition, point);
 }
 
 /* Sets the partition's index, and its class unless that is 0. */
@@ -305,7 +306,7 @@ static void locate(struct located *at, const struct ring *ring, const struct rin
     ring_decimal(&at->hash, at->hash_decimal);
     at->partition = ring_partition(at->class, &at->hash);
     at->place = at->class->first + at->partition;
-    ring_point_decimal(at->class->partitions, at->partition + 1, at->point);
+    ring_partition_point(at->class, at->partition, at->point);
     at->owner = owner_id(ring, at->place);
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/ring/range.h"
 #include "tools/cli/scan.h"
 #include "tools/cli/scan_ahead.h"
 
@@ -108,11 +109,17 @@ static void call_each(struct walk *walk)
 
 static int say_failure(const struct walk *walk, const struct torc_result *result)
 {
-    const uint64_t partition = walk->scan.cursor / TORC_SCAN_PARTITION;
+    const struct ring_class *class = client_bucket_class(walk->client, walk->client->bucket);
+    const uint32_t range = (uint32_t)(walk->scan.cursor / TORC_SCAN_PARTITION);
+    const bool exists = class != NULL && ring_range_exists(ring_roots(class), range);
+    const uint64_t partition = exists ? ring_range_partition(class, range) : range;
+    const uint32_t next =
+        exists ? ring_range_next(ring_roots(class), ring_range_narrowed(class, range))
+               : RING_NO_RANGE;
     char skip[64] = "";
-    if (partition + 1 < client_bucket_partitions(walk->client))
+    if (next != RING_NO_RANGE)
         snprintf(skip, sizeof skip, "; to skip this partition, add --from %" PRIu64,
-            (partition + 1) * TORC_SCAN_PARTITION);
+            next * TORC_SCAN_PARTITION);
     cli_say(walk->cli,
         "stopped after %" PRIu64 " keys, in partition %" PRIu64
         ": %s%s; to continue, add --from %" PRIu64,

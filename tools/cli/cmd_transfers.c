@@ -140,7 +140,8 @@ const struct cli_verb cli_verbs_transfers[] = {
         .more =
             "A transfer copies one replica of a partition to a node: after a change of members, "
             "and after a failure. Each is shown with its progress, rate and time left. If one "
-            "stands still or has not begun, the reason is named.\n\n"
+            "stands still or has not begun, the reason is named. Divisions of partitions are shown "
+            "too, and pause with the transfers.\n\n"
             "Limits hold for the whole cluster, take effect at once, and stay until they are "
             "changed. They also hold for repairs after a failure. A limit of 0 pauses transfers. "
             "If a number is lowered, transfers that run are completed. After a pause of more than "
@@ -160,6 +161,8 @@ const struct cli_verb cli_verbs_transfers[] = {
                 "partition, class, from, to, bytes, of, bytes_per_s, ms_left, again (times that it "
                 "began again, up to 4), why (the reason it stands still; null: it runs)"},
             {"waiting, waiting_why", "transfers that have not begun, and how many for each reason"},
+            {"division", "null, or the divisions that run: class, from, partitions, goal, state; "
+                         "partition and awaits (a node) while one is divided"},
             {"leaving", "partitions that a node is leaving"},
             {"nodes",
                 "what each has left to receive and to send: node, in, in_bytes, out, out_bytes"},

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/ring/range.h"
 
 #define READERS_MAX  16u
 #define AGAIN_MAX    40u /* times that one partition is begun anew */
@@ -28,19 +29,23 @@ struct reader {
 
 enum phase { PHASE_WAITS, PHASE_READING, PHASE_TAKEN, PHASE_TOO_BUSY };
 
+/* Of a partition as it was when the scan began. If it is divided, its parts come one by one. */
 struct progress {
-    uint8_t phase; /* enum phase */
-    uint8_t again; /* times that its snapshot was lost */
+    uint32_t range; /* all of it */
+    uint32_t rest;  /* the range with which the unread part begins */
+    uint8_t phase;  /* enum phase */
+    uint8_t again;  /* times that its snapshot was lost */
 };
 
 struct run {
     struct frozen_scan *scan;
     struct reader reader[READERS_MAX];
     struct progress *progress; /* [partitions] */
-    uint32_t next;             /* the partition whose turn it is */
-    uint32_t left;             /* partitions that wait or are being read */
-    uint64_t buffered;         /* bytes in chunks */
-    uint64_t heard_ns;         /* when a piece came last */
+    uint32_t roots;
+    uint32_t next;     /* the partition whose turn it is */
+    uint32_t left;     /* partitions that wait or are being read */
+    uint64_t buffered; /* bytes in chunks */
+    uint64_t heard_ns; /* when a piece came last */
     struct torc_result failure;
     bool no_memory;
 };
@@ -116,7 +121,9 @@ static uint32_t core_of(const struct run *run, uint32_t partition)
         ring_bucket_find(ring->bucket, ring->buckets, client->bucket);
     if (bucket == NULL)
         return NO_CORE;
-    const uint32_t place = ring->class[bucket->class].first + partition;
+    const struct ring_class *class = &ring->class[bucket->class];
+    const uint32_t place =
+        class->first + ring_range_partition(class, run->progress[partition].rest);
     const uint32_t length = ring->chain_length[place];
     if (length == 0)
         return NO_CORE;
@@ -188,10 +195,15 @@ static int go_on(struct reader *reader, uint64_t now_ns)
     struct frozen_scan *scan = run->scan;
     const uint32_t partition = reader->partition.number;
     if (reader->whole) {
+        struct progress *progress = &run->progress[partition];
+        progress->rest = (uint32_t)(reader->scan.cursor / TORC_SCAN_PARTITION);
+        const bool is_last = reader->scan.cursor == 0 ||
+                             !ring_range_is_within(run->roots, progress->rest, progress->range);
+        reader->partition.is_last = is_last;
         const bool taken = scan->take(scan->context, &reader->partition);
         run->heard_ns = cli_now_ns(); /* a pipe may have blocked for long */
-        release(reader, PHASE_TAKEN);
-        scan->done++;
+        release(reader, is_last ? PHASE_TAKEN : PHASE_WAITS);
+        scan->done += is_last;
         return taken ? CLI_DONE : CLI_NO;
     }
     if (now_ns < reader->not_before_ns)
@@ -226,7 +238,7 @@ static int find_work(struct run *run, uint64_t now_ns)
             .scan = run->scan->scan,
             .core = core_of(run, partition),
             .used = true};
-        reader->scan.cursor = partition * TORC_SCAN_PARTITION;
+        reader->scan.cursor = run->progress[partition].rest * TORC_SCAN_PARTITION;
         status = go_on(reader, now_ns);
     }
     return status;
@@ -300,20 +312,24 @@ static int read_all(struct run *run)
         return say_failure(run);
     for (uint32_t i = 0; i < scan->partitions; i++)
         if (run->progress[i].phase != PHASE_TAKEN)
-            scan->unread(scan->context, i);
+            scan->unread(scan->context, i, run->progress[i].rest);
     return CLI_DONE;
 }
 
 int frozen_run(struct frozen_scan *scan)
 {
-    scan->partitions = client_bucket_partitions(scan->client);
+    const struct ring_class *class = client_bucket_class(scan->client, scan->client->bucket);
+    scan->partitions = class != NULL ? class->partitions : 0;
     scan->done = 0;
     scan->scan.frozen = true;
     scan->scan.timeout_ns = scan->cli->timeout_ns;
     struct run run = {.scan = scan,
         .progress = calloc(scan->partitions + 1, sizeof *run.progress),
+        .roots = class != NULL ? ring_roots(class) : 1,
         .left = scan->partitions,
         .heard_ns = cli_now_ns()};
+    for (uint32_t i = 0; run.progress != NULL && i < scan->partitions; i++)
+        run.progress[i].range = run.progress[i].rest = ring_range_of(class, i);
     const int status =
         run.progress != NULL ? read_all(&run) : CLI_FAIL(scan->cli, CLI_NO, "out of memory");
     free(run.progress);

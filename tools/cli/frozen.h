@@ -21,6 +21,7 @@ struct frozen_chunk {
 
 struct frozen_partition {
     uint32_t number;
+    bool is_last; /* false: it was divided meanwhile, and another part will come */
     uint64_t keys;
     struct frozen_chunk *first; /* NULL: it has no keys, or they were counted */
 };
@@ -37,8 +38,9 @@ struct frozen_scan {
     /* The client's bucket was removed: lets it use another one with the same partitions. False: all
      * are gone, and the scan ends well. NULL: the scan fails. */
     bool (*removed)(void *context);
-    /* Gets each partition that cannot be read, after all others. NULL: then the scan fails. */
-    void (*unread)(void *context, uint32_t partition);
+    /* Gets each partition that cannot be read, after all others, and the range with which its
+     * unread part begins. NULL: then the scan fails. */
+    void (*unread)(void *context, uint32_t partition, uint32_t rest);
     void *context;
     /* How long no piece may come before the remaining partitions are given up. At least the
      * timeout of one call counts. */

@@ -45,6 +45,8 @@ static const char *command_name(enum command_type type)
         return "tune";
     case COMMAND_CLASS:
         return "class";
+    case COMMAND_DIVIDE:
+        return "divide";
     case COMMAND_SETTINGS:
         return "settings";
     case COMMAND_BUCKET:

@@ -20,7 +20,8 @@ static const struct {
     [JOURNAL_LEFT] = {"left", sizeof(struct journal_head)},
     [JOURNAL_DOUBT] = {"doubt", sizeof(struct journal_head)},
     [JOURNAL_PLACES] = {"places", sizeof(struct journal_head)},
-    [JOURNAL_ANEW] = {"anew", sizeof(struct journal_head)}};
+    [JOURNAL_ANEW] = {"anew", sizeof(struct journal_head)},
+    [JOURNAL_HEIR] = {"heir", sizeof(struct journal_heir)}};
 
 static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t bytes)
 {

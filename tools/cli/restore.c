@@ -11,6 +11,7 @@
 #include <torc/scan.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/ring/range.h"
 #include "tools/cli/restore.h"
 
 /* Programs may remember versions that were given between the backup and the loss of the cluster. So
@@ -240,6 +241,45 @@ static bool raise_versions(struct restore *restore, uint16_t bucket, uint32_t pa
     return fine;
 }
 
+static void note_probe(void *context, const struct torc_scanned *scanned)
+{
+    (void)context, (void)scanned;
+}
+
+/* Scans the last place of each partition. From that the client learns of all earlier divisions. */
+static void probe_partitions(struct restore *restore, uint16_t bucket, uint32_t partitions)
+{
+    struct torc_client *client = restore->client;
+    const struct ring_class *class;
+    (void)torc_client_use(client, bucket);
+    for (uint32_t p = 0; p < partitions && (class = client_bucket_class(client, bucket)) != NULL;
+         p++) {
+        const struct torc_scan scan = {
+            .cursor = (ring_range_of(class, p) + 1) * TORC_SCAN_PARTITION - 1,
+            .count = true,
+            .level = TORC_READ_LINEARIZABLE,
+            .timeout_ns = RESTORE_PATIENCE_NS};
+        while (torc_client_scan(client, &scan, note_probe, restore) == -TORC_EAGAIN)
+            torc_client_poll(client, RESTORE_PATIENCE_NS);
+    }
+    settle(restore);
+}
+
+/* Begins again if partitions were divided meanwhile, since only one half may have been told. */
+static bool raise_group(struct restore *restore, uint16_t bucket)
+{
+    const struct ring_class *class;
+    uint32_t told = 0;
+    while ((class = client_bucket_class(restore->client, bucket)) != NULL &&
+           class->partitions != told && restore->failure.outcome == 0) {
+        told = class->partitions;
+        if (!raise_versions(restore, bucket, told))
+            return false;
+        probe_partitions(restore, bucket, told);
+    }
+    return true;
+}
+
 /* Raises the versions of all partitions that will have keys. */
 static int raise_all(struct restore *restore)
 {
@@ -251,7 +291,7 @@ static int raise_all(struct restore *restore)
         if (bucket == NULL || seen[bucket->class])
             continue;
         seen[bucket->class] = true;
-        if (!raise_versions(restore, bucket->id, ring->class[bucket->class].partitions))
+        if (!raise_group(restore, bucket->id))
             return CLI_NO;
         if (restore->failure.outcome != 0)
             return say_failure(restore);

@@ -4,15 +4,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/client/client_host.h"
+#include "engine/ring/range.h"
 #include "tools/cli/cli.h"
 
 #define AHEAD_BYTES_MAX (UINT64_C(64) << 20) /* of keys that wait */
 #define AHEAD_EACH_NS   500000u /* one more partition is read for so much of the round trip */
 #define AHEAD_POLL_NS   100000000u
 
-/* Reads one partition. */
+/* Reads one partition, and all parts into which it is divided meanwhile. */
 struct lane {
     struct scan_ahead *ahead;
+    uint32_t range;
     uint64_t cursor;          /* of its next question */
     struct torc_scanned news; /* the last piece, with the keys of all that were not handed over */
     uint8_t *bytes;
@@ -24,8 +27,10 @@ struct lane {
 struct scan_ahead {
     struct torc_client *client;
     struct torc_scan scan;
-    struct lane lane[SCAN_AHEAD_MAX]; /* by partition, modulo their number */
-    uint64_t first, end; /* partitions that have a lane; the first one is handed over */
+    struct lane lane[SCAN_AHEAD_MAX]; /* in the order of the scan, modulo their number */
+    uint64_t first, end;              /* lanes that are in use; the first one is handed over */
+    uint32_t roots;
+    uint32_t last; /* the range of the last lane */
     uint32_t partitions_max;
     uint64_t round_trip_ns; /* the mean time of recent pieces */
     uint64_t waiting;       /* bytes in all lanes */
@@ -33,9 +38,9 @@ struct scan_ahead {
     bool no_memory;
 };
 
-static struct lane *lane_of(struct scan_ahead *ahead, uint64_t partition)
+static struct lane *lane_of(struct scan_ahead *ahead, uint64_t number)
 {
-    return &ahead->lane[partition % SCAN_AHEAD_MAX];
+    return &ahead->lane[number % SCAN_AHEAD_MAX];
 }
 
 static bool keep(struct lane *lane, const void *bytes, size_t count)
@@ -74,7 +79,9 @@ static void take_piece(void *context, const struct torc_scanned *piece)
     lane->news = *piece;
     lane->news.keys = keys;
     lane->has_news = true;
-    lane->ended = piece->cursor % TORC_SCAN_PARTITION == 0;
+    lane->ended =
+        piece->cursor == 0 || !ring_range_is_within(ahead->roots,
+                                  (uint32_t)(piece->cursor / TORC_SCAN_PARTITION), lane->range);
     lane->cursor = piece->cursor;
 }
 
@@ -90,17 +97,27 @@ static int ask(struct lane *lane)
     return code;
 }
 
-/* Asks in as many of the following partitions as the round trip calls for. One that fails, or that
- * does not exist, rests until its turn. */
+static void add_lane(struct scan_ahead *ahead, uint32_t range, uint64_t place)
+{
+    const struct ring_class *class = client_bucket_class(ahead->client, ahead->client->bucket);
+    if (class != NULL && place == 0 && ring_range_exists(ahead->roots, range))
+        range = ring_range_narrowed(class, range);
+    ahead->last = range;
+    *lane_of(ahead, ahead->end++) = (struct lane){
+        .ahead = ahead, .range = range, .cursor = range * TORC_SCAN_PARTITION + place};
+}
+
+/* Asks in as many of the following partitions as the round trip calls for. One that fails rests
+ * until its turn. */
 static void ask_ahead(struct scan_ahead *ahead)
 {
     const uint64_t wanted = 1 + ahead->round_trip_ns / AHEAD_EACH_NS;
     const uint64_t end =
         ahead->first + (wanted < ahead->partitions_max ? wanted : ahead->partitions_max);
-    for (; ahead->end < end; ahead->end++)
-        *lane_of(ahead, ahead->end) =
-            (struct lane){.ahead = ahead, .cursor = ahead->end * TORC_SCAN_PARTITION};
-    for (uint64_t i = ahead->first + 1; i < end && ahead->waiting < AHEAD_BYTES_MAX; i++)
+    while (ahead->end < end && ring_range_next(ahead->roots, ahead->last) != RING_NO_RANGE)
+        add_lane(ahead, ring_range_next(ahead->roots, ahead->last), 0);
+    for (uint64_t i = ahead->first + 1;
+         i < end && i < ahead->end && ahead->waiting < AHEAD_BYTES_MAX; i++)
         if (ask(lane_of(ahead, i)) != 0)
             lane_of(ahead, i)->failed = true;
 }
@@ -114,9 +131,11 @@ struct scan_ahead *scan_ahead_create(
     ahead->client = client;
     ahead->scan = *scan;
     ahead->partitions_max = partitions < SCAN_AHEAD_MAX ? partitions : SCAN_AHEAD_MAX;
-    ahead->first = scan->cursor / TORC_SCAN_PARTITION;
-    ahead->end = ahead->first + 1;
-    *lane_of(ahead, ahead->first) = (struct lane){.ahead = ahead, .cursor = scan->cursor};
+    const struct ring_class *class = client_bucket_class(client, client->bucket);
+    const uint64_t range = scan->cursor / TORC_SCAN_PARTITION;
+    ahead->roots = class != NULL ? ring_roots(class) : 1;
+    add_lane(ahead, range < RING_RANGES_MAX ? (uint32_t)range : RING_RANGES_MAX,
+        scan->cursor % TORC_SCAN_PARTITION);
     return ahead;
 }
 

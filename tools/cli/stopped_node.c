@@ -143,7 +143,7 @@ static bool create_engine(struct stopped_node *node, const struct state *newest,
     const struct ring_class *first = &newest->class[0];
     struct node_config config = {.ring = {.cluster = newest->cluster,
                                      .epoch = 1,
-                                     .partitions = first->partitions,
+                                     .partitions = ring_roots(first),
                                      .replicas = 1,
                                      .members = 1,
                                      .hash = first->hash,
@@ -161,6 +161,8 @@ static bool create_engine(struct stopped_node *node, const struct state *newest,
         .service = first->service};
     const char *why = "out of memory";
     config.ring.class.kv_blocks = blocks_of(first);
+    config.ring.class.partitions = ring_roots(first);
+    config.ring.class.divisions = 0;
     config.ring.class.min_members = 1;
     size_workers(own, slot, scale, &self, &config);
     node_config_defaults(&config);

@@ -35,6 +35,8 @@ static void take_line(json_t *report, char *name, char *value)
         status_add_row(report, "nodes", "node", name + 5, value);
     else if (strncmp(name, "queue.", 6) == 0)
         status_set(json_object_get(report, "queue"), name + 6, value);
+    else if (strncmp(name, "division.", 9) == 0)
+        status_set(json_object_get(report, "division"), name + 9, value);
     else if (strncmp(name, "limit.", 6) == 0)
         status_set(json_object_get(report, "limits"), name + 6, value);
     else
@@ -47,8 +49,8 @@ static json_t *ask_node(struct torc_client *client, uint32_t node, uint64_t time
     char *text = cli_ask(torc_client_transfers, client, node, timeout_ns, error);
     if (text == NULL)
         return NULL;
-    json_t *report =
-        json_pack("{s[]s[]s[]s{}s{sn}}", "running", "own", "nodes", "queue", "limits", "bandwidth");
+    json_t *report = json_pack("{s[]s[]s[]s{}s{}s{sn}}", "running", "own", "nodes", "queue",
+        "division", "limits", "bandwidth");
     status_parse(report, text, take_line);
     return report;
 }
@@ -209,9 +211,11 @@ static json_t *combine(struct torc_client *client, uint32_t leader, json_t *repo
         status_number(report, "transfers.leaving"), "running", running, "waiting", queued,
         "waiting_why", json_object_get(report, "queue"), "nodes", json_object_get(report, "nodes"),
         "limits", limits);
+    json_t *division = json_object_get(report, "division");
     char id[24];
     size_t i;
     json_t *transfer;
+    json_object_set(all, "division", json_object_size(division) > 0 ? division : json_null());
     snprintf(id, sizeof id, "%u", leader);
     json_object_set_new(asked.by_id, id, report);
     json_array_foreach(running, i, transfer)

@@ -2,6 +2,8 @@
  *
  * Transfers, for people.
  */
+#include <string.h>
+
 #include "engine/shared/transfer.h"
 #include "tools/cli/transfers.h"
 
@@ -113,9 +115,38 @@ static void print_waiting(const json_t *transfers)
         printf("%5lld %s: %s\n", json_integer_value(count), why, status_explain(reasons, why));
 }
 
+static void print_division(const json_t *division)
+{
+    static const struct cli_item states[] = {{"preparing", "prepares for its division"},
+        {"moving", "pauses while its keys are sorted into halves"},
+        {"paused", "divisions pause with the transfers"},
+        {"chain_busy", "the next division waits until the chains are complete, and at rest"},
+        {"no_slot", "the nodes have no memory for another partition: raise memory.partitions on "
+                    "each, and restart them one after the other"},
+        {0}};
+    const long long from = status_number(division, "from"), goal = status_number(division, "goal");
+    const long long partitions = status_number(division, "partitions");
+    const char *state = status_text(division, "state");
+    print_bar(partitions - from, goal - from);
+    printf("  %lld of %lld partitions", partitions, goal);
+    if (status_number(division, "class") != 0)
+        printf(" in class %lld", status_number(division, "class"));
+    printf(", divided from %lld\n", from);
+    if (json_object_get(division, "partition") != NULL && strcmp(state, "paused") != 0)
+        printf("partition %lld ", status_number(division, "partition"));
+    else if (strcmp(state, "preparing") == 0)
+        fputs("the next partition ", stdout);
+    fputs(status_explain(states, state), stdout);
+    if (status_number(division, "awaits") != 0)
+        printf("; node %lld is not ready yet", status_number(division, "awaits"));
+    puts("\n");
+}
+
 void transfers_print(const json_t *transfers)
 {
     const json_t *running = json_object_get(transfers, "running");
+    if (json_is_object(json_object_get(transfers, "division")))
+        print_division(json_object_get(transfers, "division"));
     if (json_is_true(json_object_get(transfers, "finished")))
         puts("no transfer runs or waits");
     else if (status_number(transfers, "left") == 0)

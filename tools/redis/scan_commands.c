@@ -35,7 +35,7 @@ struct scan {
     struct reply found;     /* the keys */
     bool may_be_partial;    /* a failure ends it with the keys that came before */
     bool wraps;             /* once it is at the end, it goes on from the beginning */
-    bool takes_one;         /* of all keys of a piece, only the first */
+    bool takes_one;         /* of all keys of a piece, only one */
     bool has_moved;         /* a piece came */
 };
 
@@ -57,6 +57,10 @@ static void take_keys(struct scan *scan, const struct torc_scanned *piece)
         scan->keys += piece->keys;
         return;
     }
+    /* In a divided partition, the first keys of a piece are always of its first part. */
+    for (uint64_t i = scan->takes_one && piece->keys > 0 ? scan->piece.cursor % piece->keys : 0;
+         i > 0; i--)
+        (void)torc_scanned_next(piece, &key);
     while (!(scan->takes_one && scan->keys != 0) && torc_scanned_next(piece, &key)) {
         const struct word word = {key.key, key.key_bytes};
         if (scan->pattern.at != NULL && !word_matches(word, scan->pattern))
@@ -284,11 +288,12 @@ static void finish_randomkey(struct scan *scan)
         reply_error(reply, "ERR RANDOMKEY found no key within about a second. Use SCAN");
 }
 
-/* Answers with the first key behind a random cursor. */
+/* Answers with a key behind a random cursor. */
 void run_randomkey(struct command *command)
 {
     const struct connection *connection = command->connection;
-    const uint32_t partitions = connection_bucket(connection).partitions;
+    const struct torc_bucket_info bucket = connection_bucket(connection);
+    const uint32_t partitions = bucket.partitions - bucket.divisions;
     struct scan *scan = begin(command, finish_randomkey);
     if (scan == NULL)
         return;

@@ -401,6 +401,14 @@ static void upgrade(struct membership *m, const struct operator_request *from)
     operator_answer(m, from, TORC_STATUS_MISMATCH, words);
 }
 
+static void divide(
+    struct membership *m, const struct operator_request *from, const struct wire_admin *admin)
+{
+    struct command_divide command;
+    if (!divide_request_answered(m, from, admin, &command))
+        propose(m, from, &command, false);
+}
+
 static void lead_admin(
     struct membership *m, const struct operator_request *from, const struct wire_admin *asked)
 {
@@ -494,6 +502,8 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         commit_plan(m, &to, admin->first);
     else if (admin->verb == WIRE_VERB_UPGRADE)
         upgrade(m, &to);
+    else if (admin->verb == WIRE_VERB_DIVIDE)
+        divide(m, &to, admin);
     else if (admin->verb == WIRE_VERB_COMPARE)
         digests_request(m, &to, admin);
     else

@@ -64,6 +64,13 @@ bool survey_has_answer(const struct membership *m, const struct peer *peer);
 /* Call when all members have had time to answer. */
 void survey_end(struct membership *m);
 
+/* ---- divide_request.c ---- */
+
+/* Makes the command for a request with WIRE_VERB_DIVIDE. True: the request needs none, since it was
+ * answered or has to come again. */
+bool divide_request_answered(struct membership *m, const struct operator_request *to,
+    const struct wire_admin *admin, struct command_divide *command);
+
 /* ---- staged.c ---- */
 
 /* Allocates the leader's records. */

@@ -43,6 +43,9 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
         !capacity_is_known(m) || !services_are_known(m, service))
         return CLASS_PENDING;
     *why = state_class_fault(&m->state, wanted);
+    if (*why == NULL && wanted->partitions + m->state.places > divide_places(m))
+        *why = "a node has memory for too few partitions: give all nodes the same "
+               "cluster.partitions, or ask for fewer with --partitions";
     if (*why == NULL)
         *why = services_fault(m, service);
     if (*why == NULL && wanted->durability == RING_DURABILITY_DISK && m->leader.recovered == NULL)

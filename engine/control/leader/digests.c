@@ -188,7 +188,12 @@ static enum digest_outcome obstacle(struct membership *m, uint32_t place)
         return DIGEST_CHANGING;
     for (unsigned i = 0; i < chain->length; i++) {
         const struct state_member *member = &state->member[state_replicas(state, place)[i].member];
-        if (member->id != own_id(m) && peer_of(m, member) == NULL)
+        const struct peer *peer = peer_of(m, member);
+        if (member->id != own_id(m) && peer == NULL)
+            return DIGEST_CHANGING;
+        /* The comparison's id has the chain's place. */
+        if (place >= state->class[0].partitions &&
+            (peer != NULL ? peer->epoch : m->ring.adopted) < m->leader.division.placed_epoch)
             return DIGEST_CHANGING;
     }
     return DIGEST_NONE;
@@ -245,6 +250,20 @@ static void comparison_end(
     note_outcome(m, comparison->place, outcome);
     *comparison = digests->running[--digests->count];
     digests->look_ns = 0;
+}
+
+void digests_insert_place(struct membership *m, uint32_t place)
+{
+    struct digests *digests = &m->digests;
+    for (uint32_t i = m->leader.leading ? digests->count : 0; i-- > 0;)
+        if (digests->running[i].place >= place)
+            comparison_end(m, &digests->running[i], DIGEST_CHANGING);
+    memmove(&digests->chain[place + 1], &digests->chain[place],
+        (m->state.places - 1 - place) * sizeof *digests->chain);
+    digests->chain[place] = (struct digest_chain){0};
+    for (uint32_t i = 0; i < digests->findings; i++)
+        digests->finding[i].place += digests->finding[i].place >= place;
+    digests->own_place += digests->own_place >= place;
 }
 
 /* Begins the comparison of a chain whose workers are free, or notes why there can be none. */

@@ -38,6 +38,7 @@ void leader_begin(struct membership *m)
     isolated_begin(m);
     quotas_begin(m);
     digests_begin(m);
+    divide_begin(m);
 }
 
 void leader_end(struct membership *m)
@@ -393,12 +394,13 @@ static void lead_propose(struct membership *m)
     if (lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) || lead_up(m) ||
         lead_claim(m))
         return;
-    if (m->state.claimed && (isolated_propose(m) || clock_vote_propose(m) || sessions_propose(m) ||
-                                members_max_propose(m) || settings_propose(m)))
+    if (m->state.claimed &&
+        (divide_propose_phase(m) || isolated_propose(m) || clock_vote_propose(m) ||
+            sessions_propose(m) || members_max_propose(m) || settings_propose(m)))
         return;
     if (m->state.claimed &&
         (leader_plan_chains(m) || quotas_propose(m) || capacity_propose_quota(m) ||
-            lead_remove(m) || buckets_propose_forget(m)))
+            lead_remove(m) || buckets_propose_forget(m) || divide_propose_next(m)))
         return;
     lead_hand_over(m);
 }

@@ -49,6 +49,45 @@ struct steps {
 void steps_add(
     struct steps *steps, uint8_t type, uint32_t partition, uint16_t slot, uint8_t worker);
 
+/* Proposes them. False: there are none, or Raft takes none now. */
+bool steps_propose(struct steps *steps);
+
+/* ---- divide.c ---- */
+
+/* Call when this node becomes leader, or has got a whole state. */
+void divide_begin(struct membership *m);
+/* Call after a command has given a class a partition by division. */
+void divide_applied(struct membership *m);
+/* Notes the fact DIVIDED or PLACES. */
+void divide_note(struct membership *m, uint32_t id, const struct wire_fact *fact);
+/* Proposes the next phase of the division that is under way. */
+bool divide_propose_phase(struct membership *m);
+/* Proposes the next division, or else lets a replica move to another worker of its node. */
+bool divide_propose_next(struct membership *m);
+/* A full member of the parent that has not done its phase; STATE_NO_SLOT: all have. */
+uint16_t divide_awaited(const struct membership *m);
+/* Why no division begins although the goal is not reached, as one word. */
+const char *divide_why(struct membership *m);
+/* Why the members cannot have that many partitions in the class, for the operator; NULL: they can.
+ * Call it only if capacity_is_known. */
+const char *divide_fault(struct membership *m, const struct ring_class *class, uint32_t goal);
+/* The partitions of all classes for which each member that is up has memory. */
+uint32_t divide_places(struct membership *m);
+/* On every member: its report about the division. False: it has none. */
+bool divide_own_fact(const struct membership *m, struct wire_fact *fact);
+/* True if this node has memory for more partitions than the leader assumes. */
+bool divide_has_more_places(const struct membership *m);
+
+/* ---- spread.c ---- */
+
+/* Proposes that a replica leaves a crowded worker, if the plan rests. It joins again on another. */
+bool spread_propose(struct membership *m);
+/* True if replicas of the class can move between the workers of one node. */
+static inline bool spread_is_possible(const struct ring_class *class)
+{
+    return class->replicas > plan_rotation_minimum((uint8_t) class->min_members);
+}
+
 /* ---- resume_chains.c ---- */
 
 /* Notes what a member recovered of a chain from its disk. */
@@ -62,6 +101,8 @@ bool recovered_is_reported(struct membership *m, uint32_t partition, uint16_t sl
 /* The worker of a member that recovered the vnode; `otherwise` if none is known. */
 uint8_t recovered_worker(
     const struct membership *m, uint32_t partition, uint16_t slot, uint8_t otherwise);
+/* Forgets what members have reported of a chain. */
+void recovered_forget(struct membership *m, uint32_t partition);
 /* Adds steps for chains that can continue from a recovered log. */
 void recovered_steps(struct steps *steps);
 /* The next chain from *partition on that this node recovered. False: there are no more. */
@@ -209,6 +250,8 @@ void quotas_create(struct membership *m, struct arena *arena, uint32_t places);
 void quotas_begin(struct membership *m);
 /* Notes a fact USAGE of the member with that id. */
 void quotas_note(struct membership *m, uint32_t id, const struct wire_fact *fact);
+/* Estimates the use of both halves of a division in class 0, until their heads report it. */
+void quotas_note_child(struct membership *m, uint32_t child);
 /* Proposes other quotas for some chains if that is due. True if it did. */
 bool quotas_propose(struct membership *m);
 /* True if every head has confirmed that its chain cannot use more than its quota. */
@@ -383,6 +426,14 @@ void digests_note(struct membership *m, uint32_t id, const struct wire_digest *a
 bool digests_may_leave(struct membership *m, uint32_t place, uint16_t slot);
 /* True if the plan must not change the chain now: a member is being told that it differs. */
 bool digests_hold(const struct membership *m, uint32_t place);
+/* Call when a new chain has got that place, and later ones have moved. */
+void digests_insert_place(struct membership *m, uint32_t place);
+/* True if the chain's last comparison has left a replica that differs. */
+static inline bool digests_are_open(const struct membership *m, uint32_t place)
+{
+    const uint8_t outcome = m->digests.chain[place].outcome;
+    return outcome == DIGEST_UNDECIDED || outcome == DIGEST_NEEDED || digests_hold(m, place);
+}
 
 /* ---- digests_member.c ---- */
 

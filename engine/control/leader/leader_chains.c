@@ -53,6 +53,10 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
         leave_note(m, id);
         return;
     }
+    if (given->what == WIRE_FACT_DIVIDED || given->what == WIRE_FACT_PLACES) {
+        divide_note(m, id, given);
+        return;
+    }
     if (given->what == WIRE_FACT_CLEARED) {
         buckets_note_cleared(m, state_slot(&m->state, id), given);
         return;
@@ -92,7 +96,7 @@ void steps_add(struct steps *steps, uint8_t type, uint32_t partition, uint16_t s
         sizeof step);
 }
 
-static bool steps_propose(struct steps *steps)
+bool steps_propose(struct steps *steps)
 {
     if (steps->count == 0)
         return false;
@@ -306,6 +310,8 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
     const struct state_chain *chain = &m->state.chain[place];
     if (state_halted(&m->state, place))
         return; /* it waits for a log */
+    if (state_is_halving(&m->state, place) && !MUTANT(join_during_division))
+        return; /* D5 */
     if (digests_hold(m, place))
         return; /* the replica that differs leaves first */
     if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
@@ -347,7 +353,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
         .joins_member =
             set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
-        .reorders = 1,
+        .reorders = m->state.division.goal == 0, /* the next division changes the order again */
         .min_members = keeps ? class->replicas : copies_minimum(m, class)};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MAX - steps->count, &progress);

@@ -43,7 +43,8 @@ void quotas_note(struct membership *m, uint32_t id, const struct wire_fact *fact
     if (!m->leader.leading || !quotas_follow_use(m))
         return;
     const uint32_t place = state_place_of(state, usage.partition);
-    if (place >= state->class[0].partitions ||
+    /* The head of a chain that is being divided may report only one half. */
+    if (place >= state->class[0].partitions || state_is_halving(state, place) ||
         state_position(state, place, state_slot(state, id)) != 0)
         return;
     struct lending_use *use = &m->quotas.lending.use[place];
@@ -56,6 +57,17 @@ void quotas_note(struct membership *m, uint32_t id, const struct wire_fact *fact
         use->holds = usage.holds_more != 0 ? LENDING_UNKNOWN : quota;
     m->quotas.has_news |= memcmp(use, &before, sizeof before) != 0;
     m->quotas.is_wanted |= use->needs != 0 || lending_is_crowded(use->used, quota);
+}
+
+void quotas_note_child(struct membership *m, uint32_t child)
+{
+    const uint32_t parent = m->state.chain[child].parent;
+    struct lending_use *use = m->quotas.lending.use;
+    const uint64_t gets = state_quota(&m->state, child);
+    const uint32_t moved =
+        (uint32_t)(use[parent].used * gets / (gets + state_quota(&m->state, parent)));
+    use[child] = (struct lending_use){.used = moved, .holds = LENDING_UNKNOWN};
+    use[parent] = (struct lending_use){.used = use[parent].used - moved, .holds = LENDING_UNKNOWN};
 }
 
 /* Reads the quotas of a changed state. */

@@ -8,6 +8,8 @@
  * whose log has unrepaired damage, restarts a chain only when every full member of the newest ring
  * is back, or by the operator's word."
  */
+#include <string.h>
+
 #include "engine/base/mutant.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
@@ -34,14 +36,9 @@ static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
     return fact;
 }
 
-/* What this node's disk kept of the chain at that place. */
-static struct wire_fact kept_here(const struct membership *m, uint32_t place)
+static struct wire_fact kept_named(const struct shared *shared, uint32_t name, uint64_t *begun)
 {
-    const struct shared *shared = m->control->shared;
-    const uint32_t first = m->state.class[0].partitions, name = state_name_of(&m->state, place);
     uint32_t low = 0, high = shared->kept_others;
-    if (place < first)
-        return kept_fact(&shared->kept[place], name);
     while (low < high) {
         const uint32_t middle = low + (high - low) / 2;
         if (shared->kept_name[middle] < name)
@@ -49,15 +46,42 @@ static struct wire_fact kept_here(const struct membership *m, uint32_t place)
         else
             high = middle;
     }
-    if (low < shared->kept_others && shared->kept_name[low] == name)
-        return kept_fact(&shared->kept[first + low], name);
-    return kept_fact(&(struct shared_kept){.suspect = shared->kept_else}, name);
+    const struct shared_kept none = {.suspect = shared->kept_else}, *kept = &none;
+    if (name < shared->kept_first)
+        kept = &shared->kept[name];
+    else if (low < shared->kept_others && shared->kept_name[low] == name)
+        kept = &shared->kept[shared->kept_first + low];
+    *begun = kept->begun;
+    return kept_fact(kept, name);
+}
+
+/* What this node's disk kept of the chain at that place. */
+static struct wire_fact kept_here(const struct membership *m, uint32_t place)
+{
+    const struct state *state = &m->state;
+    const struct ring_class *class = state_class_of(state, place);
+    uint64_t begun, childs;
+    struct wire_fact fact = kept_named(m->control->shared, state_name_of(state, place), &begun);
+    if (state_is_halving(state, place) && begun == state->division.epoch) {
+        /* Half of its keys are in the child, which has no chain to be reported for. */
+        const uint32_t child = (uint32_t) class->number << 16 | class->partitions;
+        const uint8_t suspect = kept_named(m->control->shared, child, &childs).suspect;
+        fact.suspect |= childs == begun ? suspect & ~WIRE_KEPT_NOTHING : WIRE_KEPT_DAMAGED;
+    } else if (class->divisions != 0 && (fact.suspect & WIRE_KEPT_NOTHING) == 0 &&
+               begun < state->chain[place].begun) { /* it is from before the division */
+        fact = (struct wire_fact){.partition = fact.partition,
+            .what = WIRE_FACT_KEPT,
+            .suspect = WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED};
+    }
+    return fact;
 }
 
 bool recovered_next(const struct membership *m, uint32_t *partition, struct wire_fact *fact)
 {
     const struct state *state = &m->state;
     const uint16_t self = own_slot(m);
+    if (m->control->shared->kept == NULL)
+        return false;
     for (; self != STATE_NO_SLOT && *partition < state->places; (*partition)++) {
         *fact = kept_here(m, *partition);
         if (is_awaited(state, *partition, self) || ((fact->suspect & WIRE_KEPT_NOTHING) == 0 &&
@@ -126,6 +150,12 @@ uint8_t recovered_worker(
     const bool is_present = kept != NULL && (kept->suspect & WIRE_KEPT_NOTHING) == 0 &&
                             kept->worker < m->state.member[slot].workers;
     return is_present ? (uint8_t)kept->worker : otherwise;
+}
+
+void recovered_forget(struct membership *m, uint32_t partition)
+{
+    if (m->leader.recovered != NULL)
+        memset(kept_of(m, partition), 0, m->state.stride * sizeof *m->leader.recovered);
 }
 
 /* A member reports what its disk kept right behind its first heartbeat as a member. */

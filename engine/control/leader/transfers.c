@@ -163,7 +163,8 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_STOPPING;
     if (queue->lacks_report)
         return TRANSFER_NO_REPORT;
-    if (transfer->follows || chain->joined != 0 || chain->leaver != 0)
+    if (transfer->follows || chain->joined != 0 || chain->leaver != 0 ||
+        state_is_halving(&m->state, transfer->place))
         return TRANSFER_CHAIN_BUSY;
     const enum transfer_why limit =
         transfers_limit_reached(m, &queue->counts, transfer->source, to);

@@ -43,6 +43,18 @@ struct survivors_check {
     uint64_t since_ns, looked_ns;
 };
 
+/* What the leader knows of divisions beside the state. */
+struct leader_division {
+    uint64_t epoch;        /* of the parent's chain, in which the reports count */
+    uint32_t reported;     /* bit of each position that has done its phase */
+    uint16_t share;        /* the child's, as they report it */
+    uint64_t placed_epoch; /* older rings may have other places */
+    uint64_t looked;       /* state.changes + 1 for which no division or move was found */
+    uint64_t looked_ns;
+    uint64_t uneven;     /* how unevenly workers were loaded before the last move; 0: none was */
+    uint64_t uneven_for; /* plan.target_members at that time */
+};
+
 /* Arrays by slot are [members_max]. */
 struct leader {
     bool leading;
@@ -66,7 +78,8 @@ struct leader {
     uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
     bool cleared_news; /* `cleared` has changed since it was checked */
     struct recovered_chain *recovered; /* [places * state.stride]; NULL: this node has no logs */
-    bool recovered_news;               /* a halted chain has a new report */
+    struct leader_division division;
+    bool recovered_news; /* a halted chain has a new report */
 };
 
 /* Numbers that change with the members that may hold replicas, and their capacities. */

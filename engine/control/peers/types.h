@@ -116,6 +116,8 @@ struct peer {
     uint16_t members_max; /* that it has memory for; 0: not known */
     bool state;           /* its disk holds state of a cluster */
     bool logs;            /* it keeps logs of partitions */
+    uint64_t places_of;   /* the incarnation that has reported memory for `places` partitions */
+    uint32_t places;
     struct member_memory memory;
     uint64_t service[WIRE_SERVICES]; /* marks, as in a PRESENT */
 };

@@ -172,6 +172,14 @@ static uint16_t info_status(const struct info_source *source, const struct wire_
     return info->offset <= source->total ? TORC_STATUS_OK : TORC_STATUS_INVALID;
 }
 
+/* True if the client could not read the ring, since its release knows no divided partitions. */
+static bool is_too_old(const struct control *control, const struct wire_view *view)
+{
+    return ((const struct wire_info *)view->frames)->kind == WIRE_INFO_RING &&
+           (view->header.number >> LEVEL_INFO_SHIFT & LEVEL_INFO_MASK) < LEVEL_DIVISION &&
+           control->current != NULL && control->current->class[0].divisions != 0;
+}
+
 void control_info(struct control *control, const struct wire_view *view, struct torc_addr from)
 {
     const struct wire_info *info = (const struct wire_info *)view->frames;
@@ -197,9 +205,15 @@ void control_info(struct control *control, const struct wire_view *view, struct 
     uint16_t status = may_ask ? info_status(&source, info) : TORC_STATUS_FORBIDDEN;
     if (status == TORC_STATUS_NOT_READY && control->membership->outside.removed_epoch != 0)
         status = TORC_STATUS_NO_MEMBER; /* no waiting brings it a ring */
+    if (is_too_old(control, view))
+        status = TORC_STATUS_NOT_READY;
     const bool excused = status == TORC_STATUS_NOT_READY && info->offset == 0;
     if (excused) { /* the answer carries this node's faults instead */
         control_trouble(control, reason, sizeof reason);
+        if (is_too_old(control, view))
+            text_print(reason, sizeof reason,
+                "the cluster's partitions were divided, which this program's libtorc does not "
+                "support: upgrade libtorc");
         source = (struct info_source){(const uint8_t *)reason, (uint32_t)strlen(reason), 0};
     }
     if (MUTANT(chunk_longer))

@@ -117,6 +117,28 @@ static void write_limits(const struct membership *m, struct text *text)
     text_add(text, limits.paused ? "limit.paused yes\n" : "limit.paused no\n");
 }
 
+static void write_division(struct membership *m, struct text *text)
+{
+    const struct state_division *division = &m->state.division;
+    if (division->goal == 0)
+        return;
+    text_add_line(text, "division.class ", division->class);
+    text_add_line(text, "division.from ", division->from);
+    text_add_line(text, "division.partitions ", m->state.class[division->class].partitions);
+    text_add_line(text, "division.goal ", division->goal);
+    if (division->phase == RING_DIVISION_NONE) {
+        text_format(text, "division.state %s\n", divide_why(m));
+        return;
+    }
+    text_add_line(text, "division.partition ", division->partition);
+    if (divide_awaited(m) != STATE_NO_SLOT)
+        text_add_line(text, "division.awaits ", m->state.member[divide_awaited(m)].id);
+    text_format(text, "division.state %s\n",
+        division->phase == RING_DIVISION_MOVES ? "moving"
+        : state_transfers_paused(&m->state)    ? "paused"
+                                               : "preparing");
+}
+
 static void write_cluster(struct membership *m, struct text *text)
 {
     struct sums sums = {.state = &m->state};
@@ -131,7 +153,9 @@ static void write_cluster(struct membership *m, struct text *text)
             sums.left[i].vnode_bytes = pace_vnode_bytes(m, i);
     transfers_walk_queue(m, add_queued, &sums);
     write_limits(m, text);
-    text_add(text, rests ? "transfers.rest yes\n" : "transfers.rest no\n");
+    write_division(m, text);
+    text_add(text,
+        rests && m->state.division.goal == 0 ? "transfers.rest yes\n" : "transfers.rest no\n");
     text_add_line(text, "transfers.queued ", sums.queued);
     text_add_line(text, "transfers.queued_bytes ", sums.queued_bytes);
     text_add_line(text, "transfers.leaving ", counts.leaving);

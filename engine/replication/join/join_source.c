@@ -11,6 +11,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
@@ -96,6 +97,8 @@ static struct vnode_frozen *frozen_place(
 struct vnode_frozen *vnode_frozen_begin(
     struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom)
 {
+    if (vnode_division_holds(set, vnode))
+        return NULL;
     vnode_digest_make_way(set, vnode, for_whom);
     struct vnode_frozen *frozen = frozen_place(set, vnode, for_whom);
     const uint64_t number = set->chains.chain[vnode].applied;
@@ -265,7 +268,7 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
     if (join_common(set, vnode, ask, &common) && common >= log_released(log, vnode) &&
         log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
         !vnode_digest_wants_snapshot(set, vnode, common) &&
-        vnode_sessions_fit_since(set, vnode, common)) {
+        vnode_sessions_fit_since(set, vnode, common) && !vnode_log_divides(set, vnode, common)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;

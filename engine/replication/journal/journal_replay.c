@@ -21,8 +21,7 @@ uint32_t vnode_restore_begin(
     if (base->class != 0)
         set->served_by[base->class] = base->served_by;
     do
-        vnode =
-            vnode_take(set, base->class, partition, base->class == 0 ? partition : RING_NO_PLACE);
+        vnode = vnode_take(set, base->class, partition, RING_NO_PLACE);
     while (vnode == VNODE_NONE && set->free_first != VNODE_NONE);
     if (vnode == VNODE_NONE)
         return VNODE_NONE;
@@ -38,14 +37,18 @@ uint32_t vnode_restore_begin(
     set->chains.cold[vnode].begun = base->begun;
     log_begin(set->chains.log, vnode, base->number);
     set->disk->journal->vnode[vnode].place = base->place;
-    if (base->class == 0) {
-        set->disk->kept[partition] = vnode;
-        set->by_place[partition] = VNODE_NONE; /* no frame may reach it yet */
-    } else {
-        set->disk->unplaced++;
-    }
+    set->disk->unplaced++;
     vnode_limits_rest(set, vnode);
     return vnode;
+}
+
+/* True if the ring is new enough to have the vnode's partition, or the division that makes it. */
+static bool is_called_off(const struct ring *ring, const struct chain *chain)
+{
+    const struct ring_division *division = &ring->division;
+    return chain->class < ring->classes && ring->epoch >= chain->epoch &&
+           (division->phase != RING_DIVISION_MOVES || division->class != chain->class ||
+               division->epoch > chain->epoch);
 }
 
 void vnode_restore_place_all(struct vnode_set *set)
@@ -55,11 +58,14 @@ void vnode_restore_place_all(struct vnode_set *set)
         if (set->vnode[i].use != VNODE_KEPT || set->vnode[i].place != RING_NO_PLACE)
             continue;
         const uint32_t place = ring_place(set->ring, chain->class, chain->partition);
-        if (place == RING_NO_PLACE)
-            continue; /* a later ring has its class */
-        set->vnode[i].place = place;
-        set->disk->kept[place] = i;
+        if (place == RING_NO_PLACE && !is_called_off(set->ring, chain))
+            continue; /* a later ring has it */
         set->disk->unplaced--;
+        set->vnode[i].place = place;
+        if (place != RING_NO_PLACE)
+            set->disk->kept[place] = i;
+        else
+            vnode_leave_chain(set, i);
     }
 }
 
@@ -211,6 +217,8 @@ void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode
     on_disk->committed = set->chains.chain[vnode].committed;
     set->chains.cold[vnode].written = last;
     chain_mark_durable(&set->chains, vnode, last);
+    if (on_disk->inherits)
+        disk->unbased = 2;
     if (on_disk->suspect != on_disk->suspect_written)
         chain_unwritten(&set->chains, vnode); /* later batches would hide the reason */
 }

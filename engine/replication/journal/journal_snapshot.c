@@ -23,14 +23,15 @@
 
 /* ---- which vnode ---- */
 
-/* True if the vnode is complete, and has no snapshot in this stream. A vnode with a suspect log
- * gets none before it is in a chain. */
+/* True if the vnode is complete, and has no snapshot of its own in this stream. A vnode with a
+ * suspect log gets none before it is in a chain. */
 static bool save_lacks(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     if (set->chains.cold[vnode].unawaited && vnode_disk_lacks_quota(set, vnode))
         return false; /* it may have keys already */
-    return state->durable && !set->disk->vnode[vnode].has_snapshot &&
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    return state->durable && (!on_disk->has_snapshot || on_disk->inherits) &&
            state->join == VNODE_JOIN_NONE &&
            (state->use == VNODE_IN_CHAIN ||
                (state->use == VNODE_KEPT && !set->disk->journal->vnode[vnode].pinned));
@@ -63,9 +64,9 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode)
         return;
     if (set->vnode[vnode].use == VNODE_IN_CHAIN && !set->vnode[vnode].differs)
         set->disk->vnode[vnode].suspect = 0; /* its chain has replaced what it may have lacked */
-    if (!set->disk->vnode[vnode].has_snapshot)
+    if (!set->disk->vnode[vnode].has_snapshot || set->disk->vnode[vnode].inherits)
         set->disk->unbased = 2; /* the current round may have passed the vnode */
-    else
+    if (set->disk->vnode[vnode].has_snapshot)
         chain_unwritten(&set->chains, vnode);
 }
 
@@ -161,6 +162,7 @@ static bool save_whole(struct vnode_set *set)
         return false;
     disk->vnode[vnode].whole = disk_writer_batch(disk->journal->writer);
     disk->vnode[vnode].has_snapshot = true;
+    disk->vnode[vnode].inherits = false;
     vnode_frozen_give(set, disk->save.frozen);
     disk->save.frozen = NULL;
     COUNT(set->counters->disk_snapshots);

@@ -273,6 +273,7 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     journal_void(disk->journal, vnode);
     journal_forget(disk->journal, vnode);
     disk->vnode[vnode].whole = 0;
+    disk->vnode[vnode].inherits = false;
     chain_clear_durable(&set->chains, vnode);
     disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
     disk->vnode[vnode].cut = VNODE_NO_CUT;

@@ -6,6 +6,7 @@
  *   journal_write.c     entries, commit indexes and cuts; what was synced
  *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
  *                       ones hold segments
+ *   journal_heir.c      divisions
  *   disk_full.c         heads that wait for a disk to have space again
  *   durability_change.c vnodes that begin or stop writing
  *   journal_replay.c    at start
@@ -35,6 +36,7 @@ struct vnode_on_disk {
     bool ended;        /* in recovery: later records belong to an incomplete snapshot */
     uint8_t suspect;   /* enum journal_suspect: from recovery until it is complete in a chain */
     uint8_t suspect_written; /* the same, as written last */
+    bool inherits;           /* it builds on a snapshot from before its division */
     bool known;              /* the stream has records of it, so it needs a LEFT when it leaves */
 };
 
@@ -51,7 +53,7 @@ struct vnode_disk {
     struct journal *journal;
     struct vnode_on_disk *vnode; /* [vnodes] */
     uint32_t *kept;    /* [places] recovered vnodes that are in no chain yet, or VNODE_NONE */
-    uint32_t unplaced; /* recovered vnodes whose class is in no ring yet */
+    uint32_t unplaced; /* recovered vnodes whose partitions are in no ring yet */
     struct vnode_save save;
     uint64_t restored;        /* entries */
     uint32_t committed_first; /* list of vnodes whose commit index is not written yet */
@@ -124,7 +126,8 @@ struct vnode_base {
 /* Takes a slot for the vnode. VNODE_NONE: there is none. */
 uint32_t vnode_restore_begin(
     struct vnode_set *set, uint16_t partition, const struct vnode_base *base);
-/* Call it with each new ring: finds the places of recovered vnodes of other classes than 0. */
+/* Call it with each new ring: finds the places of recovered vnodes, and drops the children of
+ * divisions that were called off. */
 void vnode_restore_place_all(struct vnode_set *set);
 /* Restore a record after the BEGIN: all PIECEs in one pass, then all others. They return 0,
  * -TORC_EINVAL or -TORC_ENOMEM. */
@@ -140,6 +143,24 @@ void vnode_restore_adopt(struct vnode_set *set, uint32_t vnode);
 /* Ends the vnode's recovery. `same_stream`: it came from the stream that this worker continues. */
 void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
     bool same_stream, uint8_t suspect);
+
+/* ---- journal_heir.c ---- */
+
+/* True if the disk allows a division of the vnode to begin. */
+bool vnode_disk_may_divide(const struct vnode_set *set, uint32_t parent);
+/* Writes HEIR for the worker's division. False: there is no buffer now. */
+bool vnode_disk_heir(struct vnode_set *set);
+/* True once it is synced. */
+bool vnode_disk_heir_is_synced(struct vnode_set *set);
+
+/* The vnodes that continue from a HEIR. One may be VNODE_NONE. The parent, or else the child, has
+ * been restored up to that record. */
+struct vnode_halves {
+    uint32_t parent, child;
+};
+/* Divides at start. Returns 0 or -TORC_EINVAL. */
+int vnode_restore_heir(struct vnode_set *set, struct vnode_halves halves,
+    const struct journal_heir *heir, uint32_t bytes);
 
 /* disk_full.c: handles DISK_FULL; now and then, repeats it or ends its effect. */
 enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_t from);

@@ -36,6 +36,11 @@ static uint64_t limits_of_ring(const struct vnode_set *set, uint32_t vnode)
     return ring_quota(set->ring, set->vnode[vnode].place);
 }
 
+uint64_t vnode_limits_blocks(const struct vnode_set *set, uint32_t vnode)
+{
+    return limits_blocks(set, vnode);
+}
+
 /* U6: the last LIMITS entry decides. Members adopt a ring at different entries, and a log is
  * replayed without one. */
 static bool limits_by_age(const struct vnode_set *set, uint32_t vnode)

@@ -138,7 +138,7 @@ def wrong_usage():
         fails(2, f"{option} is only for add", "member", "drain", "4", option, value)
     fails(2, "past 65535", "member", "add", "4", "--address", "10.0.0.4:65535", "--workers", "2")
     fails(2, "add --accept-loss", "partition", "reset", "3")
-    fails(2, "move: unknown command; the only one is reset", "partition", "move", "3")
+    fails(2, "move: unknown command; use divide or reset", "partition", "move", "3")
     for which in ["x", "3-", "5-3", "65536", "-1x"]:
         fails(2, "", "partition", "reset", which, "--accept-loss")
     fails(2, "an argument is missing", "put", "k")

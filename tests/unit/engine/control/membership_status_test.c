@@ -261,7 +261,7 @@ static void nobody_is_removed_who_alone_could_hold_what_it_has(void **unused)
     sim_end(sim);
 }
 
-/* Whoever restarts with another number of partitions has workers that no ring fits. */
+/* Whoever restarts with fewer partitions has workers that no ring fits. */
 static void restart_with(uint32_t partitions)
 {
     struct sim *sim = story_served(3, 3, 3);
@@ -284,10 +284,9 @@ static void restart_with(uint32_t partitions)
     sim_end(sim);
 }
 
-static void another_number_of_partitions_is_refused(void **unused)
+static void fewer_partitions_are_refused(void **unused)
 {
     (void)unused;
-    restart_with(SIM_PARTS * 2);
     restart_with(SIM_PARTS / 2);
 }
 
@@ -330,7 +329,7 @@ TEST_GROUP(membership_status)
         cmocka_unit_test(of_two_drained_voters_one_is_safe_to_stop),
         cmocka_unit_test(a_leader_that_is_drained_hands_over_first),
         cmocka_unit_test(leaders_that_are_all_drained_lead_on),
-        cmocka_unit_test(another_number_of_partitions_is_refused),
+        cmocka_unit_test(fewer_partitions_are_refused),
         cmocka_unit_test(one_who_waits_for_a_leader_names_those_who_do_not_answer),
         cmocka_unit_test(nobody_is_removed_who_alone_could_hold_what_it_has),
     };

@@ -207,7 +207,7 @@ static bool is_ignored(size_t at)
     if (at < buckets) /* nor does a client need to know the service */
         return (at - classes >= offsetof(struct ring_image_class, on_loss) &&
                    at - classes <= offsetof(struct ring_image_class, cell_bits)) ||
-               at - classes >= offsetof(struct ring_image_class, reserved);
+               at - classes >= offsetof(struct ring_image_class, divisions);
     if (at < partitions)
         return at - buckets >= offsetof(struct ring_bucket, reserved) &&
                at - buckets < offsetof(struct ring_bucket, ttl_ms);

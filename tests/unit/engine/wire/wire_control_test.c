@@ -119,7 +119,7 @@ static void a_report_holds_whole_facts_that_exist(void **state)
     assert_int_equal(open_with(&built, CLUSTER), WIRE_TAKEN);
     fact[1].partition = 1; /* it is about to leave all of them */
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
-    fact[1] = (struct wire_fact){.what = 5};
+    fact[1] = (struct wire_fact){.what = 15};
     assert_int_equal(open_with(&built, CLUSTER), WIRE_DROP_bad_request);
     at = begin(&built, WIRE_CONTROL, WIRE_FRAME_REPORT, 16 + 16 + 8);
     ((struct wire_fact *)(at + 16))->what = WIRE_FACT_CAUGHT_UP;

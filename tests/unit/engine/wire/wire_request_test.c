@@ -68,6 +68,7 @@ static void operations_of_the_engine_have_one_shape(void **state)
                                   operation == WIRE_OP_TIME || operation == WIRE_OP_CLOCK;
         const bool kept = operation > WIRE_OP_TIME && operation != WIRE_OP_LIMITS &&
                           operation != WIRE_OP_CLOCK && operation != WIRE_OP_RAISE &&
+                          operation != WIRE_OP_DIVIDE &&
                           operation != WIRE_OP_CLEAR; /* which needs a bucket */
         request->operation = operation;
         request->session = (struct wire_session){0, 0};

@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader divides partitions until the class has as many as an operator asked for (rule 18). It
+ * chooses the parent, and proposes each phase once all full members have reported the one before
+ * (cluster/state_divide.c). The workers' part is in replication/operations/divide.c.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
+#include "engine/ring/range.h"
+
+#define LOOK_AGAIN_NS 100000000u /* while the state stays the same: members report their memory */
+
+/* ---- every member ---- */
+
+bool divide_own_fact(const struct membership *m, struct wire_fact *fact)
+{
+    const struct shared *shared = m->control->shared;
+    const uint32_t place = state_dividing(&m->state);
+    for (uint32_t w = 0; w < shared->workers && place != RING_NO_PLACE; w++) {
+        const uint64_t epoch = __atomic_load_n(&shared->worker[w].divided, __ATOMIC_ACQUIRE);
+        if (epoch != m->state.chain[place].epoch)
+            continue;
+        *fact = (struct wire_fact){.what = WIRE_FACT_DIVIDED,
+            .partition = state_name_of(&m->state, place),
+            .worker =
+                (uint16_t)__atomic_load_n(&shared->worker[w].division_share, __ATOMIC_RELAXED),
+            .chain_epoch = epoch};
+        return true;
+    }
+    return false;
+}
+
+/* The places for which every node of the cluster has memory, whatever its configuration says. */
+static uint32_t places_assumed(const struct state *state)
+{
+    const uint32_t places = ring_roots(&state->class[0]) + CONTROL_MORE_PLACES;
+    return places < state->places_max ? places : state->places_max;
+}
+
+bool divide_has_more_places(const struct membership *m)
+{
+    return m->state.level >= LEVEL_DIVISION && m->state.places_max > places_assumed(&m->state);
+}
+
+/* ---- what the leader keeps ---- */
+
+void divide_begin(struct membership *m)
+{
+    m->leader.division = (struct leader_division){0};
+    if (!state_is_divided(&m->state))
+        return;
+    m->leader.division.placed_epoch = m->state.epoch;
+    for (uint32_t p = 0; p < m->state.places; p++)
+        recovered_forget(m, p); /* members repeat it */
+}
+
+static void insert_row(void *table, size_t row_bytes, uint32_t place, uint32_t places)
+{
+    uint8_t *row = (uint8_t *)table + place * row_bytes;
+    memmove(row + row_bytes, row, (places - 1 - place) * row_bytes);
+    memset(row, 0, row_bytes);
+}
+
+void divide_applied(struct membership *m)
+{
+    const struct state *state = &m->state;
+    const struct ring_class *class = &state->class[state->division.class];
+    const uint32_t place = class->first + class->partitions - 1;
+    struct leader *leader = &m->leader;
+    insert_row(leader->cleared, sizeof *leader->cleared, place, state->places);
+    if (leader->recovered != NULL)
+        insert_row(
+            leader->recovered, state->stride * sizeof *leader->recovered, place, state->places);
+    digests_insert_place(m, place);
+    if (class->number == 0)
+        quotas_note_child(m, place);
+    leader->facts = 0; /* members repeat them */
+    leader->division = (struct leader_division){.placed_epoch = state->epoch};
+    m->plan.target_members = m->plan.shown.members = 0;
+}
+
+/* ---- reports ---- */
+
+void divide_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
+{
+    const struct state *state = &m->state;
+    struct leader_division *known = &m->leader.division;
+    struct peer *peer = peer_find(m, id);
+    if (fact->what == WIRE_FACT_PLACES && peer != NULL) {
+        peer->places = fact->partition;
+        peer->places_of = peer->incarnation;
+    }
+    const uint32_t place = state_dividing(state);
+    if (fact->what != WIRE_FACT_DIVIDED || !m->leader.leading || place == RING_NO_PLACE ||
+        fact->partition != state_name_of(state, place) ||
+        fact->chain_epoch != state->chain[place].epoch)
+        return;
+    const int position = state_position(state, place, state_slot(state, id));
+    if (position < 0)
+        return;
+    if (known->epoch != fact->chain_epoch)
+        known->reported = 0;
+    known->epoch = fact->chain_epoch;
+    known->reported |= 1u << position;
+    known->share = fact->worker;
+}
+
+uint16_t divide_awaited(const struct membership *m)
+{
+    const struct leader_division *known = &m->leader.division;
+    const uint32_t place = state_dividing(&m->state);
+    const uint32_t reported = known->epoch == m->state.chain[place].epoch ? known->reported : 0;
+    for (unsigned i = 0; i < m->state.chain[place].length; i++)
+        if ((reported >> i & 1) == 0 && !(MUTANT(one_report_divides) && reported != 0))
+            return state_replicas(&m->state, place)[i].member;
+    return STATE_NO_SLOT;
+}
+
+static bool propose(struct membership *m, enum command_divide_what what, uint32_t place)
+{
+    const struct ring_class *class = state_class_of(&m->state, place);
+    const struct command_divide command = {.head = command_head(COMMAND_DIVIDE, 0),
+        .what = (uint8_t)what,
+        .class_number = (uint8_t) class->number,
+        .share = what == COMMAND_DIVIDE_END ? m->leader.division.share : 0,
+        .partition = place - class->first,
+        .epoch = m->state.chain[place].epoch};
+    return consensus_propose(m, &command);
+}
+
+/* D6 */
+bool divide_propose_phase(struct membership *m)
+{
+    const uint32_t place = state_dividing(&m->state);
+    if (place == RING_NO_PLACE || divide_awaited(m) != STATE_NO_SLOT ||
+        state_halted(&m->state, place))
+        return false;
+    if (m->state.division.phase == RING_DIVISION_MOVES)
+        return propose(m, COMMAND_DIVIDE_END, place);
+    return !state_transfers_paused(&m->state) && state_may_divide(&m->state, place) &&
+           m->state.places < m->state.places_max && propose(m, COMMAND_DIVIDE_MOVE, place);
+}
+
+/* ---- what fits ---- */
+
+uint32_t divide_places(struct membership *m)
+{
+    uint32_t places = m->state.places_max;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        const struct peer *peer = peer_of(m, member);
+        if (member->state != STATE_UP || member->id == own_id(m))
+            continue;
+        const bool has_reported = peer != NULL && peer->places_of == peer->incarnation;
+        const uint32_t its = has_reported ? peer->places : places_assumed(&m->state);
+        places = its < places ? its : places;
+    }
+    return places;
+}
+
+/* True if the plan would find slots for all replicas, with so many partitions in the class. */
+static bool plan_fits(struct membership *m, const struct ring_class *class, uint32_t partitions)
+{
+    if (m->state.places - class->partitions + partitions > divide_places(m))
+        return false;
+    if (!capacity_is_configured(m))
+        return true;
+    if (class->number == 0)
+        return quota_fit_largest(&(struct quota_fit_input){.partitions = partitions,
+                   .replicas = class->replicas,
+                   .members = m->state.slots,
+                   .member = m->capacity.member}) > 0;
+    struct ring_class divided = *class;
+    const uint64_t blocks = (uint64_t) class->kv_blocks * class->partitions / partitions;
+    divided.partitions = partitions;
+    divided.kv_blocks = blocks > 0 ? (uint32_t)blocks : 1;
+    return capacity_takes_change(m, &divided);
+}
+
+/* The slots of each of the member's workers. */
+static uint32_t slots_of(struct membership *m, uint16_t slot)
+{
+    struct member_memory memory;
+    return capacity_is_configured(m) && capacity_of_member(m, slot, &memory) ? memory.slots
+                                                                             : UINT32_MAX;
+}
+
+/* Children stay on their parents' workers if they cannot move. Returns the most slots that a worker
+ * would lack then. */
+static uint32_t slots_lacking(struct membership *m, const struct ring_class *class, uint32_t goal)
+{
+    const struct state *state = &m->state;
+    uint64_t lacking = 0;
+    for (uint16_t i = 0; i < state->slots && !spread_is_possible(class); i++) {
+        uint32_t of_class[TORC_WORKERS_MAX] = {0};
+        if (state->member[i].state != STATE_UP || state->member[i].workers == 1)
+            continue;
+        for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
+            const int position = state_position(state, p, i);
+            if (position >= 0)
+                of_class[state_replicas(state, p)[position].worker]++;
+        }
+        const uint64_t slots = slots_of(m, i);
+        for (uint16_t w = 0; w < state->member[i].workers; w++) {
+            const uint64_t more = (uint64_t)of_class[w] * (goal - class->partitions);
+            const uint64_t needed =
+                worker_load(m, i, w)->vnodes + (more + class->partitions - 1) / class->partitions;
+            if (needed > slots && (needed - slots) * state->member[i].workers > lacking)
+                lacking = (needed - slots) * state->member[i].workers;
+        }
+    }
+    return (uint32_t)lacking;
+}
+
+const char *divide_fault(struct membership *m, const struct ring_class *class, uint32_t goal)
+{
+    char *text = m->capacity.fault;
+    const uint32_t all = m->state.places - class->partitions + goal;
+    const uint32_t more = slots_lacking(m, class, goal);
+    if (class->number == 0 && m->control->config.first_is_alone)
+        return "the cluster's service has memory of its own, so its partitions cannot be divided";
+    const bool fits = plan_fits(m, class, goal);
+    if (fits && more == 0)
+        return NULL;
+    if (all > divide_places(m) || (!fits && class->number == 0))
+        text_print(text, sizeof m->capacity.fault,
+            "the nodes have memory for too few partitions: set cluster.partitions to %u on each "
+            "node, and restart them one after the other; if it is that high, raise "
+            "memory.partitions",
+            class->number == 0 ? goal : all - CONTROL_MORE_PLACES);
+    else
+        text_print(text, sizeof m->capacity.fault,
+            "the nodes have memory for too few partitions: raise memory.partitions by %u on each "
+            "node, and restart them one after the other",
+            fits ? more : goal - class->partitions + TORC_WORKERS_MAX);
+    return text;
+}
+
+/* ---- the next parent ---- */
+
+/* How many replicas the chain's members have together. UINT64_MAX: it cannot be divided now. */
+static uint64_t weight_of(
+    struct membership *m, uint32_t place, const uint32_t *slots, const uint32_t *replicas)
+{
+    const struct ring_replica *replica = state_replicas(&m->state, place);
+    uint64_t weight = 0;
+    if (!state_may_divide(&m->state, place) || digests_are_open(m, place))
+        return UINT64_MAX;
+    for (unsigned i = 0; i < m->state.chain[place].length; i++) {
+        const uint16_t slot = replica[i].member;
+        if (worker_load(m, slot, replica[i].worker)->vnodes >= slots[slot] ||
+            !state_is_usable(&m->state.member[slot]))
+            return UINT64_MAX;
+        weight += replicas[slot];
+    }
+    return weight;
+}
+
+/* Of the widest ranges, the one whose members have the fewest replicas, so that the plan has little
+ * to move afterwards. RING_NO_PLACE: none of them can be divided now. */
+static uint32_t choose_parent(struct membership *m, const struct ring_class *class)
+{
+    const struct state *state = &m->state;
+    const struct state_division *division = &state->division;
+    uint32_t slots[TORC_NODES_MAX], replicas[TORC_NODES_MAX];
+    uint32_t lowest = UINT32_MAX, narrower = ring_roots(class), best = RING_NO_PLACE;
+    uint64_t best_weight = UINT64_MAX;
+    state_count_replicas(state, replicas);
+    for (uint16_t i = 0; i < state->slots; i++)
+        slots[i] = state->member[i].state == STATE_UP ? slots_of(m, i) : 0;
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        lowest = state_range_of(state, p) < lowest ? state_range_of(state, p) : lowest;
+    while (narrower <= lowest)
+        narrower = ring_range_lower(ring_roots(class), narrower);
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
+        const bool is_due = division->is_chosen != 0 ? p == class->first + division->partition
+                                                     : state_range_of(state, p) < narrower;
+        const uint64_t weight = is_due ? weight_of(m, p, slots, replicas) : UINT64_MAX;
+        if (weight < best_weight) {
+            best = p;
+            best_weight = weight;
+        }
+    }
+    return best;
+}
+
+/* Returns the next parent, or sets *why. */
+static uint32_t next_parent(struct membership *m, const char **why)
+{
+    const struct ring_class *class = &m->state.class[m->state.division.class];
+    if (state_transfers_paused(&m->state))
+        *why = "paused";
+    else if (!leader_plan_is_done(m) || leave_is_under_way(m) || !capacity_is_known(m))
+        *why = "chain_busy";
+    else if (!plan_fits(m, class, class->partitions + 1))
+        *why = "no_slot";
+    else {
+        *why = "chain_busy";
+        return choose_parent(m, class);
+    }
+    return RING_NO_PLACE;
+}
+
+const char *divide_why(struct membership *m)
+{
+    const char *why;
+    return next_parent(m, &why) == RING_NO_PLACE ? why : "preparing";
+}
+
+bool divide_propose_next(struct membership *m)
+{
+    struct leader_division *known = &m->leader.division;
+    const char *why;
+    if (TORC_LIKELY(m->state.division.goal == 0 && known->placed_epoch == 0) ||
+        m->state.division.phase != RING_DIVISION_NONE || !leader_plan_is_done(m) ||
+        (known->looked == m->state.changes + 1 &&
+            membership_now(m) < known->looked_ns + LOOK_AGAIN_NS))
+        return false;
+    known->looked = m->state.changes + 1;
+    known->looked_ns = membership_now(m);
+    const uint32_t place = m->state.division.goal != 0 ? next_parent(m, &why) : RING_NO_PLACE;
+    return place != RING_NO_PLACE ? propose(m, COMMAND_DIVIDE_PREPARE, place) : spread_propose(m);
+}

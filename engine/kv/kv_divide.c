@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Divides a vnode. All vnodes of a worker share one pool of blocks, so only slots of the index
+ * move, and no key or value is copied. An item keeps its version and its expiry.
+ *
+ * No removal is recorded: nobody gets a delta to a state from before the division.
+ */
+#include "engine/kv/kv_store.h"
+#include "engine/ring/range.h"
+
+#define KV_DIVIDE_AHEAD 2u /* home buckets whose items are being loaded */
+
+/* True if the item belongs to the upper half. Sets *hash to the one by which the index knows it. */
+static bool kv_item_is_upper(const struct kv_store *kv, const struct kv_item *item,
+    const struct ring_cut *cut, uint64_t *hash)
+{
+    uint8_t buffer[TORC_KEY_BYTES_MAX];
+    const uint32_t key_bytes = kv_item_key_bytes(item);
+    const uint8_t *key = item->bytes;
+    if (key_bytes > kv_item_payload(item)) {
+        kv_item_copy(kv, item, 0, buffer, key_bytes);
+        key = buffer;
+    }
+    *hash = kv->service.hash(item->bucket, key, key_bytes);
+    return ring_cut_is_upper(cut, item->bucket, *hash, key, key_bytes);
+}
+
+static void kv_item_move(struct kv_store *kv, const struct kv_division *division,
+    struct kv_bucket *home, struct kv_slot slot, uint64_t hash)
+{
+    const uint32_t number = slot.bucket->block[slot.index], to = division->to;
+    const struct kv_item *item = kv_item_at(kv, number);
+    const uint32_t blocks = kv_item_blocks(item);
+    kv->vnode[division->from].keys--;
+    kv->vnode[division->from].blocks_used -= blocks;
+    kv_index_remove(kv, home, slot);
+    if (kv_item_expires(item))
+        kv_due_drop(kv, division->from, home, item->version);
+    if (to == KV_NO_VNODE) {
+        kv_item_destroy(kv, number);
+        return;
+    }
+    kv->vnode[to].keys++;
+    kv->vnode[to].blocks_used += blocks;
+    kv_segments_look(kv, to);
+    kv_index_add(kv, to, hash, number);
+    if (kv_item_expires(item) && !MUTANT(child_forgets_expiry))
+        kv_due_add(kv, to, kv_home(kv, to, hash), item);
+}
+
+/* Returns the number of items that the home bucket had. */
+static uint32_t kv_divide_home(
+    struct kv_store *kv, const struct kv_division *division, struct kv_bucket *home)
+{
+    struct kv_slot slot = {.bucket = home};
+    uint32_t items = 0;
+    for (bool is_last = home->tag[0] == 0; !is_last; items++) {
+        const bool is_end = slot.index + 1 == KV_BUCKET_SLOTS;
+        const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+        uint64_t hash;
+        is_last = is_end ? slot.bucket->next == 0 : slot.bucket->tag[slot.index + 1] == 0;
+        if (kv_item_is_upper(kv, item, division->cut, &hash) != division->moves_lower)
+            kv_item_move(kv, division, home, slot, hash); /* the last item takes its slot */
+        else if (is_end)
+            slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
+        else
+            slot.index++;
+    }
+    return items;
+}
+
+bool kv_divide(struct kv_store *kv, struct kv_division *division, uint32_t budget)
+{
+    const uint32_t from = division->from;
+    TORC_ASSERT(kv->vnode[from].frozen == 0 && from != division->to);
+    for (uint64_t work = 0; work < budget && division->home < kv->homes; division->home++) {
+        kv_home_prefetch(kv, from, division->home + KV_DIVIDE_AHEAD);
+        for (uint32_t part = 0; part < kv_home_parts(kv, from, division->home); part++)
+            work += 1 + kv_divide_home(kv, division, kv_home_part(kv, from, division->home, part));
+    }
+    return division->home == kv->homes;
+}
