@@ -214,10 +214,12 @@ static void judge_report(struct run *run, const struct rescue_report *report)
 static void elect(struct run *run, const struct rescue_report *report)
 {
     struct disaster *disaster = &run->disaster;
+    const struct membership *candidate = control_of(run->world, report->node);
+    TORC_ASSERT(candidate != NULL);
     struct awaited awaited = {.run = run,
         .step = (enum step)draw(run, STEPS),
         .candidate = report->node,
-        .term = raft_term(control_of(run->world, report->node)->consensus.raft)};
+        .term = raft_term(candidate->consensus.raft)};
     judge_report(run, report);
     tell(run, "operator: node %u is to recover without the bits %#x", report->node, report->lost);
     rescue_accept(disaster->rescue, report);
