@@ -24,7 +24,9 @@ struct upgrades {
     uint16_t level;            /* of the cluster, when it was last looked at */
     const struct judge *judge; /* NULL: there is none */
     struct judge_state *old_state;
-    uint64_t ring_epoch; /* of the last ring that was judged */
+    uint64_t ring_epoch;                       /* of the last ring that was judged */
+    uint32_t knows_newer[WORLD_NODES_MAX + 1]; /* by node: bits of peers that asked for addresses */
+    bool is_jumbo_asked;
     char broken[200];
 };
 
@@ -102,6 +104,51 @@ static void judge_ring(struct upgrades *upgrades, const struct ring *ring)
     free(image);
 }
 
+/* Notes what only a newer release asks for: an address in a PRESENT, or jumbo fragments. */
+static void note_question(struct upgrades *upgrades, unsigned id, const struct wire_view *view)
+{
+    const struct wire_frame *frame;
+    for (const uint8_t *at = view->frames; (frame = wire_next(view, &at)) != NULL;) {
+        const struct wire_present *present = (const void *)frame;
+        const struct wire_request *request = (const void *)(frame + 1);
+        if (frame->type == WIRE_FRAME_READ)
+            upgrades->is_jumbo_asked |= request->awaited_behind > WIRE_REPLY_VALUE_MAX;
+        if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
+            upgrades->is_jumbo_asked |= frame->flags >= WIRE_FRAGMENT_JUMBO;
+        if (frame->type == WIRE_FRAME_PRESENT && view->header.sender <= WORLD_NODES_MAX &&
+            (wire_present_address(present) != NULL || (present->flags & WIRE_PRESENT_NAME_ADDRESS)))
+            upgrades->knows_newer[id] |= 1u << view->header.sender;
+    }
+}
+
+/* True for a REPLY packet that has a jumbo fragment, or acknowledges one. */
+static bool is_jumbo(const struct wire_packet *header)
+{
+    const uint8_t *at = (const uint8_t *)(header + 1);
+    for (uint32_t i = 0; i < header->frames; i++) {
+        const struct wire_frame *frame = (const void *)at;
+        if (frame->type == WIRE_FRAME_FRAGMENT_ACK && frame->flags >= WIRE_FRAGMENT_JUMBO)
+            return true;
+        at += frame->length;
+    }
+    return header->length > WIRE_LENGTH_MAX;
+}
+
+/* True for a packet that a node sends in a form which was asked for that way. */
+static bool was_asked_for(const struct upgrades *upgrades, const struct world_heard *heard)
+{
+    const struct wire_packet *header = heard->packet;
+    uint32_t peers = upgrades->knows_newer[heard->id];
+    if (header->type == WIRE_REPLY)
+        return upgrades->is_jumbo_asked && is_jumbo(header);
+    if (header->type != WIRE_PRESENT || wire_present_address((const void *)(header + 1)) == NULL)
+        return false;
+    for (unsigned id = 1; id <= upgrades->plan->world.nodes; id++)
+        if (header->receiver_incarnation == world_incarnation(upgrades->world, id))
+            peers &= 1u << id;
+    return peers != 0;
+}
+
 /* True for a packet that release 0.1 has to understand. */
 static bool concerns_old_release(const struct upgrades *upgrades, const struct world_heard *heard)
 {
@@ -117,11 +164,17 @@ static bool concerns_old_release(const struct upgrades *upgrades, const struct w
 void upgrades_hear(struct upgrades *upgrades, const struct world_heard *heard)
 {
     struct wire_view view;
-    if (upgrades->judge == NULL || heard->bytes < WIRE_PACKET_MIN ||
-        !concerns_old_release(upgrades, heard))
+    if (upgrades->judge == NULL || heard->bytes < WIRE_PACKET_MIN)
         return;
-    /* What comes may be damaged. */
-    if (heard->sent || wire_open(heard->packet, heard->bytes, WORLD_CLUSTER, &view) == WIRE_TAKEN)
+    const uint8_t type = ((const struct wire_packet *)heard->packet)->type;
+    if (heard->sent ? was_asked_for(upgrades, heard) : type == WIRE_DATA || type == WIRE_CONTROL)
+        return;
+    if (!heard->sent) {
+        if (wire_open(heard->packet, heard->bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN)
+            return; /* damaged */
+        note_question(upgrades, heard->id, &view);
+    }
+    if (concerns_old_release(upgrades, heard))
         object(upgrades, upgrades->judge->packet(heard->packet, heard->bytes, WORLD_CLUSTER),
             "packet of type", ((const struct wire_packet *)heard->packet)->type);
 }
