@@ -8,7 +8,9 @@
  *
  *   - at the member's address in the state,
  *   - at the address to which the member's name resolves, and
- *   - at any address, if it shows the disk that the state knows.
+ *   - at any address, if it shows the disk that the state knows. While the member is up, a follower
+ *     leaves this to its leader: followers seldom hear each other, so they cannot tell a member
+ *     that has moved from a copy of one that runs.
  *
  * The leader writes a new address into the state before it takes the member up. If a member that is
  * down had this address, that member has none from then on.
@@ -120,6 +122,21 @@ bool address_fits(const struct membership *m, const struct state_member *member,
            (configured != NULL && configured->is_named && address_equals(at, configured->address));
 }
 
+/* True if the member is up as another incarnation, and this node hears a leader that would know. */
+static bool is_up_as_another(const struct membership *m, uint32_t id, uint64_t incarnation)
+{
+    const struct state_member *member = state_member(&m->state, id);
+    if (member == NULL || member->state != STATE_UP || member->incarnation == incarnation ||
+        m->consensus.raft == NULL || MUTANT(moved_while_heard))
+        return false;
+    for (uint16_t i = 0; i < m->peers.count; i++) {
+        const struct peer *peer = &m->peers.list[i];
+        if (peer_is_heard(m, peer) && state_raft_id(peer->disk) == raft_leader(m->consensus.raft))
+            return true;
+    }
+    return false;
+}
+
 bool address_is_rival(const struct membership *m, const struct peer *peer,
     const struct wire_view *view, struct torc_addr from)
 {
@@ -138,7 +155,8 @@ bool address_is_proven(const struct membership *m, const struct peer *peer,
     const bool is_expected = address_is_expected(m, peer, at);
     if (!is_expected && wire_present_address(present) == NULL)
         return false; /* a signature does not cover the source */
-    if (address_is_rival(m, peer, view, from))
+    if (address_is_rival(m, peer, view, from) ||
+        (!is_expected && is_up_as_another(m, peer->id, view->header.sender_incarnation)))
         return false;
     if (member == NULL)
         return is_expected || address_configured(m, peer->id) == NULL;

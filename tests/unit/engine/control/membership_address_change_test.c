@@ -3,6 +3,7 @@
  * All members get other addresses at once and keep their disks: each one's configuration lists the
  * new ones, the cluster state has the old ones.
  */
+#include "engine/control/peers/peers.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 
@@ -70,7 +71,13 @@ static void a_copy_of_a_running_member_is_refused(void **unused)
     copy->disk.id = sim->node[original].disk.id;
     sim_start(sim, 3);
     copy->control->member[original].address = sim_address(3);
-    sim_run(sim, 200 * MS);
+    /* Followers seldom hear each other. One that took the copy could elect a leader with it. */
+    struct membership *follower = sim->node[(original + 1) % 3].control->membership;
+    for (unsigned i = 0; i < 200; i++) {
+        sim_run(sim, MS);
+        assert_int_equal(
+            peer_incarnation(follower, copy->id), sim->node[original].control->config.incarnation);
+    }
     assert_int_equal(sim_newest(sim)->epoch, epoch);
     assert_true(sim_leased(sim, original));
     assert_true(sim->node[sim_leader(sim)].control->counters.refused[PEER_OTHER_ADDRESS] > 0);
