@@ -204,6 +204,7 @@ static void share_quota(
         state->chain[p].quota = state_quota(state, p);
         sum += state->chain[p].quota;
     }
+    TORC_ASSERT(class->partitions > 1);
     class->kv_blocks = (uint32_t)(sum / class->partitions);
 }
 
