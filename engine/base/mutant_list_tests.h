@@ -340,6 +340,8 @@
     X(fragments_of_two_lengths,                                                                    \
         "a link that changes its length goes on in the middle of an entry")                        \
     X(jumbo_below_level, "jumbo frames are sent before the cluster has their level")               \
+    X(jumbo_entries_unparked, "an early entry that is longer than a usual packet is withheld")     \
+    X(wide_node_clears_all, "a client searches no other path after one that carries all")          \
     X(jumbo_for_ever, "a client keeps sending jumbo frames that do not arrive")                    \
     X(mtu_unsearched, "a client sends packets that get lost for their length again and again")     \
     X(bucket_ttl_ignored, "keys of a bucket never end by themselves")                              \
@@ -421,6 +423,7 @@
     X(settings_of_others,                                                                          \
         "a change of one bucket silently changes those that share its partitions")                 \
     X(disk_without_logs, "a class moves to disk although a member keeps no logs")                  \
+    X(leader_without_logs, "a node without logs leads a cluster whose data is on disk")            \
     X(logs_count_unawaited, "chains restart from logs that commits have not waited for")           \
     X(first_snapshots_awaited,                                                                     \
         "writes wait for the first snapshots of a class that moves to disk")                       \

@@ -55,7 +55,9 @@ struct client_mtu {
     uint32_t answered;       /* bitmap of lengths */
     uint32_t rounds;         /* of probes so far */
     uint64_t due_ns;         /* of the next round */
-    uint64_t next_ns;        /* no other search before */
+    bool may_lengthen;       /* the search may end with longer packets than before */
+    uint64_t next_ns;        /* no member is searched again before */
+    uint64_t searched;       /* bitmap of the members that were, by their index modulo 64 */
     uint32_t vain;           /* searches in a row that changed nothing */
     uint64_t longer_ns;      /* when to try longer packets; 0: they are the longest */
     uint64_t jumbo_ns;       /* no jumbo frames before this time */

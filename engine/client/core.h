@@ -531,7 +531,7 @@ static inline bool client_is_jumbo(const struct client_large *large)
 {
     return large->fragment_bytes > WIRE_FRAGMENT_BYTES;
 }
-/* Long packets to or from that node seem to be lost: begins a search, unless one was recent. */
+/* Long packets to or from that node seem to be lost: begins a search, unless it had one lately. */
 void client_mtu_suspect(struct client_core *core, struct torc_addr node);
 /* The node answered after a long silence: begins a search at once. */
 void client_mtu_look(struct client_core *core, struct torc_addr node);

@@ -13,7 +13,8 @@
  *     client -- INFO of 1476, 1460, ... 576 bytes --> node
  *            <-- CHUNK of 1420, 1400, ... ----------          1420 is what passes both ways
  *
- * One length serves for all nodes, since the tunnel is most often at the client's end.
+ * One length serves for all nodes, since the tunnel is most often at the client's end. Yet one node
+ * may be narrower than the others. So a node that passes the search does not clear the others.
  */
 #include "engine/base/mutant.h"
 #include "engine/base/text.h"
@@ -107,7 +108,7 @@ void client_core_mtu(struct client_core *core, struct torc_addr to, uint32_t mtu
 static void search(struct client_core *core, struct torc_addr node)
 {
     struct client_mtu *mtu = &core->mtu;
-    mtu->searching = true;
+    mtu->searching = mtu->may_lengthen = true;
     mtu->to = node;
     mtu->nonce = client_random(core) << 32;
     mtu->answered = 0;
@@ -116,15 +117,35 @@ static void search(struct client_core *core, struct torc_addr node)
     core->counters.mtu_searches++;
 }
 
+/* Returns the node's bit in `searched`; all bits if it is not known as a member. */
+static uint64_t member_bit(const struct client_core *core, struct torc_addr node)
+{
+    const struct ring *ring = core->ring;
+    for (uint32_t i = 0; ring != NULL && i < ring->members && !MUTANT(wide_node_clears_all); i++)
+        if (ring->member[i].address.ip == node.ip && ring->member[i].address.port == node.port)
+            return UINT64_C(1) << i % 64;
+    return UINT64_MAX;
+}
+
 void client_mtu_suspect(struct client_core *core, struct torc_addr node)
 {
-    if (!core->mtu.searching && core->now_ns >= core->mtu.next_ns && !MUTANT(mtu_unsearched))
-        search(core, node);
+    struct client_mtu *mtu = &core->mtu;
+    if (mtu->searching || MUTANT(mtu_unsearched))
+        return;
+    if (core->now_ns >= mtu->next_ns)
+        mtu->searched = 0;
+    const uint64_t bit = member_bit(core, node);
+    if ((mtu->searched & bit) != 0)
+        return;
+    mtu->searched |= bit;
+    search(core, node);
+    mtu->may_lengthen = false;
 }
 
 void client_mtu_look(struct client_core *core, struct torc_addr node)
 {
     core->mtu.vain = 0;
+    core->mtu.next_ns = 0;
     if (!core->mtu.searching)
         search(core, node);
 }
@@ -182,12 +203,19 @@ static void conclude(struct client_core *core)
     const uint32_t before = core->packet_bytes, best = longest(mtu);
     mtu->searching = false;
     core->sent_long = false;
-    if (best < LENGTHS && mtu_of[best] >= WIRE_MTU_MIN)
-        client_packets_are(core, client_mtu_packet_bytes(core, mtu_of[best]));
-    else if (best < LENGTHS)
+    if (best < LENGTHS && mtu_of[best] >= WIRE_MTU_MIN) {
+        const uint32_t passes = client_mtu_packet_bytes(core, mtu_of[best]);
+        if (passes < before || mtu->may_lengthen)
+            client_packets_are(core, passes);
+    } else if (best < LENGTHS) {
         too_small(core, mtu->to, mtu_of[best], mtu_of[best - 1] - 1u);
+    }
+    if (core->packet_bytes > before)
+        mtu->searched = 0;
     if (core->packet_bytes != before)
         mtu->vain = 0;
+    else if (core->now_ns < mtu->next_ns)
+        return; /* another member's search began this pause */
     mtu->next_ns = core->now_ns + ((uint64_t)PAUSE_NS << mtu->vain);
     mtu->vain += mtu->vain < DOUBLINGS;
 }

@@ -189,7 +189,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
     back_off(core, request);
     if (!client_is_read(request))
         client_answers_watch(core);
-    if (request->tries == MTU_TRIES && core->sent_long)
+    if (request->tries >= MTU_TRIES && core->sent_long)
         client_mtu_suspect(core, core->ring->member[destination->member].address);
     if (request->tries < UINT8_MAX)
         request->tries++;

@@ -48,9 +48,12 @@ static bool chain_append_parked(struct chain_set *set, uint32_t vnode)
             chain_stall(set, vnode);
             return false;
         }
-        chain_append(set, chain, (const struct wire_entry *)slot->entry, slot->bytes);
+        uint8_t entry[WIRE_JUMBO_LENGTH_MAX] __attribute__((aligned(8)));
+        TORC_ASSERT(slot->bytes <= sizeof entry);
+        park_gather(&set->park, slot, entry);
+        chain_append(set, chain, (const struct wire_entry *)entry, slot->bytes);
     }
-    park_drop_first(&set->park, &chain->parked);
+    park_drop_first(&set->park, &chain->parked); /* its further slots are outdated now */
     return true;
 }
 

@@ -6,6 +6,14 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 
+#define SLOT_BYTES ((uint32_t)WIRE_FRAMES_BYTES)
+
+/* Returns how many of an entry's bytes go into the next slot. */
+static uint32_t slot_share(uint32_t bytes, uint32_t done)
+{
+    return bytes - done < SLOT_BYTES ? bytes - done : SLOT_BYTES;
+}
+
 void park_init(struct park *park, struct arena *arena, uint32_t slots)
 {
     struct park_slot *slot = ARENA_ARRAY(arena, struct park_slot, 1 + (size_t)slots);
@@ -24,18 +32,29 @@ enum park_result park_keep(
         at = &park->slot[*at].next;
     if (*at != PARK_NONE && park->slot[*at].sequence == entry->sequence)
         return PARK_KNOWN;
-    if (park->free == PARK_NONE || bytes > sizeof park->slot->entry)
+    const uint32_t slots = (bytes + SLOT_BYTES - 1) / SLOT_BYTES;
+    if (slots > park->count - park->used || (slots > 1 && MUTANT(jumbo_entries_unparked)))
         return PARK_FULL;
-    uint32_t number = park->free;
-    struct park_slot *slot = &park->slot[number];
-    park->free = slot->next;
-    park->used++;
-    slot->sequence = entry->sequence;
-    slot->bytes = bytes;
-    memcpy(slot->entry, entry, bytes);
-    slot->next = *at;
-    *at = number;
+    for (uint32_t done = 0; done < bytes; done += SLOT_BYTES) {
+        const uint32_t number = park->free;
+        struct park_slot *slot = &park->slot[number];
+        park->free = slot->next;
+        park->used++;
+        slot->sequence = entry->sequence;
+        slot->bytes = bytes;
+        memcpy(slot->entry, (const uint8_t *)entry + done, slot_share(bytes, done));
+        slot->next = *at;
+        *at = number;
+        at = &slot->next;
+    }
     return PARK_KEPT;
+}
+
+void park_gather(const struct park *park, const struct park_slot *slot, uint8_t *out)
+{
+    const uint32_t bytes = slot->bytes;
+    for (uint32_t done = 0; done < bytes; done += SLOT_BYTES, slot = &park->slot[slot->next])
+        memcpy(out + done, slot->entry, slot_share(bytes, done));
 }
 
 const struct park_slot *park_first(const struct park *park, uint32_t first, uint64_t sequence)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Parks entries that arrive early. They wait beside the log, in order, until the gap is filled
- * (rule 2). If no slot is free, or an entry from a jumbo frame fits none, the packet is not
- * acknowledged, and its sender repeats it.
+ * (rule 2). An entry from a jumbo frame takes several slots in a row, which all have its number. If
+ * too few are free, the packet is not acknowledged, and its sender repeats it.
  *
  * Context: the worker that owns it.
  */
@@ -41,7 +41,10 @@ enum park_result park_keep(
 /* The first of a list, if its number is `sequence` or less; NULL otherwise. */
 const struct park_slot *park_first(const struct park *park, uint32_t first, uint64_t sequence);
 
-/* Forgets the first of a list. */
+/* Copies the entry that begins in `slot` to `out`, which has room for slot->bytes. */
+void park_gather(const struct park *park, const struct park_slot *slot, uint8_t *out);
+
+/* Forgets the first slot of a list. */
 void park_drop_first(struct park *park, uint32_t *first);
 
 #endif

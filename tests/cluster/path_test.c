@@ -8,6 +8,7 @@
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
 #include "tests/harness/upgrade.h"
+#include "tests/harness/world_inside.h"
 
 #define MS TALE_MS
 #define S  (1000 * MS)
@@ -184,6 +185,51 @@ static void jumbo_frames_wait_for_the_level(void **unused)
     world_destroy(world);
 }
 
+static void whole_entries_of_jumbo_frames_may_come_early(void **unused)
+{
+    (void)unused;
+    struct world *world = cluster(
+        (struct world_config){.mtu = 9000, .partitions = 1, .delay_ns = 50000, .jitter_ns = 20000});
+    world_run(world, 200 * MS);
+    struct load *load = load_create(world, &(struct load_config){.clients = 2,
+                                               .keys = 40,
+                                               .operations = 200,
+                                               .in_flight = 8,
+                                               .value_bytes = 8000,
+                                               .deadline_ns = 5 * S});
+    finish_load(world, load);
+    assert_true(WORLD_COUNTER(world, 2, parked) > 0);
+    for (unsigned id = 1; id <= 3; id++)
+        assert_int_equal(WORLD_COUNTER(world, id, drop_withheld), 0);
+    world_destroy(world);
+}
+
+static bool is_too_long_for_node_2(
+    void *unused, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)unused;
+    (void)packet;
+    const uint32_t narrow = world_address(2, 0).ip;
+    assert_true(from.ip != narrow || bytes <= WIRE_PACKET_BYTES_MIN);
+    return to.ip == narrow && bytes > WIRE_PACKET_BYTES_MIN;
+}
+
+static void one_node_may_be_narrower_than_all_others(void **unused)
+{
+    (void)unused;
+    struct world *world = cluster((struct world_config){.mtu = 9000, .claim = TORC_CLAIM_SPREAD});
+    world->node[2].config.packet_bytes = WIRE_PACKET_BYTES_MIN;
+    world_kill(world, 2);
+    world_lose_if(world, is_too_long_for_node_2, NULL);
+    world_start(world, 2);
+    durable_whole(world);
+    const uint64_t began_ns = world_now_ns(world);
+    finish_load(world, start_load(world, false));
+    assert_true(world_now_ns(world) - began_ns < S); /* a search, but no pause before it */
+    assert_links(world, WIRE_MTU_MIN);
+    world_destroy(world);
+}
+
 TEST_GROUP(path)
 {
     const struct CMUnitTest tests[] = {
@@ -194,6 +240,8 @@ TEST_GROUP(path)
         cmocka_unit_test(jumbo_frames_may_stop_passing_in_the_middle_of_an_entry),
         cmocka_unit_test(damaged_jumbo_fragments_are_never_applied),
         cmocka_unit_test(jumbo_frames_wait_for_the_level),
+        cmocka_unit_test(whole_entries_of_jumbo_frames_may_come_early),
+        cmocka_unit_test(one_node_may_be_narrower_than_all_others),
     };
     return GROUP_RUN(tests);
 }

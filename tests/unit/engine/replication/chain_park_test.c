@@ -67,7 +67,7 @@ static void an_entry_is_kept_whole_at_every_size(void **state)
     }
     uint32_t first = PARK_NONE;
     uint64_t large[WIRE_FRAMES_BYTES / 8 + 1] = {0};
-    assert_int_equal( /* from a jumbo frame */
+    assert_int_equal(/* from a jumbo frame: it needs two slots */
         park_keep(&park, &first, (const struct wire_entry *)large, WIRE_FRAMES_BYTES + 1),
         PARK_FULL);
     free(memory);
