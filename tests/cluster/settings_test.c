@@ -162,35 +162,52 @@ static void a_log_counts_only_once_it_has_all_answered_writes(void **unused)
     world_destroy(world);
 }
 
+/* Without reports the change stays in its first stage, and no head hears of a full disk. */
+static bool is_report_or_disk_full(
+    void *unused, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)unused;
+    struct tale_loss report = {.type = WIRE_FRAME_REPORT, .count = 1};
+    struct tale_loss full = {.type = WIRE_FRAME_DISK_FULL, .count = 1};
+    return tale_lose(&report, from, to, packet, bytes) || tale_lose(&full, from, to, packet, bytes);
+}
+
+static bool is_applied_unwritten(const struct vnode_set *set)
+{
+    return set->chains.cold[0].written < set->chains.chain[0].applied;
+}
+
 /* A disk that is short of space takes snapshots, but no entries. */
 static void a_new_snapshot_waits_for_the_entries_before_it(void **unused)
 {
     (void)unused;
     struct world *world = cluster((struct world_config){
         .logs = true, .partitions = 1, .data_away_ns = 60 * S, .class.kv_blocks = 65536});
-    const unsigned id = follower(world, 1);
-    const struct journal *journal = world_node(world, id)->worker[0]->vnodes.disk->journal;
-    hang(world, follower(world, 2), S);
+    const struct ring *ring = world_ring(world);
+    const unsigned tail = ring->member[ring_chain(ring, 0)[2].member].id;
+    const struct vnode_set *set = &world_node(world, tail)->worker[0]->vnodes;
+    world_lose_if(world, is_report_or_disk_full, NULL);
     assert_int_equal(ask(world, to_disk).status, TORC_STATUS_OK);
     world_run(world, 60 * MS);
     struct load *load = load_create(
         world, &(struct load_config){
-                   .keys = 500, .value_bytes = 10000, .deadline_ns = 5 * S, .every_ns = MS / 4});
+                   .keys = 50, .value_bytes = 10000, .deadline_ns = 5 * S, .every_ns = MS / 4});
     load_resume(load);
     world_run(world, 80 * MS);
-    const uint64_t snapshots = WORLD_COUNTER(world, id, disk_snapshots);
-    world_disk_holds(world, id, disk_sim_bytes(world_disk(world, id)) + 3 * MIB);
-    world_run(world, 11 * MS);
-    assert_true(journal_full(journal));
-    world_node(world, id)->shared.renew++;
-    world_run(world, 30 * MS);
-    world_disk_holds(world, id, 0);
-    world_run(world, 100 * MS);
-    assert_true(WORLD_COUNTER(world, id, disk_snapshots) > snapshots);
+    node_set_disk_free(world_node(world, tail), 0, 0);
+    for (unsigned ms = 0; ms < 100 && !is_applied_unwritten(set); ms++)
+        world_run(world, MS);
+    assert_true(is_applied_unwritten(set));
+    const uint64_t snapshots = WORLD_COUNTER(world, tail, disk_snapshots);
+    world_node(world, tail)->shared.renew++;
+    world_run(world, 50 * MS);
+    assert_true(WORLD_COUNTER(world, tail, disk_snapshots) > snapshots);
+    node_set_disk_free(world_node(world, tail), 0, 1024 * MIB);
+    world_lose_if(world, NULL, NULL);
     load_pause(load);
     await_end(world);
     durable_down_and_up(world, 3);
-    assert_int_equal(load_all(load, LOAD_GET, NULL, NULL), 500);
+    assert_int_equal(load_all(load, LOAD_GET, NULL, NULL), 50);
     load_destroy(load);
     world_destroy(world);
 }
@@ -238,6 +255,34 @@ static void a_node_without_logs_is_refused_once_the_data_is_on_disk(void **unuse
     assert_int_equal(node_state(world_node(world, id)), TORC_NODE_REFUSED);
     node_trouble(world_node(world, id), trouble, sizeof trouble);
     assert_non_null(strstr(trouble, "cluster.durability is memory, but"));
+    world_destroy(world);
+}
+
+/* Such a leader would take members that failed together out of their chains one by one. */
+static void a_node_without_logs_does_not_lead_once_the_data_is_on_disk(void **unused)
+{
+    (void)unused;
+    struct world *world = cluster((struct world_config){.logs = true, .partitions = 1});
+    struct hand hand;
+    durable_open(&hand, world, 1);
+    change(world, to_disk);
+    durable_put(&hand, 0, 1, 7);
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    for (unsigned id = 1; id <= 3; id++) {
+        world_start(world, id);
+        world_node(world, id)->control->membership->leader.recovered = NULL;
+    }
+    world_run(world, 2 * S);
+    unsigned refused = 0;
+    for (unsigned id = 1; id <= 3; id++) {
+        const struct state *state = &world_node(world, id)->control->membership->state;
+        refused += node_state(world_node(world, id)) == TORC_NODE_REFUSED;
+        assert_int_equal(state->chain[0].length, 3);
+    }
+    assert_true(refused > 0);
+    durable_down_and_up(world, 3);
+    durable_is_there(&hand, 0, 1, 7);
     world_destroy(world);
 }
 
@@ -373,6 +418,7 @@ TEST_GROUP(settings)
         cmocka_unit_test(a_change_goes_on_after_the_leader_failed),
         cmocka_unit_test(disk_needs_logs_on_every_member),
         cmocka_unit_test(a_node_without_logs_is_refused_once_the_data_is_on_disk),
+        cmocka_unit_test(a_node_without_logs_does_not_lead_once_the_data_is_on_disk),
         cmocka_unit_test(nothing_changes_while_a_partition_waits_for_a_log),
         cmocka_unit_test(chains_begin_empty_only_once_all_members_need_the_lease),
         cmocka_unit_test(replicas_rise_and_fall_under_load),

@@ -391,6 +391,11 @@ static void lead_propose(struct membership *m)
         (void)propose_form(m);
         return;
     }
+    /* Without logs, it would take members that failed together out of their chains one by one. */
+    if (!MUTANT(leader_without_logs) && !fixed_config_logs_fit(m, &m->state.class[0])) {
+        consensus_fail(m, FAULT_CONFIG);
+        return;
+    }
     if (lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) || lead_up(m) ||
         lead_claim(m))
         return;
