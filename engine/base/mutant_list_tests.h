@@ -424,6 +424,7 @@
         "a change of one bucket silently changes those that share its partitions")                 \
     X(disk_without_logs, "a class moves to disk although a member keeps no logs")                  \
     X(leader_without_logs, "a node without logs leads a cluster whose data is on disk")            \
+    X(prepared_by_successor, "a node that restarted reports a stage for its former incarnation")   \
     X(logs_count_unawaited, "chains restart from logs that commits have not waited for")           \
     X(first_snapshots_awaited,                                                                     \
         "writes wait for the first snapshots of a class that moves to disk")                       \

@@ -162,6 +162,31 @@ static void a_log_counts_only_once_it_has_all_answered_writes(void **unused)
     world_destroy(world);
 }
 
+/* The follower's log has a snapshot, but not the write behind it. Its lease keeps it in the chain
+ * for a while after its restart. */
+static void a_restarted_node_does_not_report_for_its_former_self(void **unused)
+{
+    (void)unused;
+    struct world *world =
+        cluster((struct world_config){.logs = true, .partitions = 1, .lease_ns = 500 * MS});
+    const unsigned id = follower(world, 1);
+    struct hand hand;
+    durable_open(&hand, world, 1);
+    hang(world, follower(world, 2), 100 * MS);
+    assert_int_equal(ask(world, to_disk).status, TORC_STATUS_OK);
+    world_run(world, 60 * MS);
+    durable_put(&hand, 0, 1, 7);
+    world_kill(world, id);
+    world_start(world, id);
+    assert_true(world_run_until(world, has_ended, NULL, 10 * S));
+    const struct state *state = world_newest(world);
+    assert_true(state_position(state, 0, state_slot(state, id)) < 0 ||
+                state_member(state, id)->incarnation == world->node[id].config.incarnation);
+    durable_down_and_up(world, 3);
+    durable_is_there(&hand, 0, 1, 7);
+    world_destroy(world);
+}
+
 /* Without reports the change stays in its first stage, and no head hears of a full disk. */
 static bool is_report_or_disk_full(
     void *unused, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
@@ -414,6 +439,7 @@ TEST_GROUP(settings)
         cmocka_unit_test(a_cluster_moves_to_disk_and_back_under_load),
         cmocka_unit_test(writes_do_not_wait_for_the_first_snapshots),
         cmocka_unit_test(a_log_counts_only_once_it_has_all_answered_writes),
+        cmocka_unit_test(a_restarted_node_does_not_report_for_its_former_self),
         cmocka_unit_test(a_new_snapshot_waits_for_the_entries_before_it),
         cmocka_unit_test(a_change_goes_on_after_the_leader_failed),
         cmocka_unit_test(disk_needs_logs_on_every_member),

@@ -30,10 +30,16 @@ bool settings_are_prepared(const struct membership *m)
 
 /* ---- the leader ---- */
 
+/* A node that restarted has nothing to prepare, while the chains still list its former incarnation.
+ * That one's log would count after a power failure, though it may lack answered writes. */
 void settings_note_prepared(struct membership *m, uint32_t id, uint64_t epoch)
 {
     const uint16_t slot = state_slot(&m->state, id);
-    if (m->leader.leading && slot != STATE_NO_SLOT && epoch > m->leader.prepared[slot])
+    if (!m->leader.leading || slot == STATE_NO_SLOT ||
+        (m->state.member[slot].incarnation != peer_incarnation(m, id) &&
+            !MUTANT(prepared_by_successor)))
+        return;
+    if (epoch > m->leader.prepared[slot])
         m->leader.prepared[slot] = epoch;
 }
 
