@@ -280,6 +280,8 @@ static void repeat(struct world_seals *seals)
     default:
         break;
     }
+    if (packet.bytes > world_packet_bytes(seals->world))
+        return; /* a client's probe, which no interface carries */
     seals->repeated++;
     world_send(seals->world, packet.from, packet.to, packet.data, packet.bytes);
 }
