@@ -15,9 +15,11 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/base/text.h"
 #include "engine/node/internal.h"
 #include "engine/node/restore_streams.h"
 #include "engine/services/table.h"
+#include "engine/services/user.h"
 
 _Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WIRE_KEPT_DAMAGED,
     "what the disk says of a log is told as it is");
@@ -479,6 +481,31 @@ static void end_all(struct node *node, const struct recovery_stream *stream)
     node->worker[0]->side->counters.disk_damaged = restore->report.damaged;
 }
 
+/* A service that lacks the revision of a vnode's entries has replayed them with other results. */
+static int check_revisions(struct node *node)
+{
+    struct restore *restore = node->restore;
+    for (uint32_t p = 0; p < restore->partitions + restore->others; p++) {
+        const struct restore_vnode *vnode = &restore->vnode[p];
+        if (vnode->worker == RESTORE_NOWHERE)
+            continue;
+        const struct services *services = &node->worker[vnode->worker]->vnodes.services;
+        const uint16_t revision = services->revision[vnode->slot];
+        if (services_is_store(services, vnode->slot))
+            continue;
+        struct torc_service *service = services->of_vnode[vnode->slot];
+        const uint16_t newest = services->store == NULL
+                                    ? user_service_of(service)->range.newest
+                                    : ((const struct record_service *)service)->type->revision;
+        if (revision > newest) {
+            text_print(restore->report.service, sizeof restore->report.service, "%s (revision %u)",
+                service->ops->name, revision);
+            return -TORC_ENOTFOUND;
+        }
+    }
+    return 0;
+}
+
 int node_restore(struct node *node, const struct recovery_stream *stream)
 {
     struct restore *restore = node->restore;
@@ -497,6 +524,8 @@ int node_restore(struct node *node, const struct recovery_stream *stream)
     }
     if (error == 0)
         error = read_streams(node, stream, RESTORE_RECORDS);
+    if (error == 0)
+        error = check_revisions(node);
     if (error == 0)
         end_all(node, stream);
     return error;
