@@ -12,7 +12,10 @@ uint64_t raft_last_term(const struct raft *r)
 
 bool raft_awaits_generation(const struct raft *r)
 {
-    return r->log.last != 0 && raft_generation_of(r->term) != raft_generation_of(raft_last_term(r));
+    const uint32_t generation = raft_generation_of(r->term);
+    if (r->log.last == 0) /* the votes have the first term of a generation, and no leader has it */
+        return raft_recoveries_of(generation) != 0 && (uint32_t)r->term == 1;
+    return generation != raft_generation_of(raft_last_term(r));
 }
 
 uint32_t raft_durable_vote(const struct raft *r)

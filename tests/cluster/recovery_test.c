@@ -337,6 +337,98 @@ static void a_majority_that_returns_goes_on_without_a_node_that_has_voted(void *
     end(&scene);
 }
 
+static bool has_only_a_term(struct world *world, void *context)
+{
+    const struct raft *raft = control_of(context, 7)->consensus.raft;
+    (void)world;
+    return raft != NULL && raft_term(raft) != 0 && raft_last(raft) == 0;
+}
+
+static void the_vote_of_a_node_without_a_log_stops_no_survivor(void **state)
+{
+    struct scene scene = begin((struct world_config){.nodes = 7});
+    (void)state;
+    world_kill(scene.world, 7);
+    world_wipe(scene.world, 7);
+    world_start(scene.world, 7);
+    assert_true(world_run_until(scene.world, has_only_a_term, &scene, S));
+    cut_off(&scene, 7);
+    for (unsigned id = 3; id <= 6; id++)
+        world_kill(scene.world, id);
+    world_run(scene.world, 100 * MS);
+    world_heal(scene.world);
+    const unsigned other = 3 - fail_an_election(&scene);
+    assert_true(has_only_a_term(scene.world, &scene));
+    world_run(scene.world, S);
+    assert_int_equal(control_of(&scene, other)->consensus.phase, PHASE_RUNNING);
+    assert_int_equal(recover(&scene, other).lost, BIT(3) | BIT(4) | BIT(5) | BIT(6));
+    durable_is_there(&scene.hand, 0, 0, 1);
+    end(&scene);
+}
+
+/* Nobody else has heard of its election, so the next one has the same count. */
+static void the_candidate_of_a_failed_election_stops_if_it_is_left_out(void **state)
+{
+    struct scene scene = begin((struct world_config){.nodes = 5});
+    (void)state;
+    lose_from(&scene, 3);
+    const unsigned candidate = fail_an_election(&scene);
+    cut_off(&scene, candidate);
+    (void)recover(&scene, 3 - candidate);
+    world_heal(scene.world);
+    world_run(scene.world, 2 * S);
+    assert_true(reports(&scene, candidate, "recovered without this node"));
+    assert_true(reports(&scene, 3 - candidate, "has the data from before a forced recovery"));
+    durable_is_there(&scene.hand, 0, 0, 1);
+    end(&scene);
+}
+
+static void nodes_that_were_removed_since_stop_serving_too(void **state)
+{
+    struct scene scene = begin(
+        (struct world_config){.nodes = 5, .voters = 3, .class.durability = RING_DURABILITY_DISK});
+    (void)state;
+    world_kill(scene.world, 2);
+    world_kill(scene.world, 3);
+    world_run(scene.world, 100 * MS);
+    (void)recover(&scene, 1);
+    for (unsigned id = 2; id <= 3; id++) {
+        tale_operate(scene.world, &(struct wire_admin){.verb = WIRE_VERB_REMOVE, .id = id});
+        world_run(scene.world, 500 * MS);
+        assert_null(state_member(world_state(scene.world, 1), id));
+    }
+    world_start(scene.world, 2);
+    world_start(scene.world, 3);
+    world_run(scene.world, 2 * S);
+    for (unsigned id = 2; id <= 3; id++)
+        assert_true(reports(&scene, id, "recovered without this node"));
+    end(&scene);
+}
+
+/* Node 1 has not applied the move, and its configuration has the old address. */
+static void a_survivor_that_has_moved_is_found_by_the_log(void **state)
+{
+    struct scene scene = begin(
+        (struct world_config){.nodes = 5, .ipv6 = true, .class.durability = RING_DURABILITY_DISK});
+    (void)state;
+    const struct ring_member before = *world_member(scene.world, 2);
+    world_kill(scene.world, 2);
+    world_move(scene.world, 2, 6);
+    world_start(scene.world, 2);
+    durable_whole(scene.world);
+    world_kill(scene.world, 2);
+    world_run(scene.world, 200 * MS); /* so node 1 has the newer log */
+    world_kill(scene.world, 1);
+    lose_from(&scene, 3);
+    world_start(scene.world, 2);
+    const struct ring_member moved = *world_member(scene.world, 2);
+    *world_member(scene.world, 2) = before;
+    world_start(scene.world, 1);
+    *world_member(scene.world, 2) = moved;
+    assert_int_equal(recover(&scene, 1).lost, BIT(3) | BIT(4) | BIT(5));
+    end(&scene);
+}
+
 static void survivors_need_the_new_release_and_get_its_level(void **state)
 {
     struct scene scene = begin((struct world_config){
@@ -366,6 +458,10 @@ TEST_GROUP(recovery)
         cmocka_unit_test(nodes_that_return_with_their_disks_stop_serving),
         cmocka_unit_test(a_second_recovery_leaves_out_whom_the_first_did),
         cmocka_unit_test(a_majority_that_returns_goes_on_without_a_node_that_has_voted),
+        cmocka_unit_test(the_vote_of_a_node_without_a_log_stops_no_survivor),
+        cmocka_unit_test(the_candidate_of_a_failed_election_stops_if_it_is_left_out),
+        cmocka_unit_test(nodes_that_were_removed_since_stop_serving_too),
+        cmocka_unit_test(a_survivor_that_has_moved_is_found_by_the_log),
         cmocka_unit_test(survivors_need_the_new_release_and_get_its_level),
     };
     return GROUP_RUN(tests);

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "engine/base/address_book.h"
 #include "engine/base/mutant.h"
 #include "engine/control/admin/admin.h"
 #include "engine/control/peers/peers.h"
@@ -46,6 +47,23 @@ static bool apply_whole_log(struct membership *m)
     return true;
 }
 
+/* The log may have members and addresses that this node has not applied. */
+static void seek_members(struct membership *m)
+{
+    const struct state *state = &m->recovery.state;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        const struct state_member *member = &state->member[i];
+        if (member->state == STATE_FREE || member->id == own_id(m))
+            continue;
+        address_book_add(member->address, &member->ipv6);
+        struct peer *peer = peer_find(m, member->id);
+        if (peer == NULL)
+            peer = peer_add(m, member->id, member->address, member->name);
+        if (peer != NULL)
+            peer->listed = member->address;
+    }
+}
+
 void survey_begin(struct membership *m)
 {
     struct recovery *recovery = &m->recovery;
@@ -64,12 +82,7 @@ void survey_begin(struct membership *m)
         recovery_refuse(m, "node %u runs too old a release: upgrade it", own_id(m));
         return;
     }
-    for (uint16_t i = 0; i < recovery->state.slots; i++) {
-        const struct state_member *member = &recovery->state.member[i];
-        if (member->state != STATE_FREE && member->id != own_id(m) &&
-            peer_find(m, member->id) == NULL)
-            (void)peer_add(m, member->id, member->address, member->name);
-    }
+    seek_members(m);
 }
 
 bool survey_has_answer(const struct membership *m, const struct peer *peer)

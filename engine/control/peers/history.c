@@ -72,13 +72,29 @@ uint32_t history_forced(const struct membership *m, uint32_t recoveries, uint16_
            lineage_of(history_generation(m));
 }
 
-/* Every survivor has voted, so a node with fewer forced elections than the peer's log is none. */
+static struct peer_history history_own(const struct membership *m)
+{
+    return (struct peer_history){.is_given = has_history(m),
+        .has_voted = has_history(m) && raft_awaits_generation(m->consensus.raft),
+        .generation = history_generation(m)};
+}
+
+/* True if the log of one node is of a forced election that the other has not voted in, and never
+ * can: it has a lower count, or has given its vote of that count to another candidate. */
+static bool leaves_out(const struct peer_history *one, const struct peer_history *other)
+{
+    const uint32_t won = raft_recoveries_of(one->generation);
+    const uint32_t voted = raft_recoveries_of(other->generation);
+    return one->is_given && other->is_given && !one->has_voted &&
+           lineage_of(one->generation) == lineage_of(other->generation) &&
+           (won > voted ||
+               (won == voted && other->has_voted && one->generation != other->generation));
+}
+
 static bool supersedes(const struct membership *m, const struct peer_history *history)
 {
-    const uint32_t own = history_generation(m);
-    return has_history(m) && history->is_given && !history->has_voted &&
-           lineage_of(history->generation) == lineage_of(own) &&
-           raft_recoveries_of(history->generation) > raft_recoveries_of(own);
+    const struct peer_history own = history_own(m);
+    return leaves_out(history, &own);
 }
 
 bool history_is_superseded(const struct membership *m, const struct wire_present *present)
@@ -89,10 +105,8 @@ bool history_is_superseded(const struct membership *m, const struct wire_present
 
 bool history_was_left_out(const struct membership *m, const struct peer_history *history)
 {
-    const uint32_t own = history_generation(m);
-    return history->is_given && lineage_of(history->generation) == lineage_of(own) &&
-           raft_recoveries_of(history->generation) < raft_recoveries_of(own) &&
-           !raft_awaits_generation(m->consensus.raft);
+    const struct peer_history own = history_own(m);
+    return leaves_out(&own, history);
 }
 
 /* Raft's members have all voted, whatever their last PRESENT said. */
