@@ -155,8 +155,9 @@ bool address_is_proven(const struct membership *m, const struct peer *peer,
     const bool is_expected = address_is_expected(m, peer, at);
     if (!is_expected && wire_present_address(present) == NULL)
         return false; /* a signature does not cover the source */
+    const bool is_elsewhere = !is_expected || !address_equals(at, from);
     if (address_is_rival(m, peer, view, from) ||
-        (!is_expected && is_up_as_another(m, peer->id, view->header.sender_incarnation)))
+        (is_elsewhere && is_up_as_another(m, peer->id, view->header.sender_incarnation)))
         return false;
     if (member == NULL)
         return is_expected || address_configured(m, peer->id) == NULL;
