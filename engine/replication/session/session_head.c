@@ -14,11 +14,11 @@
 
 /*
  * The mark in the slot of a skipped number; never 0. If the request never comes, its mark may stay,
- * and fit again 2^32 numbers later. A retry is then appended twice, and still applied once.
+ * and fit again 2^31 numbers later. A retry is then appended twice, and still applied once.
  */
 static inline uint32_t session_skipped_mark(uint64_t number)
 {
-    return (uint32_t)number | 1;
+    return (uint32_t)number << 1 | 1;
 }
 
 /* Judges a request as if its session had mask + 1 slots. */

@@ -88,6 +88,23 @@ static void a_deferred_request_is_appended_again(void **state)
     free(memory);
 }
 
+static void the_mark_of_a_deferred_request_fits_no_other(void **state)
+{
+    (void)state;
+    void *memory;
+    struct wire_session id[SESSIONS];
+    struct session *session;
+    struct session_table *table = new_table(1, id, &memory);
+    for (uint64_t number = 1; number <= 4; number++) { /* the client gives each of them up */
+        const struct wire_request request = fixture_request(id[0], number, 0);
+        assert_int_equal(fixture_append(table, id[0], number, 0), SESSION_NEW);
+        assert_int_equal(fixture_ask(table, id[0], number, 0), SESSION_IN_FLIGHT);
+        assert_int_equal(session_apply(table, 0, &request, &session, &ignored), SESSION_NEW);
+        session_deferred(table, session, number);
+    }
+    free(memory);
+}
+
 /* ---- against a model that has a place for each answer ---- */
 
 #define STEPS 20000u
@@ -193,6 +210,7 @@ TEST_GROUP(session_window)
         cmocka_unit_test(the_entry_decides_how_many_sessions_there_may_be),
         cmocka_unit_test(the_oldest_request_needs_no_window),
         cmocka_unit_test(a_deferred_request_is_appended_again),
+        cmocka_unit_test(the_mark_of_a_deferred_request_fits_no_other),
         cmocka_unit_test(members_with_different_windows_decide_alike),
     };
     return GROUP_RUN(tests);
