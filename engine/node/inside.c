@@ -23,6 +23,7 @@ struct inside_vnode inside_vnode(const struct node *node, unsigned worker, uint3
         .committed = chain->committed,
         .applied = set->chains.chain[number].applied,
         .sessions = session_count(set->sessions, number),
+        .table = set->sessions,
         .log = set->chains.log,
         .number = number};
 }

@@ -10,6 +10,8 @@
 #include "engine/node/node.h"
 #include "engine/wire/wire.h"
 
+struct session_table;
+
 /* One vnode as it stands. */
 struct inside_vnode {
     uint32_t place; /* of its partition in the ring */
@@ -18,7 +20,8 @@ struct inside_vnode {
     uint64_t epoch;
     uint64_t last, released, committed, applied;
     uint32_t sessions;
-    const void *log; /* for inside_entry */
+    const struct session_table *table; /* that has them, under `number` */
+    const void *log;                   /* for inside_entry */
     uint32_t number;
 };
 

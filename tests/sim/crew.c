@@ -27,7 +27,8 @@ struct call {
     struct load_call slot; /* first: the window returns its address */
     bool busy, final;      /* final: of crew_read_all */
     uint64_t deadline_ns;
-    uint32_t capacity; /* bytes of slot.value */
+    uint64_t busy_before; /* answers BUSY that its client had got when it began */
+    uint32_t capacity;    /* bytes of slot.value */
 };
 
 struct crew_client {
@@ -150,6 +151,7 @@ static void call_done(void *context, const struct client_result *result)
         op->value = result->status == TORC_STATUS_OK
                         ? value_number(crew, result->value, result->value_bytes)
                         : HISTORY_NOTHING;
+    op->met_busy = client->core->counters.busy != call->busy_before;
     op->crowded = call_was_crowded(client, op);
     if (result->version != 0)
         crew->key[op->key % crew->plan->keys].version = result->version;
@@ -217,6 +219,7 @@ static bool call_begin(struct crew_client *client, uint32_t key, enum history_ki
     const uint64_t expiry = crew->plan->ends != 0 ? draw_expiry(crew, &op) : 0;
     call->deadline_ns = op.start_ns + crew->plan->deadline_ns;
     call->final = crew->finals;
+    call->busy_before = client->core->counters.busy;
     struct client_call request = {.key = crew->key[key].name,
         .key_bytes = crew->key[key].name_bytes,
         .value = call->slot.value,

@@ -158,11 +158,13 @@ static void run_check_service(struct run *run)
     const uint64_t longest_ns = run_longest_call_ns(&run->plan);
     for (size_t i = 0; i < run->history.count && longest_ns != 0; i++) {
         const struct history_op *op = &run->history.op[i];
-        const uint64_t more_ns =
-            op->kind != HISTORY_GET && rules_saw_deferrals(run->rules) ? 200 * MS : 0;
         if (run->whole_ns == 0 || op->start_ns < run->whole_ns + RUN_KNOWN_NS || op->crowded ||
-            op->end_ns == HISTORY_NEVER || op->end_ns - op->start_ns <= longest_ns + more_ns ||
+            op->end_ns == HISTORY_NEVER || op->end_ns - op->start_ns <= longest_ns ||
             (run->few_ns != 0 && op->end_ns > run->few_ns))
+            continue;
+        if (op->kind != HISTORY_GET && op->met_busy &&
+            op->end_ns - op->start_ns <= longest_ns + 200 * MS &&
+            rules_saw_put_off(run->rules, op->start_ns, op->end_ns))
             continue;
         char why[160];
         snprintf(why, sizeof why, "key %u: a call from %llu us on took %llu us", op->key,

@@ -20,6 +20,16 @@ uint64_t once_name(const struct wire_entry *entry)
     return name | 1;
 }
 
+bool once_has(const struct once *once, uint64_t name)
+{
+    if (once->capacity == 0)
+        return false;
+    size_t at = (size_t)(name >> 8) & (once->capacity - 1);
+    while (once->place[at] != 0 && once->place[at] != name)
+        at = (at + 1) & (once->capacity - 1);
+    return once->place[at] != 0;
+}
+
 static bool once_put(struct once *once, uint64_t name)
 {
     size_t at = (size_t)(name >> 8) & (once->capacity - 1);

@@ -20,6 +20,7 @@ struct once {
 uint64_t once_name(const struct wire_entry *entry);
 /* False if it was in the set. */
 bool once_add(struct once *once, uint64_t name);
+bool once_has(const struct once *once, uint64_t name);
 void once_free(struct once *once);
 
 #endif

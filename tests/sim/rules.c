@@ -9,6 +9,7 @@
 #include "engine/node/inside.h"
 #include "engine/node/internal.h"
 #include "engine/placement/quota_fit.h"
+#include "engine/replication/session/session_table.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/fate.h"
 #include "tests/sim/once.h"
@@ -24,6 +25,8 @@ struct rules_entry {
     uint64_t sequence; /* 0: never seen */
     uint64_t digest;
     uint64_t request; /* once_name of it; 0: of no client's */
+    struct wire_session session;
+    uint64_t number;
 };
 
 /* What a member's vnode was last seen with. */
@@ -31,6 +34,7 @@ struct rules_seen {
     uint64_t epoch, begun; /* epoch 0: nothing here */
     uint64_t last, committed;
     uint8_t position, length;
+    bool inherits; /* a head that may lack windows for the entries with which its epoch began */
     uint64_t kept; /* 1 + changes of the state that had this member in the chain; 0: none seen */
     struct rules_entry *entry; /* [RULES_WINDOW] at number % window */
 };
@@ -47,7 +51,6 @@ struct rules_ring {
 };
 
 struct rules {
-    bool defers; /* an entry was deferred, or a vnode had more sessions than windows */
     struct world *world;
     const struct fate *fate;
     unsigned nodes;
@@ -64,6 +67,11 @@ struct rules {
     uint64_t *epoch;  /* [nodes + 1] of the ring that was published there */
     struct rules_ring ring[RULES_EPOCHS];
     uint64_t entries, steps;
+    bool defers;           /* an entry was deferred */
+    struct once inherited; /* requests that a head had in its log while `inherits` was set */
+    uint64_t *put_off;     /* [(nodes + 1) * TORC_WORKERS_MAX] as last seen: see_put_off */
+    uint64_t *put_off_ns;  /* [put_offs] the times at which these rose */
+    size_t put_offs, put_offs_max;
     char broken[320];
 };
 
@@ -86,6 +94,7 @@ struct rules *rules_create(
     for (size_t i = 0; i < vnodes; i++)
         rules->seen[i].entry = rules->entries_seen + i * RULES_WINDOW;
     rules->epoch = calloc(config->nodes + 1, sizeof *rules->epoch);
+    rules->put_off = calloc((config->nodes + 1ull) * TORC_WORKERS_MAX, sizeof *rules->put_off);
     return rules;
 }
 
@@ -99,6 +108,9 @@ void rules_destroy(struct rules *rules)
     free(rules->seen);
     pages_give(rules->entries_seen, rules->entries_bytes);
     once_free(&rules->once);
+    once_free(&rules->inherited);
+    free(rules->put_off);
+    free(rules->put_off_ns);
     free(rules->epoch);
     free(rules);
 }
@@ -191,10 +203,35 @@ static uint64_t entry_digest(const struct wire_entry *entry)
     return mix(entry->sequence, (uint64_t)entry->crc << 32 | entry->request.crc) | 1;
 }
 
-/* Number s is committed as that entry. */
-static void commit_entry(
-    struct rules *rules, unsigned id, uint32_t row, uint64_t s, struct rules_entry entry)
+/* True if a member that has just seen the entry committed may have deferred it: it has no answer,
+ * although the client may await one. A promoted joiner has applied later entries, too. */
+static bool may_be_deferred(struct rules *rules, unsigned id, const struct inside_vnode *vnode,
+    const struct rules_entry *entry)
 {
+    const struct session *session = session_look_up(vnode->table, vnode->number, &entry->session);
+    struct torc_answer answer;
+    if (session == NULL || seen_of(rules, row_of_inside(rules, vnode), id)->committed == 0)
+        return true;
+    return entry->number >= session_span_lowest(session->applied) &&
+           !session_answered(vnode->table, session, entry->number, &answer);
+}
+
+/* True if the request had an entry before that was not deferred, and its head had to know that. */
+static bool is_repeated(struct rules *rules, unsigned id, const struct inside_vnode *vnode,
+    const struct rules_entry *entry)
+{
+    if (once_has(&rules->once, entry->request))
+        return !once_has(&rules->inherited, entry->request);
+    if (!rules->defers || !may_be_deferred(rules, id, vnode, entry))
+        (void)once_add(&rules->once, entry->request);
+    return false;
+}
+
+/* Number s is committed as that entry. */
+static void commit_entry(struct rules *rules, unsigned id, const struct inside_vnode *vnode,
+    uint64_t s, struct rules_entry entry)
+{
+    const uint32_t row = row_of_inside(rules, vnode);
     struct rules_ghost *ghost = &rules->ghost[row];
     if (entry.sequence != s)
         return; /* it was released before it was seen, or a later entry has taken its slot */
@@ -205,8 +242,7 @@ static void commit_entry(
             ghost->entry + ghost->capacity, 0, (capacity - ghost->capacity) * sizeof *ghost->entry);
         ghost->capacity = capacity;
     }
-    if (ghost->entry[s] == 0 && entry.request != 0 && !once_add(&rules->once, entry.request) &&
-        !rules->defers)
+    if (ghost->entry[s] == 0 && entry.request != 0 && is_repeated(rules, id, vnode, &entry))
         broken(rules, id, row, "committed a second entry, %llu, of one request (rule 11)",
             (unsigned long long)s);
     if (ghost->entry[s] == 0)
@@ -229,8 +265,13 @@ static void see_entries(
         from = seen->last;
     for (uint64_t s = from + 1; s <= vnode->last; s++) {
         const struct wire_entry *entry = inside_entry(vnode, s);
-        seen->entry[s % RULES_WINDOW] = (struct rules_entry){
-            .sequence = s, .digest = entry_digest(entry), .request = once_name(entry)};
+        seen->entry[s % RULES_WINDOW] = (struct rules_entry){.sequence = s,
+            .digest = entry_digest(entry),
+            .request = once_name(entry),
+            .session = entry->request.session,
+            .number = entry->request.number};
+        if (seen->inherits && once_name(entry) != 0)
+            (void)once_add(&rules->inherited, once_name(entry));
         rules->entries++;
     }
 }
@@ -243,7 +284,7 @@ static void see_commits(struct rules *rules, unsigned id, const struct inside_vn
     if (vnode->committed - from >= RULES_WINDOW)
         from = vnode->committed; /* a snapshot */
     for (uint64_t s = from + 1; s <= vnode->committed; s++)
-        commit_entry(rules, id, row_of_inside(rules, vnode), s,
+        commit_entry(rules, id, vnode, s,
             s > seen->last && s <= vnode->released ? (struct rules_entry){0}
                                                    : seen->entry[s % RULES_WINDOW]);
 }
@@ -334,7 +375,10 @@ static void check_vnode(
             rules, id, row_of_inside(rules, vnode), "has more uncommitted entries than its window");
     if (!same || vnode->last < seen->last)
         seen->last = 0; /* look at all of the log again */
+    if (!same)
+        seen->inherits = vnode->position == 0 && vnode->sessions > vnode->table->windows;
     see_entries(rules, vnode, seen);
+    seen->inherits &= vnode->applied < vnode->last;
     if (full)
         see_commits(rules, id, vnode, seen);
     seen->last = vnode->last;
@@ -430,12 +474,29 @@ static void check_quotas(struct rules *rules, unsigned id, unsigned worker)
             (unsigned long long)quotas_of(set), (unsigned long long)set->service_blocks);
 }
 
+/* Notes when a worker tells a client to wait for memory or for a window. */
+static void see_put_off(
+    struct rules *rules, unsigned id, unsigned worker, const struct counters *counters)
+{
+    uint64_t *seen = &rules->put_off[id * TORC_WORKERS_MAX + worker];
+    const uint64_t count = counters->busy_quota + counters->busy_sessions, before = *seen;
+    rules->defers |= counters->busy_quota != 0;
+    *seen = count;
+    if (count == before || count == 0)
+        return;
+    if (rules->put_offs == rules->put_offs_max) {
+        rules->put_offs_max = 2 * rules->put_offs_max + 64;
+        rules->put_off_ns = realloc(rules->put_off_ns, rules->put_offs_max * sizeof(uint64_t));
+    }
+    rules->put_off_ns[rules->put_offs++] = world_now_ns(rules->world);
+}
+
 void rules_check(struct rules *rules, unsigned id, unsigned worker)
 {
     const struct node *node = world_node(rules->world, id);
     const struct vnode_set *set = &node->worker[worker]->vnodes;
     uint32_t vnodes = inside_vnodes(node, worker);
-    rules->defers |= set->counters->busy_quota != 0;
+    see_put_off(rules, id, worker, set->counters);
     check_ring(rules, id);
     forget_gone(rules, id, node);
     for (uint32_t i = 0; i < vnodes; i++) {
@@ -445,7 +506,6 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
         const uint64_t life = fate_life(rules->fate, rules->name[row], set->chains.cold[i].begun);
         if (!is_as_seen(rules, id, set, i, life)) {
             struct inside_vnode vnode = inside_vnode(node, worker, i);
-            rules->defers |= set->ring != NULL && vnode.sessions > set->ring->class[0].sessions;
             check_vnode(rules, id, &vnode, life);
         }
         check_lease(rules, id, set, row, i);
@@ -490,9 +550,12 @@ void rules_check_quiet(struct rules *rules)
     }
 }
 
-bool rules_saw_deferrals(const struct rules *rules)
+bool rules_saw_put_off(const struct rules *rules, uint64_t from_ns, uint64_t to_ns)
 {
-    return rules->defers;
+    for (size_t i = 0; i < rules->put_offs; i++)
+        if (rules->put_off_ns[i] >= from_ns && rules->put_off_ns[i] <= to_ns)
+            return true;
+    return false;
 }
 
 const char *rules_broken(const struct rules *rules)

@@ -4,7 +4,7 @@
  *
  *   one entry   what is committed at (partition, number) is one entry, for ever, on every member,
  *               for as long as the chain does not begin anew (rules 1, 9)
- *   once        no two committed entries are of one request (rule 11)
+ *   once        no two committed entries are of one request, unless it was deferred (rule 11)
  *   commit      no full member holds for committed what another full member in the same chain
  *               epoch lacks (rule 4)
  *   prefix      nor has one more than the one before it in the same chain epoch (rule 2)
@@ -41,7 +41,7 @@ void rules_check_quiet(struct rules *rules);
 const char *rules_broken(const struct rules *rules);
 uint64_t rules_entries(const struct rules *rules);
 
-/* True if an entry was deferred, or a vnode had more sessions than windows. */
-bool rules_saw_deferrals(const struct rules *rules);
+/* True if a write had to wait for memory or for a window at some time in between. */
+bool rules_saw_put_off(const struct rules *rules, uint64_t from_ns, uint64_t to_ns);
 
 #endif
