@@ -95,6 +95,8 @@
     X(joiner_finds_no_lender, "no quota falls for a joiner that has borrowed memory")              \
     X(join_ignores_use, "a chain joins a worker that has no memory for its data")                  \
     X(loans_never_end, "a chain keeps its own quota when that of its class is enough")             \
+    X(loan_ends_during_join, "a loan ends while a joiner may still use it")                        \
+    X(resize_ignores_use, "a bucket gets memory that a borrower uses")                             \
     X(never_capped, "the leader does not say that a quota cannot rise")                            \
     X(full_before_the_leader, "a write is FULL although its partition could get more memory")      \
     X(deferred_by_ring, "each member decides by its ring whether a write is FULL or BUSY")         \

@@ -378,8 +378,10 @@ static void give_back(struct changes *changes, bool evicts)
         const uint32_t own = state->chain[p].quota, quota = state_quota(state, p);
         const bool rests = use->needs <= quota && !lending_is_crowded(use->used, quota);
         const enum cap cap = rests || evicts ? CAP_OFF : cap_of(state, p);
-        const bool is_enough =
-            evicts || (3 * (uint64_t)use->used <= 2 * (uint64_t)share && use->needs <= share);
+        /* A joiner may still hold keys that the head has deleted. */
+        const bool is_joined = state->chain[p].joined != 0 && !MUTANT(loan_ends_during_join);
+        const bool is_enough = evicts || (3 * (uint64_t)use->used <= 2 * (uint64_t)share &&
+                                             use->needs <= share && !is_joined);
         /* A new leader knows the use only once the head has reported. */
         if (own == share || (own > share && is_enough && use->holds != LENDING_UNKNOWN)) {
             change(changes, p, share, cap);

@@ -13,8 +13,10 @@
 #include "engine/kv/kv.h"
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/ring/image.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
 
 #define MS           TALE_MS
 #define FIRST        100u /* blocks; each worker has that for one vnode more than there are partitions */
@@ -63,7 +65,7 @@ static uint16_t write_key(struct hand *hand, uint32_t partition, uint16_t operat
 static uint32_t fill(struct hand *hand, struct world *world, uint32_t partition, unsigned max)
 {
     unsigned keys = 0;
-    *hand = hand_new(world, 0);
+    *hand = hand_new(world, 3); /* an operator may be the first client */
     assert_true(hand_open(hand, partition, world_now_ns(world)));
     for (; keys < max; keys++) {
         const uint16_t status = write_key(hand, partition, WIRE_OP_PUT, keys);
@@ -227,6 +229,63 @@ static void a_borrower_moves_only_to_a_worker_with_memory_for_its_data(void **st
     world_destroy(world);
 }
 
+/* Creates the bucket "cache" with two partitions, or changes the memory of each. */
+static enum torc_status ask_for_cache(struct world *world, struct load *admin, uint32_t blocks)
+{
+    const bool exists = world_ring(world)->buckets > 1;
+    const struct ring_bucket bucket = {.name = "cache",
+        .eviction = exists ? 0 : RING_EVICTION_ON,
+        .memory = exists ? 2 * blocks * KV_BLOCK_BYTES : 0};
+    const struct ring_image_class class = {
+        .partitions = 2, .replicas = 3, .hash = TORC_HASH_XXH3, .kv_blocks = blocks};
+    struct wire_admin word = {.verb = WIRE_VERB_BUCKET,
+        .first = exists ? WIRE_BUCKET_CHANGE : WIRE_BUCKET_CREATE,
+        .last = exists ? WIRE_BUCKET_MEMORY : 0};
+    memcpy(word.bucket, &bucket, sizeof bucket);
+    if (!exists)
+        memcpy(word.class, &class, sizeof class);
+    const enum torc_status status = load_admin(admin, &word);
+    world_run(world, 500 * MS);
+    return status;
+}
+
+static uint16_t head_of(struct world *world, uint32_t place)
+{
+    return ring_chain(world_ring(world), place)[0].member;
+}
+
+static void a_bucket_gets_no_memory_that_a_borrower_uses(void **state)
+{
+    (void)state;
+    enum { PARTITIONS = 9, CACHE = PARTITIONS };
+    struct hand hand;
+    struct world *world = new_world(
+        (struct world_config){.nodes = 3, .partitions = PARTITIONS, .replicas = 1, .places = 12});
+    struct load *admin = load_create(
+        world, &(struct load_config){.keys = 1, .every_ns = 1000 * MS, .deadline_ns = 1000 * MS});
+    load_pause(admin);
+    const uint32_t blocks = worker_blocks(world);
+    assert_int_equal(ask_for_cache(world, admin, blocks / 20), TORC_STATUS_OK);
+    /* The heads of the cache have the memory, and cannot know that another member has not. */
+    uint32_t large = 0;
+    while (head_of(world, large) == head_of(world, CACHE) ||
+           head_of(world, large) == head_of(world, CACHE + 1))
+        large++;
+    const uint32_t used = fill(&hand, world, large, blocks * 9 / 20 / VALUE_BLOCKS);
+    assert_true(used > blocks * 2 / 5);
+    world_run(world, 500 * MS);
+    const enum torc_status status = ask_for_cache(world, admin, blocks * 8 / 25);
+    for (unsigned id = 1; id <= 3; id++)
+        assert_true(vnode_limits_all_fit(set_of(world, id)));
+    assert_int_equal(status, TORC_STATUS_INVALID);
+    assert_int_equal(ask_for_cache(world, admin, blocks / 5), TORC_STATUS_OK);
+    for (unsigned id = 1; id <= 3; id++)
+        assert_true(vnode_limits_all_fit(set_of(world, id)));
+    check_members(world, large, 1, used);
+    load_destroy(admin);
+    world_destroy(world);
+}
+
 TEST_GROUP(lending)
 {
     const struct CMUnitTest tests[] = {
@@ -236,6 +295,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(all_replicas_return_after_the_loss_of_a_node),
         cmocka_unit_test(only_a_current_report_confirms_a_quota),
         cmocka_unit_test(a_borrower_moves_only_to_a_worker_with_memory_for_its_data),
+        cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
     };
     return GROUP_RUN(tests);
 }

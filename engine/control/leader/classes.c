@@ -92,6 +92,10 @@ static const char *resize_fault(
     if (blocks > class->kv_blocks && !capacity_takes_change(m, &changed))
         return "the nodes have too little memory.kv for it: raise that on each node, add a node, "
                "delete keys, or ask for less memory";
+    if (blocks > class->kv_blocks && quotas_have_borrower(m) &&
+        !quotas_admit_raise(m, class, changed.kv_blocks))
+        return "a large partition uses this memory on one node (see torc status): raise memory.kv, "
+               "delete keys, or ask for less memory";
     return NULL;
 }
 
@@ -106,6 +110,8 @@ enum class_answer class_resize(
     if (!m->leader.leading || m->consensus.inflight != 0 || !capacity_is_known(m) ||
         (state_bucket_in(&m->state, number, NULL) == NULL && has_keys(m, number)))
         return CLASS_PENDING;
+    if (blocks > class->kv_blocks && quotas_have_borrower(m) && !quotas_are_settled(m))
+        return CLASS_PENDING; /* a new leader does not know yet what chains use */
     *why = resize_fault(m, class, blocks);
     if (*why != NULL)
         return CLASS_REFUSED;

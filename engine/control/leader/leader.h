@@ -266,6 +266,11 @@ bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slo
 bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot);
 /* Returns the worker for a join that was admitted: `preferred`, unless its memory is short. */
 uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, uint8_t preferred);
+/* True if a chain has borrowed memory, so that equal shares do not tell what workers have left. */
+bool quotas_have_borrower(struct membership *m);
+/* Call once after that. True if the data on each worker leaves `blocks` for each vnode of a class
+ * beside class 0 (Q3). */
+bool quotas_admit_raise(struct membership *m, const struct ring_class *class, uint32_t blocks);
 /* Appends lines of the status. Call it after capacity_update. */
 void quotas_tell(struct membership *m, struct text *text);
 

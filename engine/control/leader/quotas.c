@@ -240,6 +240,34 @@ uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, u
     return (uint8_t)best.worker;
 }
 
+/* ---- other classes ---- */
+
+bool quotas_have_borrower(struct membership *m)
+{
+    if (!quotas_follow_use(m))
+        return false;
+    (void)look(m);
+    return m->quotas.lending.has_borrower && !MUTANT(resize_ignores_use);
+}
+
+bool quotas_admit_raise(struct membership *m, const struct ring_class *class, uint32_t blocks)
+{
+    const struct state *state = &m->state;
+    const struct lending *lending = &m->quotas.lending;
+    bool fits = true;
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
+        const struct ring_replica *replica = state_replicas(state, p);
+        const uint32_t quota = state_quota(state, p);
+        for (unsigned i = 0; i < (unsigned)state->chain[p].length + state->chain[p].joined; i++) {
+            struct lending_worker *worker = lending_worker(lending, replica[i]);
+            worker->used = worker->used - quota + blocks;
+            /* Chains go on growing until they have lent their memory. */
+            fits &= worker->own == 0 || !is_overfull(lending, replica[i], worker->used / 8);
+        }
+    }
+    return fits;
+}
+
 /* ---- for operators ---- */
 
 void quotas_tell(struct membership *m, struct text *text)

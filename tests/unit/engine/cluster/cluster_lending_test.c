@@ -239,6 +239,27 @@ static void others_lend_to_a_borrower_that_joins_their_worker(void **state)
     bank_destroy(bank);
 }
 
+static void a_loan_lasts_while_a_member_joins(void **state)
+{
+    (void)state;
+    struct bank *bank = bank_create(32, 3, 4);
+    struct state *cluster = &bank->states.state;
+    uint16_t outside = 0;
+    while (state_position(cluster, 0, outside) >= 0)
+        outside++;
+    assert_true(write_blocks(bank, 0, 4 * SHARE));
+    bank->member[outside].blocks += 8 * SHARE;
+    assert_true(states_step(&bank->states, COMMAND_JOIN, 0, outside)->ring);
+    state_replicas(cluster, 0)[3].worker = 0;
+    bank->used[0] = 0; /* the joiner's snapshot still has these keys */
+    settle(bank);
+    assert_true(state_quota(cluster, 0) >= 4 * SHARE);
+    assert_true(states_step(&bank->states, COMMAND_DROP, 0, outside)->ring);
+    settle(bank);
+    assert_int_equal(own_quotas(bank), 0);
+    bank_destroy(bank);
+}
+
 static void a_higher_share_takes_no_memory_that_is_lent(void **state)
 {
     (void)state;
@@ -286,6 +307,7 @@ TEST_GROUP(cluster_lending)
         cmocka_unit_test(late_heads_never_exceed_a_workers_memory),
         cmocka_unit_test(a_chain_that_outgrew_its_lower_quota_keeps_what_it_uses),
         cmocka_unit_test(others_lend_to_a_borrower_that_joins_their_worker),
+        cmocka_unit_test(a_loan_lasts_while_a_member_joins),
         cmocka_unit_test(a_higher_share_takes_no_memory_that_is_lent),
         cmocka_unit_test(an_image_keeps_own_quotas),
     };
