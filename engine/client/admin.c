@@ -120,8 +120,7 @@ void client_admin_step(struct client_core *core)
         return;
     if (admin->asked && admin->pinned == 0) {
         admin->to = client_draw_member(core);
-        if (core->config.is_signed) /* it may have restarted with another incarnation */
-            client_ring_want(core);
+        client_ring_want(core); /* members may have other addresses or incarnations by now */
     }
     admin->asked = admin->awaiting = true;
     admin->due_ns = core->now_ns + ADMIN_RETRY;

@@ -142,6 +142,22 @@ static void all_members_may_swap_their_addresses(void **state)
     }
 }
 
+/* The client makes no other call, which would bring it a newer ring. */
+static void a_command_finds_a_cluster_that_has_moved(void **state)
+{
+    (void)state;
+    struct world *world = served(&(struct world_config){.nodes = 1, .replicas = 1, .names = true});
+    struct load *load = load_create(world, &work);
+    assert_true(load_run(load, 20 * S));
+    world_kill(world, 1);
+    world_move(world, 1, 2);
+    world_start(world, 1);
+    assert_int_equal(load_admin(load, &(struct wire_admin){.verb = WIRE_VERB_DRAIN, .id = 9}),
+        TORC_STATUS_NOT_FOUND);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 /* ---- racks ---- */
 
 static bool votes_are_spread(struct world *world, void *unused)
@@ -219,6 +235,7 @@ TEST_GROUP(addresses)
         cmocka_unit_test(a_name_stands_for_a_member_without_its_disk),
         cmocka_unit_test(the_address_of_a_member_that_is_down_may_be_taken),
         cmocka_unit_test(all_members_may_swap_their_addresses),
+        cmocka_unit_test(a_command_finds_a_cluster_that_has_moved),
         cmocka_unit_test(the_loss_of_any_rack_leaves_a_leader),
         cmocka_unit_test(two_racks_get_a_warning_and_votes_stay),
         cmocka_unit_test(a_rack_changes_with_the_leaders_configuration),
