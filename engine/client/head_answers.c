@@ -75,6 +75,17 @@ static void tail_heard(struct client_core *core, uint8_t *missed)
         core->trouble = "";
 }
 
+/* Writes that left without the flag would each wait for a timeout, which may be long by now. */
+static void repeat_writes(struct client_core *core)
+{
+    for (uint32_t i = 0; i < core->config.requests; i++) {
+        struct client_request *request = &core->requests[i];
+        if (request->state == CLIENT_SENT && !client_is_read(request) &&
+            (request->large == CLIENT_NO_LARGE || request->opening))
+            client_delay(core, request, 0);
+    }
+}
+
 static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *missed)
 {
     const struct client_path *path = &core->destinations[core->sessions[partition].head].path[0];
@@ -88,6 +99,8 @@ static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *m
     core->answers.needs_heads = true;
     core->counters.heads_asked++;
     set_flags(core);
+    if (core->ring->level >= LEVEL_ADDRESSES)
+        repeat_writes(core);
 }
 
 void client_answers_note(struct client_core *core, const struct wire_view *view)

@@ -79,6 +79,21 @@ static void many_and_large_writes_are_answered_signed_and_on_disk(void **state)
     }
 }
 
+static void writes_under_way_do_not_wait_for_timeouts_of_their_own(void **state)
+{
+    (void)state;
+    struct world *world =
+        world_create(&(struct world_config){.nodes = 3, .partitions = 16, .nat = 1});
+    assert_true(world_serving(world, 5 * S));
+    struct load *load = load_create(world,
+        &(struct load_config){.keys = 100, .value_bytes = 8, .every_ns = MS, .deadline_ns = S});
+    load_resume(load);
+    world_run(world, 300 * MS);
+    assert_in_range(load_client_counters(load, 0)->timeouts, 1, 2);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 static void other_clients_get_one_answer(void **state)
 {
     (void)state;
@@ -138,6 +153,7 @@ TEST_GROUP(nat)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_timeout_is_enough_for_more_than_half_the_rate),
         cmocka_unit_test(many_and_large_writes_are_answered_signed_and_on_disk),
+        cmocka_unit_test(writes_under_way_do_not_wait_for_timeouts_of_their_own),
         cmocka_unit_test(other_clients_get_one_answer),
         cmocka_unit_test(below_its_level_each_write_is_repeated),
         cmocka_unit_test(a_lost_answer_involves_heads_only_for_a_while),
