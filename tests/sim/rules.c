@@ -50,6 +50,9 @@ struct rules_ring {
     uint64_t epoch, digest;
 };
 
+#define RULES_WORKERS 4u
+#define RULES_LINKS   128u /* of a worker */
+
 struct rules {
     struct world *world;
     const struct fate *fate;
@@ -66,6 +69,7 @@ struct rules {
     struct once once; /* requests that were committed */
     uint64_t *epoch;  /* [nodes + 1] of the ring that was published there */
     struct rules_ring ring[RULES_EPOCHS];
+    uint32_t credit[WORLD_NODES_MAX + 1][RULES_WORKERS][RULES_LINKS];
     uint64_t entries, steps;
     bool defers;           /* an entry was deferred */
     struct once inherited; /* requests that a head had in its log while `inherits` was set */
@@ -515,7 +519,8 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
     if (set->disk == NULL && set->ring != NULL && !ring_class_is_leased(&set->ring->class[0]) &&
         rules->steps++ % RULES_QUOTAS_EVERY == 0)
         check_quotas(rules, id, worker);
-    if (state_over_credit(node, worker))
+    TORC_ASSERT(worker < RULES_WORKERS && set->chains.links <= RULES_LINKS);
+    if (state_over_credit(node, worker, rules->credit[id][worker]))
         broken(rules, id, 0, "a link has more packets in flight than its peer has room for");
 }
 

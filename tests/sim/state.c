@@ -92,15 +92,15 @@ bool state_same(struct world *world, const struct state_key *key, char *why, siz
     return same;
 }
 
-bool state_over_credit(const struct node *node, unsigned worker)
+bool state_over_credit(const struct node *node, unsigned worker, uint32_t *allowed)
 {
     const struct chain_set *chains = &node->worker[worker]->vnodes.chains;
     for (uint32_t i = 0; i < chains->links; i++) {
         const struct link *link = &chains->link[i];
-        /* the peer's word may have been less than what was in flight when it came */
-        uint32_t max = link->credit > link->credit_now ? link->credit : link->credit_now;
-        if (link->in_flight > max)
+        const uint32_t credit = link->credit > link->credit_now ? link->credit : link->credit_now;
+        if (link->in_flight > credit && link->in_flight > allowed[i])
             return true;
+        allowed[i] = link->in_flight > link->credit_now ? link->in_flight : link->credit_now;
     }
     return false;
 }

@@ -20,7 +20,8 @@ uint32_t state_key_place(const struct ring *ring, const struct state_key *key);
 /* Do all members of the key's chain answer it alike? If not, says so in `why`. */
 bool state_same(struct world *world, const struct state_key *key, char *why, size_t bytes);
 
-/* Does a link of the worker have more packets in flight than it has credit for? */
-bool state_over_credit(const struct node *node, unsigned worker);
+/* Has a link of the worker sent more packets than it has credit for? A credit may fall below what
+ * is in flight, so `allowed` keeps for each link what the worker's last step allowed. */
+bool state_over_credit(const struct node *node, unsigned worker, uint32_t *allowed);
 
 #endif

@@ -189,7 +189,7 @@ struct upgrades *upgrades_create(struct world *world, const struct plan *plan, s
         .fate = fate,
         .prng = {plan->seed ^ 0x2e1ea5eull},
         .is_over = plan->world.older == 0,
-        .judge = load_judge()};
+        .judge = plan->world.ipv6 ? NULL : load_judge()}; /* release 0.1 has no IPv6 */
     if (upgrades->judge != NULL) {
         upgrades->old_state =
             upgrades->judge->state_create(plan_places(&plan->world), WORLD_NODES_MAX + 1);
