@@ -26,7 +26,7 @@ test('fuzz-wire', fuzz_wire, args: ['-max_total_time=4', '-max_len=1600', '-time
   depends: wire_corpus, suite: 'fuzz', timeout: 60)
 
 fuzz_ring_image = executable('fuzz-ring-image',
-  files('ring_image_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/chains.c', '../../engine/ring/check.c',
+  files('ring_image_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/chains.c', '../../engine/ring/range.c', '../../engine/ring/check.c',
     '../../engine/ring/claim.c', '../../engine/ring/hash.c', '../../engine/ring/image.c',
     '../../engine/ring/point.c', '../../engine/ring/table.c', '../../engine/base/arena.c',
     '../../engine/base/assert.c'),
@@ -44,6 +44,7 @@ test('fuzz-ring-image', fuzz_ring_image, args: ['-max_total_time=2', '-max_len=1
 fuzz_restore = executable('fuzz-restore', kv_sources,
   files('restore_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/hash.c',
     '../../engine/replication/session/session.c', '../../engine/replication/session/session_restore.c',
+    '../../engine/replication/session/session_window.c',
     '../../engine/replication/session/session_apply.c', '../../engine/replication/session/session_snapshot.c',
     '../../engine/base/arena.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: [isal, xxhash, crypto],

@@ -30,6 +30,7 @@ lab_tests = {
   'lab-members': files('lab_members'),
   'lab-grow': files('lab_grow'),
   'lab-resize': files('lab_resize'),
+  'lab-from-one': files('lab_from_one'),
   'lab-plan': files('lab_plan'),
   'lab-double': files('lab_double'),
   'lab-backup': files('lab_backup'),
@@ -50,7 +51,7 @@ lab_tests = {
   'client-bucket': files('client_bucket'),
 }
 # The matrix and shorter labs cover the main paths of these.
-long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble', 'lab-resize']
+long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble', 'lab-resize', 'lab-from-one']
 foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []), timeout: 300)

@@ -7,4 +7,4 @@ http_page = custom_target('http_page', input: 'page.html', output: 'page.h',
 http = static_library('torc_http', files('metrics.c', 'server.c', 'tls.c'), http_page,
   c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   dependencies: [http_libraries, jansson])
-http_dep = declare_dependency(link_with: http, dependencies: [status_json_dep, certificate_dep, http_libraries])
+http_dep = declare_dependency(link_with: http, dependencies: [status_json_dep, certificate_dep, net_dep, http_libraries])

@@ -58,7 +58,7 @@ def main():
     root = Path(sys.argv[1])
     document = (root / "docs/reference/protocol.md").read_text()
     told = tables(document + (root / "docs/reference/storage.md").read_text())
-    faults, count, size = [], 0, {}
+    faults, count, size = [], 0, {"ipv6": 16}
     for header in HEADERS:
         for name, fields in structs((root / header).read_text(), size).items():
             if name in PARTS:
