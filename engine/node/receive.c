@@ -372,7 +372,7 @@ static __attribute__((noinline)) void receive_unusual_request(
         if (!has_account || (frame = accounts_admit(worker, account, frame, from, &scan)) != NULL)
             receive_request_frame(worker, frame, &client);
     if ((view->header.flags & WIRE_HEAD_ANSWERS) != 0)
-        head_answers_ask(&worker->vnodes, view);
+        head_answers_ask(&worker->vnodes, view, from);
 }
 
 /* A packet of a client. */

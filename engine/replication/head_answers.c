@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/base/address.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/chain_internal.h"
@@ -53,7 +54,25 @@ static void awaited_send(struct vnode_set *set, uint32_t vnode)
         vnode_datagram_send(set, &datagram);
 }
 
-void head_answers_ask(struct vnode_set *set, const struct wire_view *view)
+/*
+ * An entry has the address from which a former head got the write. A NAT gives the client another
+ * port for this head, so no answer to that address would arrive. True: the client was told to ask
+ * again soon. Without that it would wait for a timeout, which has grown during the failover.
+ */
+static bool is_put_off(struct vnode_set *set, const struct wire_entry *entry,
+    const struct wire_frame *frame, struct torc_addr from)
+{
+    const struct wire_request *request = (const struct wire_request *)(frame + 1);
+    if (frame->type != WIRE_FRAME_WRITE ||
+        address_equals(vnode_caller_of_entry(entry).address, from))
+        return false;
+    const struct vnode_caller caller = vnode_caller_of(frame, request, from);
+    const uint64_t nonce = request->operation == WIRE_OP_SESSION_OPEN ? request->argument : 0;
+    vnode_reply(set, &caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
+    return true;
+}
+
+void head_answers_ask(struct vnode_set *set, const struct wire_view *view, struct torc_addr from)
 {
     const uint8_t *cursor = view->frames;
     for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
@@ -66,7 +85,8 @@ void head_answers_ask(struct vnode_set *set, const struct wire_view *view)
             (chain->special & CHAIN_CLOSED) != 0)
             continue;
         const uint64_t sequence = sequence_of(set, vnode, frame);
-        if (sequence == 0)
+        if (sequence == 0 ||
+            is_put_off(set, log_entry(set->chains.log, vnode, sequence), frame, from))
             continue;
         if ((chain->special & CHAIN_AWAITED) == 0)
             memset(bits_of(set, vnode), 0, sizeof *set->awaited * set->awaited_words);

@@ -15,7 +15,7 @@
 #include "engine/replication/vnode.h"
 
 /* Call after the frames of a packet with WIRE_HEAD_ANSWERS were handled. */
-void head_answers_ask(struct vnode_set *set, const struct wire_view *view);
+void head_answers_ask(struct vnode_set *set, const struct wire_view *view, struct torc_addr from);
 
 /* Call for a chain with CHAIN_AWAITED, after the entries from `first` on were applied. */
 void head_answers_send(struct vnode_set *set, uint32_t vnode, uint64_t first);

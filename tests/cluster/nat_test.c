@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "tests/harness/group.h"
+#include "tests/harness/hand.h"
 #include "tests/harness/load.h"
 
 #define MS 1000000ull
@@ -94,6 +95,25 @@ static void writes_under_way_do_not_wait_for_timeouts_of_their_own(void **state)
     world_destroy(world);
 }
 
+/* So a retry looks to a new head: the NAT has another port for it than for the former one. */
+static void a_retry_from_another_address_is_told_to_ask_again(void **state)
+{
+    (void)state;
+    struct world *world = world_create(&(struct world_config){.nodes = 3, .partitions = 1});
+    assert_true(world_serving(world, 5 * S));
+    struct hand first = hand_new(world, 0);
+    assert_true(hand_open(&first, 0, 1));
+    world_run(world, MS);
+    struct hand retry = first;
+    retry.client = hand_new(world, 1).client;
+    retry.asks_head = true;
+    hand_send(&first, 0, 0, WIRE_OP_PUT, 1, "k", "v", 0);
+    hand_send(&retry, 0, 0, WIRE_OP_PUT, 1, "k", "v", 0);
+    const struct hand_reply reply = hand_wait(&retry, 1, MS);
+    assert_true(reply.came && reply.status == TORC_STATUS_BUSY);
+    world_destroy(world);
+}
+
 static void other_clients_get_one_answer(void **state)
 {
     (void)state;
@@ -154,6 +174,7 @@ TEST_GROUP(nat)
         cmocka_unit_test(one_timeout_is_enough_for_more_than_half_the_rate),
         cmocka_unit_test(many_and_large_writes_are_answered_signed_and_on_disk),
         cmocka_unit_test(writes_under_way_do_not_wait_for_timeouts_of_their_own),
+        cmocka_unit_test(a_retry_from_another_address_is_told_to_ask_again),
         cmocka_unit_test(other_clients_get_one_answer),
         cmocka_unit_test(below_its_level_each_write_is_repeated),
         cmocka_unit_test(a_lost_answer_involves_heads_only_for_a_while),

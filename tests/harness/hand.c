@@ -62,6 +62,7 @@ void hand_send(struct hand *hand, unsigned node, uint32_t partition, uint16_t op
     uint8_t packet[WIRE_PACKET_BYTES];
     struct wire_builder builder;
     struct wire_packet header = {.type = WIRE_REQUEST,
+        .flags = hand->asks_head ? WIRE_HEAD_ANSWERS : 0,
         .sender_incarnation = hand->life,
         .receiver_worker = (uint16_t)worker,
         .receiver_incarnation = world_incarnation(hand->world, node)};

@@ -18,6 +18,7 @@ struct hand {
     uint8_t flags;    /* enum wire_request_flag: of what it writes from now on */
     uint64_t expiry;  /* with WIRE_EXPIRES */
     uint16_t bucket;  /* of the keys */
+    bool asks_head;   /* its packets have WIRE_HEAD_ANSWERS */
 };
 
 /* What came back last for a request. */
