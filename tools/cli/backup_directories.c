@@ -297,10 +297,12 @@ static bool write_child(struct directories *all, const struct stopped_node *node
 {
     const struct ring_class *class = state_class_of(all->state, place);
     struct node_salvaged child;
-    if (node_salvage_find(node->engine, class->number, (uint16_t) class->partitions, &child) == 0)
-        return write_replica(all, node, &child, state_name_of(all->state, place));
-    all->reason[place] = BACKUP_DAMAGED;
-    return true;
+    const bool exists =
+        node_salvage_find(node->engine, class->number, (uint16_t) class->partitions, &child) == 0 &&
+        child.begun == all->state->division.epoch;
+    if (!exists || (child.suspect & JOURNAL_DAMAGED) != 0)
+        all->reason[place] = BACKUP_DAMAGED;
+    return !exists || write_replica(all, node, &child, state_name_of(all->state, place));
 }
 
 /* Writes the partitions whose source is this node. */
