@@ -160,6 +160,82 @@ static void a_restart_may_find_a_snapshot_of_only_one_half(void **unused)
     }
 }
 
+static struct vnode_set *vnodes_of(struct world *world, unsigned id, unsigned worker)
+{
+    return &world_node(world, id)->worker[worker]->vnodes;
+}
+
+static void the_child_holds_the_segments_of_its_parent(void **unused)
+{
+    (void)unused;
+    struct world *world = divide_world((struct world_config){.nodes = 1,
+        .large_logs = true,
+        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 80000}});
+    struct load *load = load_create(
+        world, &(struct load_config){
+                   .keys = 60, .value_bytes = 60000, .deadline_ns = 5 * S, .every_ns = MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 60);
+    load_pause(load);
+    divide_until_pause(world);
+    divide_await_step(world, 1, VNODE_DIVISION_DONE);
+    struct vnode_set *set = vnodes_of(world, 1, 0);
+    struct saved saved = {set->division->parent, set->division->child};
+    set->disk->journal->config.snapshots = 1;
+    set->disk->vnode[saved.second].inherits = false; /* so its snapshot is never due */
+    assert_true(world_run_until(world, first_is_saved, &saved, S));
+    world_run(world, 200 * MS);
+    durable_down_and_up(world, 1);
+    assert_int_equal(divide_keys(world, 0) + divide_keys(world, 1), 60);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+static bool has_divided(struct world *world, void *set)
+{
+    (void)world;
+    return ((const struct vnode_set *)set)->division->step >= VNODE_DIVISION_MOVES;
+}
+
+/* The child would get its parent's worker, which lacks its keys. */
+static void no_chain_goes_on_from_halves_on_two_workers(void **unused)
+{
+    (void)unused;
+    struct world *world = divide_world((struct world_config){.workers = 3,
+        .partitions = 9,
+        .lease_ns = 200 * MS,
+        .class.durability = RING_DURABILITY_DISK});
+    struct load *load = load_create(world,
+        &(struct load_config){.keys = 90, .value_bytes = 10, .deadline_ns = 5 * S, .every_ns = MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 90);
+    load_pause(load);
+    uint32_t parent = 0;
+    while (state_replicas(world_newest(world), parent)[0].worker != 2)
+        assert_true(++parent < 9);
+    const unsigned head = divide_member(world, parent, 0), tail = divide_member(world, parent, 2);
+    struct vnode_set *set = vnodes_of(world, head, 2);
+    struct vnode_set *slow =
+        vnodes_of(world, tail, state_replicas(world_newest(world), parent)[2].worker);
+    tale_operate(
+        world, &(struct wire_admin){.verb = WIRE_VERB_DIVIDE, .first = parent, .last = 10});
+    assert_true(world_run_until(world, has_divided, slow, S));
+    disk_sim_sick(world_disk(world, tail), world_now_ns(world) + 60 * MS, 0);
+    world_run(world, 20 * MS);
+    vnode_disk_wants(set, set->division->parent); /* as when its log is full */
+    world_run(world, 20 * MS);
+    assert_false(set->disk->vnode[set->division->parent].inherits);
+    assert_int_equal(world_newest(world)->division.phase, RING_DIVISION_MOVES);
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    world_workers(world, head, 2);
+    for (unsigned id = 1; id <= 3; id++)
+        world_start(world, id);
+    world_run(world, S);
+    divide_await_end(world);
+    assert_int_equal(load_all(load, LOAD_GET, NULL, NULL), 90);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 static void restarts_interrupt_divisions_under_load(void **unused)
 {
     (void)unused;
@@ -200,6 +276,8 @@ TEST_GROUP(divide_disk)
         cmocka_unit_test(a_member_that_missed_the_division_gets_both_halves),
         cmocka_unit_test(a_division_goes_on_after_a_forced_election),
         cmocka_unit_test(a_restart_may_find_a_snapshot_of_only_one_half),
+        cmocka_unit_test(the_child_holds_the_segments_of_its_parent),
+        cmocka_unit_test(no_chain_goes_on_from_halves_on_two_workers),
         cmocka_unit_test(restarts_interrupt_divisions_under_load),
     };
     return GROUP_RUN(tests);

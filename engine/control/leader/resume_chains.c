@@ -65,8 +65,11 @@ static struct wire_fact kept_here(const struct membership *m, uint32_t place)
     if (state_is_halving(state, place) && begun == state->division.epoch) {
         /* Half of its keys are in the child, which has no chain to be reported for. */
         const uint32_t child = (uint32_t) class->number << 16 | class->partitions;
-        const uint8_t suspect = kept_named(m->control->shared, child, &childs).suspect;
-        fact.suspect |= childs == begun ? suspect & ~WIRE_KEPT_NOTHING : WIRE_KEPT_DAMAGED;
+        const struct wire_fact half = kept_named(m->control->shared, child, &childs);
+        /* The child's chain will have the parent's worker. With fewer workers, recovery may have
+         * given it to another one. */
+        const bool is_beside = childs == begun && half.worker == fact.worker;
+        fact.suspect |= is_beside ? half.suspect & ~WIRE_KEPT_NOTHING : WIRE_KEPT_DAMAGED;
     } else if (class->divisions != 0 && (fact.suspect & WIRE_KEPT_NOTHING) == 0 &&
                begun < state->chain[place].begun) { /* it is from before the division */
         fact = (struct wire_fact){.partition = fact.partition,
