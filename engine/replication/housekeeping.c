@@ -3,6 +3,7 @@
  * Work that is not urgent: a worker checks a few vnodes every now and then.
  */
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
 /* Checks a vnode's quota and removed buckets. These checks stop after a whole round in which
@@ -13,6 +14,8 @@ static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
     uint64_t limits = set->limits[vnode];
     if (limits == 0 && set->disk == NULL)
         limits = set->first_blocks[class];
+    if (!vnode_disk_lacks_quota(set, vnode) && !vnode_has_undivided_quota(set, vnode))
+        set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
     vnode_limits_forget_need(set, vnode);
     const bool other_quota =
         limits != vnode_limits_wanted(set, vnode) || set->vnode[vnode].needs != 0;

@@ -436,6 +436,75 @@ static void a_division_that_has_not_paused_can_be_stopped(void **unused)
     world_destroy(world);
 }
 
+/* Meanwhile the parent borrows the index of the slot that its child had. */
+static void a_division_may_follow_one_that_was_called_off(void **unused)
+{
+    (void)unused;
+    struct world *world = divide_world((struct world_config){.class.kv_blocks = 8000});
+    struct load *load = load_create(
+        world, &(struct load_config){
+                   .keys = 900, .value_bytes = 10, .deadline_ns = 5 * S, .every_ns = MS});
+    struct vnode_set *set = &world_node(world, world_leader(world))->worker[0]->vnodes;
+    const uint32_t parent = set->by_place[0];
+    load_pause(load);
+    world_stall(world, follower(world, 1), 300 * MS);
+    assert_int_equal(divide_ask(world, 0, 2).status, TORC_STATUS_OK);
+    divide_await_step(world, world_leader(world), VNODE_DIVISION_READY);
+    assert_int_equal(divide_ask(world, 0, 1).status, TORC_STATUS_OK);
+    world_run(world, 400 * MS);
+    assert_int_equal(set->division->step, VNODE_DIVISION_NONE);
+    assert_true(set->service->ops->limit(set->service, parent, 16000));
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 900);
+    divide_to(world, 2);
+    assert_int_equal(divide_keys(world, 0) + divide_keys(world, 1), 900);
+    assert_int_equal(load_all(load, LOAD_GET, NULL, NULL), 900);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+/* Together, the joiners' first quotas are several times the node's memory. */
+static void a_node_joins_many_small_partitions_at_once(void **unused)
+{
+    (void)unused;
+    struct world *world = divide_world((struct world_config){.lease_ns = 40 * MS});
+    struct load *load = writers(world, 0);
+    divide_to(world, 8);
+    assert_nothing_lost(load);
+    const unsigned id = follower(world, 1);
+    world_kill(world, id);
+    world_run(world, 200 * MS);
+    world_start(world, id);
+    assert_true(world_serving(world, 2 * S));
+    world_destroy(world);
+}
+
+/* Asserts that partition 0 takes no write under its first quota. True once it has another. */
+static bool has_its_quota(struct world *world, void *unused)
+{
+    (void)unused;
+    const struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    const uint32_t vnode = set->by_place[0];
+    if (vnode == VNODE_NONE)
+        return false;
+    assert_true(set->limits[vnode] != 0 ||
+                (set->chains.chain[vnode].refuses & CHAIN_REFUSES_NO_QUOTA) != 0);
+    return set->limits[vnode] != 0;
+}
+
+static void a_half_that_begins_empty_waits_for_its_quota(void **unused)
+{
+    (void)unused;
+    struct world *world = divide_world((struct world_config){
+        .nodes = 1, .lease_ns = 40 * MS, .class.on_loss = RING_ON_LOSS_EMPTY});
+    divide_to(world, 4);
+    world_kill(world, 1);
+    world_start(world, 1);
+    assert_true(world_run_until(world, has_its_quota, NULL, 5 * S));
+    world_run(world, 100 * MS);
+    (void)open_hand(world, 0);
+    world_destroy(world);
+}
+
 TEST_GROUP(divide)
 {
     const struct CMUnitTest tests[] = {
@@ -455,6 +524,9 @@ TEST_GROUP(divide)
         cmocka_unit_test(later_classes_go_on_and_divide_too),
         cmocka_unit_test(what_cannot_be_done_is_refused_beforehand),
         cmocka_unit_test(a_division_that_has_not_paused_can_be_stopped),
+        cmocka_unit_test(a_division_may_follow_one_that_was_called_off),
+        cmocka_unit_test(a_node_joins_many_small_partitions_at_once),
+        cmocka_unit_test(a_half_that_begins_empty_waits_for_its_quota),
     };
     return GROUP_RUN(tests);
 }

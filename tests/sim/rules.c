@@ -453,6 +453,8 @@ static uint64_t quota_of(const struct vnode_set *set, uint32_t vnode)
     const uint64_t quota = limits == 0 ? set->first_blocks[set->chains.chain[vnode].class]
                                        : limits & WIRE_LIMITS_BLOCKS;
     const uint64_t used = vnode_usage(set, vnode).bytes / QUOTA_BLOCK_BYTES;
+    if ((set->chains.chain[vnode].refuses & CHAIN_REFUSES_NO_QUOTA) != 0)
+        return used; /* it takes no write before its first LIMITS entry */
     return (limits & WIRE_LIMITS_GROWS) != 0 && used > quota ? used : quota;
 }
 

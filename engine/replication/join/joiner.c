@@ -14,6 +14,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
 #define JOIN_ASK_NS    2000000u   /* until a JOIN_ASK is repeated */
@@ -212,6 +213,9 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode_datagram datagram;
+    /* The service keeps each quota free, so joiners that wait would leave none for the others. */
+    if (set->vnode[vnode].empty && vnode_has_undivided_quota(set, vnode))
+        (void)set->service->ops->limit(set->service, vnode, 1);
     if (set->chains.now_ns < set->vnode[vnode].join_retry_ns && !MUTANT(failed_join_at_once)) {
         join_at(set, vnode, set->vnode[vnode].join_retry_ns);
         return; /* the next snapshot is likely to fail like the last one */
@@ -255,6 +259,8 @@ static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_j
         COUNT(set->counters->drop_bad_sync);
         return;
     }
+    if (set->vnode[vnode].empty) /* join_ask may have lowered its quota */
+        vnode_limits_set(set, vnode, set->limits[vnode]);
     set->vnode[vnode].empty = false;
     bool cut = agreed->number < log_last(set->chains.log, vnode);
     chain_join_keep(&set->chains, vnode, agreed->serial, agreed->number);

@@ -12,6 +12,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/placement/quota_fit.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
 #define LIMITS_STEP 1024u /* blocks that one entry evicts at most, but for the last key: 0.5 ms */
@@ -124,6 +125,7 @@ void vnode_limits_free(struct vnode_set *set, uint32_t vnode)
 {
     const struct torc_service_ops *ops = set->service->ops;
     set->limits[vnode] = 0;
+    set->vnode[vnode].rests = false; /* or the next vnode would get the slot without its index */
     if (ops->limit != NULL)
         ops->limit(set->service, vnode, 0);
 }
@@ -184,7 +186,8 @@ static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
     const struct vnode *state = &set->vnode[vnode];
     const uint64_t gets = state->use == VNODE_IN_CHAIN ? limits_of_ring(set, vnode) : 0;
     uint64_t has = limits_blocks(set, vnode);
-    if (vnode_limits_follow_use(set, vnode)) {
+    if (vnode_limits_follow_use(set, vnode) ||
+        (state->join != VNODE_JOIN_NONE && vnode_has_undivided_quota(set, vnode))) {
         const uint64_t used = limits_used(set, vnode); /* it may have outgrown a lower quota */
         const bool awaits_quota = state->join != VNODE_JOIN_NONE && set->limits[vnode] == 0;
         has = awaits_quota || used > has ? used : has;
