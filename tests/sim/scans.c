@@ -69,6 +69,13 @@ static const struct ring_class *class_of(const struct scans *scans)
     return bucket != NULL ? &ring->class[bucket->class] : NULL;
 }
 
+static uint32_t roots_of(const struct scans *scans)
+{
+    const struct ring_class *class = class_of(scans);
+    TORC_ASSERT(class != NULL);
+    return ring_roots(class);
+}
+
 /* The key's place within its partition. */
 static uint32_t place_of(const struct scans *scans, unsigned key)
 {
@@ -149,13 +156,13 @@ static void take_piece(struct scans *scans, const uint8_t *value, uint32_t bytes
     scans->pieces++;
     scans->place = head.next % TORC_SCAN_PLACES;
     if (head.next == TORC_SCAN_PLACES)
-        scans->range = ring_range_next(ring_roots(class_of(scans)), scans->range);
+        scans->range = ring_range_next(roots_of(scans), scans->range);
 }
 
 static void take_part(struct scans *scans, const struct client_result *result)
 {
-    const enum scan_parts_progress progress = scan_parts_take(
-        scans->parts, ring_roots(class_of(scans)), result->value, result->value_bytes);
+    const enum scan_parts_progress progress =
+        scan_parts_take(scans->parts, roots_of(scans), result->value, result->value_bytes);
     scans->has_parts = progress == SCAN_PARTS_MORE;
     if (progress == SCAN_PARTS_MALFORMED)
         break_off(scans, "a part of it is malformed");
@@ -248,7 +255,7 @@ static void take_frozen(struct scans *scans, const struct client_result *result)
         return;
     note_moment(scans);
     freeze_anew(scans);
-    scans->range = ring_range_next(ring_roots(class_of(scans)), scans->range);
+    scans->range = ring_range_next(roots_of(scans), scans->range);
 }
 
 /* What failed is asked for again: a scan goes on from its cursor, a frozen one begins the partition
