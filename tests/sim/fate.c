@@ -30,6 +30,8 @@ struct fate_division {
     uint64_t epoch, life;
 };
 
+#define FATE_GOES 4u
+
 struct fate {
     struct world *world;
     FILE *trace; /* or NULL */
@@ -39,8 +41,10 @@ struct fate {
     uint16_t *alone;            /* [places] slot of a chain's only full member, before it */
     uint64_t applied;           /* index */
     uint64_t changed_ns;        /* when a command last changed the ring */
-    /* By id: the incarnation that was told to stop, or has asked to leave a chain as it differs. */
-    uint64_t goes[WORLD_NODES_MAX + 1];
+    /* By id: the last incarnations that were told to stop, or asked to leave a chain as they
+     * differ. Without a quorum, the command for one of them may commit after the next has stopped.
+     */
+    uint64_t goes[WORLD_NODES_MAX + 1][FATE_GOES];
     bool is_memory_short; /* so chains may give up replicas for each other */
     struct fate_loss *loss;
     unsigned losses, capacity;
@@ -172,6 +176,14 @@ static bool is_any_absent(const struct state *state)
     return false;
 }
 
+static bool asked_to_go(const struct fate *fate, const struct state_member *member)
+{
+    for (unsigned i = 0; i < FATE_GOES; i++)
+        if (fate->goes[member->id][i] == member->incarnation)
+            return true;
+    return false;
+}
+
 /* A member has just been told to give the chain up. */
 static void look_at_leaver(struct fate *fate, uint32_t place)
 {
@@ -180,7 +192,7 @@ static void look_at_leaver(struct fate *fate, uint32_t place)
         &state->member[state_replicas(state, place)[state->chain[place].leaver - 1].member];
     char name[STORY_NAME_BYTES];
     if (state_full_up(state, place) > 2 || state_class_of(state, place)->replicas < 2 ||
-        fate->goes[leaver->id] == leaver->incarnation)
+        asked_to_go(fate, leaver))
         return;
     if ((leaver->flags & STATE_DRAINING) != 0 && is_any_absent(state))
         broken(fate, "partition %s: the drain of member %u leaves one copy (rule 16)",
@@ -347,8 +359,11 @@ void fate_follow(struct fate *fate, unsigned id)
 {
     const struct node *node = world_node(fate->world, id);
     const struct membership *live = node->control->membership;
-    if (wants_to_go(node->control->shared))
-        fate->goes[id] = world_incarnation(fate->world, id);
+    uint64_t *goes = fate->goes[id];
+    if (goes[0] != world_incarnation(fate->world, id) && wants_to_go(node->control->shared)) {
+        memmove(goes + 1, goes, (FATE_GOES - 1) * sizeof *goes);
+        goes[0] = world_incarnation(fate->world, id);
+    }
     if (live->consensus.raft == NULL || live->consensus.phase == PHASE_FAILED)
         return;
     const uint32_t recoveries =

@@ -92,14 +92,16 @@ static void judge_command(void *context, const void *command, size_t bytes)
 
 static void judge_ring(struct upgrades *upgrades, const struct ring *ring)
 {
-    if (ring == NULL || ring->epoch <= upgrades->ring_epoch)
+    if (ring == NULL || ring->epoch <= upgrades->ring_epoch || ring->class[0].divisions != 0)
         return;
+    uint16_t buckets = (uint16_t)(ring->buckets - ring->buckets_gone);
+    for (uint16_t i = 0; i < ring->buckets; i++) /* release 0.1 cannot use divided partitions */
+        buckets -= ring->bucket[i].state != RING_BUCKET_GOES &&
+                   ring->class[ring->bucket[i].class].divisions != 0;
     const size_t bytes = ring_image_bytes(ring);
     uint8_t *image = malloc(bytes);
     ring_image_write(ring, image);
-    object(upgrades,
-        upgrades->judge->ring(image, bytes, (uint16_t)(ring->buckets - ring->buckets_gone)),
-        "epoch", ring->epoch);
+    object(upgrades, upgrades->judge->ring(image, bytes, buckets), "epoch", ring->epoch);
     upgrades->ring_epoch = ring->epoch;
     free(image);
 }
