@@ -127,6 +127,7 @@
     X(moved_put_in_place, "a put overwrites an item that an earlier entry of its burst has freed") \
     X(service_mistaken, "the key-value store executes the writes of a bucket with a service")      \
     X(service_not_asked, "a bucket is made although a member lacks its service")                   \
+    X(earlier_raise_forgotten, "a new class takes memory that a LIMITS entry on its way needs")    \
     X(class_begins_beyond_memory,                                                                  \
         "vnodes of a new class are there before others have lower quotas")                         \
     X(class_without_memory, "a class is made for which members have no memory")                    \

@@ -363,6 +363,7 @@ static void worker_read_ring(struct worker *worker)
     worker->vnodes.ring = worker->ring;
     if (TORC_LIKELY(worker->ring == NULL || worker->ring->revision == worker->revision))
         return;
+    vnode_limits_note_ring(&worker->vnodes, worker->ring->class[0].kv_blocks);
     for (uint16_t i = 0; i < worker->ring->classes; i++) {
         vnode_limits_first(&worker->vnodes, i, worker->ring->class[i].kv_first);
         worker->vnodes.served_by[i] =

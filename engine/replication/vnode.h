@@ -239,6 +239,8 @@ struct vnode_set {
     struct wire_time_base *time_base;        /* [vnodes] */
     uint64_t first_blocks[RING_CLASSES_MAX]; /* quota of a vnode of each class until then */
     uint8_t served_by[RING_CLASSES_MAX];     /* by class: services_number */
+    uint64_t ring_blocks;                    /* quota of class 0 in the last ring */
+    uint64_t highest_blocks;       /* quota of class 0 that a LIMITS entry on its way may have */
     uint64_t former_blocks;        /* quota of class 0 for logs of disk format 1; 0: not known */
     uint64_t service_blocks;       /* memory for all vnodes together */
     uint64_t replay_free_blocks;   /* free blocks during recovery, as last counted */
@@ -362,6 +364,8 @@ void vnode_slots_init(struct vnode_set *set, uint32_t vnodes);
 /* Sets the quota that vnodes of a class have before their first LIMITS entry. It comes from the
  * ring, since the configurations of nodes may differ. 0: the ring does not know it. */
 void vnode_limits_first(struct vnode_set *set, uint16_t class, uint64_t blocks);
+/* Call for each new ring, with the quota of its class 0. */
+void vnode_limits_note_ring(struct vnode_set *set, uint64_t blocks);
 
 /*
  * The same for class 0, before recovery. A log of disk format 1 does not record its quota, which

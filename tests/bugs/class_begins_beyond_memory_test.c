@@ -66,6 +66,41 @@ static void a_new_class_waits_for_memory(void **state)
     world_destroy(world);
 }
 
+static bool lose_data(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to, (void)bytes;
+    return ((const struct wire_packet *)packet)->type == WIRE_DATA;
+}
+
+static bool has_risen(struct world *world, void *context)
+{
+    (void)context;
+    return world_newest(world) != NULL && world_newest(world)->class[0].kv_blocks > 400;
+}
+
+/* The entries that raise the quota of class 0 arrive when the ring has lowered it again. */
+static void a_new_class_waits_for_a_raise_on_its_way(void **state)
+{
+    (void)state;
+    struct ring_class wanted = second;
+    struct world *world = world_create(&(struct world_config){
+        .seed = 6, .nodes = NODES, .places = 20, .memory = 1, .class = {.kv_blocks = 100}});
+    world_watch(world, look, world);
+    assert_true(world_run_until(world, has_risen, NULL, 6000 * MS));
+    const uint32_t before = world_newest(world)->class[0].kv_blocks;
+    world_lose_if(world, lose_data, NULL);
+    world_run(world, 50 * MS);
+    assert_true(world_run_until(world, is_made, &wanted, 1000 * MS));
+    world_run(world, 100 * MS);
+    assert_true(world_newest(world)->class[0].kv_blocks < before);
+    world_lose_if(world, NULL, NULL);
+    assert_true(world_serving(world, 3000 * MS));
+    world_run(world, 1000 * MS);
+    world_watch(world, NULL, NULL);
+    world_destroy(world);
+}
+
 static struct vnode_set *vnodes_of(struct world *world, unsigned id)
 {
     return &world_node(world, id)->worker[0]->vnodes;
@@ -129,6 +164,7 @@ TEST_GROUP(class_begins_beyond_memory)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_class_waits_for_memory),
+        cmocka_unit_test(a_new_class_waits_for_a_raise_on_its_way),
         cmocka_unit_test(a_vnode_that_waited_gets_its_quota),
     };
     return GROUP_RUN(tests);

@@ -247,12 +247,45 @@ bool vnode_limits_all_fit(const struct vnode_set *set)
     return sum <= set->service_blocks;
 }
 
+/* Returns the blocks that vnodes of class 0 may get beyond limits_reserved. One that has not
+ * reached the ring's quota may still get the higher one of an earlier ring, by an entry on its way.
+ */
+static uint64_t limits_on_their_way(const struct vnode_set *set)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes && !MUTANT(earlier_raise_forgotten); i++) {
+        if (set->vnode[i].use != VNODE_IN_CHAIN || set->chains.chain[i].class != 0 ||
+            limits_blocks(set, i) >= limits_of_ring(set, i))
+            continue;
+        const uint64_t reserved = limits_reserved(set, i);
+        sum += set->highest_blocks > reserved ? set->highest_blocks - reserved : 0;
+    }
+    return sum;
+}
+
+/* True if a vnode of class 0 has a lower quota than the last ring. */
+static bool limits_lag(const struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (set->vnode[i].use == VNODE_IN_CHAIN && set->chains.chain[i].class == 0 &&
+            limits_blocks(set, i) < set->ring_blocks)
+            return true;
+    return false;
+}
+
+void vnode_limits_note_ring(struct vnode_set *set, uint64_t blocks)
+{
+    if (blocks >= set->highest_blocks || !limits_lag(set))
+        set->highest_blocks = blocks;
+    set->ring_blocks = blocks;
+}
+
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
 {
     if (set->service->ops->limit == NULL || MUTANT(class_begins_beyond_memory))
         return true;
     if (set->unreserved == VNODE_UNRESERVED_UNKNOWN) {
-        const uint64_t reserved = limits_of_others(set, VNODE_NONE);
+        const uint64_t reserved = limits_of_others(set, VNODE_NONE) + limits_on_their_way(set);
         set->unreserved = reserved < set->service_blocks ? set->service_blocks - reserved : 0;
     }
     if (set->unreserved < blocks)
