@@ -55,6 +55,15 @@ struct consensus {
     char misfit[256];    /* how the cluster differs from this configuration; "": it does not */
 };
 
+/* When a member reports what its heads use. */
+struct usage_timer {
+    uint64_t news;  /* a number that changes with the leader and with its workers' news */
+    uint64_t epoch; /* of the last report */
+    uint64_t sent_ns;
+    uint64_t eager_ns; /* until then it reports with each heartbeat */
+    uint32_t next;     /* vnode slot with which the next report begins */
+};
+
 /* What this node sends to its leader, and the lease that it gets (heartbeat.c). */
 struct heartbeat {
     uint64_t due_ns;       /* when the next one is due */

@@ -198,10 +198,11 @@ const struct cli_verb cli_verbs_cluster[] = {
                         "other_history)"},
             {"epoch, level, safe_until_ms", "recover: of the newest state, which `node` has; the "
                                             "time since 1970 up to which writes are safe, or null"},
-            {"partitions.served, partitions.on_disk, partitions.lost, partitions.start_empty, "
-             "lost_partitions, served",
-                "recover: how many have a running replica, only a log, or nothing; those of the "
-                "last kind that on_loss starts empty; the first 64 of that kind (partition, "
+            {"partitions.served, partitions.on_disk, partitions.lost",
+                "recover: how many have a running replica, only a log, or nothing"},
+            {"partitions.start_empty, lost_partitions, served",
+                "recover: the lost ones that on_loss starts empty; the first 64 lost ones "
+                "(partition, "
                 "class); how many were served when the command ended"},
             {"node, status, text",
                 "all others: the node, OK or the reason of the refusal, and an explanation"}),

@@ -90,9 +90,6 @@ static int run_partition(struct cli *cli)
     int status = CLI_DONE;
     struct wire_admin question = {.verb = WIRE_VERB_DIVIDE};
     const bool resets = strcmp(cli->argument[0], "reset") == 0;
-    if (!resets && strcmp(cli->argument[0], "divide") != 0)
-        return CLI_FAIL(
-            cli, CLI_USAGE, "%s: unknown command; use divide or reset", cli->argument[0]);
     if (resets ? cli->force : cli->accept_loss)
         return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", cli->argument[0],
             resets ? "--force" : "--accept-loss");

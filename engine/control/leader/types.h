@@ -160,15 +160,6 @@ struct quotas {
     bool joins_wait;    /* whether a join can begin or go on depends on what chains use */
 };
 
-/* When a member reports what its heads use. */
-struct usage_timer {
-    uint64_t news;  /* a number that changes with the leader and with its workers' news */
-    uint64_t epoch; /* of the last report */
-    uint64_t sent_ns;
-    uint64_t eager_ns; /* until then it reports with each heartbeat */
-    uint32_t next;     /* vnode slot with which the next report begins */
-};
-
 /* ---- members that are up, but kept out of chains ---- */
 
 #define ISOLATION_LOOKS 8u /* checks of the data path within data_away_ns */

@@ -138,7 +138,7 @@ def wrong_usage():
         fails(2, f"{option} is only for add", "member", "drain", "4", option, value)
     fails(2, "past 65535", "member", "add", "4", "--address", "10.0.0.4:65535", "--workers", "2")
     fails(2, "add --accept-loss", "partition", "reset", "3")
-    fails(2, "move: unknown command; use divide or reset", "partition", "move", "3")
+    fails(2, "move: expected divide or reset", "partition", "move", "3")
     for which in ["x", "3-", "5-3", "65536", "-1x"]:
         fails(2, "", "partition", "reset", which, "--accept-loss")
     fails(2, "an argument is missing", "put", "k")
@@ -201,7 +201,9 @@ def no_setting_of_a_bucket_is_ignored():
     fixed = [("--replicas", "1"), ("--hash", "sha1"), ("--durability", "disk"), ("--service", "kv"),
              ("--partitions", "4"), ("--part", "tag")]
     for option, value in fixed:
-        fails(2, f"{option} cannot change", "bucket", "change", "b", "--read", "local", option, value)
+        said = "a command without other settings" if option in ("--replicas", "--durability", "--partitions") \
+            else f"{option} cannot change"
+        fails(2, said, "bucket", "change", "b", "--read", "local", option, value)
     for setting in fixed + [("--read", "tail"), ("--ttl", "1"), ("--evict", "none"), ("--memory", "1MiB")]:
         for words in [("remove", "b"), ("show", "b"), ("list",)]:
             fails(2, f"{words[0]} takes no {setting[0]}", "bucket", *words, *setting)
