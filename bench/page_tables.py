@@ -96,7 +96,8 @@ def large(run: Run) -> str:
     rows = []
     for value, mtu in LARGE:
         seen = run[f"large-{value}-{mtu}"]
-        rows.append([f"{value // 1024:,} KiB, MTU {mtu}", *figures(seen, "packets", "gb_per_s", "floor_gb_per_s", "ratio")])
+        rows.append([f"{value // 1024:,} KiB, MTU {mtu}",
+                     *figures(seen, "packets", "gb_per_s", "floor_gb_per_s", "ratio")])
     heads = ["Value", "packets per put", "GB/s", "floor, GB/s", "relative to the floor"]
     return f"{table(heads, rows)}\n\nCommand: {run.commands('large-{}-{}'.format(*LARGE[0]))}."
 
