@@ -76,7 +76,7 @@ static bool lies_in(uintptr_t line, const void *start, size_t bytes)
 static bool lies_in_mailbox(uintptr_t line, const struct mailbox *mailbox)
 {
     return lies_in(line, mailbox, sizeof *mailbox) ||
-           lies_in(line, mailbox->slot, (mailbox->mask + 1) * sizeof *mailbox->slot);
+           lies_in(line, mailbox->slots, (mailbox->mask + 1) * mailbox->slot_bytes);
 }
 
 /* Made to be shared: mailboxes, the lease and the time. */

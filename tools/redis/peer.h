@@ -29,9 +29,9 @@ struct peers {
     struct peer_queue anonymous; /* in their handshake, or without a login that they need */
     struct peer_queue leaving;
     struct peer_queue holding; /* with answers that wait for the rest of their pipeline */
-    uint64_t next_look_ns; /* for clients that take no answers */
-    bool has_stalled;      /* such a client is not read from either */
-    uint64_t next_log_ns;  /* no failed handshake is logged before */
+    uint64_t next_look_ns;     /* for clients that take no answers */
+    bool has_stalled;          /* such a client is not read from either */
+    uint64_t next_log_ns;      /* no failed handshake is logged before */
 };
 
 void peers_init(struct peers *peers, struct door *door, int epoll);
