@@ -39,9 +39,10 @@ static int open_client(struct torc_client *client, char *error, size_t error_byt
                                              : torc_path_mtu(client->config.seed[0]);
     const uint32_t carried = wire_interface_packet_bytes(mtu);
     /* A socket's path may become wider. A port's buffers stay as they are. */
-    const uint32_t usual = client->is_on_port && client->net->packet_bytes < WIRE_PACKET_BYTES
-                               ? client->net->packet_bytes
-                               : WIRE_PACKET_BYTES;
+    const uint32_t usual =
+        client->is_on_port && client->net != NULL && client->net->packet_bytes < WIRE_PACKET_BYTES
+            ? client->net->packet_bytes
+            : WIRE_PACKET_BYTES;
     if (usual + WIRE_IP_UDP_BYTES < WIRE_MTU_MIN)
         return FAIL_WITH(-TORC_EIO, error, error_bytes,
             "the port has an MTU of %u bytes, and torc needs %u: raise it on the interface", mtu,

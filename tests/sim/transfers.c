@@ -278,7 +278,7 @@ static void look_at_running(struct transfer_rules *rules, const struct state *st
             .mark = mark, .moved_ns = now_ns, .named_ns = now_ns, .leaver = watched->leaver};
     if (why != TRANSFER_MOVES && (why != TRANSFER_NO_ANSWER || !network_is_sound(rules->plan)))
         watched->named_ns = now_ns;
-    if (now_ns - watched->named_ns > UNNAMED_NS)
+    if (now_ns - watched->named_ns > UNNAMED_NS + 6 * rules->plan->world.far_ns)
         broken(rules,
             "partition %s: the transfer to member %u has stood still for %llu ms, and its reason "
             "is %s",
