@@ -212,6 +212,18 @@ bool __tsan_atomic64_compare_exchange_weak(
         data, expected, value, true, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
 }
 
+bool __tsan_atomic64_compare_exchange_strong(
+    volatile uint64_t *data, uint64_t *expected, uint64_t value, int order, int order_of_failure);
+bool __tsan_atomic64_compare_exchange_strong(
+    volatile uint64_t *data, uint64_t *expected, uint64_t value, int order, int order_of_failure)
+{
+    (void)order;
+    (void)order_of_failure;
+    lines_note((const void *)(uintptr_t)data, sizeof *data, true, LINES_HERE);
+    return __atomic_compare_exchange_n(
+        data, expected, value, true, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
+}
+
 #define LINES_ATOMIC(bits)                                                                         \
     uint##bits##_t __tsan_atomic##bits##_load(const volatile uint##bits##_t *data, int order);     \
     uint##bits##_t __tsan_atomic##bits##_load(const volatile uint##bits##_t *data, int order)      \
