@@ -400,6 +400,9 @@
     X(cut_unread, "a cut of the log is not replayed")                                              \
     X(anew_goes_on, "what was written of a new state is read as if it followed the old one")       \
     X(cut_end_forgotten, "a second crash hides that the end of the log was cut")                   \
+    X(anew_hides_damage,                                                                           \
+        "a log counts as whole although a lost batch may have ended its snapshot")                 \
+    X(late_heartbeat_votes, "a heartbeat that was overtaken votes on the time of day")             \
     X(lost_snapshot_unmissed, "a member whose only snapshot is damaged says it had none")          \
     X(bucket_forgotten_early, "a removed bucket is forgotten before all heads cleared it")         \
     X(removed_keys_stay, "the keys of a bucket that was removed take up memory for ever")          \

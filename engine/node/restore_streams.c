@@ -388,13 +388,17 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     struct journal_vnode *journal = &set->disk->journal->vnode[vnode->slot];
     /* A vnode whose last record is from the damaged batch may have had one more there. */
     const bool in_it = journal->batch == stream->damaged && !MUTANT(salvaged_proves);
-    const bool behind = stream->damaged > 0 && (in_it || journal->batch < stream->damaged);
+    /* Records behind an ANEW prove nothing: the lost batch may have completed that snapshot. */
+    const bool began_anew = set->disk->vnode[vnode->slot].ended &&
+                            stream->damaged >= vnode->base.batch && !MUTANT(anew_hides_damage);
+    const bool behind =
+        stream->damaged > 0 && (in_it || began_anew || journal->batch < stream->damaged);
     /* the log of a worker that no longer exists may be older than what another stream lost */
     const bool former = !same_stream && !MUTANT(former_believed);
     const bool is_unborn = restore_is_unborn(node, vnode);
     const bool damaged = behind || is_unborn || (former && end_damaged(restore, vnode->stream));
     const uint8_t suspect = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
-    if (behind)
+    if (behind && journal->batch < stream->damaged)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
     set->chains.chain[vnode->slot].partition = (uint16_t)restore_name(restore, index);
     vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect);
