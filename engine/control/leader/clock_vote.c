@@ -78,6 +78,8 @@ void clock_vote_note(
         return;
     if (clock->incarnation != incarnation)
         *clock = (struct member_clock){.incarnation = incarnation};
+    if (beat->serial < clock->serial && !MUTANT(late_heartbeat_votes))
+        return; /* it was overtaken, and its clock may have been set since */
     if (clock->round != m->clocks.round) {
         clock->round = m->clocks.round;
         clock->day_ns = clock->time_ns = clock->day_offset_ns = CLOCK_NONE;
