@@ -167,6 +167,7 @@ struct seal {
     struct torc_rx rx[TORC_RX_BURST];
     struct seal_refusal refusal;
     uint64_t refuse_ns; /* time of the next refusal */
+    uint64_t try_ns;    /* from then on, the next packet with the older key has both keys */
     /* Sender of the last dropped PRESENT, which only nodes send: ip << 32 | port << 16 | enum
      * seal_refused. Another thread may read it, and set it to 0. */
     uint64_t refused;

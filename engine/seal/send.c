@@ -7,6 +7,8 @@
 
 #include "engine/seal/inside.h"
 
+#define TRY_EVERY_NS 1000000u
+
 /* Returns a count that was not used before, since nonces contain it. */
 static uint64_t next_count(struct seal *seal)
 {
@@ -120,6 +122,16 @@ static bool is_answer(const struct torc_tx *tx)
            (header->type == WIRE_PRESENT && header->number == 0);
 }
 
+/* By count for a busy sender. By time for one that hears nothing, and so sends little. */
+static bool tries_newest(struct seal *seal)
+{
+    if ((seal->count % SEAL_TRY_OF != 0 && seal->now_ns < seal->try_ns) ||
+        MUTANT(older_key_for_ever))
+        return false;
+    seal->try_ns = seal->now_ns + TRY_EVERY_NS;
+    return true;
+}
+
 /* Signs a packet for an end that has the cluster's key, or a packet of a client. */
 static void send_own(struct seal *seal, struct torc_burst *burst, struct torc_tx *tx)
 {
@@ -128,8 +140,7 @@ static void send_own(struct seal *seal, struct torc_burst *burst, struct torc_tx
         key = common_key(seal, tx->to);
         /* A receiver may have dropped the older secret since its last packet. So now and then it
          * gets the newest as well, and can answer. */
-        if (key != NULL && key->number != seal->newest && seal->count % SEAL_TRY_OF == 0 &&
-            !is_answer(tx) && !MUTANT(older_key_for_ever))
+        if (key != NULL && key->number != seal->newest && !is_answer(tx) && tries_newest(seal))
             key = NULL;
     }
     if (TORC_LIKELY(key != NULL))

@@ -57,6 +57,25 @@ static void whoever_was_quiet_finds_the_newer_key(void **state)
     seal_end_destroy(b);
 }
 
+/* An end that hears nothing backs off, and would take long for SEAL_TRY_OF packets. */
+static void a_slow_sender_tries_the_newer_key_each_time(void **state)
+{
+    struct seal_end *a = seal_end_create(1001, SEAL_SIGN), *b = seal_end_create(1002, SEAL_SIGN);
+    (void)state;
+    seal_end_policy(a, SEAL_SIGN, 1, 2);
+    seal_end_send(b, a, SAMPLE_WRITE, 0);
+    assert_int_equal(seal_end_hear(a, b), 1);
+    seal_end_policy(b, SEAL_SIGN, 2, 0);
+    for (unsigned i = 0; i < 4; i++) {
+        a->now_ns += 2000000;
+        b->now_ns += 2000000;
+        seal_end_send(a, b, SAMPLE_WRITE, 0);
+        assert_int_equal(seal_end_hear(b, a), 1);
+    }
+    seal_end_destroy(a);
+    seal_end_destroy(b);
+}
+
 /* Questions may be repeated, and from any address: they say nothing of who is there. */
 static void an_old_question_speaks_for_no_address(void **state)
 {
@@ -142,6 +161,7 @@ TEST_GROUP(seal_senders)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(thousands_talk_at_once),
         cmocka_unit_test(whoever_was_quiet_finds_the_newer_key),
+        cmocka_unit_test(a_slow_sender_tries_the_newer_key_each_time),
         cmocka_unit_test(an_old_question_speaks_for_no_address),
         cmocka_unit_test(snapshots_are_not_asked_for_twice),
         cmocka_unit_test(control_hears_a_packet_by_one_worker),
