@@ -79,12 +79,14 @@ static bool lies_in_mailbox(uintptr_t line, const struct mailbox *mailbox)
            lies_in(line, mailbox->slots, (mailbox->mask + 1) * mailbox->slot_bytes);
 }
 
-/* Made to be shared: mailboxes, the lease and the time. */
+/* Made to be shared: mailboxes, the lease, the time, and what the port's watcher hands to control.
+ */
 static bool is_meant(uintptr_t line)
 {
     for (unsigned i = 0; i < NODES; i++) {
         const struct shared *shared = &node[i]->engine->shared;
         if (lies_in_mailbox(line, &shared->from_control) ||
+            lies_in(line, &node[i]->port_watch, sizeof node[i]->port_watch) ||
             lies_in(line, &shared->lease, sizeof shared->lease) ||
             lies_in(line, &shared->time, sizeof shared->time))
             return true;
@@ -96,15 +98,16 @@ static bool is_meant(uintptr_t line)
 }
 
 /*
- * Control may look at what workers write, now and then. But it writes nothing that they touch, and
- * of all other threads no two touch a line that anybody writes.
+ * Control and the port's watcher may look at what workers write, now and then. But they write
+ * nothing that workers touch, and of all other threads no two touch a line that anybody writes.
  */
 static bool is_wrong(const struct lines_touch *touch, size_t count)
 {
     unsigned others = 0;
     bool control_writes = false;
     for (size_t i = 0; i < count; i++) {
-        const bool control = strcmp(lines_thread_name(touch[i].thread), "control") == 0;
+        const char *name = lines_thread_name(touch[i].thread);
+        const bool control = strcmp(name, "control") == 0 || strcmp(name, "port") == 0;
         others += !control;
         control_writes |= control && touch[i].written != 0;
     }
