@@ -18,7 +18,7 @@
         __builtin_expect(mutant_is_##name, false) != 0;                                            \
     })
 #else
-#define MUTANT(name) ((void)0, false)
+#define MUTANT(name) ((void)#name, false) /* with the name, clang-tidy can tell two apart */
 #endif
 
 #endif

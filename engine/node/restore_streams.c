@@ -221,7 +221,7 @@ static int assign_all(struct node *node)
     const uint32_t count = restore->partitions + restore->others;
     restore_link_heirs(restore);
     for (uint32_t i = 0; i < 2 * count; i++) { /* children that share go after their parents */
-        const uint32_t p = i % count;
+        const uint32_t p = i < count ? i : i - count;
         if (restore->vnode[p].stream == 0 || restore->vnode[p].shares != (i >= count))
             continue;
         if (restore->vnode[p].base.served_by == SERVICE_NONE)

@@ -119,9 +119,7 @@ static bool level_answered(
     struct ring_bucket bucket;
     memcpy(&bucket, admin->bucket, sizeof bucket);
     const char *fault = ring_bucket_level_fault(&bucket, m->state.level);
-    if (fault == NULL || MUTANT(eviction_order_below_level))
-        return false;
-    if (MUTANT(command_above_level))
+    if (fault == NULL || MUTANT(eviction_order_below_level) || MUTANT(command_above_level))
         return false;
     operator_answer(m, to, TORC_STATUS_UPGRADE, fault);
     return true;

@@ -56,11 +56,10 @@ void vnode_division_follow(struct vnode_set *set)
     if (place == RING_NO_PLACE && parent_of_ring(set) == division->parent &&
         (!has_begun || ring->division.epoch == division->epoch))
         return;
-    const uint32_t parent_place = set->vnode[division->parent].place;
     if (division->step == VNODE_DIVISION_DONE && place != RING_NO_PLACE &&
         ring->chain_begun[place] == division->epoch &&
         !(MUTANT(child_goes_with_parent) &&
-            ring->chain_epoch[parent_place] > ring->chain_epoch[place]))
+            ring->chain_epoch[set->vnode[division->parent].place] > ring->chain_epoch[place]))
         place_child(set, place);
     else if (has_begun)
         vnode_leave_chain(set, division->parent); /* its chain has gone on without it */

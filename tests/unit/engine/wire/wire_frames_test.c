@@ -287,7 +287,7 @@ static void no_frame_is_shorter_than_its_head(void **state)
 {
     (void)state;
     struct wire_view view;
-    for (uint8_t packet_type = WIRE_HELLO; packet_type <= WIRE_ANSWER; packet_type++)
+    for (unsigned packet_type = WIRE_HELLO; packet_type <= WIRE_ANSWER; packet_type++)
         for (uint32_t i = 0; i < 2 * 256; i++) {
             struct wire_builder builder;
             wire_start(&builder, packet, sizeof packet,
