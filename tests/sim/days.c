@@ -130,6 +130,18 @@ static bool was_common(const struct days *days, int64_t ahead_ms)
     return false;
 }
 
+/* Without a member, the wrong clock may be needed for a majority. Then the time of day follows the
+ * right clocks only as far as that one. */
+static bool stopped_short(const struct days *days, const struct state *state, int64_t ahead_ms)
+{
+    const int64_t before_ms = ahead_ms - (state->day_offset_ms - days->offset_ms);
+    bool is_any_absent = false;
+    for (uint16_t i = 0; i < state->slots; i++)
+        is_any_absent |= state->member[i].id != 0 && state->member[i].state != STATE_UP;
+    return is_any_absent && days->wrong != 0 && was_common(days, ahead_ms - days->wrong_ms) &&
+           (ahead_ms > before_ms) == (days->wrong_ms < 0);
+}
+
 void days_follow(struct days *days, unsigned id)
 {
     const uint64_t now_ns = world_now_ns(days->world);
@@ -146,8 +158,8 @@ void days_follow(struct days *days, unsigned id)
     if (wrong_is_no_minority(days, &m->state))
         days->outvoted_ns = now_ns + TOLD_NS;
     if (m->state.day_offset_ms != days->offset_ms && !is_new && !was_common(days, ahead_ms) &&
-        now_ns >= days->outvoted_ns && !days_were_blind(days, now_ns, now_ns) &&
-        days->broken[0] == 0)
+        !stopped_short(days, &m->state, ahead_ms) && now_ns >= days->outvoted_ns &&
+        !days_were_blind(days, now_ns, now_ns) && days->broken[0] == 0)
         snprintf(days->broken, sizeof days->broken,
             "the cluster's time of day is %lld ms ahead, which no majority of clocks ever was",
             (long long)ahead_ms);
