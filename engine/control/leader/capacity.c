@@ -281,6 +281,16 @@ static uint32_t slots_taken(const struct ring_class *class, uint32_t workers)
     return workers * (each < class->partitions ? each : class->partitions);
 }
 
+const char *capacity_restart_advice(const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.classes; i++) {
+        const struct ring_class *class = &m->state.class[i];
+        if (class->replicas == 1 && class->durability != RING_DURABILITY_DISK)
+            return "restart them one after the other, each while drained";
+    }
+    return "restart them one after the other";
+}
+
 const char *capacity_slots_fault(struct membership *m, const struct ring_class *class)
 {
     uint32_t needed = 0;
@@ -295,8 +305,8 @@ const char *capacity_slots_fault(struct membership *m, const struct ring_class *
     }
     text_print(m->capacity.fault, sizeof m->capacity.fault,
         "this bucket needs partitions of its own: set memory.partitions to %u on each node, and "
-        "restart them one after the other; or ask for fewer --partitions",
-        needed < TORC_PARTITIONS_MAX ? needed : TORC_PARTITIONS_MAX);
+        "%s; or ask for fewer --partitions",
+        needed < TORC_PARTITIONS_MAX ? needed : TORC_PARTITIONS_MAX, capacity_restart_advice(m));
     return m->capacity.fault;
 }
 

@@ -228,14 +228,14 @@ const char *divide_fault(struct membership *m, const struct ring_class *class, u
     if (all > divide_places(m) || (!fits && class->number == 0))
         text_print(text, sizeof m->capacity.fault,
             "the nodes have memory for too few partitions: set cluster.partitions to %u on each "
-            "node, and restart them one after the other; if it is that high, raise "
+            "node, and %s; if it is that high, raise "
             "memory.partitions",
-            class->number == 0 ? goal : all - CONTROL_MORE_PLACES);
+            class->number == 0 ? goal : all - CONTROL_MORE_PLACES, capacity_restart_advice(m));
     else
         text_print(text, sizeof m->capacity.fault,
             "the nodes have memory for too few partitions: raise memory.partitions by %u on each "
-            "node, and restart them one after the other",
-            fits ? more : goal - class->partitions + TORC_WORKERS_MAX);
+            "node, and %s",
+            fits ? more : goal - class->partitions + TORC_WORKERS_MAX, capacity_restart_advice(m));
     return text;
 }
 

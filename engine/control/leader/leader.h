@@ -216,6 +216,8 @@ bool capacity_is_known(struct membership *m);
 const char *capacity_class_fault(struct membership *m, const struct ring_class *class);
 /* Such a text for nodes that lack slots for the class. */
 const char *capacity_slots_fault(struct membership *m, const struct ring_class *class);
+/* Returns how an operator restarts all nodes without losing data, as part of a sentence. */
+const char *capacity_restart_advice(const struct membership *m);
 /* True if all fits while one of the classes is `other`, which has its number. */
 bool capacity_takes_change(struct membership *m, const struct ring_class *other);
 /* Proposes that each vnode of the class may hold so many blocks. */

@@ -82,7 +82,13 @@ bool settings_propose(struct membership *m)
 
 /* ---- what stands against a change ---- */
 
-#define RESTART_EACH "on each node, and restart them one after the other"
+/* Returns the text with how to make its remedy count. */
+static const char *on_each_node(struct membership *m, const char *text)
+{
+    text_print(m->capacity.fault, sizeof m->capacity.fault, "%s on each node, and %s", text,
+        capacity_restart_advice(m));
+    return m->capacity.fault;
+}
 
 static const char *logs_fault(struct membership *m)
 {
@@ -93,13 +99,15 @@ static const char *logs_fault(struct membership *m)
             member->id == own_id(m) ? m->leader.recovered != NULL : peer != NULL && peer->logs;
         if (member->state == STATE_FREE || (member->state == STATE_UP && keeps_logs))
             continue;
-        text_print(m->capacity.fault, sizeof m->capacity.fault, "node %u (%s) %s", member->id,
+        const bool restarts = member->state == STATE_UP && state_members(&m->state) > 1;
+        text_print(m->capacity.fault, sizeof m->capacity.fault, "node %u (%s) %s%s", member->id,
             member->name,
             member->state != STATE_UP ? "is down: start it or remove it"
             : state_members(&m->state) == 1
                 ? "keeps no logs, and its restart would lose the data: add a second node first, "
                   "with cluster.durability disk"
-                : "keeps no logs: set cluster.durability to disk " RESTART_EACH);
+                : "keeps no logs: set cluster.durability to disk on each node, and ",
+            restarts ? capacity_restart_advice(m) : "");
         return m->capacity.fault;
     }
     return NULL;
@@ -129,16 +137,18 @@ static const char *replicas_fault(
     if (class->number != 0)
         return capacity_takes_change(m, &changed)
                    ? NULL
-                   : "the nodes have too little memory for more replicas: raise memory.partitions "
-                     "and memory.kv " RESTART_EACH;
+                   : on_each_node(m, "the nodes have too little memory for more replicas: raise "
+                                     "memory.partitions "
+                                     "and memory.kv");
     if (first_class_fits(m, replicas, 0))
         return NULL;
     if (!first_class_fits(m, replicas, TORC_PARTITIONS_MAX))
         return "the nodes have too little memory.kv for more replicas of the data: raise that on "
                "each node, add a node, or delete keys";
     text_print(m->capacity.fault, sizeof m->capacity.fault,
-        "the nodes have no memory for so many replicas: set cluster.replicas to %u " RESTART_EACH,
-        replicas);
+        "the nodes have no memory for so many replicas: set cluster.replicas to %u on each node, "
+        "and %s",
+        replicas, capacity_restart_advice(m));
     return m->capacity.fault;
 }
 
