@@ -224,8 +224,6 @@ static const struct metric node_metrics[] = {
         "Bytes that the network interface sent."},
     {"net.rx_missed", "torc_net_missed_packets_total", "counter",
         "Packets that were lost because no receive buffer was free."},
-    {"net.rx_packets", "torc_net_received_packets_total", "counter",
-        "Packets that the network interface received for this node."},
     {"net.rx_steered", "torc_net_passed_on_packets_total", "counter",
         "Packets that arrived at another worker, which passed them on."},
     {"net.rx_mailbox_full", "torc_net_mailbox_full_packets_total", "counter",
