@@ -90,8 +90,8 @@ static void join_on_other_workers(bool has_spare_memory)
         .memory = 1,
         .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 8}});
     durable_whole(world);
-    world_run(world, 100 * TALE_MS); /* until the quota has risen */
     durable_open(hand, world, PARTITIONS);
+    world_run(world, TALE_MS); /* until the heads know that the sessions are open */
     for (uint32_t p = 0; p < PARTITIONS; p++)
         for (unsigned key = 0; key < 12; key++)
             durable_put(&hand[p], p, key, key);
