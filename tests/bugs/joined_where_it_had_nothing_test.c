@@ -91,7 +91,7 @@ static void join_on_other_workers(bool has_spare_memory)
         .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 8}});
     durable_whole(world);
     durable_open(hand, world, PARTITIONS);
-    world_run(world, TALE_MS); /* until the heads know that the sessions are open */
+    world_run(world, 100 * TALE_MS); /* until heads know the sessions, and have raised the quota */
     for (uint32_t p = 0; p < PARTITIONS; p++)
         for (unsigned key = 0; key < 12; key++)
             durable_put(&hand[p], p, key, key);
