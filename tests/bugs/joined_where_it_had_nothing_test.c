@@ -79,6 +79,21 @@ static bool is_whole_without_twins(struct world *world, void *context)
     return world_whole(world);
 }
 
+/* Memory is short here, so a write may be BUSY while its partition's quota rises. */
+static void put_patiently(struct hand *hand, uint32_t partition, unsigned key)
+{
+    char name[16];
+    hand_key(hand->world, partition, key, name);
+    uint16_t status = TORC_STATUS_BUSY;
+    for (unsigned i = 0; i < 100 && status == TORC_STATUS_BUSY; i++) {
+        const struct hand_reply reply = hand_do(hand, partition, WIRE_OP_PUT, name, "v", 0);
+        assert_true(reply.came);
+        status = reply.status;
+        world_run(hand->world, status == TORC_STATUS_BUSY ? TALE_MS : 0);
+    }
+    assert_int_equal(status, TORC_STATUS_OK);
+}
+
 static void join_on_other_workers(bool has_spare_memory)
 {
     struct hand hand[PARTITIONS];
@@ -91,10 +106,9 @@ static void join_on_other_workers(bool has_spare_memory)
         .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 8}});
     durable_whole(world);
     durable_open(hand, world, PARTITIONS);
-    world_run(world, 100 * TALE_MS); /* until heads know the sessions, and have raised the quota */
     for (uint32_t p = 0; p < PARTITIONS; p++)
         for (unsigned key = 0; key < 12; key++)
-            durable_put(&hand[p], p, key, key);
+            put_patiently(&hand[p], p, key);
     world_kill(world, 2);
     world_run(world, 3 * TALE_MS);
     world_lose_if(world, lose_kept, NULL);
