@@ -51,7 +51,7 @@ def control_phases(output: str) -> dict[str, dict[str, float]]:
 
 
 def parts(quick: bool) -> dict[str, Part]:
-    """By name, in the order in which they run. The full sizes add up to about five minutes."""
+    """By name, in the order in which they run. The full sizes add up to a quarter of an hour."""
     def size(full: str, moment: str) -> str:
         return moment if quick else full
 
