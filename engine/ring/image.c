@@ -357,7 +357,8 @@ static bool image_open(const uint8_t *bytes, size_t count, struct image *image)
         return false;
     for (uint16_t i = 0; i < image->head.members; i++) {
         const struct ring_member member = read_member(image, i);
-        if (ring_member_fault(&member) != NULL)
+        if (ring_member_fault(&member) != NULL ||
+            (ip_is_handle(member.address.ip) && image->layout.member < MEMBER_IPV6_BYTES))
             return false;
     }
     const uint8_t *at = bytes + image->layout.partitions;

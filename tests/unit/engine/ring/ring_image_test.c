@@ -367,6 +367,7 @@ static void a_member_or_a_chain_out_of_range_is_refused(void **state)
     MEMBER(workers, 65);
     MEMBER(state, 4); /* unused, and yet it has an id */
     MEMBER(port, 65535);
+    MEMBER(ip, 0xe0000001); /* stands for an IPv6 address, which the image lacks */
     PARTITION(chain_epoch, 0);
     PARTITION(chain_epoch, 2); /* the ring's is 1 */
     PARTITION(owner, 3);
