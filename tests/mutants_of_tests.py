@@ -35,8 +35,8 @@ PASSES, HANGS, NEEDS_ROOT = "", "does not end", "exit 77"
 def named_in(header: str) -> list[str]:
     text = "".join(path.read_text(encoding="utf-8") for path in Path(header).parent.glob("mutant_list*.h"))
     names = []
-    for group in ("RAFT_MUTANTS", "DIVIDE_MUTANTS", "TEST_MUTANTS"):
-        part = text[text.index(f"#define {group}"):]
+    for group in re.finditer(r"#define \w+_MUTANTS\(", text):
+        part = text[group.start():]
         names += re.findall(r"X\((\w+),", part[:part.index("\n\n")])
     return names
 

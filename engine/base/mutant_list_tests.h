@@ -6,10 +6,10 @@
 #ifndef BASE_MUTANT_LIST_TESTS_H
 #define BASE_MUTANT_LIST_TESTS_H
 
-#include "engine/base/mutant_list_divide.h"
+#include "engine/base/mutant_list_features.h"
 
 #define TEST_MUTANTS(X)                                                                            \
-    DIVIDE_MUTANTS(X)                                                                              \
+    FEATURE_MUTANTS(X)                                                                             \
     X(member_not_asked, "clients send reads that name a member to any replica")                    \
     X(refused_is_stored, "what a service's refused command did to its record is kept")             \
     X(quota_without_the_dead, "the quota is raised to more than a member that is down can hold")   \
@@ -32,15 +32,6 @@
     X(joiner_gets_any_sessions, "a tail feeds a joiner that lacks memory for its sessions")        \
     X(session_ended_early, "a session that its client may still use ends for another client")      \
     X(full_sessions_awaited, "a client beyond the limit of sessions waits until its deadline")     \
-    /* addresses and racks */                                                                      \
-    X(head_answers_all, "a head answers clients that did not ask for it")                          \
-    X(head_answers_once, "a head answers only the first of the writes that wait")                  \
-    X(head_answers_for_ever, "a client asks heads to answer although tails do")                    \
-    X(handle_taken_over, "an IPv6 sender gets the answers of another one with its handle")         \
-    X(moved_while_heard, "a copy of a member's disk takes the place of the running member")        \
-    X(moved_when_silent, "a silent member takes its last address back from a running one")         \
-    X(address_kept, "a member that is down keeps others from its address")                         \
-    X(votes_ignore_racks, "votes go to the first members, whatever their racks are")               \
     /* what writes answer */                                                                       \
     X(result_forgotten, "a repeated request is answered without its result")                       \
     X(kv_delete_blind, "a key is deleted whatever its version is")                                 \
@@ -93,6 +84,8 @@
     X(borrower_takes_all, "a chain borrows more than half of a worker")                            \
     X(borrower_holds_share_up, "the equal share cannot fall below what a borrower uses")           \
     X(joiner_finds_no_lender, "no quota falls for a joiner that has borrowed memory")              \
+    X(short_chain_keeps_clock, "a chain that is too short for writes takes no CLOCK entry")        \
+    X(refused_join_untold, "the status does not say that a replica fits no member")                \
     X(join_ignores_use, "a chain joins a worker that has no memory for its data")                  \
     X(loans_never_end, "a chain keeps its own quota when that of its class is enough")             \
     X(loan_ends_during_join, "a loan ends while a joiner may still use it")                        \
@@ -338,15 +331,6 @@
     X(session_of_anybody, "who guesses a session's number writes in it")                           \
     X(session_ended_in_use, "where no session is free, one that is in use is ended")               \
     X(sessions_to_come_uncounted, "heads do not count sessions that are in the log only")          \
-    X(path_stays_long, "a link keeps a length of packets that its path drops")                     \
-    X(probe_unawaited, "a link takes a length whose probe was not acknowledged")                   \
-    X(fragments_of_two_lengths,                                                                    \
-        "a link that changes its length goes on in the middle of an entry")                        \
-    X(jumbo_below_level, "jumbo frames are sent before the cluster has their level")               \
-    X(jumbo_entries_unparked, "an early entry that is longer than a usual packet is withheld")     \
-    X(wide_node_clears_all, "a client searches no other path after one that carries all")          \
-    X(jumbo_for_ever, "a client keeps sending jumbo frames that do not arrive")                    \
-    X(mtu_unsearched, "a client sends packets that get lost for their length again and again")     \
     X(bucket_ttl_ignored, "keys of a bucket never end by themselves")                              \
     X(kept_expiry_without_ttl, "a new key that is to keep its expiry gets none in a bucket")       \
     X(settled_renumbered, "an unknown write is settled under another number")                      \

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The planted bugs of addresses, racks and MTUs. They are a part of TEST_MUTANTS.
+ */
+#ifndef BASE_MUTANT_LIST_NETWORK_H
+#define BASE_MUTANT_LIST_NETWORK_H
+
+#define NETWORK_MUTANTS(X)                                                                         \
+    X(head_hides_deferral, "a client behind NAT does not learn that its write was deferred")       \
+    X(change_forgets_awaited, "a head forgets who awaits its answers when the chain changes")      \
+    X(head_answers_all, "a head answers clients that did not ask for it")                          \
+    X(head_answers_once, "a head answers only the first of the writes that wait")                  \
+    X(head_answers_for_ever, "a client asks heads to answer although tails do")                    \
+    X(handle_taken_over, "an IPv6 sender gets the answers of another one with its handle")         \
+    X(moved_while_heard, "a copy of a member's disk takes the place of the running member")        \
+    X(moved_when_silent, "a silent member takes its last address back from a running one")         \
+    X(address_kept, "a member that is down keeps others from its address")                         \
+    X(votes_ignore_racks, "votes go to the first members, whatever their racks are")               \
+    X(path_stays_long, "a link keeps a length of packets that its path drops")                     \
+    X(probe_unawaited, "a link takes a length whose probe was not acknowledged")                   \
+    X(fragments_of_two_lengths,                                                                    \
+        "a link that changes its length goes on in the middle of an entry")                        \
+    X(jumbo_below_level, "jumbo frames are sent before the cluster has their level")               \
+    X(jumbo_entries_unparked, "an early entry that is longer than a usual packet is withheld")     \
+    X(wide_node_clears_all, "a client searches no other path after one that carries all")          \
+    X(jumbo_for_ever, "a client keeps sending jumbo frames that do not arrive")                    \
+    X(mtu_unsearched, "a client sends packets that get lost for their length again and again")     \
+    X(first_probe_stays, "a client keeps the length that let its first ring through")              \
+    X(pieces_unprobed, "a link does not search for its MTU although snapshots get lost")
+
+#endif
