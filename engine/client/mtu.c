@@ -227,11 +227,13 @@ bool client_mtu_chunk(struct client_core *core, uint64_t number)
     if (!mtu->searching || number >> 32 != mtu->nonce >> 32 || length >= LENGTHS)
         return false;
     mtu->answered |= 1u << length;
-    if (length == 0)
+    if (length == 0) {
         conclude(core);
-    else if (core->ring == NULL && mtu_of[length] >= WIRE_MTU_MIN && length == longest(mtu))
-        client_packets_are(
-            core, client_mtu_packet_bytes(core, mtu_of[length])); /* the ring can come */
+    } else if (core->ring == NULL && mtu_of[length] >= WIRE_MTU_MIN && length == longest(mtu)) {
+        /* So the ring can come. A longer probe may still be answered. */
+        client_packets_are(core, client_mtu_packet_bytes(core, mtu_of[length]));
+        mtu->may_lengthen |= !MUTANT(first_probe_stays);
+    }
     return true;
 }
 

@@ -6,8 +6,8 @@
  *
  * A link begins with what its interface carries, but without jumbo frames. A search sends PROBEs of
  * several lengths, and the link takes the longest that is acknowledged. If none is, the peer is
- * absent, and the length stays. A search begins after a loss, and now and then. Usually it has one
- * PROBE, of the present length.
+ * absent, and the length stays. A search begins after a loss, during a snapshot, and now and then.
+ * Usually it has one PROBE, of the present length.
  */
 #include <string.h>
 
@@ -135,6 +135,19 @@ static void search_end(struct worker *worker, uint32_t number)
     COUNT(chains->counters->path_mtu_changes);
 }
 
+/* The link does not track the pieces of a snapshot, so it cannot tell when they are lost. */
+static bool carries_snapshot(const struct worker *worker, uint32_t number)
+{
+    const struct vnode_set *set = &worker->vnodes;
+    for (uint32_t i = 0; i < VNODE_FROZEN && !MUTANT(pieces_unprobed); i++) {
+        const struct vnode_frozen *frozen = &set->frozen[i];
+        if (frozen->id != 0 && frozen->for_whom == VNODE_FOR_JOINER &&
+            set->chains.chain[frozen->vnode].link[CHAIN_DOWN] == number)
+            return true;
+    }
+    return false;
+}
+
 static void path_step(struct worker *worker, uint32_t number)
 {
     const struct link *link = &worker->vnodes.chains.link[number];
@@ -148,7 +161,8 @@ static void path_step(struct worker *worker, uint32_t number)
             round_begin(worker, number);
         return;
     }
-    const bool has_losses = link->resend_put != path->lost || worker->silence[number].looks > 1;
+    const bool has_losses = link->resend_put != path->lost || worker->silence[number].looks > 1 ||
+                            carries_snapshot(worker, number);
     path->tries_longer = link->packet_bytes < limit_bytes(worker) && now_ns >= path->longer_ns;
     if (path->tries_longer ||
         now_ns - path->ended_ns >= (has_losses ? AFTER_LOSS_NS : CONFIRM_NS)) {

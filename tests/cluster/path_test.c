@@ -114,6 +114,29 @@ static void links_follow_a_path_that_drops_long_packets(void **unused)
     world_destroy(world);
 }
 
+static void a_snapshot_soon_finds_a_narrow_path(void **unused)
+{
+    (void)unused;
+    struct world *world = cluster((struct world_config){.path_mtu = 1400});
+    finish_load(world, start_load(world, false));
+    const uint64_t begun_ns = world_now_ns(world);
+    rejoin(world);
+    assert_in_range(world_now_ns(world) - begun_ns, 0, 700 * MS);
+    world_destroy(world);
+}
+
+static void a_late_ring_does_not_shorten_packets(void **unused)
+{
+    (void)unused;
+    struct longest longest = {0};
+    struct world *world =
+        world_create(&(struct world_config){.nodes = 3, .mtu = 9000, .class.kv_blocks = 1u << 14});
+    world_overhear(world, measure, &longest);
+    finish_load(world, start_load(world, false));
+    assert_true(longest.bytes[WIRE_REQUEST] > 8800);
+    world_destroy(world);
+}
+
 static void large_values_travel_in_jumbo_frames(void **unused)
 {
     (void)unused;
@@ -235,6 +258,8 @@ TEST_GROUP(path)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cluster_works_with_each_mtu),
         cmocka_unit_test(links_follow_a_path_that_drops_long_packets),
+        cmocka_unit_test(a_snapshot_soon_finds_a_narrow_path),
+        cmocka_unit_test(a_late_ring_does_not_shorten_packets),
         cmocka_unit_test(large_values_travel_in_jumbo_frames),
         cmocka_unit_test(jumbo_frames_are_used_only_where_they_pass),
         cmocka_unit_test(jumbo_frames_may_stop_passing_in_the_middle_of_an_entry),
