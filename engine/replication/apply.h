@@ -24,4 +24,10 @@ static inline void vnode_command_due(
     vnode_due_at(set, vnode_cluster_time(set, vnode, command->expiry_ms));
 }
 
+/* Until the client repeats a deferred write. A large one passes the whole chain each time. */
+static inline uint32_t vnode_deferred_us(const struct wire_request *request)
+{
+    return 5000 + request->length / 32;
+}
+
 #endif

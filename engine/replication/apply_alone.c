@@ -10,8 +10,6 @@
 #include "engine/replication/operations/divide.h"
 #include "engine/wire/operations.h"
 
-#define DEFERRED_US 5000u /* until the client repeats a write that was deferred */
-
 _Static_assert(TORC_OPERATION_TIME == (int)WIRE_OP_TIME &&
                    TORC_COMMAND_EXPIRES == (int)WIRE_EXPIRES &&
                    TORC_COMMAND_KEEPS_EXPIRY == (int)WIRE_KEEPS_EXPIRY &&
@@ -24,9 +22,9 @@ __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const str
 {
     struct vnode_caller caller = vnode_caller_of_entry(entry);
     caller.session = *session;
-    if (answer->status == TORC_STATUS_BUSY) { /* a large write passes the whole chain each time */
+    if (answer->status == TORC_STATUS_BUSY) {
         COUNT(set->counters->busy_quota);
-        vnode_reply(set, &caller, TORC_STATUS_BUSY, 0, DEFERRED_US + entry->request.length / 32);
+        vnode_reply(set, &caller, TORC_STATUS_BUSY, 0, vnode_deferred_us(&entry->request));
         return;
     }
     if (answer->status == TORC_STATUS_FULL) {

@@ -128,6 +128,8 @@ static uint8_t chain_special_of(const struct chain *chain, const struct chain_pl
         special |= CHAIN_JOINED;
     if (was_outside && place->position != 0)
         special |= CHAIN_GATED;
+    if (place->position == 0 && place->length > 1 && !MUTANT(change_forgets_awaited))
+        special |= chain->special & CHAIN_AWAITED; /* it was the head before */
     return special;
 }
 

@@ -6,6 +6,7 @@
 #include "engine/base/address.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/apply.h"
 #include "engine/replication/chain_internal.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
@@ -100,19 +101,21 @@ void head_answers_ask(struct vnode_set *set, const struct wire_view *view, struc
     }
 }
 
-/* Sends the answer that the entry's session has kept. Without one, the client asks again. */
+/* Sends the answer that the entry's session has kept, or BUSY if the entry was deferred. */
 static void answer_entry(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const struct wire_request *request = &entry->request;
     struct vnode_caller caller = vnode_caller_of_entry(entry);
     struct torc_answer answer = {.status = TORC_STATUS_OK, .version = request->argument};
-    struct session *session;
-    const bool is_known =
-        request->operation == WIRE_OP_SESSION_OPEN
-            ? session_by_opener(set->sessions, vnode, session_opener(request), &caller.session)
-            : request->operation >= WIRE_OP_PUT && session_apply(set->sessions, vnode, request,
-                                                       &session, &answer) == SESSION_ANSWERED;
-    if (!is_known)
+    enum session_verdict verdict = SESSION_UNKNOWN;
+    if (request->operation == WIRE_OP_SESSION_OPEN &&
+        session_by_opener(set->sessions, vnode, session_opener(request), &caller.session))
+        verdict = SESSION_ANSWERED;
+    else if (request->number != 0)
+        verdict = session_recall(set->sessions, vnode, request, &answer);
+    if (verdict == SESSION_NEW && !MUTANT(head_hides_deferral))
+        vnode_reply(set, &caller, TORC_STATUS_BUSY, 0, vnode_deferred_us(request));
+    if (verdict != SESSION_ANSWERED)
         return;
     COUNT(set->counters->answered_by_head);
     vnode_reply_answer(set, set->chains.chain[vnode].epoch, &caller, &answer);

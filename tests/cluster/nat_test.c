@@ -114,6 +114,24 @@ static void a_retry_from_another_address_is_told_to_ask_again(void **state)
     world_destroy(world);
 }
 
+static void the_head_answers_what_a_change_of_its_chain_commits(void **state)
+{
+    (void)state;
+    struct world *world =
+        world_create(&(struct world_config){.nodes = 3, .partitions = 1, .nat = 1});
+    assert_true(world_serving(world, 5 * S));
+    const struct ring *ring = world_ring(world);
+    struct hand hand = hand_new(world, 0);
+    hand.asks_head = true;
+    assert_true(hand_open(&hand, 0, 1));
+    world_run(world, MS);
+    world_kill(world, ring->member[ring_chain(ring, 0)[1].member].id);
+    hand_send(&hand, 0, 0, WIRE_OP_PUT, 1, "k", "v", 0);
+    const struct hand_reply reply = hand_wait(&hand, 1, S);
+    assert_true(reply.came && reply.status == TORC_STATUS_OK);
+    world_destroy(world);
+}
+
 static void other_clients_get_one_answer(void **state)
 {
     (void)state;
@@ -175,6 +193,7 @@ TEST_GROUP(nat)
         cmocka_unit_test(many_and_large_writes_are_answered_signed_and_on_disk),
         cmocka_unit_test(writes_under_way_do_not_wait_for_timeouts_of_their_own),
         cmocka_unit_test(a_retry_from_another_address_is_told_to_ask_again),
+        cmocka_unit_test(the_head_answers_what_a_change_of_its_chain_commits),
         cmocka_unit_test(other_clients_get_one_answer),
         cmocka_unit_test(below_its_level_each_write_is_repeated),
         cmocka_unit_test(a_lost_answer_involves_heads_only_for_a_while),

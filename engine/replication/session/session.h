@@ -136,6 +136,9 @@ enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
 void session_applied(struct session_table *table, uint32_t vnode, struct session *session,
     const struct wire_request *request, struct torc_answer *answer);
 void session_deferred(struct session_table *table, struct session *session, uint64_t number);
+/* For an entry that was applied; changes nothing. ANSWERED: with *answer. NEW: it was deferred. */
+enum session_verdict session_recall(struct session_table *table, uint32_t vnode,
+    const struct wire_request *request, struct torc_answer *answer);
 
 /* ---- what a head keeps beside it ---- */
 

@@ -23,7 +23,7 @@ __attribute__((noinline)) bool session_answered_before(const struct session_tabl
     return true;
 }
 
-enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
+static inline enum session_verdict session_judge(struct session_table *table, uint32_t vnode,
     const struct wire_request *request, struct session **session, struct torc_answer *answer)
 {
     *session = session_of_request(table, vnode, request, 0);
@@ -34,8 +34,23 @@ enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
         return verdict;
     if (request->number < session_span_lowest((*session)->applied) && !MUTANT(stale_taken))
         return SESSION_STALE;
-    if (session_answered(table, *session, request->number, answer))
-        return SESSION_ANSWERED;
+    return session_answered(table, *session, request->number, answer) ? SESSION_ANSWERED
+                                                                      : SESSION_NEW;
+}
+
+enum session_verdict session_recall(struct session_table *table, uint32_t vnode,
+    const struct wire_request *request, struct torc_answer *answer)
+{
+    struct session *session;
+    return session_judge(table, vnode, request, &session, answer);
+}
+
+enum session_verdict session_apply(struct session_table *table, uint32_t vnode,
+    const struct wire_request *request, struct session **session, struct torc_answer *answer)
+{
+    const enum session_verdict verdict = session_judge(table, vnode, request, session, answer);
+    if (verdict != SESSION_NEW)
+        return verdict;
     return request->awaited_behind <= (*session)->mask ||
                    session_borrow(table, vnode, *session, SESSION_AT_APPLY)
                ? SESSION_NEW
