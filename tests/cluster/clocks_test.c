@@ -482,6 +482,21 @@ static void each_kind_of_put_frees_expired_keys(void **state)
     world_destroy(scene.world);
 }
 
+/* Its other entries wait for that one, among them a lower quota that a joiner needs. */
+static void a_chain_that_is_too_short_for_writes_follows_the_clocks(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.seed = 1, .class.min_members = NODES});
+    world_kill(scene.world, 3);
+    world_run(scene.world, 500 * MS);
+    all_ahead(scene.world, DAY_MS);
+    world_run(scene.world, 3000 * MS);
+    const struct vnode_set *set = &world_node(scene.world, 1)->worker[0]->vnodes;
+    assert_true(set->clock.day_offset_ms != 0);
+    assert_false(vnode_clock_is_needed(set, vnode_find(set, 0, 0)));
+    world_destroy(scene.world);
+}
+
 TEST_GROUP(clocks)
 {
     const struct CMUnitTest tests[] = {
@@ -509,6 +524,7 @@ TEST_GROUP(clocks)
         cmocka_unit_test(a_cleared_vnode_has_no_time_left),
         cmocka_unit_test(a_key_is_not_shown_while_its_end_cannot_be_committed),
         cmocka_unit_test(a_service_sees_the_time_of_day_and_it_never_goes_back),
+        cmocka_unit_test(a_chain_that_is_too_short_for_writes_follows_the_clocks),
     };
     return GROUP_RUN(tests);
 }

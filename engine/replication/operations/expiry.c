@@ -48,8 +48,11 @@ static uint64_t head_look(struct vnode_set *set, uint32_t vnode, uint64_t due_ms
     const uint64_t again_ms = set->time_ms + VNODE_TIME_MS;
     const bool under_way = log_last(set->chains.log, vnode) > chain->applied;
     if (vnode_clock_is_needed(set, vnode)) {
+        /* A short chain may have to lower its quota to grow, and that waits for this entry. */
+        const uint8_t ignored = CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_UNRAISED |
+                                (MUTANT(short_chain_keeps_clock) ? 0 : CHAIN_REFUSES_TOO_FEW);
         if (!vnode_log_has(set, vnode, WIRE_OP_CLOCK) && head_has_room(set, vnode) &&
-            vnode_takes_writes(set, vnode, CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_UNRAISED))
+            vnode_takes_writes(set, vnode, ignored))
             vnode_clock_append(set, vnode);
         return again_ms;
     }
