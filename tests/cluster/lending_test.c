@@ -17,6 +17,7 @@
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
+#include "tests/harness/world_inside.h"
 
 #define MS           TALE_MS
 #define FIRST        100u /* blocks; each worker has that for one vnode more than there are partitions */
@@ -66,6 +67,7 @@ static uint32_t fill(struct hand *hand, struct world *world, uint32_t partition,
 {
     unsigned keys = 0;
     *hand = hand_new(world, 3); /* an operator may be the first client */
+    hand->asks_head = world->config.nat != 0;
     assert_true(hand_open(hand, partition, world_now_ns(world)));
     for (; keys < max; keys++) {
         const uint16_t status = write_key(hand, partition, WIRE_OP_PUT, keys);
@@ -121,6 +123,16 @@ static void the_log_alone_decides_between_busy_and_full(void **state)
     assert_true(vnode_limits_defer(tail, vnode_find(tail, 0, 0), &(struct wire_request){0}));
     assert_int_equal(fill(&hand, world, 0, 30), 3 * FIRST);
     check_members(world, 0, 3, 3 * FIRST);
+    world_destroy(world);
+}
+
+static void a_client_behind_nat_learns_that_its_write_waits(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world =
+        new_world((struct world_config){.nodes = 3, .partitions = 9, .nat = 0xff});
+    assert_int_equal(fill(&hand, world, 0, 30), 3 * FIRST);
     world_destroy(world);
 }
 
@@ -221,6 +233,8 @@ static void a_borrower_moves_only_to_a_worker_with_memory_for_its_data(void **st
     tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_DRAIN, .id = NODES, .first = 1});
     assert_true(world_run_until(world, holds_one, &drained, 1000 * MS));
     assert_false(world_run_until(world, has_joiner, &last, 200 * MS));
+    assert_true(
+        world_node(world, world_leader(world))->control->membership->quotas.join_is_refused);
     assert_true(hand_open(&hand, last, 1));
     for (unsigned key = 0; key < 20; key++)
         assert_int_equal(write_key(&hand, last, WIRE_OP_DELETE, key), TORC_STATUS_OK);
@@ -291,6 +305,7 @@ TEST_GROUP(lending)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_partition_fills_half_of_a_worker_and_survives_a_restart),
         cmocka_unit_test(the_log_alone_decides_between_busy_and_full),
+        cmocka_unit_test(a_client_behind_nat_learns_that_its_write_waits),
         cmocka_unit_test(without_a_leader_a_write_ends_as_full),
         cmocka_unit_test(all_replicas_return_after_the_loss_of_a_node),
         cmocka_unit_test(only_a_current_report_confirms_a_quota),

@@ -9,6 +9,7 @@
 
 #include "drivers/host/stream.h"
 #include "engine/cluster/quota.h"
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/world_inside.h"
 
@@ -243,13 +244,33 @@ unsigned world_leader(const struct world *world)
     return leader;
 }
 
+/* True if a chain is short, and its data fits no worker of any other member. */
+static bool has_homeless_replica(const struct membership *m)
+{
+    const struct state *state = &m->state;
+    for (uint32_t p = 0; p < state->places; p++) {
+        bool is_homeless = state->chain[p].length < state_class_of(state, p)->replicas;
+        unsigned others = 0;
+        for (uint16_t slot = 0; slot < state->slots; slot++) {
+            if (state->member[slot].state != STATE_UP || state_position(state, p, slot) >= 0)
+                continue;
+            others++;
+            is_homeless &= quotas_lack_memory(m, p, slot);
+        }
+        if (is_homeless && others > 0)
+            return true;
+    }
+    return false;
+}
+
 bool world_lacks_memory(const struct world *world)
 {
     const unsigned leader = world_leader(world);
     if (leader == 0)
         return false;
-    const struct capacity *capacity = &world->node[leader].node->control->membership->capacity;
-    return capacity->lacks_ns != 0 && capacity->fits < quota_floor(capacity->fullest);
+    const struct membership *m = world->node[leader].node->control->membership;
+    return (m->capacity.lacks_ns != 0 && m->capacity.fits < quota_floor(m->capacity.fullest)) ||
+           (m->quotas.join_is_refused && has_homeless_replica(m));
 }
 
 const struct state *world_state(const struct world *world, unsigned id)

@@ -151,13 +151,14 @@ struct capacity {
 /* Quotas that follow use. The leader's. */
 struct quotas {
     struct lending lending;
-    uint64_t changes;   /* state.changes when the quotas were last read */
-    uint64_t look_ns;   /* reports alone cause no decision before then */
-    uint64_t replan_ns; /* when `joins_wait` causes another plan */
-    bool has_news;      /* something has changed since the last decision */
-    bool has_own;       /* a chain has a quota of its own */
-    bool is_wanted;     /* a chain may ask for memory, or is capped */
-    bool joins_wait;    /* whether a join can begin or go on depends on what chains use */
+    uint64_t changes;     /* state.changes when the quotas were last read */
+    uint64_t look_ns;     /* reports alone cause no decision before then */
+    uint64_t replan_ns;   /* when `joins_wait` causes another plan */
+    bool has_news;        /* something has changed since the last decision */
+    bool has_own;         /* a chain has a quota of its own */
+    bool is_wanted;       /* a chain may ask for memory, or is capped */
+    bool joins_wait;      /* whether a join can begin or go on depends on what chains use */
+    bool join_is_refused; /* the last plan had a join whose data fits no worker of its member */
 };
 
 /* ---- members that are up, but kept out of chains ---- */

@@ -245,7 +245,7 @@ static void status_chains(struct membership *m, struct text *text)
     const struct circumstances now = {
         .rests = joining + leaving == 0 && leader_plan_is_done(m) && !state_transfers_paused(state),
         .isolated = any_isolated(state),
-        .no_memory = m->leader.leading && m->capacity.lacks_ns != 0};
+        .no_memory = m->leader.leading && (m->capacity.lacks_ns != 0 || m->quotas.join_is_refused)};
     text_add_line(text, "chains.full ", full);
     text_add_line(text, "chains.short ", few);
     text_add_line(text, "chains.waiting ", waiting);
