@@ -269,7 +269,10 @@ static void answered(void *context, enum torc_status status, const struct wire_a
     struct admin *admin = context;
     uint64_t now_ns = world_now_ns(admin->world);
     tell(admin, torc_status_name(status));
-    bool gone = state_slot(fate_state(admin->fate), admin->word.id) == STATE_NO_SLOT;
+    const struct state_member *member = state_member(fate_state(admin->fate), admin->word.id);
+    const bool gone =
+        member == NULL || (admin->word.verb == WIRE_VERB_ADD && status == TORC_STATUS_MISMATCH &&
+                              member->address.ip != admin->word.ip);
     if (admin->granted && is_lasting(&admin->word) && answer != NULL && status != TORC_STATUS_OK &&
         !gone && admin->broken[0] == 0)
         snprintf(admin->broken, sizeof admin->broken,

@@ -107,7 +107,19 @@ static void judge_ring(struct upgrades *upgrades, const struct ring *ring)
 }
 
 /* Notes what only a newer release asks for: an address in a PRESENT, or jumbo fragments. */
-static void note_question(struct upgrades *upgrades, unsigned id, const struct wire_view *view)
+/* True if the sender asks for addresses, or says from a new address that it can read them. */
+static bool reads_addresses(const struct upgrades *upgrades, const struct world_heard *heard,
+    const struct wire_present *present, uint32_t sender)
+{
+    const struct state_member *member =
+        state_member(world_state(upgrades->world, heard->id), sender);
+    return wire_present_address(present) != NULL || (present->flags & WIRE_PRESENT_NAME_ADDRESS) ||
+           (present->level >= LEVEL_ADDRESSES &&
+               (member == NULL || member->address.ip != heard->other.ip));
+}
+
+static void note_question(
+    struct upgrades *upgrades, const struct world_heard *heard, const struct wire_view *view)
 {
     const struct wire_frame *frame;
     for (const uint8_t *at = view->frames; (frame = wire_next(view, &at)) != NULL;) {
@@ -118,8 +130,8 @@ static void note_question(struct upgrades *upgrades, unsigned id, const struct w
         if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
             upgrades->is_jumbo_asked |= frame->flags >= WIRE_FRAGMENT_JUMBO;
         if (frame->type == WIRE_FRAME_PRESENT && view->header.sender <= WORLD_NODES_MAX &&
-            (wire_present_address(present) != NULL || (present->flags & WIRE_PRESENT_NAME_ADDRESS)))
-            upgrades->knows_newer[id] |= 1u << view->header.sender;
+            reads_addresses(upgrades, heard, present, view->header.sender))
+            upgrades->knows_newer[heard->id] |= 1u << view->header.sender;
     }
 }
 
@@ -174,7 +186,7 @@ void upgrades_hear(struct upgrades *upgrades, const struct world_heard *heard)
     if (!heard->sent) {
         if (wire_open(heard->packet, heard->bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN)
             return; /* damaged */
-        note_question(upgrades, heard->id, &view);
+        note_question(upgrades, heard, &view);
     }
     if (concerns_old_release(upgrades, heard))
         object(upgrades, upgrades->judge->packet(heard->packet, heard->bytes, WORLD_CLUSTER),
