@@ -88,7 +88,9 @@ static void run_until(
     do
         tick(cluster);
     while (!done(cluster) && cluster->now_ns - since_ns < 60000 * MS);
-    tell(cluster, done(cluster) ? what : "NOT DONE IN A MINUTE", since_ns);
+    tell(cluster, what, since_ns);
+    if (!done(cluster))
+        die("that was not done in a simulated minute");
 }
 
 static void run_for(struct cluster *cluster, const char *what, uint64_t ns)

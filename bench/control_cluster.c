@@ -281,8 +281,8 @@ static void report(
 {
     if (*used == REPORTS)
         return;
-    node->side->report[(*used)++] =
-        (struct shared_report){.place = partition, .caught_up = caught_up, .gave_up = gave_up};
+    node->side->report[(*used)++] = (struct shared_report){
+        .place = partition, .name = partition, .caught_up = caught_up, .gave_up = gave_up};
     node->side->reports++;
 }
 
