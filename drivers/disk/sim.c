@@ -126,6 +126,9 @@ static void sim_remove_file(struct sim *sim, struct sim_file *file)
     const struct sim_file gone = *file;
     *file = sim->file[--sim->files];
     sim_unmap(gone.data, gone.bytes);
+    for (uint32_t i = sim->unreadables; i-- > 0;) /* a later file of this name has other blocks */
+        if (sim->unreadable[i].stream == gone.stream && sim->unreadable[i].segment == gone.segment)
+            sim->unreadable[i] = sim->unreadable[--sim->unreadables];
 }
 
 static struct sim_file *sim_make_file(struct sim *sim, const struct torc_disk_request *asked)

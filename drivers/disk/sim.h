@@ -73,7 +73,7 @@ void disk_sim_fail(struct torc_disk *disk, uint32_t stream, uint32_t what, uint3
 bool disk_sim_flip(
     struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset, uint8_t bits);
 
-/* The block around `offset` cannot be read any more, whatever was or will be written to it. */
+/* The block around `offset` cannot be read until its file is removed, whatever is written to it. */
 void disk_sim_unreadable(
     struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset);
 

@@ -121,7 +121,9 @@ static bool call_was_crowded(const struct crew_client *client, const struct hist
         .name = crew->key[key].name, .bucket = buckets_id(crew->plan, key)};
     const uint32_t place = state_key_place(core->ring, &wanted);
     const struct client_session *session = &core->sessions[place != RING_NO_PLACE ? place : 0];
-    return session->full_ns != 0 && session->full_ns + CREW_SESSION_NS > world_now_ns(crew->world);
+    /* The calls that have waited for the session may take a round trip each. */
+    const uint64_t needs_ns = CREW_SESSION_NS + 2 * crew->plan->world.far_ns * CLIENT_SESSION_MAX;
+    return session->full_ns != 0 && session->full_ns + needs_ns > world_now_ns(crew->world);
 }
 
 static void call_done(void *context, const struct client_result *result)
