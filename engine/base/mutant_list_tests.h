@@ -85,6 +85,7 @@
     X(borrower_holds_share_up, "the equal share cannot fall below what a borrower uses")           \
     X(joiner_finds_no_lender, "no quota falls for a joiner that has borrowed memory")              \
     X(short_chain_keeps_clock, "a chain that is too short for writes takes no CLOCK entry")        \
+    X(short_chain_insists, "a replica stays missing although another member has memory for it")    \
     X(refused_join_untold, "the status does not say that a replica fits no member")                \
     X(join_ignores_use, "a chain joins a worker that has no memory for its data")                  \
     X(loans_never_end, "a chain keeps its own quota when that of its class is enough")             \

@@ -243,6 +243,47 @@ static void a_borrower_moves_only_to_a_worker_with_memory_for_its_data(void **st
     world_destroy(world);
 }
 
+struct loss {
+    uint32_t place;
+    uint16_t slot;
+};
+
+static bool is_made_good(struct world *world, void *context)
+{
+    const struct loss *loss = context;
+    const struct state *state = world_newest(world);
+    return state->chain[loss->place].length == 2 &&
+           state_position(state, loss->place, loss->slot) < 0;
+}
+
+/* Four of five members have a large partition, and no memory for a second one. */
+static void a_missing_replica_goes_to_the_one_member_that_has_memory(void **state)
+{
+    (void)state;
+    enum { NODES = 5, PARTITIONS = 20 };
+    for (unsigned turn = 0; turn < NODES - 1; turn++) {
+        struct hand hand;
+        struct world *world = new_world(
+            (struct world_config){.nodes = NODES, .partitions = PARTITIONS, .replicas = 2});
+        struct loss large[NODES];
+        unsigned count = 0, holders = 0;
+        for (uint32_t p = 0; p < PARTITIONS; p++) {
+            const struct ring_replica *replica = state_replicas(world_newest(world), p);
+            const unsigned both = 1u << replica[0].member | 1u << replica[1].member;
+            const unsigned keys = (holders & both) != 0 ? 4 : 100;
+            for (unsigned i = 0; i < 2 && keys == 100; i++, holders |= both)
+                large[count++] = (struct loss){p, replica[i].member};
+            assert_int_equal(fill(&hand, world, p, keys), keys * VALUE_BLOCKS);
+        }
+        assert_int_equal(count, NODES - 1);
+        world_run(world, 50 * MS);
+        world_kill(world, world_newest(world)->member[large[turn].slot].id);
+        assert_true(world_run_until(world, is_made_good, &large[turn], 7000 * MS));
+        check_members(world, large[turn].place, 2, 100 * VALUE_BLOCKS);
+        world_destroy(world);
+    }
+}
+
 /* Creates the bucket "cache" with two partitions, or changes the memory of each. */
 static enum torc_status ask_for_cache(struct world *world, struct load *admin, uint32_t blocks)
 {
@@ -310,6 +351,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(all_replicas_return_after_the_loss_of_a_node),
         cmocka_unit_test(only_a_current_report_confirms_a_quota),
         cmocka_unit_test(a_borrower_moves_only_to_a_worker_with_memory_for_its_data),
+        cmocka_unit_test(a_missing_replica_goes_to_the_one_member_that_has_memory),
         cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
     };
     return GROUP_RUN(tests);

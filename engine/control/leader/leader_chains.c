@@ -304,6 +304,42 @@ static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
         quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
 }
 
+static bool is_short(const struct state *state, uint32_t place)
+{
+    return state->chain[place].length < state_class_of(state, place)->replicas;
+}
+
+/*
+ * The plan counts replicas, not their sizes. If a short chain's data does not fit the member that
+ * it has chosen, any other one is better than none. Returns `planned` if there is no other.
+ */
+static uint16_t member_with_memory(struct membership *m, uint32_t place, uint16_t planned)
+{
+    const struct state *state = &m->state;
+    if (!is_short(state, place) || !quotas_lack_memory(m, place, planned) ||
+        MUTANT(short_chain_insists))
+        return planned;
+    for (uint16_t i = 0; i < state->slots; i++)
+        if (m->plan.member[i].state == PLAN_USABLE && state_position(state, place, i) < 0 &&
+            !quotas_lack_memory(m, place, i) && recovered_is_reported(m, place, i) &&
+            state_replicas_of(state, i) < m->plan.member[i].capacity)
+            return i;
+    return planned;
+}
+
+/* True for a joiner that member_with_memory may have chosen. */
+static bool stands_in(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    const struct plan_chain *target = &m->plan.target[place];
+    if (!is_short(&m->state, place) || m->plan.member[slot].state != PLAN_USABLE)
+        return false;
+    for (unsigned i = 0; i < target->length; i++)
+        if (state_position(&m->state, place, target->member[i]) < 0 &&
+            quotas_lack_memory(m, place, target->member[i]))
+            return true;
+    return false;
+}
+
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
 {
     struct membership *m = steps->m;
@@ -319,11 +355,12 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
     if (step->action == PLAN_JOIN && !recovered_is_reported(m, place, step->member))
         return;
     if (step->action == PLAN_JOIN)
-        add_join(steps, place, step->member);
-    else if (state_position(&m->state, place, step->member) < 0)
-        steps_add(steps, COMMAND_DROP, place, step->member, 0);
-    else if (chain->leaver == 0)
+        add_join(steps, place, member_with_memory(m, place, step->member));
+    else if (state_position(&m->state, place, step->member) >= 0 && chain->leaver == 0)
         steps_add(steps, COMMAND_LEAVER, place, step->member, 0);
+    else if (state_position(&m->state, place, step->member) < 0 &&
+             !stands_in(m, place, step->member))
+        steps_add(steps, COMMAND_DROP, place, step->member, 0);
 }
 
 static uint32_t joiners_of(const struct state *state, const struct ring_class *class)
