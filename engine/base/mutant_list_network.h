@@ -25,6 +25,7 @@
     X(wide_node_clears_all, "a client searches no other path after one that carries all")          \
     X(jumbo_for_ever, "a client keeps sending jumbo frames that do not arrive")                    \
     X(mtu_unsearched, "a client sends packets that get lost for their length again and again")     \
+    X(damage_acknowledged_twice, "the last fragment of a damaged request gets two answers")        \
     X(first_probe_stays, "a client keeps the length that let its first ring through")              \
     X(pieces_unprobed, "a link does not search for its MTU although snapshots get lost")
 

@@ -164,8 +164,9 @@ static void path_step(struct worker *worker, uint32_t number)
     const bool has_losses = link->resend_put != path->lost || worker->silence[number].looks > 1 ||
                             carries_snapshot(worker, number);
     path->tries_longer = link->packet_bytes < limit_bytes(worker) && now_ns >= path->longer_ns;
-    if (path->tries_longer ||
-        now_ns - path->ended_ns >= (has_losses ? AFTER_LOSS_NS : CONFIRM_NS)) {
+    const bool is_first = path->probes == 0 && path->best == 0;
+    const uint64_t pause_ns = !has_losses ? CONFIRM_NS : is_first ? 0 : AFTER_LOSS_NS;
+    if (path->tries_longer || now_ns - path->ended_ns >= pause_ns) {
         path->best = 0;
         round_begin(worker, number);
     }

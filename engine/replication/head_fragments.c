@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/replication/head.h"
 
 /* `fragment_bytes`: how long the client's fragments are. */
@@ -38,6 +39,13 @@ static enum session_verdict vnode_fragment_verdict(struct vnode_set *set, uint32
     return session_request(set->sessions, vnode, &probe, life, set->chains.now_ns, answer);
 }
 
+static bool is_request_of(
+    const struct wire_request *request, uint32_t bytes, const struct vnode_caller *caller)
+{
+    return wire_request_check(request, bytes) == WIRE_TAKEN && request->number == caller->number &&
+           memcmp(&request->session, &caller->session, sizeof request->session) == 0;
+}
+
 /* Adds a fragment of a new request and acknowledges it. Handles the request once it is complete. */
 static void vnode_take_fragment(struct vnode_set *set, uint32_t vnode,
     const struct wire_write_fragment *fragment, const struct vnode_caller *caller)
@@ -63,19 +71,19 @@ static void vnode_take_fragment(struct vnode_set *set, uint32_t vnode,
         COUNT(set->counters->drop_bad_part);
         return;
     }
-    vnode_ack_fragments(
-        set, caller, fragment_bytes, assembly->gapless, assembly_bitmap(assembly), 0);
-    if (!assembly_whole(assembly))
-        return;
-
     const struct wire_request *request = (const struct wire_request *)assembly->bytes;
-    if (wire_request_check(request, assembly->total) == WIRE_TAKEN &&
-        request->number == caller->number &&
-        memcmp(&request->session, &caller->session, sizeof request->session) == 0) {
-        head_request(set, vnode, request, caller);
-    } else {
+    const bool is_whole = assembly_whole(assembly);
+    const bool is_damaged = is_whole && !is_request_of(request, assembly->total, caller);
+    if (!is_damaged || MUTANT(damage_acknowledged_twice))
+        vnode_ack_fragments(
+            set, caller, fragment_bytes, assembly->gapless, assembly_bitmap(assembly), 0);
+    if (!is_whole)
+        return;
+    if (is_damaged) {
         COUNT(set->counters->drop_bad_part);
         vnode_ack_fragments(set, caller, fragment_bytes, 0, 0, VNODE_BUSY_DELAY_US);
+    } else {
+        head_request(set, vnode, request, caller);
     }
     assembly_end(&set->requests, assembly);
 }
