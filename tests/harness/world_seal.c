@@ -292,7 +292,7 @@ static void repeat(struct world_seals *seals)
  */
 static void forge(struct world_seals *seals, const struct torc_tx *tx)
 {
-    uint8_t packet[WIRE_PACKET_BYTES];
+    uint8_t packet[WIRE_JUMBO_BYTES];
     struct wire_packet *header = (struct wire_packet *)packet;
     memcpy(packet, tx->data, tx->bytes);
     const bool of_client =
