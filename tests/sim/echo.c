@@ -228,19 +228,22 @@ static void echo_answer(
 {
     struct echo_node *node = &echo->node[heard->id];
     const char *fault = "an answer to nothing that came from there";
+    struct echo_question *best = NULL;
     for (unsigned i = 0; i < ECHO_QUESTIONS; i++) {
         struct echo_question *question = &node->question[i];
         if (question->answer != answer || question->number != number ||
             question->from.ip != heard->other.ip || question->from.port != heard->other.port)
             continue;
-        if (question->bytes >= heard->bytes) {
-            question->answer = 0;
-            return;
-        }
-        /* A PRESENT may be repeated with the same nonce, and with an address behind it. */
+        /* A PRESENT may be repeated with the same nonce, and with an address behind it. So each
+         * answer uses up the shortest question that covers it. */
         fault = "an answer that is longer than what it answers";
+        if (question->bytes >= heard->bytes && (best == NULL || question->bytes < best->bytes))
+            best = question;
     }
-    echo_break(echo, heard, fault);
+    if (best != NULL)
+        best->answer = 0;
+    else
+        echo_break(echo, heard, fault);
 }
 
 /*
