@@ -34,8 +34,10 @@ local statuses = {
     [6] = "UNKNOWN_SESSION", [7] = "SESSIONS_FULL", [8] = "WRONG_EPOCH", [9] = "NOT_READY", [10] = "MEMBER_LOST",
     [11] = "WRONG_NODE", [12] = "TIMED_OUT", [13] = "VERSION", [14] = "WRONG_PARTITION", [15] = "STOPPED",
     [16] = "CHANGED", [17] = "NO_SERVICE", [18] = "NO_LEASE", [19] = "TOO_FEW", [20] = "WAITING", [21] = "SETTLING",
-    [22] = "NO_SPACE", [23] = "NO_MEMBER", [26] = "NOT_A_NUMBER", [27] = "DENIED", [28] = "NO_BUCKET",
+    [22] = "NO_SPACE", [23] = "NO_MEMBER", [24] = "HELD", [25] = "VOIDED",
+    [26] = "NOT_A_NUMBER", [27] = "DENIED", [28] = "NO_BUCKET",
     [29] = "SMALL_MTU", [30] = "OUT_OF_RANGE", [31] = "FORBIDDEN", [32] = "RATE_LIMIT", [33] = "UPGRADE",
+    [34] = "WRONG_TYPE", [35] = "TOO_OLD", [36] = "TOO_LARGE",
 }
 local structs = {
     packet = { bytes = 48, {0, 4, "magic"}, {4, 4, "crc"}, {8, 1, "version"}, {9, 1, "type"},

@@ -104,10 +104,26 @@
     X(drop_bad_sync, "dropped: an impossible SYNC of another replica")                             \
     X(drop_bad_snapshot, "dropped: an impossible part of a snapshot")
 
+/* Of lists of actions, transactions and watches. */
+#define COUNTERS_ACTIONS(X)                                                                        \
+    X(lists_applied, "lists of actions that took effect")                                          \
+    X(lists_refused, "lists of actions that were refused, and changed nothing")                    \
+    X(lists_read, "lists of actions that only read")                                               \
+    X(results_fetched, "pieces of results that clients fetched after the answer")                  \
+    X(results_gone, "results that a client asked for, and that were no longer kept")               \
+    X(tx_holds, "parts of transactions that took holds on keys")                                   \
+    X(tx_committed, "transactions over several partitions that were committed")                    \
+    X(tx_prepared, "XA branches that were prepared")                                               \
+    X(tx_voided, "times undecided transactions were ended for a client that failed")               \
+    X(refused_held, "refused: requests for a key that a transaction holds")                        \
+    X(events_noted, "changes and messages noted for watches")                                      \
+    X(events_too_old, "watches that had fallen behind the oldest event")                           \
+    X(waiters_woken, "waiting reads that were told of a change")
+
 /* No longer counted. They stay for programs that read them by name. */
 #define COUNTERS_RETIRED(X) X(refused_member_lost, "always 0: a member that restarts joins again")
 
-#define COUNTERS(X) COUNTERS_STEADY(X) COUNTERS_LIVE(X) COUNTERS_RETIRED(X)
+#define COUNTERS(X) COUNTERS_STEADY(X) COUNTERS_LIVE(X) COUNTERS_ACTIONS(X) COUNTERS_RETIRED(X)
 
 struct counters {
 #define COUNTERS_FIELD(name, text) uint64_t name;

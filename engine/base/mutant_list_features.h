@@ -9,5 +9,13 @@
 #include "engine/base/mutant_list_network.h"
 
 #define FEATURE_MUTANTS(X) NETWORK_MUTANTS(X) DIVIDE_MUTANTS(X)
+#include "engine/base/mutant_list_actions.h"
+#include "engine/base/mutant_list_divide.h"
+#include "engine/base/mutant_list_table.h"
+#include "engine/base/mutant_list_tx.h"
+#include "engine/base/mutant_list_watch.h"
+
+#define FEATURE_MUTANTS(X)                                                                         \
+    DIVIDE_MUTANTS(X) ACTIONS_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X) TABLE_MUTANTS(X)
 
 #endif

@@ -28,7 +28,8 @@
     X(MEMBERS_MAX, 2, "more members than the cluster began with")                                  \
     X(JUMBO, 2, "jumbo frames")                                                                    \
     X(DIVISION, 2, "partitions that divide")                                                       \
-    X(SETTINGS, 2, "settings that change in place")
+    X(SETTINGS, 2, "settings that change in place")                                                \
+    X(ACTIONS, 2, "transactions, collections and watches")
 
 enum level_feature {
 #define LEVEL_FEATURE(name, level, text) LEVEL_##name = (level),

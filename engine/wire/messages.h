@@ -231,6 +231,10 @@ enum wire_operation {
     WIRE_OP_SCAN = 240,    /* keys of a bucket: struct torc_scan_head in torc/service.h */
     WIRE_OP_VERDICT = 241, /* reserved, with 242: outcomes of transactions */
     WIRE_OP_DOUBTS = 242,
+    WIRE_OP_LOOKUP = 243, /* a list of actions that changes nothing */
+    WIRE_OP_ANSWER = 244, /* the results of a list that its REPLY did not have */
+    WIRE_OP_EVENTS = 245, /* the feed, after a version */
+    WIRE_OP_WAIT = 246,   /* answers once a key has another version */
 };
 #define WIRE_LIMITS_BLOCKS   ((UINT64_C(1) << 48) - 1) /* of the argument of LIMITS */
 #define WIRE_LIMITS_EVICTS   (UINT64_C(1) << 48)       /* keys go instead of FULL being answered */

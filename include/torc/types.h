@@ -79,6 +79,8 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(SETTLING, 21, "the partition pauses briefly, since a node has joined or left it; try again") \
     X(NO_SPACE, 22, "a replica's disk is full; writes are refused until it has free space")        \
     X(NO_MEMBER, 23, "the node is not a member of its cluster; torc member add adds it")           \
+    X(HELD, 24, "a transaction holds the key; try again, or see torc tx list")                     \
+    X(VOIDED, 25, "the transaction was ended before it could commit; begin it again")              \
     X(NOT_A_NUMBER, 26, "the value is not a decimal number of 64 bits")                            \
     X(DENIED, 27,                                                                                  \
         "the node does not take this client's packets: name a valid account's file (torc "         \
@@ -91,7 +93,10 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
         "the client's account may not do this; torc account list shows what it may do")            \
     X(RATE_LIMIT, 32,                                                                              \
         "the client's account is over its rate; send less, or use an account with more")           \
-    X(UPGRADE, 33, "the cluster is not upgraded yet: torc upgrade shows what is missing")
+    X(UPGRADE, 33, "the cluster is not upgraded yet: torc upgrade shows what is missing")          \
+    X(WRONG_TYPE, 34, "the key holds another type of value")                                       \
+    X(TOO_OLD, 35, "the events after this cursor are gone; read the keys again")                   \
+    X(TOO_LARGE, 36, "the request is beyond the limits of one list of actions; divide it")
 
 enum torc_status {
 #define TORC_STATUS_ENUM(name, number, text) TORC_STATUS_##name = (number),
