@@ -201,8 +201,10 @@ void torc_score_write(double score, uint8_t bytes[TORC_SCORE_BYTES]);
 double torc_score_read(const uint8_t bytes[TORC_SCORE_BYTES]);
 
 enum torc_list_flag {
-    /* The list answers as if it ran, but changes nothing. Its keys must be in one partition. */
+    /* The list answers as if it ran, but changes nothing. */
     TORC_LIST_TRY = 1,
+    /* The versions in the results are 0. The results of a write are shorter then. */
+    TORC_LIST_NO_VERSIONS = 2,
 };
 
 struct torc_list {
@@ -239,6 +241,8 @@ typedef void (*torc_acted_callback)(void *context, const struct torc_acted *acte
  * Submits a list. The client copies it with all its bytes, in memory that it allocates. The list
  * takes effect exactly once, or not at all. Its part in one partition has at most 1 MiB, and so
  * have the results of that part.
+ *
+ * A callback with an UNKNOWN outcome may call torc_client_settle, as that of a put may.
  *
  * 0: submitted. -TORC_EINVAL: an action is malformed; -TORC_ETOOBIG: beyond the limits above;
  * -TORC_EAGAIN: `requests` calls are in flight; -TORC_ENOMEM. After an error there is no callback.

@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The bodies of the operations for lists of actions and transactions, and those of their answers.
+ * A body is a request's value; the argument is 0. Buckets are named by their ids.
+ * docs/internals/transactions.md has the rules.
+ *
+ *   operation  request's key        body                 results of an answer OK
+ *   COMMIT     a key; or the anchor part                 a result for each action (actions.h)
+ *   HOLD       a key                part                 the same
+ *   LOOKUP     a key                part                 the same
+ *   VOID       the anchor           struct wire_tx_name  record
+ *   END        the first step's key steps                record, if a step decides; else none
+ *   VERDICT    as of a SCAN: wire_verdict_ask            struct wire_verdict
+ *   DOUBTS     as of a SCAN: wire_doubts_ask             struct wire_doubts_head, doubts
+ *
+ * The four writes are numbered in a session, as a put is. All keys of a list and of steps
+ * must be in the request's partition; anchor and held keys of a part need not be.
+ *
+ * Readers check all lengths, and what they return points into the bytes that they were given.
+ */
+#ifndef WIRE_TX_H
+#define WIRE_TX_H
+
+#include "engine/wire/actions.h"
+#include "engine/wire/messages.h"
+
+/* A key with its bucket. */
+struct wire_key {
+    struct torc_bytes key;
+    uint16_t bucket;
+};
+
+static inline struct wire_key wire_key_of(const struct torc_action *action)
+{
+    return (struct wire_key){action->key, action->bucket};
+}
+bool wire_key_equals(struct wire_key one, struct wire_key other);
+
+/* A row of keys: each has bucket and length in 2 bytes each, then 1 to TORC_LIST_KEY_BYTES_MAX
+ * bytes. `next` takes the first one; false: the row is empty or malformed. */
+void wire_key_put(struct wire_writer *writer, struct wire_key key);
+bool wire_key_next(struct torc_bytes *keys, struct wire_key *key);
+
+/* ---- transactions ---- */
+
+enum wire_tx_flag {
+    /* An XA branch. Its COMMIT writes a prepared record. An anchor has at most one record of a
+     * branch, so that is found without a name; a second COMMIT is refused with MISMATCH. */
+    WIRE_TX_BRANCH = 1,
+};
+
+/* T1. `life`, `number` and `account` identify a transaction; T5 and T6 use `voids`. */
+struct WIRE_PACKED wire_tx_name {
+    uint64_t life;    /* of its client */
+    uint64_t number;  /* rises with each attempt of that client */
+    uint16_t account; /* 0: none. It must be the sender's, unless the sender has the admin right */
+    uint16_t flags;   /* enum wire_tx_flag */
+    uint64_t voids;   /* the anchor's void count, as the client last saw it */
+};
+static_assert(sizeof(struct wire_tx_name) == 28, "name of a transaction");
+#define WIRE_TX_ID_BYTES 18u /* the first bytes of a name, which identify the transaction */
+
+static inline bool wire_tx_same(const struct wire_tx_name *one, const struct wire_tx_name *other)
+{
+    return one->life == other->life && one->number == other->number &&
+           one->account == other->account;
+}
+
+/*
+ * T6: returns the void count after a VOID that found no record. A client may carry a count that is
+ * too high, such as the parent's after a division. The count must pass that one too, or a late
+ * COMMIT could match it. No count is ever that far ahead of another, and none can overflow.
+ */
+#define WIRE_VOIDS_AHEAD_MAX (UINT64_C(1) << 24)
+static inline uint64_t wire_voids_after(uint64_t count, uint64_t carried)
+{
+    return carried >= count && carried - count < WIRE_VOIDS_AHEAD_MAX ? carried + 1 : count;
+}
+
+/* ---- COMMIT, HOLD, LOOKUP: a part is the actions of a list that are for one partition ---- */
+
+enum wire_part_flag {
+    /* COMMIT: the draft is dropped, as by a LOOKUP. For a list that fits no read. Like a LOOKUP, it
+     * is HELD only by holds for writing. */
+    WIRE_PART_TRY = 1,
+    /* Each result has version 0, so that more of them fit the 7 bytes that a session keeps. */
+    WIRE_PART_NO_VERSIONS = 2,
+    /*
+     * T16, with LOOKUP or TRY. `since` is the version in the answer to an earlier one. An EXPECT
+     * that a key does not exist then also fails if the key may have existed after that version: it
+     * has an expired item with a higher version, or its home bucket has lost a key since.
+     */
+    WIRE_PART_SINCE = 4,
+    /*
+     * Each HOLD, and a COMMIT for which other keys are held: `name` is set. Such a COMMIT is VOIDED
+     * unless name.voids is the vnode's count (T5). It writes a commit record if `held` has a key or
+     * the name is of a branch. The list of a branch's COMMIT is empty; no other list is.
+     */
+    WIRE_PART_NAMED = 8,
+};
+
+/* On the wire: `flags` in 1 byte; `since`; `name`; of a HOLD the anchor, as in a row of keys; of a
+ * named COMMIT the bytes of `held` in 4 bytes, and `held`; then the list. */
+struct wire_part {
+    uint8_t flags; /* enum wire_part_flag */
+    uint64_t since;
+    struct wire_tx_name name;
+    struct wire_key anchor; /* of a named part. That of a COMMIT is the request's key */
+    struct torc_bytes held; /* row of the keys in other partitions that END may write */
+    struct torc_bytes list; /* read it with wire_part_first */
+    uint32_t count;         /* of actions */
+    bool writes;            /* wire_action_writes is true for one of them */
+};
+
+/* Returns the action "before" the first of a list, for wire_action_next and wire_action_put. So a
+ * list does not repeat the request's key. */
+static inline struct torc_action wire_part_first(struct wire_key request)
+{
+    return (struct torc_action){.key = request.key, .bucket = request.bucket};
+}
+
+/* Appends all that stands before the list. */
+void wire_part_put(struct wire_writer *writer, uint8_t operation, const struct wire_part *part);
+
+/* Reads a body without looking at its actions: `count` and `writes` stay 0. False: malformed. */
+bool wire_part_open(
+    uint8_t operation, struct wire_key request, struct torc_bytes body, struct wire_part *part);
+
+/* The same, and checks each action and held key. Returns OK, INVALID or TOO_LARGE. */
+enum torc_status wire_part_read(
+    uint8_t operation, struct wire_key request, struct torc_bytes body, struct wire_part *part);
+
+/* ---- refusals ---- */
+
+/*
+ * The results of a refused part are one number, little-endian and without its upper zeros, so that
+ * the session keeps it. With VOIDED it is the vnode's void count. Otherwise it is 1 + the index of
+ * the action that refused the list, or 0 if none did. With OK, the answer to a LOOKUP or TRY has as
+ * its version the last one that the vnode had applied.
+ */
+#define WIRE_REFUSAL_BYTES_MAX 7u
+void wire_refusal_put(struct wire_writer *writer, uint64_t number);
+uint64_t wire_refusal_read(struct torc_bytes results);
+
+/* ---- VOID, END ---- */
+
+enum wire_tx_state {
+    WIRE_TX_NEVER = 0, /* there is no record, and there will be none */
+    WIRE_TX_COMMITTED = 1,
+    WIRE_TX_PREPARED = 2,
+    WIRE_TX_HOLDS_TO_READ = 3, /* these two only in a doubt */
+    WIRE_TX_HOLDS_TO_WRITE = 4,
+};
+
+/* T7. On the wire: `state` in 1 byte; unless that is NEVER, `name` and `held`. To a VOID, the
+ * record of a branch with another name is no record. */
+struct wire_record {
+    uint8_t state; /* enum wire_tx_state, after the entry; of a rollback: PREPARED */
+    struct wire_tx_name name;
+    struct torc_bytes held; /* as the COMMIT had them */
+};
+void wire_record_put(struct wire_writer *writer, const struct wire_record *record);
+bool wire_record_read(struct torc_bytes results, struct wire_record *record);
+
+/* Reads the body of a VOID. False: malformed. */
+bool wire_void_read(struct torc_bytes body, struct wire_tx_name *name);
+
+enum wire_end_verb {
+    /* T8: for the transaction's hold on the key. Without one they do nothing. */
+    WIRE_END_WRITE = 1,
+    WIRE_END_DROP = 2,
+    /* T9: removes the transaction's record under the key, if it is there and committed. */
+    WIRE_END_FORGET = 3,
+    /*
+     * T13: decide the branch under the key; such a step is the only one of its END. `name` has only
+     * `account`: that of the sender, whose branch it must be unless WIRE_END_ANY_ACCOUNT is set,
+     * which needs the admin right. NOT_FOUND: there is no such record. COMMIT makes a prepared
+     * record committed, and may be repeated. ROLLBACK removes a prepared one; MISMATCH: it is
+     * committed.
+     */
+    WIRE_END_COMMIT = 4,
+    WIRE_END_ROLLBACK = 5,
+};
+#define WIRE_END_ANY_ACCOUNT 1u /* in name.number of such a step */
+#define WIRE_END_STEPS_MAX   TORC_LIST_KEYS_MAX
+
+/* On the wire: `verb` in 1 byte, with bit 7 if `name` is that of the step before, and bit 6 if
+ * `key` is; then those of the two that are not. */
+struct wire_end_step {
+    uint8_t verb; /* enum wire_end_verb */
+    struct wire_tx_name name;
+    struct wire_key key;
+};
+
+/* Returns the step "before" the first one. */
+static inline struct wire_end_step wire_end_first(struct wire_key request)
+{
+    return (struct wire_end_step){.key = request};
+}
+void wire_end_put(struct wire_writer *writer, const struct wire_end_step *step,
+    const struct wire_end_step *before);
+/* Takes the first step. *step must be the one before it. False: none is left, or it is malformed.
+ */
+bool wire_end_next(struct torc_bytes *steps, struct wire_end_step *step);
+/* Returns the number of steps; 0: they are malformed, or too many. */
+uint32_t wire_end_count(struct wire_key request, struct torc_bytes steps);
+
+/* ---- VERDICT, DOUBTS: reads of a whole vnode. They are routed as a SCAN is, by a range of the
+ * request's bucket. The request's key is the struct that asks, and there is no value. ---- */
+
+struct WIRE_PACKED wire_verdict_ask {
+    uint32_t pause_ms; /* the head refuses HOLDs with BUSY for so long; needs the admin right */
+};
+#define WIRE_PAUSE_MS_MAX 1000u
+
+struct WIRE_PACKED wire_verdict {
+    uint64_t voids;     /* the void count */
+    uint64_t decided;   /* T18: records that ever became committed */
+    uint32_t committed; /* records that exist now */
+    uint32_t prepared;
+    uint32_t holds;
+    uint32_t reserved;
+};
+static_assert(sizeof(struct wire_verdict) == 32, "verdict");
+
+struct WIRE_PACKED wire_doubts_ask {
+    uint32_t from;   /* 0, or `next` of the answer before */
+    uint32_t states; /* bit i: doubts of state i are wanted */
+};
+
+/* An answer has doubts of all buckets of the vnode that the sender may see: those of its account,
+ * or with the admin right all. It may have none although `next` is not 0. */
+struct WIRE_PACKED wire_doubts_head {
+    uint32_t next; /* 0: the end */
+    uint32_t count;
+};
+
+/* A hold or a commit record. On the wire: the fields in this order, keys as in a row of keys. */
+struct wire_doubt {
+    uint8_t state;     /* enum wire_tx_state */
+    uint32_t keys;     /* held keys of a record */
+    uint64_t since_ms; /* when it was written, since 1970; 0: not known */
+    struct wire_tx_name name;
+    struct wire_key anchor;
+    struct wire_key key; /* that is held; of a record, the anchor: it is not on the wire again */
+};
+void wire_doubt_put(struct wire_writer *writer, const struct wire_doubt *doubt);
+bool wire_doubt_next(struct torc_bytes *doubts, struct wire_doubt *doubt);
+
+#endif
