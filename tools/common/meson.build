@@ -9,3 +9,6 @@ options_dep = declare_dependency(dependencies: [jansson, host_config_dep], link_
 status_json = static_library('torc_status_json', files('status_json.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: jansson)
 status_json_dep = declare_dependency(link_with: status_json, dependencies: jansson)
+# Values of Redis as elements, for torc-redis and torc.
+redis_layout_dep = declare_dependency(dependencies: crypto, link_with: static_library('torc_redis_layout',
+  files('redis_layout.c'), include_directories: [include, root], dependencies: crypto))
