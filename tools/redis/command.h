@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The kinds of commands. commands.c has the table of all of them. Arity checks, the answers to
- * COMMAND, torc-redis --help and the list in docs/using/redis.md follow from it.
+ * The kinds of commands. Each family has a table in its own file, and commands.c joins them. Arity
+ * checks, the answers to COMMAND, torc-redis --help and the list in the manual follow from that.
  */
 #ifndef REDIS_COMMAND_H
 #define REDIS_COMMAND_H
 
 #include "tools/redis/change.h"
+#include "tools/redis/plan.h"
 
 enum command_flag {
     COMMAND_WRITE = 1,
@@ -15,6 +16,10 @@ enum command_flag {
     COMMAND_NO_AUTH = 8,  /* possible before AUTH */
     COMMAND_AT_ONCE = 16, /* not queued by MULTI */
     COMMAND_ALONE = 32,   /* nothing else of its connection runs at the same time */
+    /* It has other keys than `first`, `last` and `step` say, such as those behind a count. */
+    COMMAND_MORE_KEYS = 64,
+    /* It may take any time. The commands behind it get their time when it is answered. */
+    COMMAND_LONG = 128,
 };
 
 /* What clients see of them. */
@@ -47,19 +52,22 @@ struct command_kind {
     int arity;        /* words of a request, the name included; -n: at least n */
     uint32_t flags;   /* enum command_flag */
     /* Places of the first and the last key among the words, and the step from key to key; last -1:
-     * the last word. All 0: no key. */
+     * the last word, -2: the one before it. All 0: no key. */
     int first, last, step;
     enum command_join join;
     enum command_needs needs;
     const char *group;
     const char *summary;
 
-    /* One of these. A command without keys is answered at once. */
+    /* What a command does with its keys. If it also has `run`, that is called where it stands
+     * alone, and the plan in a MULTI or a script. */
+    enum plan_next (*plan)(struct plan *plan);
+    /* A command without keys is answered at once. */
     void (*answer)(struct command *command);
     /* What the command does to each of its keys. */
     void (*change)(struct change *change);
-    /* Finds the one key that the command works on, and begins it by command_begin_on; or answers
-     * by connection_answered, at once or once the cluster has answered. */
+    /* Answers by connection_answered, at once or later. Without a plan, such a command is no part
+     * of a transaction. */
     void (*run)(struct command *command);
 
     /* Where one call to the cluster does the same as `change`: fills in the call, which has the key
@@ -69,8 +77,10 @@ struct command_kind {
     void (*called)(struct change *change, const struct torc_called *called);
 };
 
-/* All commands, sorted by name; the last one has no name. */
-extern const struct command_kind command_kinds[];
+#define COMMAND_KINDS_MAX 512u
+
+/* Returns all commands, sorted by name; the last one has no name. A kind's index never changes. */
+const struct command_kind *command_kinds(void);
 
 /* Number of entries with a name. */
 uint32_t command_kinds_count(void);

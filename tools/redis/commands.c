@@ -6,9 +6,11 @@
 #include "tools/redis/commands.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "engine/base/assert.h"
 #include "tools/redis/connection.h"
 
 #define READ    (COMMAND_READONLY | COMMAND_FAST)
@@ -18,7 +20,7 @@
 #define OPEN    (COMMAND_NO_AUTH | COMMAND_FAST)
 
 /* Columns: name, arity, flags, keys (first, last, step), and what is named. */
-const struct command_kind command_kinds[] = {
+static const struct command_kind basic_kinds[] = {
     {"acl", -2, 0, .group = "connection", .summary = "WHOAMI names the connection's user",
         .answer = answer_acl},
     {"append", 3, WRITE, 1, 1, 1, .group = "string", .summary = "appends to a value",
@@ -174,37 +176,75 @@ const struct command_kind command_kinds[] = {
     {.name = NULL},
 };
 
-uint32_t command_kinds_count(void)
+/* The last row of each table has no name. */
+static const struct command_kind *const families[] = {
+    /* connections, the server, strings and keys */
+    basic_kinds,
+    /* collections */
+
+    /* blocking commands and messages */
+
+    /* tables */
+};
+
+#define SLOTS (2 * COMMAND_KINDS_MAX)
+
+static struct {
+    struct command_kind kind[COMMAND_KINDS_MAX];
+    uint32_t count;
+    const struct command_kind *slot[SLOTS]; /* by the hash of the name */
+} all;
+
+static int compare(const void *one, const void *other)
 {
-    return sizeof command_kinds / sizeof command_kinds[0] - 1;
+    return strcmp(
+        ((const struct command_kind *)one)->name, ((const struct command_kind *)other)->name);
 }
 
-/* Compares a word in any letters with a name in small ones, as strcmp does. */
-static int compare(struct word word, const char *name)
+/* Returns the slot that has the name, in any letters; else a free one. */
+static const struct command_kind **slot_of(struct word name)
 {
-    for (size_t i = 0; i < word.bytes; i++) {
-        const uint8_t letter = word.at[i];
-        const int small = letter >= 'A' && letter <= 'Z' ? letter | 0x20 : letter;
-        if (small != name[i] || small == 0)
-            return small != name[i] ? small - name[i] : 1;
+    uint32_t hash = 0;
+    for (size_t i = 0; i < name.bytes && i < 32; i++)
+        hash = hash * 31 + (name.at[i] | 0x20u);
+    while (all.slot[hash % SLOTS] != NULL && !word_is(name, all.slot[hash % SLOTS]->name))
+        hash++;
+    return &all.slot[hash % SLOTS];
+}
+
+static void join_families(void)
+{
+    for (size_t i = 0; i < sizeof families / sizeof families[0]; i++) {
+        for (const struct command_kind *kind = families[i]; kind->name != NULL; kind++) {
+            TORC_ASSERT(all.count + 1 < COMMAND_KINDS_MAX);
+            all.kind[all.count++] = *kind;
+        }
     }
-    return name[word.bytes] == 0 ? 0 : -1;
+    qsort(all.kind, all.count, sizeof *all.kind, compare);
+    for (uint32_t i = 0; i < all.count; i++) {
+        const struct command_kind **slot = slot_of(word_of(all.kind[i].name));
+        TORC_ASSERT(*slot == NULL);
+        *slot = &all.kind[i];
+    }
+}
+
+uint32_t command_kinds_count(void)
+{
+    if (TORC_UNLIKELY(all.count == 0))
+        join_families();
+    return all.count;
+}
+
+const struct command_kind *command_kinds(void)
+{
+    (void)command_kinds_count();
+    return all.kind;
 }
 
 const struct command_kind *command_find(struct word name)
 {
-    uint32_t from = 0, to = command_kinds_count();
-    while (from < to) {
-        const uint32_t middle = (from + to) / 2;
-        const int order = compare(name, command_kinds[middle].name);
-        if (order == 0)
-            return &command_kinds[middle];
-        if (order < 0)
-            to = middle;
-        else
-            from = middle + 1;
-    }
-    return NULL;
+    (void)command_kinds_count();
+    return *slot_of(name);
 }
 
 /* Well-known commands of Redis that torc lacks. */
@@ -303,6 +343,6 @@ uint32_t command_keys(const struct command_kind *kind, const struct words *words
 {
     if (kind->step == 0)
         return 0;
-    const uint32_t last = kind->last < 0 ? words->count - 1 : (uint32_t)kind->last;
+    const uint32_t last = (uint32_t)kind->last + (kind->last < 0 ? words->count : 0);
     return (last - (uint32_t)kind->first) / (uint32_t)kind->step + 1;
 }

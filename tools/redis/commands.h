@@ -7,6 +7,12 @@
 
 #include "tools/redis/command.h"
 
+/* The tables of families: collections */
+
+/* blocking commands and messages */
+
+/* tables */
+
 /* string_commands.c */
 void change_append(struct change *change);
 void change_get(struct change *change);

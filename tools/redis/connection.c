@@ -41,8 +41,17 @@ struct connection *connection_open(struct door *door, void *owner)
     return connection;
 }
 
+void connection_leave_mode(struct connection *connection)
+{
+    if (connection->mode != NULL)
+        connection->mode->leave(connection);
+    connection->mode = NULL;
+    connection->own = NULL;
+}
+
 void connection_close(struct connection *connection)
 {
+    connection_leave_mode(connection);
     TORC_ASSERT(connection->first == NULL && !connection->is_touched);
     if (connection->input != NULL)
         input_release(connection->input);
@@ -184,9 +193,22 @@ void connection_received(struct connection *connection, size_t bytes)
     work(connection);
 }
 
+/* No command is freed meanwhile. */
+static void cancel_commands(struct connection *connection)
+{
+    const bool was_working = connection->is_working;
+    connection->is_working = true;
+    for (struct command *i = connection->first; i != NULL; i = i->next)
+        if (i->state == COMMAND_RUNNING && i->hooks != NULL && i->hooks->cancel != NULL)
+            i->hooks->cancel(i);
+    connection->is_working = was_working;
+}
+
 void connection_finish(struct connection *connection)
 {
     connection->has_finished = true;
+    cancel_commands(connection);
+    work(connection);
     connection_touch(connection);
 }
 
@@ -196,6 +218,7 @@ void connection_lose(struct connection *connection)
     backlog_clear(&connection->backlog);
     buffer_free(&connection->out);
     connection->sent = 0;
+    cancel_commands(connection);
     work(connection); /* answers that waited for memory go nowhere */
     connection_touch(connection);
 }
@@ -313,7 +336,8 @@ static bool is_write(const struct command *command)
  * all. */
 static bool shares_key(const struct command *one, const struct command *other)
 {
-    return command_keys(one->kind, &one->words) != 1 ||
+    return ((one->kind->flags | other->kind->flags) & COMMAND_MORE_KEYS) != 0 ||
+           command_keys(one->kind, &one->words) != 1 ||
            command_keys(other->kind, &other->words) != 1 ||
            word_equals(word_at(&one->words, (uint32_t)one->kind->first),
                word_at(&other->words, (uint32_t)other->kind->first));
@@ -355,7 +379,8 @@ static void begin_commands(struct connection *connection)
         if (kind == NULL || !is_allowed(command)) {
             transaction_break(connection);
             command->state = COMMAND_DONE;
-        } else if (transaction_queue(command)) {
+        } else if ((connection->mode != NULL && !connection->mode->admits(command)) ||
+                   transaction_queue(command)) {
             command->state = COMMAND_DONE;
         } else if (kind->answer != NULL &&
                    (connection->running == 0 || (kind->flags & COMMAND_ALONE) == 0)) {
@@ -401,6 +426,9 @@ void connection_answered(struct command *command)
     connection->running--;
     connection->writing -= is_write(command);
     connection->is_exclusive = false;
+    if ((command->kind->flags & COMMAND_LONG) != 0)
+        for (struct command *i = connection->waiting; i != NULL; i = i->next)
+            i->deadline_ns = connection->door->now_ns + DOOR_ANSWER_NS;
     work(connection);
 }
 
@@ -439,12 +467,23 @@ static bool send_reply(struct connection *connection, struct reply *reply)
     return true;
 }
 
+bool connection_push(struct connection *connection, const struct reply *reply)
+{
+    if (connection->is_lost)
+        return true;
+    connection_touch(connection);
+    return !reply->is_cut &&
+           buffer_append(&connection->out, reply->buffer.bytes, reply->buffer.used);
+}
+
 void command_free(struct command *command)
 {
     buffer_free(&command->reply.buffer);
     command->connection = NULL;
     if (command->unsettled != 0)
         return;
+    if (command->hooks != NULL && command->hooks->release != NULL)
+        command->hooks->release(command);
     command_end(command);
     transaction_free(command->transaction);
     scan_free(command->scan);

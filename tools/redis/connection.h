@@ -23,6 +23,23 @@ enum command_state {
     COMMAND_DONE, /* answered, but perhaps one before it is not */
 };
 
+/* For a command with `run` that keeps something, or waits. Each function may be NULL. */
+struct command_hooks {
+    /* The client sends no more or is gone, or the door stops: answer soon. May be called several
+     * times while the command runs, but not if the client had finished before it began. */
+    void (*cancel)(struct command *command);
+    /* Frees command->own. The command is answered, and its connection may be gone. */
+    void (*release)(struct command *command);
+};
+
+/* A state that changes what a connection may do, such as that of a subscriber. */
+struct connection_mode {
+    /* Called before a command begins, perhaps several times. False: it has written the reply. */
+    bool (*admits)(struct command *command);
+    /* RESET came, or the connection is closed. Frees connection->own. */
+    void (*leave)(struct connection *connection);
+};
+
 struct command {
     struct connection *connection;   /* NULL: only unsettled writes still need the command */
     struct command *next;            /* of the connection */
@@ -40,7 +57,11 @@ struct command {
     struct login *login;             /* that AUTH or HELLO waits for */
     struct command *next_waiting;    /* of door->waiting */
     void (*resume)(struct command *command);
-    struct command *parent; /* EXEC that this one is a part of, or NULL */
+    const struct command_hooks *hooks; /* or NULL */
+    void *own;                         /* of the hooks */
+    struct plan plan;
+    void (*planned)(struct command *command); /* see command_plan */
+    struct command *parent;                   /* EXEC that this one is a part of, or NULL */
 };
 
 struct connection {
@@ -67,7 +88,9 @@ struct connection {
     uint32_t running;  /* that wait for the cluster */
     uint32_t writing;  /* of them */
 
-    struct transaction *transaction; /* WATCH or MULTI came, and no EXEC yet; or NULL */
+    struct transaction *transaction;    /* WATCH or MULTI came, and no EXEC yet; or NULL */
+    const struct connection_mode *mode; /* or NULL */
+    void *own;                          /* of the mode */
 
     struct buffer out; /* answers */
     size_t sent;       /* bytes of `out` that the client has taken */
@@ -123,6 +146,22 @@ void connection_close(struct connection *connection);
 
 /* Runs a command that is marked as running. connection_answered follows, perhaps at once. */
 void command_run(struct command *command);
+
+/*
+ * Runs a plan for a running command, until command->deadline_ns, which the caller may have moved.
+ * Then, perhaps at once, it calls `ended`, with the reply in place of any earlier one, and with the
+ * plan's state in command->plan. That state is all 0 after a failure of the cluster. `ended` may
+ * call this again.
+ */
+void command_plan(struct command *command, enum plan_next (*function)(struct plan *plan),
+    void (*ended)(struct command *command));
+
+/* Sends bytes that no request has asked for, behind all answers that are whole. False: there is no
+ * memory for them. */
+bool connection_push(struct connection *connection, const struct reply *reply);
+
+/* Ends the connection's mode, if it has one. */
+void connection_leave_mode(struct connection *connection);
 
 /* Frees an answered command and all that it holds, as soon as its writes are settled. */
 void command_free(struct command *command);

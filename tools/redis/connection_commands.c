@@ -42,6 +42,7 @@ void answer_reset(struct command *command)
     connection->is_resp3 = command->reply.is_resp3 = false;
     connection_use(connection, door_open_login(connection->door));
     transaction_discard(connection);
+    connection_leave_mode(connection);
     connection->name[0] = 0;
     connection->database = 0;
     reply_simple(&command->reply, "RESET");

@@ -3,7 +3,8 @@
 # The Redis protocol in front of libtorc. What it calls of torc/client.h comes from the program that
 # links it: libtorc, or a store that a test plays.
 redis_deps = [xxhash, crypto, lua, cc.find_library('m')]
-redis_door_sources = files('auth_commands.c', 'backlog.c', 'buffer.c', 'change.c', 'channel.c', 'cluster.c', 'commands.c',
+redis_door_sources = files('scratch.c', 'plan.c',
+  'auth_commands.c', 'backlog.c', 'buffer.c', 'change.c', 'channel.c', 'cluster.c', 'commands.c',
   'connection.c', 'connection_commands.c', 'copy.c', 'database.c', 'database_commands.c', 'door.c', 'errors.c',
   'expiry_commands.c', 'input.c', 'key_commands.c', 'login.c', 'lua.c', 'number_commands.c', 'reply.c', 'request.c',
   'sandbox.c', 'scan_commands.c', 'script.c', 'script_process.c', 'server_commands.c', 'string_commands.c',

@@ -113,7 +113,7 @@ void answer_command(struct command *command)
     const struct word verb = words->count > 1 ? word_at(words, 1) : (struct word){0};
     if (words->count == 1 || (words->count == 2 && word_is(verb, "info"))) {
         reply_array(reply, command_kinds_count());
-        for (const struct command_kind *kind = command_kinds; kind->name != NULL; kind++)
+        for (const struct command_kind *kind = command_kinds(); kind->name != NULL; kind++)
             describe(reply, kind);
     } else if (word_is(verb, "info")) {
         reply_array(reply, words->count - 2);
@@ -128,7 +128,7 @@ void answer_command(struct command *command)
         reply_number(reply, command_kinds_count());
     } else if (word_is(verb, "list") && words->count == 2) {
         reply_array(reply, command_kinds_count());
-        for (const struct command_kind *kind = command_kinds; kind->name != NULL; kind++)
+        for (const struct command_kind *kind = command_kinds(); kind->name != NULL; kind++)
             reply_text(reply, kind->name);
     } else if (word_is(verb, "docs")) {
         reply_map(reply, 0);

@@ -214,7 +214,7 @@ static void complete_verb(void)
             .value = setting->value,
             .what = *setting->field.fallback != 0 ? texts[i] : setting->help};
     }
-    for (const struct command_kind *kind = command_kinds; kind->name != NULL; kind++)
+    for (const struct command_kind *kind = command_kinds(); kind->name != NULL; kind++)
         snprintf(notes + strlen(notes), sizeof notes - strlen(notes), " %s", kind->name);
 }
 
