@@ -21,13 +21,11 @@ uint32_t kv_number_write(int64_t number, uint8_t text[KV_NUMBER_BYTES])
     return bytes;
 }
 
-bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number)
+bool kv_number_read(const uint8_t *text, uint32_t bytes, int64_t *number)
 {
-    uint8_t text[KV_NUMBER_BYTES], again[KV_NUMBER_BYTES];
-    const uint32_t bytes = item->value_bytes;
+    uint8_t again[KV_NUMBER_BYTES];
     if (bytes == 0 || bytes > KV_NUMBER_BYTES)
         return false;
-    kv_item_read(kv, item, 0, text, bytes);
     const uint32_t sign = text[0] == '-';
     uint64_t sum = 0; /* of 20 digits too many bits are lost: then the text below is another */
     for (uint32_t i = sign; i < bytes; i++) {
@@ -37,4 +35,13 @@ bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t
     }
     *number = (int64_t)(sign != 0 ? 0 - sum : sum);
     return kv_number_write(*number, again) == bytes && memcmp(again, text, bytes) == 0;
+}
+
+bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number)
+{
+    uint8_t text[KV_NUMBER_BYTES];
+    if (item->value_bytes == 0 || item->value_bytes > KV_NUMBER_BYTES)
+        return false;
+    kv_item_read(kv, item, 0, text, item->value_bytes);
+    return kv_number_read(text, item->value_bytes, number);
 }

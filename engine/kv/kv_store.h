@@ -25,6 +25,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
+#include "engine/kv/kv_number.h"
 
 /*
  * A block. `next` is the one after it, `jump` one further on, by which kv_item_seek reaches any
@@ -297,12 +298,8 @@ void kv_item_read(const struct kv_store *kv, const struct kv_item *item, uint32_
 
 /* ---- numbers: kv_number.c ---- */
 
-#define KV_NUMBER_BYTES 20u /* of the longest */
-
 /* Reads the item's value as a number; false: it is none. */
 bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number);
-/* Writes a number, and returns its length. */
-uint32_t kv_number_write(int64_t number, uint8_t text[KV_NUMBER_BYTES]);
 
 /* ---- index ---- */
 

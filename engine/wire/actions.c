@@ -184,7 +184,8 @@ static const struct verb_rule {
     [TORC_DO_UNSET] = {0, USES_PLACE, COLLECTIONS, true},
     [TORC_DO_INCREASE] = {CONDITIONS, USES_PLACE | USES_VALUE | USES_EXPIRY, NAMED, true},
     [TORC_DO_INSERT] = {TORC_IF_PRESENT, USES_NUMBER | USES_VALUE | USES_EXPIRY, TYPE(LIST), true},
-    [TORC_DO_APPEND] = {TORC_IF_PRESENT, USES_NAME | USES_VALUE | USES_EXPIRY, TYPE(STREAM), true},
+    [TORC_DO_APPEND] = {TORC_IF_PRESENT | TORC_NO_VALUES, USES_NAME | USES_VALUE | USES_EXPIRY,
+        TYPE(STREAM), true},
     [TORC_DO_RANGE] = {SELECTING | BOUNDED | EXCLUDING | TORC_BY_CURSOR | TORC_NO_VALUES |
                            TORC_FOLLOWS,
         USES_SPAN | USES_NAME | USES_LAST, COLLECTIONS, false},
@@ -207,7 +208,7 @@ static bool range_is_sound(const struct torc_action *action)
     case 0:
         return !has_bounds;
     case TORC_BY_NAME:
-        return (type & (TYPE(MAP) | TYPE(STREAM))) != 0;
+        return (type & (TYPE(MAP) | TYPE(STREAM) | TYPE(SORTED))) != 0;
     case TORC_BY_SCORE:
         return type == TYPE(SORTED) &&
                (action->name.bytes == 0 || action->name.bytes >= TORC_SCORE_BYTES) &&
@@ -230,6 +231,8 @@ static bool verb_is_sound(const struct torc_action *action)
     case TORC_DO_INCREASE:
         return action->type != TORC_TYPE_SORTED || action->value.bytes >= TORC_SCORE_BYTES;
     case TORC_DO_APPEND:
+        if ((action->flags & TORC_NO_VALUES) != 0)
+            return action->name.bytes == TORC_ID_BYTES && action->value.bytes == 0;
         return action->name.bytes % (TORC_ID_BYTES / 2) == 0 && action->name.bytes <= TORC_ID_BYTES;
     case TORC_DO_RANGE:
         return range_is_sound(action);
@@ -247,7 +250,7 @@ enum torc_status wire_action_fault(const struct torc_action *action)
 {
     const struct verb_rule *rule = rule_of(action->verb);
     if (action->type > TORC_TYPE_STREAM || (rule->types & 1u << action->type) == 0 ||
-        (action->flags & ~(rule->flags | TORC_MUST)) != 0 ||
+        (action->flags & ~(rule->flags | TORC_MUST | TORC_THEN)) != 0 ||
         (fields_of(action) & ~(uint32_t)(rule->fields | USES_ALWAYS | USES_TYPE)) != 0 ||
         action->key.bytes == 0 || is_missing(action->key) || is_missing(action->name) ||
         is_missing(action->last) || is_missing(action->value) || !verb_is_sound(action))

@@ -72,7 +72,8 @@ enum torc_type {
 enum torc_do {
     /* Sets `value`. NOT_FOUND; WRONG_TYPE for a collection. */
     TORC_DO_GET = 1,
-    /* Sets `expiry_ms`, and `number`: the bytes of a string, or the elements. NOT_FOUND. */
+    /* Sets `expiry_ms`, and `number`: the bytes of a string, or the elements. Of a stream it sets
+     * `value` to the highest id so far. NOT_FOUND. */
     TORC_DO_LOOK = 2,
     /* Writes the string `value` with `expiry`, in place of a key of any type. IF_ABSENT and
      * IF_PRESENT: else MISMATCH. RETURNS: sets `value` to the old one, also with MISMATCH, and
@@ -107,24 +108,27 @@ enum torc_do {
     TORC_DO_UNSET = 19,
     /* Adds `number` to the element `name` as ADD does, and sets `number`. In a sorted collection it
      * adds the score at the start of `value` instead, takes a new element's value from `value`,
-     * sets `value` to the new score, and has the conditions of SET; a sum that is no number is
-     * NOT_A_NUMBER. */
+     * sets `value` to the new score, and has the conditions and the `number` of SET; a sum that is
+     * no number is NOT_A_NUMBER. */
     TORC_DO_INCREASE = 20,
     /* Adds `value` to a list, where it gets the rank `number`: 0 is the front, -1 the back. Sets
      * `number` to the new length. OUT_OF_RANGE. IF_PRESENT: NOT_FOUND if there is no list. */
     TORC_DO_INSERT = 21,
     /* Adds `value` to a stream, and sets `value` to its id. `name` is the id; or its first 8 bytes,
      * and the count is the next one; or empty, and the cluster's time gives the id. MISMATCH if it
-     * is not above all earlier ones. IF_PRESENT as for INSERT. */
+     * is not above all earlier ones. IF_PRESENT as for INSERT. NO_VALUES: adds no element, but
+     * makes the whole id `name` the highest so far; MISMATCH if an element is above it. */
     TORC_DO_APPEND = 22,
     /*
      * Selects the elements from rank `number` to rank `last_number`, both included; -1 is the last
      * one. Or, by flag, those between the bounds `name` and `last`, of which an empty one is open:
-     *   BY_NAME    of a map or stream: the bounds are names
+     *   BY_NAME    the bounds are names; not of a hash, set or list. In a sorted collection
+     *              they select among the elements with the lowest score
      *   BY_SCORE   of a sorted collection: a score, which stands for all its elements; or a score
      *              and a name
      * Or, with BY_CURSOR, of a hash, set or sorted collection: those from the cursor `number` on,
      * which is 0 at first. It may exceed `limit`, and sets `number` to the next cursor; 0: the end.
+     * An element that exists from the first of these actions to the last is returned once.
      *
      * It passes `skip` of them and takes up to `limit`, with REVERSE from the upper end. Sets
      * `elements`, and `number` to their count. COUNTS: only `number`. REMOVES: also removes them.
@@ -158,6 +162,8 @@ enum torc_action_flag {
     TORC_REMOVES = 1 << 15,
     TORC_FOLLOWS = 1 << 16,
     TORC_PARTLY = 1 << 17,
+    /* Any verb: skipped with MISMATCH, unless the action before has the same key and was OK. */
+    TORC_THEN = 1 << 18,
 };
 
 /* What SET has done. */

@@ -96,7 +96,8 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(UPGRADE, 33, "the cluster is not upgraded yet: torc upgrade shows what is missing")          \
     X(WRONG_TYPE, 34, "the key holds another type of value")                                       \
     X(TOO_OLD, 35, "the events after this cursor are gone; read the keys again")                   \
-    X(TOO_LARGE, 36, "the request is beyond the limits of one list of actions; divide it")
+    X(TOO_LARGE, 36, "the request is beyond the limits of one list of actions; divide it")         \
+    X(DAMAGED, 37, "a page of the collection is missing or malformed; delete or restore the key")
 
 enum torc_status {
 #define TORC_STATUS_ENUM(name, number, text) TORC_STATUS_##name = (number),
