@@ -37,7 +37,7 @@ unit_folders = {
   'engine/seal': ['seal', 'seal_accounts', 'seal_senders', 'seal_vectors'],
   'engine/services': ['service_table', 'service_type'],
   'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_scan', 'disk_segment', 'disk_writer'],
-  'engine/wire': ['wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames', 'wire_golden',
+  'engine/wire': ['wire_actions', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames', 'wire_golden',
     'wire_operations', 'wire_request'],
   'tools': ['http_metrics', 'load_arrivals', 'load_generator', 'load_keys', 'load_search', 'status_json'],
 }
