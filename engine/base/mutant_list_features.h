@@ -11,6 +11,7 @@
 #define FEATURE_MUTANTS(X) NETWORK_MUTANTS(X) DIVIDE_MUTANTS(X)
 #include "engine/base/mutant_list_actions.h"
 #include "engine/base/mutant_list_divide.h"
+#include "engine/base/mutant_list_network.h"
 #include "engine/base/mutant_list_table.h"
 #include "engine/base/mutant_list_tree.h"
 #include "engine/base/mutant_list_tx.h"
@@ -19,5 +20,7 @@
 #define FEATURE_MUTANTS(X)                                                                         \
     DIVIDE_MUTANTS(X)                                                                              \
     ACTIONS_MUTANTS(X) TREE_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X) TABLE_MUTANTS(X)
+    NETWORK_MUTANTS(X)                                                                             \
+    DIVIDE_MUTANTS(X) ACTIONS_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X) TABLE_MUTANTS(X)
 
 #endif
