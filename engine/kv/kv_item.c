@@ -277,3 +277,12 @@ void kv_item_destroy(struct kv_store *kv, uint32_t number)
 {
     kv_chain_free(kv, number);
 }
+
+bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number)
+{
+    uint8_t text[KV_NUMBER_BYTES];
+    if (item->value_bytes == 0 || item->value_bytes > KV_NUMBER_BYTES)
+        return false;
+    kv_item_read(kv, item, 0, text, item->value_bytes);
+    return kv_number_read(text, item->value_bytes, number);
+}

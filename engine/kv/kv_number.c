@@ -3,7 +3,9 @@
  * Numbers in values, as people and other programs write them: decimal ASCII. Each number has one
  * text, so that what was read and written again is the same value.
  */
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_number.h"
+
+#include <string.h>
 
 uint32_t kv_number_write(int64_t number, uint8_t text[KV_NUMBER_BYTES])
 {
@@ -35,13 +37,4 @@ bool kv_number_read(const uint8_t *text, uint32_t bytes, int64_t *number)
     }
     *number = (int64_t)(sign != 0 ? 0 - sum : sum);
     return kv_number_write(*number, again) == bytes && memcmp(again, text, bytes) == 0;
-}
-
-bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number)
-{
-    uint8_t text[KV_NUMBER_BYTES];
-    if (item->value_bytes == 0 || item->value_bytes > KV_NUMBER_BYTES)
-        return false;
-    kv_item_read(kv, item, 0, text, item->value_bytes);
-    return kv_number_read(text, item->value_bytes, number);
 }

@@ -296,8 +296,6 @@ void kv_item_copy(const struct kv_store *kv, const struct kv_item *item, uint32_
 void kv_item_read(const struct kv_store *kv, const struct kv_item *item, uint32_t from,
     uint8_t *out, uint32_t bytes);
 
-/* ---- numbers: kv_number.c ---- */
-
 /* Reads the item's value as a number; false: it is none. */
 bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number);
 

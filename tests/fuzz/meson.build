@@ -57,6 +57,15 @@ test('fuzz-restore', fuzz_restore, args: ['-max_total_time=2', '-max_len=8192', 
     meson.current_build_dir() / 'restore-found', meson.current_build_dir() / 'restore-corpus'],
   depends: restore_corpus, suite: 'fuzz', timeout: 60)
 
+fuzz_pages = executable('fuzz-pages', kv_tree_sources,
+  files('pages_fuzz.c', '../../engine/kv/kv_number.c', '../../engine/wire/actions.c', '../../engine/ring/hash.c',
+    '../../engine/ring/bucket.c', '../../engine/base/assert.c'),
+  include_directories: [include, root], dependencies: [xxhash, crypto],
+  c_args: fuzz_args, link_args: fuzz_args)
+test('fuzz-pages', fuzz_pages, args: ['-max_total_time=3', '-max_len=1024', '-timeout=5',
+    '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
+  suite: 'fuzz', timeout: 60)
+
 disk_corpus = custom_target('disk-corpus', output: 'disk-corpus.done',
   command: [executable('make-disk-corpus', files('disk_corpus.c'), dependencies: engine_dep),
     meson.current_build_dir(), '@OUTPUT@'])
