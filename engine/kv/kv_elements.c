@@ -4,8 +4,6 @@
  */
 #include "engine/kv/kv_elements.h"
 
-#include <math.h>
-
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_collection.h"
@@ -142,7 +140,7 @@ static bool increase_score(struct kv_acting *acting, const struct kv_element *el
     const double sum = torc_score_read(action->value.data) +
                        (element != NULL ? torc_score_read(element->score) : 0.0);
     uint8_t score[TORC_SCORE_BYTES];
-    if (isnan(sum))
+    if (__builtin_isnan(sum))
         return answer(acting, TORC_STATUS_NOT_A_NUMBER);
     if (element == NULL) {
         acting->done->number = TORC_ADDED;
