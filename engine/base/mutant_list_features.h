@@ -18,9 +18,8 @@
 #include "engine/base/mutant_list_watch.h"
 
 #define FEATURE_MUTANTS(X)                                                                         \
-    DIVIDE_MUTANTS(X)                                                                              \
-    ACTIONS_MUTANTS(X) TREE_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X) TABLE_MUTANTS(X)
     NETWORK_MUTANTS(X)                                                                             \
-    DIVIDE_MUTANTS(X) ACTIONS_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X) TABLE_MUTANTS(X)
+    DIVIDE_MUTANTS(X) ACTIONS_MUTANTS(X) TREE_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X)            \
+        TABLE_MUTANTS(X)
 
 #endif
