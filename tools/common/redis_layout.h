@@ -16,8 +16,8 @@
  *
  * Context: any thread.
  */
-#ifndef TOOLS_REDIS_LAYOUT_H
-#define TOOLS_REDIS_LAYOUT_H
+#ifndef COMMON_REDIS_LAYOUT_H
+#define COMMON_REDIS_LAYOUT_H
 
 #include <torc/actions.h>
 
