@@ -5,6 +5,24 @@
 #ifndef BASE_MUTANT_LIST_TX_H
 #define BASE_MUTANT_LIST_TX_H
 
-#define TX_MUTANTS(X) /* */
+#define TX_MUTANTS(X)                                                                              \
+    X(no_holds_for_reading, "T2: a key that is only read gets no hold")                            \
+    X(hold_not_padded, "T2: a hold has fewer blocks than its END needs")                           \
+    X(restored_key_not_held, "T2: a key that is restored after its hold is not marked")            \
+    X(commit_ignores_voids, "T5: a COMMIT counts with any void count")                             \
+    X(void_keeps_count, "T6: VOID does not raise the void count")                                  \
+    X(void_ignores_record, "T7: VOID answers never for a transaction with a record")               \
+    X(end_of_any_hold, "T8: END removes the hold of another transaction")                          \
+    X(end_of_all_readers, "T8: END removes a hold that other transactions share")                  \
+    X(held_key_written, "T11: a plain write changes a held key")                                   \
+    X(held_key_read, "T12: a read shows a key that is held for writing")                           \
+    X(prepared_record_forgotten, "T13: FORGET removes a prepared record")                          \
+    X(missing_key_unchanged, "T16: a key that came and went counts as unchanged")                  \
+    X(held_key_expires, "T17: a held key expires")                                                 \
+    X(held_key_evicted, "T17: a held key is evicted")                                              \
+    X(branch_not_counted, "T18: a branch that becomes committed is not counted")                   \
+    X(snapshot_without_counts, "T19: a snapshot lacks both counts")                                \
+    X(digest_without_counts, "T19: a digest leaves both counts out")                               \
+    X(heir_without_counts, "T19: the child of a division begins without counts")
 
 #endif

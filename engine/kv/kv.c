@@ -2,6 +2,8 @@
 #include "engine/kv/kv.h"
 
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_draft.h"
+#include "engine/kv/kv_frozen.h"
 #include "engine/kv/kv_in_place.h"
 #include "engine/ring/ring.h"
 #include "engine/wire/messages.h"
@@ -19,7 +21,7 @@ struct torc_service *kv_service(struct kv_store *kv)
 
 uint64_t kv_keys(const struct kv_store *kv, uint32_t vnode)
 {
-    return kv->vnode[vnode].keys;
+    return kv->vnode[vnode].keys - kv->hidden[vnode].items;
 }
 
 uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode)
@@ -43,61 +45,6 @@ uint64_t kv_blocks_kept(const struct kv_store *kv)
 
 /* ---- writes ---- */
 
-#define KV_ENDS_COMMAND 4u   /* keys whose memory each command gives back, if their time is over */
-#define KV_ENDS_TIME    256u /* the same of a command that does nothing else */
-
-__attribute__((noinline)) void kv_take_out(struct kv_store *kv, uint32_t vnode,
-    struct kv_bucket *home, struct kv_slot slot, uint64_t sequence)
-{
-    struct kv_vnode *owner = &kv->vnode[vnode];
-    const uint32_t home_number = (uint32_t)((size_t)(home - kv->home) % kv->homes);
-    const uint32_t number = slot.bucket->block[slot.index];
-    const struct kv_item *item = kv_item_at(kv, number);
-    const uint64_t version = item->version;
-    const bool expires = kv_item_expires(item);
-    if (!MUTANT(removals_forgotten))
-        *kv_removed_at(kv, vnode, home_number) = sequence;
-    owner->keys--;
-    owner->blocks_used -= kv_item_blocks(item);
-    if (TORC_LIKELY(owner->frozen == 0) || !kv_frozen_keep(kv, vnode, home_number, number))
-        kv_item_destroy(kv, number);
-    kv_index_remove(kv, home, slot);
-    if (TORC_UNLIKELY(expires))
-        kv_due_drop(kv, vnode, home, version);
-}
-
-/* Removes the next key whose time is over. False: there is none. */
-static bool kv_end_one(struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
-{
-    struct kv_bucket *home;
-    const struct kv_due due = kv_due_next(kv, vnode, &home);
-    if (due.expiry == 0 || due.expiry > command->time_ms) {
-        kv->due_floor[vnode] = due.expiry != 0 ? due.expiry : UINT64_MAX;
-        return false;
-    }
-    kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), command->sequence);
-    return true;
-}
-
-static __attribute__((noinline)) void kv_end_some(
-    struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
-{
-    const uint32_t max = command->operation == TORC_OPERATION_TIME ? KV_ENDS_TIME : KV_ENDS_COMMAND;
-    for (uint32_t i = 0; i < max && kv_end_one(kv, vnode, command); i++)
-        ;
-}
-
-/* Removes a key so that `blocks` may fit: an expired one, or by eviction any but `item`, which is
- * to be replaced and may be NULL. False: there is none. */
-static __attribute__((noinline)) bool kv_free_one(struct kv_store *kv, uint32_t vnode,
-    const struct kv_item *item, uint32_t blocks, const struct torc_command *command)
-{
-    if (kv->expiring[vnode] != 0 && kv_end_one(kv, vnode, command))
-        return true;
-    return kv->evictions[vnode].on && blocks <= kv->vnode[vnode].quota &&
-           kv_evict_one(kv, vnode, command->sequence, item != NULL ? item->version : 0);
-}
-
 /* As kv_quota, for the item of a command instead of `item`, which may be NULL. */
 static bool kv_reserve(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
     const struct torc_command *command)
@@ -105,25 +52,37 @@ static bool kv_reserve(struct kv_store *kv, uint32_t vnode, const struct kv_item
     const uint32_t before = item != NULL ? kv_item_blocks(item) : 0;
     const uint32_t after = kv_command_blocks(command);
     while (!kv_quota(&kv->vnode[vnode], before, after))
-        if (!kv_free_one(kv, vnode, item, after, command))
+        if (!kv_free_one(kv, vnode, item != NULL ? item->serial : 0, after, command))
             return false;
     return true;
 }
 
-static bool kv_is_over(const struct kv_item *item, uint64_t time_ms)
+/* True if kv_index_find has found a hold, or a key that has one. */
+static bool kv_found_held(const struct kv_item *item)
 {
-    return kv_item_expires(item) && kv_item_expiry(item) <= time_ms;
+    return item->key_bytes >= KV_KIND_HOLD << KV_KIND_SHIFT;
 }
 
-/* The item of a write's key; NULL: there is none any more. */
-static struct kv_item *kv_find(
-    struct kv_store *kv, uint32_t vnode, const struct torc_command *command, struct kv_slot *slot)
+/* Sets *item to that of a write's key; NULL: there is none any more. False: the key is held (T11),
+ * and the write is answered. */
+static bool kv_find(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct kv_item **item, struct kv_slot *slot, struct torc_answer *answer)
 {
-    struct kv_item *item = kv_index_find(kv, vnode, command, slot);
-    if (item == NULL || TORC_LIKELY(!kv_is_over(item, command->time_ms)))
-        return item;
-    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), *slot, command->sequence);
-    return NULL;
+    *item = kv_index_find(kv, vnode, command, slot);
+    if (*item == NULL || TORC_LIKELY((*item)->key_bytes < KV_EXPIRES))
+        return true;
+    if (TORC_UNLIKELY(kv_found_held(*item))) {
+        if (MUTANT(held_key_written) && kv_item_kind(*item) == KV_KIND_STRING)
+            return true;
+        kv_answer(answer, TORC_STATUS_HELD, 0);
+        return false;
+    }
+    if (TORC_UNLIKELY(kv_item_is_over(*item, command->time_ms))) {
+        kv_remove_key(
+            kv, vnode, kv_home(kv, vnode, command->hash), *slot, command->sequence, KV_EXPIRED);
+        *item = NULL;
+    }
+    return true;
 }
 
 static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
@@ -139,6 +98,7 @@ static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_com
     if (kv_command_expires(command))
         kv_due_add(kv, vnode, kv_home(kv, vnode, command->hash), kv_item_at(kv, number));
     kv->vnode[vnode].keys++;
+    kv_changed(kv, vnode, kv_item_at(kv, number), command->sequence, KV_WRITTEN);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
 }
 
@@ -146,17 +106,19 @@ static void kv_replace(struct kv_store *kv, uint32_t vnode, struct kv_item *item
     const struct torc_command *command, struct torc_answer *answer)
 {
     const bool expired = kv_item_expires(item);
-    const uint64_t version = item->version;
-    if (!kv_reserve(kv, vnode, item, command)) {
-        kv_answer(answer, TORC_STATUS_FULL, version);
+    const uint64_t serial = item->serial;
+    if (TORC_UNLIKELY((item->key_bytes & KV_KIND_BITS) != 0)) {
+        kv_collection_write(kv, vnode, command, answer);
         return;
     }
-    if (TORC_LIKELY(kv->vnode[vnode].frozen == 0) || !kv_frozen_replace(kv, vnode, command))
-        kv_item_set(kv, item, command);
-    else
-        item = kv_index_find(kv, vnode, command, NULL);
+    if (!kv_reserve(kv, vnode, item, command)) {
+        kv_answer(answer, TORC_STATUS_FULL, kv_serial_version(serial));
+        return;
+    }
+    item = kv_item_renew(kv, vnode, item, command);
     if (expired || kv_command_expires(command))
-        kv_due_replaced(kv, vnode, item, command, expired, version);
+        kv_due_replaced(kv, vnode, item, command, expired, serial);
+    kv_changed(kv, vnode, item, command->sequence, KV_WRITTEN);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
 }
 
@@ -180,12 +142,10 @@ static void kv_write(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
         kv_replace(kv, vnode, item, command, answer);
 }
 
-static void kv_cas(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
-    struct torc_answer *answer)
+static void kv_cas(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer)
 {
-    struct kv_slot slot;
-    struct kv_item *item = kv_find(kv, vnode, command, &slot);
-    uint64_t version = item == NULL ? 0 : item->version;
+    uint64_t version = item == NULL ? 0 : kv_item_version(item);
     if (version != command->argument && !MUTANT(kv_cas_blind))
         kv_answer(answer, TORC_STATUS_MISMATCH, version);
     else
@@ -198,32 +158,28 @@ static bool kv_has_version(
 {
     if (item == NULL)
         kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
-    else if (command->argument != 0 && command->argument != item->version &&
+    else if (command->argument != 0 && command->argument != kv_item_version(item) &&
              !MUTANT(kv_delete_blind))
-        kv_answer(answer, TORC_STATUS_MISMATCH, item->version);
+        kv_answer(answer, TORC_STATUS_MISMATCH, kv_item_version(item));
     else
         return true;
     return false;
 }
 
-static void kv_delete(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
-    struct torc_answer *answer)
+static void kv_delete(struct kv_store *kv, uint32_t vnode, struct kv_slot slot,
+    const struct torc_command *command, struct torc_answer *answer)
 {
-    struct kv_slot slot;
-    if (!kv_has_version(kv_find(kv, vnode, command, &slot), command, answer))
-        return;
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
     if (MUTANT(kv_delete_keeps))
         return;
-    kv_take_out(kv, vnode, kv_home(kv, vnode, command->hash), slot, command->sequence);
+    kv_remove_key(
+        kv, vnode, kv_home(kv, vnode, command->hash), slot, command->sequence, KV_DELETED);
 }
 
 /* Writes the value again with another expiry, since an expiry shifts the bytes of the value. */
-static void kv_expire(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
-    struct torc_answer *answer)
+static void kv_expire(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer)
 {
-    struct kv_slot slot;
-    struct kv_item *item = kv_find(kv, vnode, command, &slot);
     if (!kv_has_version(item, command, answer))
         return;
     struct torc_command put = *command;
@@ -233,16 +189,18 @@ static void kv_expire(struct kv_store *kv, uint32_t vnode, const struct torc_com
     kv_write(kv, vnode, item, &put, answer);
 }
 
-static void kv_add(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
-    struct torc_answer *answer)
+static void kv_add(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer)
 {
-    struct kv_slot slot;
-    struct kv_item *item = kv_find(kv, vnode, command, &slot);
-    const uint64_t version = item == NULL ? 0 : item->version;
+    const uint64_t version = item == NULL ? 0 : kv_item_version(item);
     uint8_t text[KV_NUMBER_BYTES];
     int64_t number = 0, sum;
     if (command->value_bytes != 0) {
         kv_answer(answer, TORC_STATUS_INVALID, version);
+        return;
+    }
+    if (item != NULL && kv_item_kind(item) != KV_KIND_STRING) {
+        kv_answer(answer, TORC_STATUS_WRONG_TYPE, version);
         return;
     }
     if (item != NULL && !kv_number_of(kv, item, &number)) {
@@ -268,16 +226,22 @@ static void kv_add(struct kv_store *kv, uint32_t vnode, const struct torc_comman
 static __attribute__((noinline)) void kv_apply_other(struct kv_store *kv, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
-    if (command->operation == KV_DELETE)
-        kv_delete(kv, vnode, command, answer);
-    else if (command->operation == KV_CAS)
-        kv_cas(kv, vnode, command, answer);
-    else if (command->operation == KV_ADD)
-        kv_add(kv, vnode, command, answer);
-    else if (command->operation == KV_EXPIRE)
-        kv_expire(kv, vnode, command, answer);
-    else
+    struct kv_item *item;
+    struct kv_slot slot;
+    if (command->operation < KV_DELETE || command->operation > KV_EXPIRE) {
         kv_answer(answer, TORC_STATUS_NO_SERVICE, 0);
+        return;
+    }
+    if (!kv_find(kv, vnode, command, &item, &slot, answer))
+        return;
+    if (command->operation == KV_CAS)
+        kv_cas(kv, vnode, item, command, answer);
+    else if (command->operation == KV_ADD)
+        kv_add(kv, vnode, item, command, answer);
+    else if (command->operation == KV_EXPIRE)
+        kv_expire(kv, vnode, item, command, answer);
+    else if (kv_has_version(item, command, answer))
+        kv_delete(kv, vnode, slot, command, answer);
 }
 
 /* A put is compiled into this function. */
@@ -285,6 +249,7 @@ static __attribute__((flatten)) void kv_apply(struct torc_service *service, uint
     const struct torc_command *command, struct torc_answer *answer)
 {
     struct kv_store *kv = kv_of(service);
+    struct kv_item *item;
     struct kv_slot slot;
     if (TORC_UNLIKELY(kv_may_be_due(kv, vnode, command->time_ms)))
         kv_end_some(kv, vnode, command);
@@ -293,10 +258,10 @@ static __attribute__((flatten)) void kv_apply(struct torc_service *service, uint
     else if (command->key_bytes == 0 || command->key_bytes > TORC_KEY_BYTES_MAX ||
              command->value_bytes > TORC_VALUE_BYTES_MAX)
         kv_answer(answer, TORC_STATUS_INVALID, 0);
-    else if (TORC_LIKELY(command->operation == KV_PUT))
-        kv_write(kv, vnode, kv_find(kv, vnode, command, &slot), command, answer);
-    else
+    else if (TORC_UNLIKELY(command->operation != KV_PUT))
         kv_apply_other(kv, vnode, command, answer);
+    else if (kv_find(kv, vnode, command, &item, &slot, answer))
+        kv_write(kv, vnode, item, command, answer);
 }
 
 static uint16_t kv_accepts(uint16_t operation, uint64_t argument)
@@ -307,16 +272,36 @@ static uint16_t kv_accepts(uint16_t operation, uint64_t argument)
 }
 
 /* Expiry and length. */
-static void kv_look(const struct kv_item *item, const struct torc_command *command, uint8_t *out,
-    uint32_t out_bytes, struct torc_answer *answer)
+static __attribute__((noinline)) void kv_look(const struct kv_store *kv, const struct kv_item *item,
+    const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
+    struct torc_answer *answer)
 {
-    const uint64_t found[2] = {
-        wire_time_moved(kv_item_expiry(item), command->day_ahead_ms), item->value_bytes};
+    const uint64_t found[2] = {wire_time_moved(kv_item_expiry(item), command->day_ahead_ms),
+        kv_item_kind(item) == KV_KIND_STRING ? item->value_bytes
+                                             : kv_item_facts(kv, item).elements};
     answer->status = TORC_STATUS_OK;
-    answer->version = item->version;
+    answer->version = kv_item_version(item);
     answer->total = sizeof found;
     answer->bytes = out_bytes < sizeof found ? out_bytes : sizeof found;
     memcpy(out, found, answer->bytes);
+}
+
+/* For a read that has found a collection, a hold or a held key. Returns the item to read; NULL: the
+ * read is answered. */
+static __attribute__((noinline)) const struct kv_item *kv_read_rare(const struct kv_store *kv,
+    uint32_t vnode, const struct torc_command *command, struct torc_answer *answer)
+{
+    const struct kv_item *hold = kv_index_find_kind(kv, vnode, command, KV_KIND_HOLD);
+    const struct kv_item *item = kv_index_find_kind(kv, vnode, command, KV_KIND_STRING);
+    if (kv_hold_bars_read(kv, hold, command))
+        kv_answer(answer, TORC_STATUS_HELD, 0);
+    else if (item == NULL || kv_item_is_over(item, command->time_ms))
+        kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
+    else if (kv_item_kind(item) != KV_KIND_STRING && command->operation == KV_GET)
+        kv_answer(answer, TORC_STATUS_WRONG_TYPE, kv_item_version(item));
+    else
+        return item;
+    return NULL;
 }
 
 static void kv_read(struct torc_service *service, uint32_t vnode,
@@ -334,18 +319,22 @@ static void kv_read(struct torc_service *service, uint32_t vnode,
         return;
     }
     const struct kv_item *item = kv_index_find(kv, vnode, command, NULL);
-    if (item == NULL || kv_is_over(item, command->time_ms)) {
+    if (item != NULL && TORC_UNLIKELY(item->key_bytes >= KV_KIND_COLLECTION << KV_KIND_SHIFT)) {
+        if ((item = kv_read_rare(kv, vnode, command, answer)) == NULL)
+            return;
+    } else if (item == NULL ||
+               (kv_item_expires(item) && kv_item_expiry(item) <= command->time_ms)) {
         answer->status = TORC_STATUS_NOT_FOUND;
         return;
     }
     if (command->operation == KV_LOOK) {
-        kv_look(item, command, out, out_bytes, answer);
+        kv_look(kv, item, command, out, out_bytes, answer);
         return;
     }
     uint32_t from = (uint32_t)command->argument;
     uint32_t rest = from < item->value_bytes ? item->value_bytes - from : 0;
     answer->status = TORC_STATUS_OK;
-    answer->version = item->version;
+    answer->version = kv_item_version(item);
     answer->total = item->value_bytes;
     answer->bytes = rest < out_bytes ? rest : out_bytes;
     kv_item_read(kv, item, from, out, answer->bytes);
@@ -417,7 +406,9 @@ struct kv_store *kv_create(
     made.due_first = ARENA_ARRAY(arena, uint32_t, homes);
     made.expiring = ARENA_ARRAY(arena, uint32_t, vnodes);
     made.due_floor = ARENA_ARRAY(arena, uint64_t, vnodes);
-    made.value = ARENA_ARRAY(arena, uint8_t, TORC_VALUE_BYTES_MAX);
+    made.value = ARENA_ARRAY(arena, uint8_t, KV_SCRATCH_BYTES);
+    made.draft = ARENA_ARRAY(arena, struct kv_draft, 1);
+    made.hidden = ARENA_ARRAY(arena, struct kv_hidden, vnodes);
     made.vnode = ARENA_ARRAY(arena, struct kv_vnode, vnodes);
     made.restoring = ARENA_ARRAY(arena, struct kv_restoring, vnodes);
     made.segments = ARENA_ARRAY(arena, struct kv_segments, vnodes);

@@ -29,6 +29,10 @@
  * the length of the value. An add with TORC_COMMAND_KEEPS_EXPIRY is what a counter for a while
  * needs.
  *
+ * A key may also hold a collection, or be held by a transaction (kv_actions.h). Get and add answer
+ * WRONG_TYPE for a collection, and look gives the number of its elements. Each write of a held key
+ * answers HELD, and so does a read if the key is held for writing.
+ *
  * Context: the worker that owns the vnodes.
  */
 #ifndef KV_KV_H
@@ -49,7 +53,7 @@ struct kv_store;
  * A store for `vnodes` vnodes of `blocks` each, cut from the arena; NULL when the arena only
  * counts. The sum: 128 bytes a block, 64 for each seven blocks of a vnode (the index) and 28 (its
  * last removal, and what ends next), and 64 for each ten (its overflow: enough even if all keys had
- * one hash); 1 MiB for a value that is written anew; and 128
+ * one hash); 4.5 MiB for a draft and its results; and 128
  * + 16 and 4 to 8 for each of `frozen_blocks`, which hold what frozen snapshots need and the state
  * has no more. With as many as a vnode's quota a snapshot that is the only one, or the oldest,
  * never breaks; with TORC_FROZEN_MOST times that none does; with 0 each breaks at the first change
@@ -107,6 +111,9 @@ void kv_blocks_ahead(const struct kv_store *kv, struct kv_item *const *item, siz
 bool kv_has_expiries(const struct kv_store *kv);
 bool kv_may_be_due(const struct kv_store *kv, uint32_t vnode, uint64_t time_ms);
 
+/* True once after a collection has left remains. They are due at once, as an expired key is. */
+bool kv_takes_remains(struct kv_store *kv);
+
 /*
  * Executes a committed command as `apply` would, if it is a put that keeps the blocks of that item.
  * False: nothing happened; call `apply`. One of the two functions above must have returned false.
@@ -127,7 +134,28 @@ enum kv_operation {
 
 /* ---- records of snapshots, of frozen scans, and of backups ---- */
 
-#define KV_EXPIRES 0x800u /* in key_bytes */
+/* The bits of key_bytes. */
+#define KV_KEY_BITS   0x7ffu
+#define KV_EXPIRES    0x800u
+#define KV_KIND_BITS  0x7000u
+#define KV_KIND_SHIFT 12
+
+/* C2. Clients see the first two. From KV_KIND_PAGE on, an item's key is that of its owner and a
+ * suffix (C3). */
+enum kv_kind {
+    KV_KIND_STRING = 0,
+    KV_KIND_COLLECTION = 1, /* the value is the root of its tree */
+    KV_KIND_HOLD = 2,
+    KV_KIND_PAGE = 4, /* suffix: its number, little-endian */
+    KV_KIND_REMAINS = 5,
+    KV_KIND_COMMIT_RECORD = 6,
+    KV_KIND_COUNTS = 7, /* no item: a record without a key that has a vnode's counts (T19) */
+};
+#define KV_PAGE_SUFFIX_BYTES 8u
+
+/* Beside enum torc_scan_wanted, whose RECORDS are only strings: a frozen scan for the records of
+ * strings, collections and pages. Pages to which no root leads belong to removed keys. */
+#define KV_SCAN_ITEMS 4u
 
 /*
  * A record: this, then, if `from` is 0, the expiry if there is one and the key, then `bytes` of the
@@ -135,15 +163,14 @@ enum kv_operation {
  */
 struct kv_record {
     uint64_t version;
-    uint32_t value_bytes; /* of the whole; the upper 11 bits are kept for a place in the entry */
+    uint32_t value_bytes; /* of the whole */
     uint32_t from;
-    uint16_t key_bytes; /* and KV_EXPIRES; the upper 4 bits are kept for flags */
+    uint16_t key_bytes; /* with KV_EXPIRES and the kind */
     uint16_t bytes;
     uint16_t bucket;
-    uint16_t reserved;
+    uint16_t index; /* C1: of the write within its entry */
 } __attribute__((packed));
 static_assert(sizeof(struct kv_record) == 24, "record");
-static_assert(TORC_VALUE_BYTES_MAX < 1u << 21 && TORC_KEY_BYTES_MAX < 1u << 11,
-    "lengths leave those bits alone, and one that has any of them set is too long");
+static_assert(TORC_KEY_BYTES_MAX <= KV_KEY_BITS, "the length of a key leaves the other bits alone");
 
 #endif

@@ -2,6 +2,7 @@
  *
  * Many commands at a time: their keys are loaded together, and most puts then need no lookup.
  */
+#include "engine/kv/kv_frozen.h"
 #include "engine/kv/kv_in_place.h"
 
 /* Starts loading the first item with each key's tag. The home buckets are on their way. */
@@ -66,6 +67,14 @@ bool kv_has_expiries(const struct kv_store *kv)
     return kv->expiring_vnodes != 0 && !MUTANT(expiries_overlooked);
 }
 
+bool kv_takes_remains(struct kv_store *kv)
+{
+    if (TORC_LIKELY(!kv->has_new_remains))
+        return false;
+    kv->has_new_remains = false;
+    return true;
+}
+
 bool kv_may_be_due(const struct kv_store *kv, uint32_t vnode, uint64_t time_ms)
 {
     return time_ms >= kv->due_floor[vnode];
@@ -89,10 +98,10 @@ inline __attribute__((always_inline)) bool kv_put_at(struct kv_store *kv, uint32
 {
     if (TORC_UNLIKELY(!kv_is_in_place(item, command)))
         return false;
-    const uint64_t version = item->version;
+    const uint64_t serial = item->serial;
     kv_item_overwrite(kv, item, command);
     if (kv_command_expires(command))
-        kv_due_replaced(kv, vnode, item, command, kv_command_expires(command), version);
+        kv_due_replaced(kv, vnode, item, command, kv_command_expires(command), serial);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
     return true;
 }

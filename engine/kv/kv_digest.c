@@ -10,7 +10,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_frozen.h"
 
 #define KV_DIGEST_FRAGMENT 1024u /* bytes of key and value that one hash covers */
 #define KV_DIGEST_HOMES    64u   /* home buckets in one step over the present state */
@@ -25,10 +25,10 @@ static uint32_t kv_item_bytes(const struct kv_item *item)
 static uint32_t kv_fragment_add(
     const struct kv_store *kv, const struct kv_item *item, uint32_t from, uint64_t *sum)
 {
-    const uint64_t head[4] = {item->version,
+    const uint64_t key_bytes = item->key_bytes & (KV_KEY_BITS | KV_KIND_BITS);
+    const uint64_t head[4] = {item->serial,
         MUTANT(digest_without_expiry) ? 0 : kv_item_expiry(item),
-        item->value_bytes | (uint64_t)kv_item_key_bytes(item) << 32 | (uint64_t)item->bucket << 48,
-        from};
+        item->value_bytes | key_bytes << 32 | (uint64_t)item->bucket << 48, from};
     uint8_t hashed[sizeof head + KV_DIGEST_FRAGMENT];
     const uint32_t left = kv_item_bytes(item) - from;
     const uint32_t bytes = left < KV_DIGEST_FRAGMENT ? left : KV_DIGEST_FRAGMENT;
@@ -38,6 +38,14 @@ static uint32_t kv_fragment_add(
     return bytes;
 }
 
+/* T19. Call it at each step: the first one adds the counts, unless both are 0. */
+static void kv_counts_add(struct kv_counts counts, struct kv_position position, uint64_t *sum)
+{
+    if (position.home == 0 && position.serial == 0 && (counts.voids | counts.decided) != 0 &&
+        !MUTANT(digest_without_counts))
+        *sum += XXH3_64bits(&counts, sizeof counts);
+}
+
 /* ---- the present state ---- */
 
 bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum)
@@ -45,6 +53,7 @@ bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor 
     const struct kv_store *kv = kv_of(service);
     struct kv_position position;
     memcpy(&position, at, sizeof position);
+    kv_counts_add(kv->hidden[vnode].counts, position, sum);
     for (uint32_t i = 0; i < KV_DIGEST_HOMES && position.home < kv->homes; i++, position.home++) {
         struct kv_walk walk = {.vnode = vnode, .home = position.home};
         for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;) {
@@ -66,7 +75,7 @@ static bool kv_found_digest(const struct kv_store *kv, const struct kv_found *fo
 {
     for (uint32_t i = 0; i < found->count; i++) {
         const struct kv_item *item = kv_item_at(kv, found->item[i]);
-        position->version = found->version[i];
+        position->serial = found->serial[i];
         while (position->from < kv_item_bytes(item)) {
             if (*looks >= KV_DIGEST_LOOKS)
                 return false;
@@ -74,7 +83,7 @@ static bool kv_found_digest(const struct kv_store *kv, const struct kv_found *fo
             position->from += bytes;
             *looks += kv_blocks_of(bytes);
         }
-        *position = (struct kv_position){.home = position->home, .version = position->version + 1};
+        *position = (struct kv_position){.home = position->home, .serial = position->serial + 1};
     }
     return true;
 }
@@ -86,6 +95,7 @@ int kv_frozen_digest(
     struct kv_position position;
     struct kv_found found;
     memcpy(&position, at, sizeof position);
+    kv_counts_add(kv_frozen_counts(kv, vnode), position, sum);
     for (uint32_t looks = 0; looks < KV_DIGEST_LOOKS && position.home < kv->homes;) {
         const int result = kv_frozen_find(kv, vnode, position, &found);
         if (result != 0)

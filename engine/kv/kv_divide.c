@@ -5,7 +5,7 @@
  *
  * No removal is recorded: nobody gets a delta to a state from before the division.
  */
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_change.h"
 #include "engine/ring/range.h"
 
 #define KV_DIVIDE_AHEAD 2u /* home buckets whose items are being loaded */
@@ -15,14 +15,14 @@ static bool kv_item_is_upper(const struct kv_store *kv, const struct kv_item *it
     const struct ring_cut *cut, uint64_t *hash)
 {
     uint8_t buffer[TORC_KEY_BYTES_MAX];
+    const uint8_t *key = kv_item_key(kv, item, buffer);
     const uint32_t key_bytes = kv_item_key_bytes(item);
-    const uint8_t *key = item->bytes;
-    if (key_bytes > kv_item_payload(item)) {
-        kv_item_copy(kv, item, 0, buffer, key_bytes);
-        key = buffer;
-    }
+    const uint32_t owner_bytes =
+        MUTANT(hidden_divided_alone) ? key_bytes : kv_item_owner_bytes(item);
     *hash = kv->service.hash(item->bucket, key, key_bytes);
-    return ring_cut_is_upper(cut, item->bucket, *hash, key, key_bytes);
+    const uint64_t owner_hash = /* C3 */
+        owner_bytes == key_bytes ? *hash : kv->service.hash(item->bucket, key, owner_bytes);
+    return ring_cut_is_upper(cut, item->bucket, owner_hash, key, owner_bytes);
 }
 
 static void kv_item_move(struct kv_store *kv, const struct kv_division *division,
@@ -31,20 +31,20 @@ static void kv_item_move(struct kv_store *kv, const struct kv_division *division
     const uint32_t number = slot.bucket->block[slot.index], to = division->to;
     const struct kv_item *item = kv_item_at(kv, number);
     const uint32_t blocks = kv_item_blocks(item);
-    kv->vnode[division->from].keys--;
+    kv_tally_out(kv, division->from, item);
     kv->vnode[division->from].blocks_used -= blocks;
     kv_index_remove(kv, home, slot);
-    if (kv_item_expires(item))
-        kv_due_drop(kv, division->from, home, item->version);
+    if (kv_item_is_timed(item))
+        kv_due_drop(kv, division->from, home, item->serial);
     if (to == KV_NO_VNODE) {
         kv_item_destroy(kv, number);
         return;
     }
-    kv->vnode[to].keys++;
+    kv_tally_in(kv, to, item);
     kv->vnode[to].blocks_used += blocks;
     kv_segments_look(kv, to);
     kv_index_add(kv, to, hash, number);
-    if (kv_item_expires(item) && !MUTANT(child_forgets_expiry))
+    if (kv_item_is_timed(item) && !MUTANT(child_forgets_expiry))
         kv_due_add(kv, to, kv_home(kv, to, hash), item);
 }
 
@@ -73,6 +73,8 @@ bool kv_divide(struct kv_store *kv, struct kv_division *division, uint32_t budge
 {
     const uint32_t from = division->from;
     TORC_ASSERT(kv->vnode[from].frozen == 0 && from != division->to);
+    if (division->to != KV_NO_VNODE && !MUTANT(heir_without_counts))
+        kv->hidden[division->to].counts = kv->hidden[from].counts; /* T19 */
     for (uint64_t work = 0; work < budget && division->home < kv->homes; division->home++) {
         kv_home_prefetch(kv, from, division->home + KV_DIVIDE_AHEAD);
         for (uint32_t part = 0; part < kv_home_parts(kv, from, division->home); part++)

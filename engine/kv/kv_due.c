@@ -9,7 +9,7 @@
  *   home buckets            number h wins match homes + h; the winner of m plays in m / 2
  *
  * So a change costs at most one comparison for each round, and nothing is moved. Keys end in the
- * order of (expiry, version), whatever a member's index looks like: the space that they had is free
+ * order of (expiry, serial), whatever a member's index looks like: the space that they had is free
  * on all members after the same entry.
  */
 #include "engine/base/mutant.h"
@@ -19,7 +19,7 @@ static bool kv_due_before(const struct kv_due *one, const struct kv_due *other)
 {
     if (one->expiry != other->expiry || MUTANT(due_in_any_order))
         return one->expiry - 1 < other->expiry - 1; /* 0 is the last of all */
-    return one->version < other->version;
+    return one->serial < other->serial;
 }
 
 /* Returns 1 + the home bucket that won a match, or 0 if none played. `first` is the segment's. */
@@ -56,8 +56,8 @@ __attribute__((noinline)) void kv_due_look(struct kv_store *kv, const struct kv_
     for (const struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket))
         for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
             const struct kv_item *item = kv_item_at(kv, bucket->block[i]);
-            const struct kv_due due = {.expiry = kv_item_expiry(item), .version = item->version};
-            if (kv_due_before(&due, &next))
+            const struct kv_due due = {.expiry = kv_item_expiry(item), .serial = item->serial};
+            if (kv_item_is_timed(item) && kv_due_before(&due, &next))
                 next = due;
         }
     kv_due_set(kv, home, next);
@@ -66,7 +66,7 @@ __attribute__((noinline)) void kv_due_look(struct kv_store *kv, const struct kv_
 void kv_due_add(
     struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct kv_item *item)
 {
-    const struct kv_due due = {.expiry = kv_item_expiry(item), .version = item->version};
+    const struct kv_due due = {.expiry = kv_item_expiry(item), .serial = item->serial};
     if (kv->expiring[vnode]++ == 0)
         kv->expiring_vnodes++;
     if (due.expiry < kv->due_floor[vnode] && !MUTANT(due_floor_stays))
@@ -75,11 +75,11 @@ void kv_due_add(
         kv_due_set(kv, home, due);
 }
 
-void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t version)
+void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t serial)
 {
     if (--kv->expiring[vnode] == 0)
         kv->expiring_vnodes--;
-    if (kv->due[home - kv->home].version == version)
+    if (kv->due[home - kv->home].serial == serial)
         kv_due_look(kv, home);
 }
 

@@ -14,27 +14,30 @@
  * segment leaves one item in 16 to look at, whether or not the index has grown. If no key is found,
  * the sample grows.
  *
+ * A page stands for its owner (C6), so a large collection is found often enough. A held key stays
+ * (T17). If a vnode has little else, the sample stops growing, and the write is FULL.
+ *
  * An exact order by age would need an update at each write. And reads are not in the log, so the
  * key that was read longest ago is not known to all members.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_change.h"
 
-#define KV_SAMPLE_KEYS 8u   /* expected in a sample, at least */
-#define KV_SAMPLE_GROW 3u   /* the next range is 2^3 times as large */
-#define KV_ANY_SEGMENT 255u /* the sample has all of them */
-#define KV_SPOTS       32u  /* items that are loaded at a time */
+#define KV_SAMPLE_KEYS  8u   /* expected in a sample, at least */
+#define KV_SAMPLE_GROW  3u   /* the next range is 2^3 times as large */
+#define KV_SAMPLE_TRIES 3u   /* beside hidden items; the last sample has up to 2,048 */
+#define KV_ANY_SEGMENT  255u /* the sample has all of them */
+#define KV_SPOTS        32u  /* items that are loaded at a time */
 
 struct kv_sample {
     uint64_t first, last; /* range of spreads, both included */
     uint32_t segment;     /* or KV_ANY_SEGMENT */
-    uint64_t except;      /* version of an item that stays */
+    uint64_t except;      /* serial of an item that stays */
 };
 
 /* An item that may be in the sample; `inside`: its whole home bucket is in the range. */
 struct kv_spot {
-    struct kv_bucket *home;
-    struct kv_slot slot;
+    const struct kv_item *item;
     bool inside;
 };
 
@@ -42,10 +45,11 @@ struct kv_spot {
 struct kv_search {
     const struct kv_store *kv;
     struct kv_sample sample;
+    uint32_t vnode;
     uint32_t count;
     struct kv_spot spot[KV_SPOTS];
-    uint64_t version; /* of the oldest; UINT64_MAX: none was found */
-    struct kv_spot oldest;
+    uint64_t written;             /* of the oldest, by kv_item_written */
+    const struct kv_item *oldest; /* NULL: none was found */
 };
 
 /* A number that looks random, and is the same on all members: from splitmix64 (Steele et al.). */
@@ -64,18 +68,40 @@ static bool kv_sample_has(
     return spread >= sample->first && spread <= sample->last;
 }
 
+/* Orders items by their entries, then by the writes within an entry. */
+static uint64_t kv_item_written(const struct kv_item *item)
+{
+    return item->serial << (64 - KV_INDEX_SHIFT) | item->serial >> KV_INDEX_SHIFT;
+}
+
+/* Returns what would be evicted for a hidden or held item; NULL: nothing. */
+static __attribute__((noinline)) const struct kv_item *kv_stands_for(
+    const struct kv_search *search, const struct kv_item *item)
+{
+    if (kv_item_kind(item) == KV_KIND_PAGE) {
+        const struct kv_item *owner = kv_owner_of(search->kv, search->vnode, item);
+        if (owner == NULL || MUTANT(page_evicted_alone)) /* its bucket is being cleared */
+            return item;
+        item = owner;
+    }
+    const bool is_held = (item->key_bytes & KV_HELD) != 0 && !MUTANT(held_key_evicted);
+    return is_held || kv_item_is_hidden(item) ? NULL : item;
+}
+
 static void kv_search_judge(struct kv_search *search)
 {
-    const struct kv_store *kv = search->kv;
     for (uint32_t i = 0; i < search->count; i++) {
         const struct kv_spot *spot = &search->spot[i];
-        const struct kv_item *item = kv_item_at(kv, spot->slot.bucket->block[spot->slot.index]);
-        if (item->version >= search->version || item->version == search->sample.except ||
-            (!spot->inside && !kv_sample_has(kv, &search->sample, item)) ||
-            (search->version != UINT64_MAX && MUTANT(evicts_the_first)))
+        const struct kv_item *item = spot->item;
+        if (TORC_UNLIKELY(item->key_bytes >= KV_KIND_HOLD << KV_KIND_SHIFT) &&
+            (item = kv_stands_for(search, item)) == NULL)
             continue;
-        search->version = item->version;
-        search->oldest = *spot;
+        if (kv_item_written(item) >= search->written || item->serial == search->sample.except ||
+            (!spot->inside && !kv_sample_has(search->kv, &search->sample, spot->item)) ||
+            (search->oldest != NULL && MUTANT(evicts_the_first)))
+            continue;
+        search->written = kv_item_written(item);
+        search->oldest = item;
     }
     search->count = 0;
 }
@@ -95,12 +121,11 @@ static void kv_search_home(struct kv_search *search, struct kv_bucket *home, boo
     for (struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
         uint32_t match = kv_bucket_of_segment(bucket, search->sample.segment);
         for (; match != 0; match &= match - 1) {
-            const uint32_t index = (uint32_t)__builtin_ctz(match);
-            __builtin_prefetch(&kv_item_at(kv, bucket->block[index])->version);
+            const struct kv_item *item = kv_item_at(kv, bucket->block[__builtin_ctz(match)]);
+            __builtin_prefetch(&item->serial);
             if (search->count == KV_SPOTS)
                 kv_search_judge(search);
-            search->spot[search->count++] = (struct kv_spot){
-                .home = home, .slot = {.bucket = bucket, .index = index}, .inside = inside};
+            search->spot[search->count++] = (struct kv_spot){.item = item, .inside = inside};
         }
     }
 }
@@ -112,7 +137,6 @@ static void kv_search_run(struct kv_search *search, uint32_t vnode)
     const uint32_t segment = search->sample.segment;
     const uint32_t first = kv_home_of_spread(kv, search->sample.first);
     const uint32_t last = kv_home_of_spread(kv, search->sample.last);
-    search->version = UINT64_MAX;
     for (uint32_t home = first; home <= last; home++) {
         const uint32_t parts = kv_home_parts(kv, vnode, home);
         const bool inside = home != first && home != last;
@@ -123,7 +147,7 @@ static void kv_search_run(struct kv_search *search, uint32_t vnode)
     kv_search_judge(search);
 }
 
-/* Finds one that was written long ago. False: the vnode has no item but `except`. */
+/* Finds one that was written long ago. False: the vnode has no key that may go. */
 static bool kv_search_old(
     struct kv_search *search, uint32_t vnode, uint64_t sequence, uint64_t except)
 {
@@ -133,13 +157,15 @@ static bool kv_search_old(
     const uint64_t samples = keys / (KV_SAMPLE_KEYS * KV_SEGMENTS_MAX);
     uint32_t bits = samples == 0 ? 0 : 63 - (uint32_t)__builtin_clzll(samples);
     uint32_t segment = samples == 0 ? KV_ANY_SEGMENT : (uint32_t)draw % KV_SEGMENTS_MAX;
-    for (;;) {
+    for (uint32_t tries = 1;; tries++) {
         const uint64_t range = UINT64_MAX >> bits;
         search->sample = (struct kv_sample){
             .first = draw & ~range, .last = draw | range, .segment = segment, .except = except};
         kv_search_run(search, vnode);
-        if (search->version != UINT64_MAX)
+        if (search->oldest != NULL)
             return true;
+        if (tries == KV_SAMPLE_TRIES && search->kv->hidden[vnode].items != 0)
+            return false;
         if (segment != KV_ANY_SEGMENT)
             segment = KV_ANY_SEGMENT;
         else if (bits == 0)
@@ -151,21 +177,31 @@ static bool kv_search_old(
 
 bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t except)
 {
+    if (!kv_has_serials(kv, vnode, sequence))
+        return false;
+    if (kv->hidden[vnode].remains != 0)
+        return kv_end_one(kv, vnode, KV_REMAINS_EXPIRY, sequence) != 0;
     struct kv_search search;
     struct kv_bucket *home;
     search.kv = kv;
+    search.vnode = vnode;
     search.count = 0;
-    search.oldest = (struct kv_spot){0}; /* gcc 14 does not see that a search sets it */
+    search.written = UINT64_MAX;
+    search.oldest = NULL;
     if (MUTANT(evicts_the_written))
         except = 0;
     const struct kv_due due = kv_due_next(kv, vnode, &home);
     const bool by_age = kv->evictions[vnode].by_age && !MUTANT(evicts_expiring_first);
-    if (!by_age && due.expiry != 0 && due.version != except)
-        kv_take_out(kv, vnode, home, kv_slot_of(kv, home, due.version), sequence);
-    else if (kv_search_old(&search, vnode, sequence, except))
-        kv_take_out(kv, vnode, search.oldest.home, search.oldest.slot, sequence);
-    else
+    struct kv_slot slot;
+    if (!by_age && due.expiry != 0 && due.serial != except) {
+        slot = kv_slot_of(kv, home, due.serial);
+    } else if (kv_search_old(&search, vnode, sequence, except)) {
+        home = kv_home(kv, vnode, kv_item_hash(kv, search.oldest));
+        slot = kv_slot_of_item(kv, home, search.oldest);
+    } else {
         return false;
+    }
+    kv_remove_key(kv, vnode, home, slot, sequence, KV_EVICTED);
     kv->evictions[vnode].keys++;
     return true;
 }

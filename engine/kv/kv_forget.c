@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The keys of a bucket that was removed, a share at a time. Members may have different numbers of
- * home buckets, so a key's hash decides when it goes, not where it lies.
+ * home buckets, so a key's hash decides when it goes, not where it lies. Hidden items
+ * go by their own hashes, so a collection leaves no remains.
  */
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_change.h"
 
 static void kv_forget_home(
     struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct torc_forget *forget)

@@ -6,10 +6,10 @@
  * and the key gets new ones. Up to kv->kept_max blocks, beyond the sum of all quotas, are reserved
  * for this.
  *
- * Home buckets are read in order, and the items of each by version. Versions are unique in a vnode,
- * and each write after the freeze has a later one than the freeze. So the snapshot's items of a
+ * Home buckets are read in order, and the items of each by serial. Serials are unique in a vnode,
+ * and each write after the freeze has a later version than the freeze. So the snapshot's items of a
  * home bucket are those in it with an earlier version, and those that were kept. A reader's
- * position (home, version) stays valid whatever happens to the bucket.
+ * position (home, serial) stays valid whatever happens to the bucket.
  *
  *   homes   0 ......... swept ...... done ........... homes
  *           given back        | to be given back | kept when changed
@@ -19,7 +19,8 @@
  * completely. Whole snapshots contain the removals, too, since the member that restores one may
  * have to send a delta later.
  */
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_frozen.h"
+
 #include "engine/wire/wire.h"
 
 #define KV_FROZEN_LOOKS      512u /* home buckets and unchanged items that one read looks at */
@@ -33,9 +34,9 @@ static_assert(TORC_FROZEN_BYTES_MIN >= sizeof(struct kv_record) + KV_EXPIRY_BYTE
 
 /* ---- positions ---- */
 
-static bool kv_position_before(const struct kv_position *a, uint32_t home, uint64_t version)
+static bool kv_position_before(const struct kv_position *a, uint32_t home, uint64_t serial)
 {
-    return a->home != home ? a->home < home : a->version < version;
+    return a->home != home ? a->home < home : a->serial < serial;
 }
 
 static struct kv_position kv_position_of(const struct torc_cursor *cursor)
@@ -75,15 +76,15 @@ static void kv_kept_add(struct kv_store *kv, struct kv_frozen *frozen, uint32_t 
     frozen->kept++;
 }
 
-/* Removes and returns a kept item of this home bucket with a lower version; 0 if there is none. */
+/* Removes and returns a kept item of this home bucket with a lower serial; 0 if there is none. */
 static uint32_t kv_kept_take(
-    struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint64_t version)
+    struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint64_t serial)
 {
     uint32_t *link = kv_kept_first(kv, frozen, home);
     for (; *link != 0; link = &kv->kept[*link].next) {
         uint32_t number = *link;
         struct kv_kept *kept = &kv->kept[number];
-        if (!kv_kept_is(kv, kept, frozen, home) || kv_item_at(kv, kept->item)->version >= version)
+        if (!kv_kept_is(kv, kept, frozen, home) || kv_item_at(kv, kept->item)->serial >= serial)
             continue;
         *link = kept->next;
         kept->next = kv->keeps.unused;
@@ -105,7 +106,7 @@ static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
     if (frozen->kept == 0)
         frozen->swept = frozen->done.home;
     bool last = frozen->swept == frozen->done.home;
-    uint64_t before = last ? frozen->done.version : UINT64_MAX;
+    uint64_t before = last ? frozen->done.serial : UINT64_MAX;
     frozen->dropping = kv_kept_take(kv, frozen, frozen->swept, before);
     if (frozen->dropping != 0)
         return KV_SWEEP_GIVE;
@@ -179,11 +180,11 @@ static bool kv_frozen_take(struct kv_store *kv, const struct kv_frozen *frozen, 
 bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item)
 {
     struct kv_frozen *frozen = &kv->frozen[kv->vnode[vnode].frozen - 1];
-    uint64_t version = kv_item_at(kv, item)->version;
+    uint64_t serial = kv_item_at(kv, item)->serial;
     uint32_t blocks = kv_item_blocks(kv_item_at(kv, item));
-    if (version > frozen->sequence)
+    if (kv_serial_version(serial) > frozen->sequence)
         return false;
-    if (home < frozen->done.home || (home == frozen->done.home && version < frozen->done.version))
+    if (home < frozen->done.home || (home == frozen->done.home && serial < frozen->done.serial))
         return false;
     if (blocks > kv_frozen_free(kv, frozen) && !kv_frozen_take(kv, frozen, blocks)) {
         kv_frozen_fail(kv, frozen);
@@ -196,17 +197,15 @@ bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t
     return true;
 }
 
-__attribute__((noinline)) bool kv_frozen_replace(
-    struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+__attribute__((noinline)) struct kv_item *kv_frozen_replace(struct kv_store *kv, uint32_t vnode,
+    const struct kv_item *item, const struct torc_command *command)
 {
-    struct kv_slot slot;
-    const struct kv_item *item = kv_index_find(kv, vnode, command, &slot);
-    TORC_ASSERT(item != NULL);
-    if (!kv_frozen_keep(
-            kv, vnode, kv_home_number(kv, command->hash), slot.bucket->block[slot.index]))
-        return false;
-    slot.bucket->block[slot.index] = kv_item_create(kv, command);
-    return true;
+    const struct kv_slot slot = kv_slot_of_item(kv, kv_home(kv, vnode, command->hash), item);
+    uint32_t *number = &slot.bucket->block[slot.index];
+    if (!kv_frozen_keep(kv, vnode, kv_home_number(kv, command->hash), *number))
+        return NULL;
+    *number = kv_item_create(kv, command);
+    return kv_item_at(kv, *number);
 }
 
 void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahead, uint32_t count)
@@ -252,10 +251,17 @@ int kv_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence)
         .vnode = vnode,
         .sequence = sequence,
         .may_keep = kv->vnode[vnode].blocks_used,
+        .counts = kv->hidden[vnode].counts,
         .age = kv->freezes++};
     kv->vnode[vnode].frozen = number + 1;
     kv->special++;
     return 0;
+}
+
+struct kv_counts kv_frozen_counts(struct kv_store *kv, uint32_t vnode)
+{
+    const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    return frozen != NULL ? frozen->counts : (struct kv_counts){0};
 }
 
 void kv_frozen_yields(struct torc_service *service, uint32_t vnode)
@@ -300,7 +306,7 @@ int kv_frozen_done(struct torc_service *service, uint32_t vnode, const struct to
     if (frozen == NULL || frozen->thawing || position.home > kv->homes)
         return -TORC_EINVAL;
     position.from = 0;
-    if (kv_position_before(&frozen->done, position.home, position.version))
+    if (kv_position_before(&frozen->done, position.home, position.serial))
         frozen->done = position;
     kv_sweep(kv, frozen, KV_SWEEP_DONE);
     return 0;
@@ -322,23 +328,24 @@ struct kv_reader {
 
 static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint32_t number)
 {
-    uint64_t version = kv_item_at(reader->kv, number)->version;
+    const uint64_t serial = kv_item_at(reader->kv, number)->serial;
+    const uint64_t version = kv_serial_version(serial);
     if (version <= reader->has) {
         reader->looks++;
         return;
     }
     const bool later = version > reader->frozen->sequence;
-    if (version < reader->position.version ||
+    if (serial < reader->position.serial ||
         (later && (reader->scan == NULL || !MUTANT(frozen_scan_of_now))))
         return;
     uint32_t at = found->count;
-    if (at == KV_FROZEN_FOUND && version >= found->version[--at])
+    if (at == KV_FROZEN_FOUND && serial >= found->serial[--at])
         return;
-    for (; at > 0 && found->version[at - 1] > version; at--) {
-        found->version[at] = found->version[at - 1];
+    for (; at > 0 && found->serial[at - 1] > serial; at--) {
+        found->serial[at] = found->serial[at - 1];
         found->item[at] = found->item[at - 1];
     }
-    found->version[at] = version;
+    found->serial[at] = serial;
     found->item[at] = number;
     found->count += found->count < KV_FROZEN_FOUND;
 }
@@ -393,12 +400,13 @@ static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item
     if (reader->free_bytes < head + (left < KV_PART_BYTES_MIN ? left : KV_PART_BYTES_MIN))
         return false;
     uint32_t part = left < reader->free_bytes - head ? left : reader->free_bytes - head;
-    struct kv_record record = {.version = item->version,
+    struct kv_record record = {.version = kv_item_version(item),
         .value_bytes = item->value_bytes,
         .from = position->from,
-        .key_bytes = item->key_bytes,
+        .key_bytes = item->key_bytes & ~KV_HELD,
         .bytes = (uint16_t)part,
-        .bucket = item->bucket};
+        .bucket = item->bucket,
+        .index = MUTANT(record_without_index) ? 0 : (uint16_t)(item->serial >> KV_INDEX_SHIFT)};
     memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
     memcpy(kv_reader_take(reader, expiry_bytes), &expiry, expiry_bytes);
     kv_item_copy(reader->kv, item, kv_item_key_bytes(item) - key_bytes + position->from,
@@ -413,7 +421,7 @@ static bool kv_reader_astray(const struct kv_reader *reader, const struct kv_fou
     const struct kv_position *position = &reader->position;
     if (position->from == 0)
         return false;
-    return found->count == 0 || found->version[0] != position->version ||
+    return found->count == 0 || found->serial[0] != position->serial ||
            position->from >= kv_item_at(reader->kv, found->item[0])->value_bytes;
 }
 
@@ -427,7 +435,7 @@ static bool kv_reader_give(struct kv_reader *reader, const struct kv_item *item)
     reader->looks++;
     if (!kv_scan_asks_for(reader->kv, reader->scan, item))
         return true;
-    if (wanted == TORC_SCAN_RECORDS) {
+    if (wanted == TORC_SCAN_RECORDS || wanted == KV_SCAN_ITEMS) {
         whole = kv_reader_write(reader, item);
     } else if (wanted == TORC_SCAN_KEYS) {
         if (reader->free_bytes < sizeof key_bytes + key_bytes)
@@ -435,8 +443,21 @@ static bool kv_reader_give(struct kv_reader *reader, const struct kv_item *item)
         memcpy(kv_reader_take(reader, sizeof key_bytes), &key_bytes, sizeof key_bytes);
         kv_item_copy(reader->kv, item, 0, kv_reader_take(reader, key_bytes), key_bytes);
     }
-    reader->keys += first && (whole || reader->position.from != 0);
+    reader->keys += first && !kv_item_is_hidden(item) && (whole || reader->position.from != 0);
     return whole;
+}
+
+/* T19. Call it at the beginning of the snapshot, where the output is still empty. */
+static void kv_reader_counts(struct kv_reader *reader)
+{
+    const struct kv_counts *counts = &reader->frozen->counts;
+    const struct kv_record record = {.value_bytes = sizeof *counts,
+        .key_bytes = KV_KIND_COUNTS << KV_KIND_SHIFT,
+        .bytes = sizeof *counts};
+    if ((counts->voids | counts->decided) == 0 || MUTANT(snapshot_without_counts))
+        return;
+    memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
+    memcpy(kv_reader_take(reader, sizeof *counts), counts, sizeof *counts);
 }
 
 /*
@@ -452,7 +473,9 @@ static bool kv_reader_begin(struct kv_reader *reader)
     /* The first home bucket of a whole state always has a record: removals are included. */
     const bool first = frozen->since == 0 && position->home == 0;
     reader->has = removed > frozen->since ? 0 : frozen->since;
-    if (position->version != 0 || (removed <= frozen->since && !first))
+    if (position->serial == 0 && position->home == 0)
+        kv_reader_counts(reader);
+    if (position->serial != 0 || (removed <= frozen->since && !first))
         return true;
     const struct kv_record record = {
         .version = removed < frozen->sequence ? removed : frozen->sequence,
@@ -461,7 +484,7 @@ static bool kv_reader_begin(struct kv_reader *reader)
     if (reader->free_bytes < sizeof record)
         return false;
     memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
-    position->version = 1; /* behind this record */
+    position->serial = 1; /* behind this record */
     return true;
 }
 
@@ -479,12 +502,12 @@ static int kv_reader_home(struct kv_reader *reader)
         if (kv_reader_astray(reader, &found))
             return -TORC_EINVAL;
         for (uint32_t i = 0; i < found.count; i++) {
-            position->version = found.version[i];
+            position->serial = found.serial[i];
             const struct kv_item *item = kv_item_at(reader->kv, found.item[i]);
             if (reader->scan != NULL ? !kv_reader_give(reader, item)
                                      : !kv_reader_write(reader, item))
                 return 0;
-            position->version++;
+            position->serial++;
             position->from = 0;
         }
     } while (found.count == KV_FROZEN_FOUND);
@@ -506,7 +529,7 @@ static int kv_reader_start(struct kv_reader *reader, struct kv_store *kv, uint32
     if (frozen->broken)
         return -TORC_ENOMEM;
     if (reader->position.home > kv->homes ||
-        kv_position_before(&reader->position, frozen->done.home, frozen->done.version))
+        kv_position_before(&reader->position, frozen->done.home, frozen->done.serial))
         return -TORC_EINVAL;
     int result = 1;
     for (; result == 1 && reader->looks < KV_FROZEN_LOOKS && reader->position.home < kv->homes;

@@ -54,12 +54,10 @@ static inline bool kv_key_same(const uint8_t *one, const uint8_t *other, size_t 
            one[bytes - 1] == other[bytes - 1];
 }
 
-/* Has the item this key? */
+/* Has the item this key, which is as long as its own? */
 static inline bool kv_item_is(
     const struct kv_store *kv, const struct kv_item *item, const uint8_t *key, uint32_t key_bytes)
 {
-    if (item->key_bytes != key_bytes && item->key_bytes != (key_bytes | KV_EXPIRES))
-        return false;
     if (TORC_UNLIKELY(key_bytes > KV_SHORT_KEY))
         return kv_item_is_long(kv, item, key);
     return kv_key_same(item->bytes, key, key_bytes);
@@ -85,7 +83,7 @@ static inline bool kv_item_fits(const struct kv_item *item, const struct torc_co
 static inline void kv_item_overwrite(
     const struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
 {
-    item->version = command->sequence;
+    item->serial = command->sequence;
     if (!MUTANT(kv_keeps_tail) || command->value_bytes > item->value_bytes)
         item->value_bytes = command->value_bytes;
     if (kv_command_expires(command))
@@ -96,15 +94,15 @@ static inline void kv_item_overwrite(
         kv_item_fill(kv, item, command->key_bytes, command->value, command->value_bytes);
 }
 
-/* Call when a command has replaced an item that had this version and an expiry, or none. */
+/* Call when a command has replaced an item that had this serial and an expiry, or none. */
 static inline void kv_due_replaced(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
-    const struct torc_command *command, bool had_expiry, uint64_t version)
+    const struct torc_command *command, bool had_expiry, uint64_t serial)
 {
     struct kv_bucket *home = kv_home(kv, vnode, command->hash);
     if (kv_command_expires(command))
         kv_due_add(kv, vnode, home, item);
     if (had_expiry && !MUTANT(due_outlives_put))
-        kv_due_drop(kv, vnode, home, version);
+        kv_due_drop(kv, vnode, home, serial);
 }
 
 #endif

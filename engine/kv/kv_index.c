@@ -4,9 +4,13 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_in_place.h"
 
-struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
-    const struct torc_command *command, struct kv_slot *slot)
+/* Finds an item with the command's key, whose kind has the value `kind` in the bits of `mask`. */
+static inline __attribute__((always_inline)) struct kv_item *kv_index_search(
+    const struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct kv_slot *slot, uint32_t mask, uint32_t kind)
 {
+    const uint32_t bits = KV_KEY_BITS | mask << KV_KIND_SHIFT;
+    const uint32_t wanted = command->key_bytes | kind << KV_KIND_SHIFT;
     uint16_t tag = kv_tag(command->hash);
     struct kv_bucket *bucket = kv_home(kv, vnode, command->hash);
     do {
@@ -15,6 +19,7 @@ struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
             struct kv_item *item = kv_item_at(kv, bucket->block[index]);
             if (bucket->tag[index] != tag ||
                 (item->bucket != command->bucket && !MUTANT(buckets_share_keys)) ||
+                (item->key_bytes & bits) != wanted ||
                 !kv_item_is(kv, item, command->key, command->key_bytes))
                 continue;
             if (slot != NULL)
@@ -26,22 +31,45 @@ struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
     return NULL;
 }
 
-uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item)
+struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct kv_slot *slot)
 {
-    uint8_t key[TORC_KEY_BYTES_MAX];
-    const uint32_t key_bytes = kv_item_key_bytes(item);
-    kv_item_copy(kv, item, 0, key, key_bytes);
-    return kv->service.hash(item->bucket, key, key_bytes);
+    static_assert(KV_KIND_HOLD < KV_KIND_PAGE && KV_KIND_PAGE == 4, "one bit: it has a suffix");
+    return kv_index_search(kv, vnode, command, slot, KV_KIND_PAGE, 0);
 }
 
-struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version)
+struct kv_item *kv_index_find_kind(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, enum kv_kind kind)
+{
+    const uint32_t mask =
+        KV_KIND_BITS >> KV_KIND_SHIFT ^ (kind <= KV_KIND_COLLECTION ? KV_KIND_COLLECTION : 0u);
+    return kv_index_search(kv, vnode, command, NULL, mask, kind & mask);
+}
+
+uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item)
+{
+    uint8_t buffer[TORC_KEY_BYTES_MAX];
+    return kv->service.hash(item->bucket, kv_item_key(kv, item, buffer), kv_item_key_bytes(item));
+}
+
+struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t serial)
 {
     struct kv_slot slot = {.bucket = home};
-    while (
-        slot.bucket != NULL && kv_item_at(kv, slot.bucket->block[slot.index])->version != version)
+    while (slot.bucket != NULL && kv_item_at(kv, slot.bucket->block[slot.index])->serial != serial)
         if (++slot.index == KV_BUCKET_SLOTS)
             slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
     TORC_ASSERT(slot.bucket != NULL);
+    return slot;
+}
+
+struct kv_slot kv_slot_of_item(
+    const struct kv_store *kv, struct kv_bucket *home, const struct kv_item *item)
+{
+    struct kv_slot slot = {.bucket = home};
+    while (slot.bucket != NULL && kv_item_at(kv, slot.bucket->block[slot.index]) != item)
+        if (++slot.index == KV_BUCKET_SLOTS)
+            slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
+    TORC_ASSERT(slot.bucket != NULL && slot.bucket->tag[slot.index] != 0);
     return slot;
 }
 

@@ -223,6 +223,15 @@ void kv_item_read(const struct kv_store *kv, const struct kv_item *item, uint32_
     kv_item_copy(kv, item, kv_item_key_bytes(item) + from, out, bytes);
 }
 
+const uint8_t *kv_item_key(
+    const struct kv_store *kv, const struct kv_item *item, uint8_t buffer[TORC_KEY_BYTES_MAX])
+{
+    if (kv_item_key_bytes(item) <= kv_item_payload(item))
+        return item->bytes;
+    kv_item_copy(kv, item, 0, buffer, kv_item_key_bytes(item));
+    return buffer;
+}
+
 __attribute__((noinline)) bool kv_item_is_long(
     const struct kv_store *kv, const struct kv_item *item, const uint8_t *key)
 {
@@ -235,7 +244,7 @@ __attribute__((noinline)) bool kv_item_is_long(
 static inline void kv_item_shape(
     struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
 {
-    item->version = command->sequence;
+    item->serial = command->sequence;
     item->value_bytes = command->value_bytes;
     item->key_bytes = kv_command_key_bytes(command);
     item->bucket = command->bucket;

@@ -6,16 +6,53 @@
  * Records come from another node or a disk, and are checked. An item of several records is put
  * together in its final blocks, and enters the index with its last byte.
  */
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_change.h"
+#include "engine/kv/kv_elements.h"
+#include "engine/kv/kv_frozen.h"
 
 /* ---- restore ---- */
 
+static enum kv_kind kv_record_kind(const struct kv_record *record)
+{
+    return (enum kv_kind)(record->key_bytes >> KV_KIND_SHIFT);
+}
+
+static uint64_t kv_record_serial(const struct kv_record *record)
+{
+    return record->version | (uint64_t)record->index << KV_INDEX_SHIFT;
+}
+
+/* True if an item of the record's kind may have its lengths and its expiry. */
+static bool kv_record_suits_kind(const struct kv_record *record)
+{
+    const enum kv_kind kind = kv_record_kind(record);
+    const uint32_t key_bytes = record->key_bytes & KV_KEY_BITS, bytes = record->value_bytes;
+    const bool expires = (record->key_bytes & KV_EXPIRES) != 0;
+    if (key_bytes > TORC_KEY_BYTES_MAX || key_bytes <= kv_suffix_bytes(kind))
+        return false;
+    switch (kind) {
+    case KV_KIND_STRING:
+        return bytes <= TORC_VALUE_BYTES_MAX;
+    case KV_KIND_COLLECTION:
+        return bytes <= KV_ROOT_BYTES && key_bytes <= TORC_LIST_KEY_BYTES_MAX;
+    case KV_KIND_PAGE:
+        return bytes <= TORC_VALUE_BYTES_MAX && !expires;
+    case KV_KIND_REMAINS:
+        return bytes <= KV_ROOT_BYTES && expires;
+    case KV_KIND_HOLD:
+        return bytes >= sizeof(struct kv_hold_head) && bytes <= KV_HOLD_BYTES_MAX && !expires;
+    case KV_KIND_COMMIT_RECORD:
+        return bytes >= sizeof(struct kv_commit_head) &&
+               bytes <= sizeof(struct kv_commit_head) + TORC_VALUE_BYTES_MAX && !expires;
+    default:
+        return false;
+    }
+}
+
 static bool kv_record_is_sane(const struct kv_record *record, uint64_t sequence)
 {
-    if (record->version == 0 || record->version > sequence)
-        return false;
-    if ((record->key_bytes & ~KV_EXPIRES) > TORC_KEY_BYTES_MAX ||
-        (record->key_bytes & ~KV_EXPIRES) == 0 || record->value_bytes > TORC_VALUE_BYTES_MAX)
+    if (record->version == 0 || record->version > sequence ||
+        record->version != kv_serial_version(record->version) || !kv_record_suits_kind(record))
         return false;
     if (record->from > record->value_bytes || record->bytes > record->value_bytes - record->from)
         return false;
@@ -32,21 +69,17 @@ static void kv_restore_fill(
     restoring->filled += bytes;
     if (restoring->filled != kv_item_key_bytes(item) + item->value_bytes)
         return;
-    kv_segments_look(kv, vnode);
-    kv_index_add(kv, vnode, restoring->filling_hash, restoring->filling);
-    if (kv_item_expires(item) && !MUTANT(due_forgotten))
-        kv_due_add(kv, vnode, kv_home(kv, vnode, restoring->filling_hash), item);
-    kv->vnode[vnode].keys++;
+    kv_item_enter(kv, vnode, restoring->filling_hash, restoring->filling);
     restoring->filling = 0;
 }
 
-/* True if an item of the home bucket has this version. Snapshots need versions to be unique. */
+/* True if an item of the home bucket has this serial. Snapshots need serials to be unique. */
 static bool kv_restore_has(
-    const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t version)
+    const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t serial)
 {
     struct kv_walk walk = {.vnode = vnode, .home = home};
     for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
-        if (kv_item_at(kv, number)->version == version)
+        if (kv_item_at(kv, number)->serial == serial)
             return true;
     return false;
 }
@@ -57,8 +90,8 @@ static int kv_restore_removed(
     struct kv_store *kv, uint32_t vnode, const struct kv_record *record, uint64_t sequence)
 {
     struct kv_restoring *restoring = &kv->restoring[vnode];
-    if (restoring->filling != 0 || record->bytes != 0 || record->from >= record->value_bytes ||
-        record->version > sequence ||
+    if (restoring->filling != 0 || record->bytes != 0 || record->index != 0 ||
+        record->from >= record->value_bytes || record->version > sequence ||
         (restoring->since != 0 && record->version <= restoring->since))
         return -TORC_EINVAL;
     if (record->value_bytes != kv->homes) /* a log on disk may be older than the configuration */
@@ -69,8 +102,8 @@ static int kv_restore_removed(
         return -TORC_EINVAL;
     uint32_t number, expired = 0;
     while ((number = kv_index_pop(kv, vnode, home)) != 0) {
-        expired += kv_item_expires(kv_item_at(kv, number));
-        kv->vnode[vnode].keys--;
+        expired += kv_item_is_timed(kv_item_at(kv, number));
+        kv_tally_out(kv, vnode, kv_item_at(kv, number));
         kv->vnode[vnode].blocks_used -= kv_item_blocks(kv_item_at(kv, number));
         kv_item_destroy(kv, number);
     }
@@ -87,24 +120,35 @@ static int kv_restore_removed(
     return 0;
 }
 
+static int kv_restore_counts(
+    struct kv_store *kv, uint32_t vnode, const struct kv_record *record, const uint8_t *body)
+{
+    struct kv_counts *counts = &kv->hidden[vnode].counts;
+    if (kv->restoring[vnode].filling != 0 || record->bytes != sizeof *counts ||
+        record->value_bytes != sizeof *counts ||
+        (record->version | record->from | record->bucket | record->index) != 0)
+        return -TORC_EINVAL;
+    memcpy(counts, body, sizeof *counts);
+    return 0;
+}
+
 /* Removes the older item of a key that a delta brings. Its version may be the same, from a delta
  * that broke off. False if the record contradicts the vnode's state. */
 static bool kv_restore_replaces(
-    struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command, enum kv_kind kind)
 {
     const uint64_t since = kv->restoring[vnode].since;
+    const uint64_t version = kv_serial_version(command->sequence);
     const uint32_t home = kv_home_number(kv, command->hash);
-    struct kv_slot slot;
-    if (since != 0 && command->sequence <= since && kv->restoring[vnode].anew != 1 + home)
+    if (since != 0 && version <= since && kv->restoring[vnode].anew != 1 + home)
         return false; /* the state had it */
-    const struct kv_item *older = kv_index_find(kv, vnode, command, &slot);
+    const struct kv_item *older = kv_index_find_kind(kv, vnode, command, kind);
     if (older == NULL)
         return true;
-    if (since == 0 || older->version > command->sequence)
+    if (since == 0 || kv_item_version(older) > version)
         return false;
     /* The key comes back at once, so the last removal from its home bucket stays the same. */
-    kv_take_out(
-        kv, vnode, kv_home(kv, vnode, command->hash), slot, *kv_removed_at(kv, vnode, home));
+    kv_item_remove(kv, vnode, older, command->hash, *kv_removed_at(kv, vnode, home));
     return true;
 }
 
@@ -114,26 +158,29 @@ static int kv_restore_first(
     struct kv_store *kv, uint32_t vnode, const struct kv_record *record, const uint8_t *body)
 {
     struct kv_restoring *restoring = &kv->restoring[vnode];
-    struct torc_command command = {.key_bytes = record->key_bytes & (KV_EXPIRES - 1),
+    struct torc_command command = {.key_bytes = record->key_bytes & KV_KEY_BITS,
         .value_bytes = record->value_bytes,
-        .sequence = record->version,
+        .sequence = kv_record_serial(record),
         .bucket = record->bucket};
     if ((record->key_bytes & KV_EXPIRES) != 0) {
         command.flags = TORC_COMMAND_EXPIRES;
         memcpy(&command.expiry_ms, body, sizeof command.expiry_ms);
         body += sizeof command.expiry_ms;
-        if (command.expiry_ms == 0)
+        if (command.expiry_ms == 0 ||
+            (kv_record_kind(record) == KV_KIND_REMAINS && command.expiry_ms != KV_REMAINS_EXPIRY))
             return -TORC_EINVAL;
     }
     command.key = body;
     command.hash = kv->service.hash(record->bucket, body, command.key_bytes);
-    if (restoring->filling != 0 || !kv_restore_replaces(kv, vnode, &command) ||
-        kv_restore_has(kv, vnode, kv_home_number(kv, command.hash), record->version))
+    if (restoring->filling != 0 ||
+        !kv_restore_replaces(kv, vnode, &command, kv_record_kind(record)) ||
+        kv_restore_has(kv, vnode, kv_home_number(kv, command.hash), command.sequence))
         return -TORC_EINVAL;
     const uint32_t blocks = kv_command_blocks(&command);
     if (!kv_quota_restore(kv, &kv->vnode[vnode], blocks))
         return -TORC_ENOMEM;
     restoring->filling = kv_item_begin(kv, &command);
+    kv_item_at(kv, restoring->filling)->key_bytes = record->key_bytes;
     restoring->filling_hash = command.hash;
     restoring->filled = command.key_bytes;
     kv_restore_fill(kv, vnode, body + command.key_bytes, record->bytes);
@@ -148,7 +195,7 @@ static int kv_restore_next(
     if (restoring->filling == 0)
         return -TORC_EINVAL;
     const struct kv_item *item = kv_item_at(kv, restoring->filling);
-    if (record->version != item->version || record->key_bytes != item->key_bytes ||
+    if (kv_record_serial(record) != item->serial || record->key_bytes != item->key_bytes ||
         record->value_bytes != item->value_bytes || record->bucket != item->bucket ||
         record->from != restoring->filled - kv_item_key_bytes(item))
         return -TORC_EINVAL;
@@ -182,14 +229,17 @@ static int kv_restore_records(struct kv_store *kv, uint32_t vnode, uint64_t sequ
             return -TORC_EINVAL;
         memcpy(&record, records, head);
         const bool expires = (record.key_bytes & KV_EXPIRES) != 0;
+        const bool is_counts = record.key_bytes == KV_KIND_COUNTS << KV_KIND_SHIFT;
         uint32_t body = record.bytes;
         if (record.from == 0)
-            body += (record.key_bytes & ~KV_EXPIRES) + (expires ? KV_EXPIRY_BYTES : 0);
-        if (bytes - head < body || record.reserved != 0 || (expires && head == KV_RECORD_FORMER) ||
-            (record.key_bytes != 0 && !kv_record_is_sane(&record, sequence)))
+            body += (record.key_bytes & KV_KEY_BITS) + (expires ? KV_EXPIRY_BYTES : 0);
+        if (bytes - head < body || (record.key_bytes > KV_KEY_BITS && head == KV_RECORD_FORMER) ||
+            (record.key_bytes != 0 && !is_counts && !kv_record_is_sane(&record, sequence)))
             return -TORC_EINVAL;
         if (record.key_bytes == 0)
             result = kv_restore_removed(kv, vnode, &record, sequence);
+        else if (is_counts)
+            result = kv_restore_counts(kv, vnode, &record, records + head);
         else if (record.from == 0)
             result = kv_restore_first(kv, vnode, &record, records + head);
         else
@@ -235,7 +285,7 @@ static void kv_clear_next(struct kv_store *kv, uint32_t vnode)
     TORC_ASSERT(restoring->cleared < kv->homes); /* for there are keys */
     restoring->dropping = kv_index_pop(kv, vnode, restoring->cleared);
     if (restoring->dropping != 0) {
-        kv->vnode[vnode].keys--;
+        kv_tally_out(kv, vnode, kv_item_at(kv, restoring->dropping));
         return;
     }
     const uint32_t parts =
@@ -261,7 +311,8 @@ bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)
             owner->blocks_used--;
         }
     }
-    TORC_ASSERT(owner->keys == 0 && restoring->dropping == 0);
+    TORC_ASSERT(owner->keys == 0 && kv->hidden[vnode].items == 0 && restoring->dropping == 0);
+    kv->hidden[vnode] = (struct kv_hidden){0};
     kv_due_clear(kv, vnode);
     kv_segments_clear(kv, vnode);
     restoring->cleared = 0;

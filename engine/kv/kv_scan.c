@@ -21,17 +21,18 @@
  * changed in between.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_change.h"
+#include "engine/kv/kv_frozen.h"
 
 #define KV_SCAN_WORK  128u /* home buckets and items that one piece looks at, about */
 #define KV_SCAN_FOUND 32u  /* items that one look at a home bucket finds, at most */
 
 #define KV_PLACE_SHIFT (64u - TORC_SCAN_PLACE_BITS)
 
-/* An item and where it stands. No two items of a vnode have the same version. */
+/* An item and where it stands. No two items of a vnode have the same serial. */
 struct kv_scan_item {
     uint64_t spread;
-    uint64_t version;
+    uint64_t serial;
     uint32_t item;
 };
 
@@ -68,19 +69,17 @@ static uint32_t kv_place_of_home(const struct kv_store *kv, uint32_t home)
 
 /* ---- items ---- */
 
-/* The item's key; in `buffer` if it does not lie in one piece. */
-static const uint8_t *kv_scan_key(
-    const struct kv_store *kv, const struct kv_item *item, uint8_t buffer[TORC_KEY_BYTES_MAX])
-{
-    if (kv_item_key_bytes(item) <= kv_item_payload(item))
-        return item->bytes;
-    kv_item_copy(kv, item, 0, buffer, kv_item_key_bytes(item));
-    return buffer;
-}
-
 static bool kv_scan_is_frozen(const struct torc_command *command)
 {
     return command->key_bytes == sizeof(struct torc_scan_frozen);
+}
+
+static bool kv_scan_shows_kind(const struct torc_command *scan, enum kv_kind kind)
+{
+    if (kind == KV_KIND_COLLECTION)
+        return scan->key[0] != TORC_SCAN_RECORDS;
+    return kind == KV_KIND_STRING || (kind == KV_KIND_PAGE && scan->key[0] == KV_SCAN_ITEMS) ||
+           MUTANT(scan_of_hidden);
 }
 
 bool kv_scan_asks_for(
@@ -90,18 +89,20 @@ bool kv_scan_asks_for(
     const bool all_buckets =
         kv_scan_is_frozen(scan) && scan->key[offsetof(struct torc_scan_frozen, all_buckets)] != 0;
     if ((item->bucket != scan->bucket && !all_buckets) ||
-        kv_item_key_bytes(item) < scan->value_bytes)
+        !kv_scan_shows_kind(scan, kv_item_kind(item)) ||
+        kv_item_owner_bytes(item) < scan->value_bytes)
         return false;
-    if (kv_item_expires(item) && kv_item_expiry(item) <= scan->time_ms && !MUTANT(scan_of_ended))
+    /* Whether a key is held may change after the freeze, so a frozen scan does not ask. */
+    const bool is_timed = kv_scan_is_frozen(scan) ? kv_item_expires(item) : kv_item_is_timed(item);
+    if (is_timed && kv_item_expiry(item) <= scan->time_ms && !MUTANT(scan_of_ended))
         return false;
     return scan->value_bytes == 0 ||
-           memcmp(kv_scan_key(kv, item, buffer), scan->value, scan->value_bytes) == 0;
+           memcmp(kv_item_key(kv, item, buffer), scan->value, scan->value_bytes) == 0;
 }
 
 static bool kv_scan_before(const struct kv_scan_item *one, const struct kv_scan_item *other)
 {
-    return one->spread != other->spread ? one->spread < other->spread
-                                        : one->version < other->version;
+    return one->spread != other->spread ? one->spread < other->spread : one->serial < other->serial;
 }
 
 /* ---- the answer ---- */
@@ -134,7 +135,7 @@ static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
     }
     /* Two keys of one hash may change their order when they are written. */
     scan->sum = scan->sum * TORC_HASH_SPREAD +
-                (found->spread == scan->taken.spread ? found->version : found->spread);
+                (found->spread == scan->taken.spread ? found->serial : found->spread);
     if (MUTANT(scan_sum_constant))
         scan->sum = 0;
     scan->taken = *found;
@@ -142,7 +143,7 @@ static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
         if (!scan->long_answer && scan->bytes + sizeof key_bytes + key_bytes > scan->out_bytes)
             return false;
         kv_scan_append(scan, &key_bytes, sizeof key_bytes);
-        kv_scan_append(scan, kv_scan_key(scan->kv, item, buffer), key_bytes);
+        kv_scan_append(scan, kv_item_key(scan->kv, item, buffer), key_bytes);
     }
     scan->keys++;
     return true;
@@ -169,12 +170,12 @@ struct kv_scan_found {
 static void kv_scan_look(struct kv_scan *scan, struct kv_scan_found *found, uint32_t number)
 {
     const struct kv_item *item = kv_item_at(scan->kv, number);
-    struct kv_scan_item new = {.version = item->version, .item = number};
+    struct kv_scan_item new = {.serial = item->serial, .item = number};
     uint8_t buffer[TORC_KEY_BYTES_MAX];
     scan->work++;
     if (!kv_scan_asks_for(scan->kv, scan->command, item))
         return;
-    const uint8_t *key = kv_scan_key(scan->kv, item, buffer);
+    const uint8_t *key = kv_item_key(scan->kv, item, buffer);
     new.spread =
         scan->kv->service.hash(item->bucket, key, kv_item_key_bytes(item)) * TORC_HASH_SPREAD;
     if (!kv_scan_before(&scan->taken, &new))
@@ -260,7 +261,7 @@ static void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct tor
     const uint8_t wanted = command->key[0];
     struct torc_scan_frozen_head head;
     answer->status = TORC_STATUS_INVALID;
-    if (wanted < TORC_SCAN_KEYS || wanted > TORC_SCAN_RECORDS || command->argument != 0 ||
+    if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_ITEMS || command->argument != 0 ||
         out_bytes < sizeof head + TORC_FROZEN_BYTES_MIN)
         return;
     const int bytes = kv_frozen_scan(

@@ -2,8 +2,8 @@
  *
  * Shared by the files of the key-value store: commands (kv.c), items (kv_item.c), the index
  * (kv_index.c), quotas and the growth of the index (kv_segments.c), expiry (kv_due.c), eviction
- * (kv_evict.c), frozen snapshots (kv_frozen.c), restoring and clearing a vnode (kv_restore.c),
- * scans (kv_scan.c), digests (kv_digest.c) and divisions (kv_divide.c).
+ * (kv_evict.c) and divisions (kv_divide.c). kv_frozen.h has snapshots, scans and digests,
+ * kv_change.h hidden items, and kv_draft.h lists of actions.
  *
  *   index   home buckets, chosen by hash ──► overflow bucket ──► ...     per vnode
  *             slot: 16-bit tag, block ─┐
@@ -43,9 +43,9 @@ static_assert(sizeof(struct kv_block) == KV_BLOCK_BYTES, "block");
 struct kv_item {
     uint32_t next;
     uint32_t jump;
-    uint64_t version;
+    uint64_t serial; /* C1: the version, and above it the index of the write within its entry */
     uint32_t value_bytes;
-    uint16_t key_bytes; /* and KV_EXPIRES */
+    uint16_t key_bytes; /* with KV_EXPIRES, the kind and KV_HELD */
     uint16_t bucket;
     uint8_t bytes[104]; /* with KV_EXPIRES, the last 8 hold the expiry instead */
 } __attribute__((aligned(128)));
@@ -53,7 +53,8 @@ static_assert(sizeof(struct kv_item) == KV_BLOCK_BYTES, "item");
 #define KV_ITEM_PAYLOAD KV_SMALL_BYTES
 #define KV_EXPIRY_BYTES 8u
 #define KV_SHORT_KEY    (KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES) /* always lies in the first block */
-static_assert(TORC_KEY_BYTES_MAX < KV_EXPIRES, "the length of a key leaves the bit alone");
+#define KV_INDEX_SHIFT  48      /* of a serial; no two items of a vnode have the same serial */
+#define KV_HELD         0x8000u /* its key has a hold. Records and digests do not have this bit */
 
 /*
  * A cache line of the index. Used slots come first, and only the last bucket of a chain may have
@@ -80,11 +81,11 @@ struct kv_pool {
 /* The item of a home bucket that expires first. */
 struct kv_due {
     uint64_t expiry; /* 0: none expires */
-    uint64_t version;
+    uint64_t serial;
 };
 
 struct kv_vnode {
-    uint64_t keys;
+    uint64_t keys; /* items, also hidden ones */
     uint64_t blocks_used;
     uint32_t frozen;   /* 1 + number of the snapshot that items are kept for; 0: none */
     uint32_t quota;    /* blocks it may use; 0: it is not in use */
@@ -106,6 +107,20 @@ struct kv_segments {
     uint16_t segment[KV_SEGMENTS_MAX]; /* vnodes whose own segments they are, the first: this one */
 };
 
+/* T19: the counts of a vnode that are state. */
+struct kv_counts {
+    uint64_t voids;   /* T5 */
+    uint64_t decided; /* T18: commit records that became committed */
+};
+
+/* The hidden items of a vnode. */
+struct kv_hidden {
+    struct kv_counts counts;
+    uint64_t serial; /* the last one that kv_serial_next returned */
+    uint32_t items, remains, holds;
+    uint32_t committed, prepared; /* commit records */
+};
+
 /* Eviction in a vnode. */
 struct kv_evictions {
     uint64_t keys; /* evicted in total */
@@ -125,10 +140,10 @@ struct kv_restoring {
     bool has_removals; /* the whole state includes records of removals */
 };
 
-/* A position in a frozen snapshot, which is ordered by home bucket, then by version. This is what a
+/* A position in a frozen snapshot, which is ordered by home bucket, then by serial. This is what a
  * struct torc_cursor contains. */
 struct kv_position {
-    uint64_t version; /* the item with this version, or the next; 0: the first */
+    uint64_t serial; /* the item with this serial, or the next; 0: the first */
     uint32_t home;
     uint32_t from; /* byte of that item's value */
 };
@@ -147,7 +162,8 @@ struct kv_frozen {
     uint64_t sequence;       /* items with a later version are not of the snapshot */
     uint64_t since;          /* the reader has the state after this entry; 0: none */
     uint64_t may_keep;       /* blocks that it may still come to need, at most */
-    uint64_t age;            /* the lower, the older */
+    struct kv_counts counts;
+    uint64_t age; /* the lower, the older */
     uint32_t vnode;
     uint32_t kept;     /* items */
     uint32_t swept;    /* nothing is kept of home buckets before it */
@@ -183,7 +199,7 @@ struct kv_store {
     struct kv_due *due;       /* per home bucket, of all segments */
     uint32_t *due_first;      /* per segment: homes; the tournament of kv_due.c */
     struct kv_evictions *evictions; /* per vnode */
-    uint8_t *value;                 /* buffer for one value, for kv_expire */
+    uint8_t *value;                 /* scratch of KV_SCRATCH_BYTES */
     struct kv_pool blocks;
     struct kv_pool overflows;
     struct kv_restoring *restoring; /* per vnode */
@@ -195,6 +211,9 @@ struct kv_store {
     struct kv_pool keeps; /* of `kept` */
     uint64_t freezes;     /* ever */
     struct kv_frozen frozen[TORC_FROZEN_MOST];
+    struct kv_hidden *hidden; /* per vnode */
+    struct kv_draft *draft;
+    bool has_new_remains;
 };
 
 extern const struct torc_service_ops kv_ops;
@@ -240,7 +259,39 @@ static inline uint64_t kv_item_expiry(const struct kv_item *item)
 
 static inline uint32_t kv_item_key_bytes(const struct kv_item *item)
 {
-    return item->key_bytes & (KV_EXPIRES - 1);
+    return item->key_bytes & KV_KEY_BITS;
+}
+
+static inline uint64_t kv_serial_version(uint64_t serial)
+{
+    return serial & ((UINT64_C(1) << KV_INDEX_SHIFT) - 1);
+}
+
+static inline uint64_t kv_item_version(const struct kv_item *item)
+{
+    return kv_serial_version(item->serial);
+}
+
+static inline enum kv_kind kv_item_kind(const struct kv_item *item)
+{
+    return (enum kv_kind)((item->key_bytes & KV_KIND_BITS) >> KV_KIND_SHIFT);
+}
+
+static inline bool kv_item_is_hidden(const struct kv_item *item)
+{
+    return kv_item_kind(item) > KV_KIND_COLLECTION;
+}
+
+/* True if the item takes part in expiry now. A held key does not (T17). */
+static inline bool kv_item_is_timed(const struct kv_item *item)
+{
+    return (item->key_bytes & (KV_EXPIRES | (MUTANT(held_key_expires) ? 0 : KV_HELD))) ==
+           KV_EXPIRES;
+}
+
+static inline bool kv_item_is_over(const struct kv_item *item, uint64_t time_ms)
+{
+    return kv_item_is_timed(item) && kv_item_expiry(item) <= time_ms;
 }
 
 /* Bytes of key and value in its first block. */
@@ -272,6 +323,9 @@ static inline uint32_t kv_command_blocks(const struct torc_command *command)
     return kv_blocks_of(kv_command_bytes(command));
 }
 
+/* Returns the item's key; in `buffer` if it does not lie in one piece. */
+const uint8_t *kv_item_key(
+    const struct kv_store *kv, const struct kv_item *item, uint8_t buffer[TORC_KEY_BYTES_MAX]);
 /* Has the item this key, which is longer than a first block? */
 bool kv_item_is_long(const struct kv_store *kv, const struct kv_item *item, const uint8_t *key);
 
@@ -426,11 +480,18 @@ static inline struct kv_item *kv_bucket_guess(
 
 /* The hash that commands on an item's key carry. */
 uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item);
-/* Returns the slot of the item with this version. The home bucket must have it. */
-struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t version);
-/* Returns the item of a command's key, or NULL. Sets *slot, unless `slot` is NULL. */
+/* Return the slot of the item with this serial, and of this item. The home bucket must have it. */
+struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t serial);
+struct kv_slot kv_slot_of_item(
+    const struct kv_store *kv, struct kv_bucket *home, const struct kv_item *item);
+/* Returns the item of a command's key or its hold, whichever comes first; NULL: neither exists. So
+ * a missing key needs no second search for a hold. Sets *slot, unless `slot` is NULL. */
 struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
     const struct torc_command *command, struct kv_slot *slot);
+/* Returns the item of that kind with the command's key, or NULL. A string and a collection count as
+ * one kind. */
+struct kv_item *kv_index_find_kind(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, enum kv_kind kind);
 void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number);
 /* `home` is the slot's home bucket. */
 void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot slot);
@@ -463,7 +524,7 @@ void kv_prefetch(struct torc_service *service, const struct torc_ahead *ahead, u
  * left it or has changed. */
 void kv_due_add(
     struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct kv_item *item);
-void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t version);
+void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t serial);
 /* Call when the items of the home bucket have changed in another way. */
 void kv_due_look(struct kv_store *kv, const struct kv_bucket *home);
 /* Call when the vnode is empty, after kv_due_look on each of its home buckets. */
@@ -501,90 +562,5 @@ static inline bool kv_quota(struct kv_vnode *owner, uint32_t before, uint32_t af
 /* The same for a restored item, which may exceed the quota. False if other vnodes could need the
  * blocks. */
 bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t blocks);
-
-/* ---- frozen snapshots: the calls of include/torc/service.h, and what commands do ---- */
-
-/*
- * Call before an item of a frozen vnode changes or leaves the index; `home` is the number of its
- * home bucket. True: the item now belongs to the snapshot. False: the snapshot does not need it, or
- * broke for lack of blocks.
- */
-bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item);
-/* Instead of kv_item_set, on a frozen vnode: gives the key another item, if the one it has is to be
- * kept. False: it is not. */
-bool kv_frozen_replace(struct kv_store *kv, uint32_t vnode, const struct torc_command *command);
-/* Starts loading what kv_frozen_keep will touch. */
-void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahead, uint32_t count);
-/* Breaks the vnode's snapshot, if there is one. */
-void kv_frozen_break(struct kv_store *kv, uint32_t vnode);
-
-#define KV_FROZEN_FOUND 32u /* items that one look at a home bucket finds, at most */
-/* Items of the snapshot, the ones with the lowest versions first. */
-struct kv_found {
-    uint32_t count;
-    uint32_t item[KV_FROZEN_FOUND];
-    uint64_t version[KV_FROZEN_FOUND];
-};
-
-/* Finds the snapshot's items in a home bucket, from `position` on. Returns 0, or an error of
- * frozen_read. */
-int kv_frozen_find(
-    struct kv_store *kv, uint32_t vnode, struct kv_position position, struct kv_found *found);
-
-int kv_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence);
-int kv_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since);
-int kv_frozen_read(struct torc_service *service, uint32_t vnode, const struct torc_cursor *from,
-    uint8_t *out, uint32_t out_bytes, struct torc_frozen_piece *piece);
-int kv_frozen_done(struct torc_service *service, uint32_t vnode, const struct torc_cursor *before);
-bool kv_thaw(struct torc_service *service, uint32_t vnode, uint32_t budget);
-void kv_frozen_yields(struct torc_service *service, uint32_t vnode);
-
-#define KV_RECORD_FORMER 20u /* bytes of one of disk format 1, which had no more than `bytes` */
-
-/*
- * A record without a key stands before the items of a home bucket: `version` is the last entry that
- * took a key out of it, `from` its number, `value_bytes` how many home buckets there are. In a
- * delta it says that the bucket is given anew: all of its items follow, else those that changed. In
- * a whole snapshot the first bucket always has one, perhaps with version 0, the others if they lost
- * a key.
- */
-
-/* ---- scans: TORC_OPERATION_SCAN of include/torc/service.h ---- */
-
-void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *command, uint8_t *out,
-    uint32_t out_bytes, struct torc_answer *answer);
-
-/* Is the item's key one that the scan asks for, by its bucket, its prefix and its expiry? */
-bool kv_scan_asks_for(
-    const struct kv_store *kv, const struct torc_command *scan, const struct kv_item *item);
-
-/* A piece of the vnode's snapshot, as a frozen scan wants it. Returns its bytes behind the head, or
- * an error as of frozen_read. */
-int kv_frozen_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *scan,
-    uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head);
-
-/* ---- removing keys ---- */
-
-/* Takes an item out of the index: the entry `sequence` removes it. */
-void kv_take_out(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
-    uint64_t sequence);
-void kv_forget(struct torc_service *service, uint32_t vnode, const struct torc_forget *forget);
-/* kv_evict.c: removes a key to free blocks, but not the item with the version `except`.
- * `sequence`: of the entry that removes it. False: there is no other. */
-bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t except);
-void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_t sequence);
-
-/* ---- whole states ---- */
-
-int kv_restore(struct torc_service *service, uint32_t vnode, uint64_t sequence,
-    const uint8_t *records, uint32_t bytes);
-int kv_restore_former(struct torc_service *service, uint32_t vnode, uint64_t sequence,
-    const uint8_t *records, uint32_t bytes);
-void kv_restore_since(struct torc_service *service, uint32_t vnode, uint64_t since);
-int kv_restore_end(struct torc_service *service, uint32_t vnode);
-bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget);
-bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
-int kv_frozen_digest(
-    struct torc_service *service, uint32_t vnode, struct torc_cursor *at, uint64_t *sum);
 
 #endif

@@ -41,7 +41,8 @@ test('fuzz-ring-image', fuzz_ring_image, args: ['-max_total_time=2', '-max_len=1
     meson.current_build_dir() / 'ring-image-corpus'],
   depends: ring_image_corpus, suite: 'fuzz', timeout: 60)
 
-fuzz_restore = executable('fuzz-restore', kv_sources,
+fuzz_restore = executable('fuzz-restore', kv_sources, kv_action_sources, kv_tree_sources,
+  files('../../engine/wire/actions.c', '../../engine/wire/tx.c'),
   files('restore_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/hash.c',
     '../../engine/replication/session/session.c', '../../engine/replication/session/session_restore.c',
     '../../engine/replication/session/session_window.c',

@@ -382,8 +382,8 @@ static const struct wrong wrong[] = {
     {"more than the quota", {{9, 99999, 0, 3, 5}}, 1, 0, -TORC_ENOMEM},
 };
 
-/* A record of disk format 1 is one without its last four bytes; those are kept for later. */
-static void records_of_disk_format_1_are_read_and_what_is_kept_is_0(void **state)
+/* A record of disk format 1 is one without its last four bytes; they are bucket and index. */
+static void records_of_disk_format_1_are_read_with_bucket_and_index_0(void **state)
 {
     (void)state;
     struct kv_fixture store = store_new(1, 100, 0);
@@ -391,15 +391,15 @@ static void records_of_disk_format_1_are_read_and_what_is_kept_is_0(void **state
     const uint32_t head = sizeof record[0];
     uint8_t bytes[64];
     const uint32_t used = fixture_records(bytes, sizeof bytes, record, 1);
-    for (uint32_t i = sizeof(uint16_t); i < FIXTURE_RECORD_REST; i++) { /* behind the bucket */
-        bytes[head + i] = 1;
-        assert_int_equal(fixture_restore(&store, 0, 100, bytes, used), -TORC_EINVAL);
-        fixture_clear(&store, 0, 1);
-        bytes[head + i] = 0;
-    }
+    bytes[head + sizeof(uint16_t)] = 1; /* the index, behind the bucket */
+    assert_int_equal(fixture_restore(&store, 0, 100, bytes, used), 0);
+    const uint64_t with_index = fixture_digest(&store, 0);
+    fixture_clear(&store, 0, 1);
+    bytes[head + sizeof(uint16_t)] = 0;
     assert_int_equal(fixture_restore(&store, 0, 100, bytes, used), 0);
     assert_int_equal(fixture_restore_end(&store, 0), 0);
     const uint64_t digest = fixture_digest(&store, 0);
+    assert_int_not_equal(digest, with_index);
     fixture_clear(&store, 0, 1);
     memmove(bytes + head, bytes + head + FIXTURE_RECORD_REST, used - head - FIXTURE_RECORD_REST);
     assert_int_equal(store.service->ops->restore_former(
@@ -502,7 +502,7 @@ TEST_GROUP(kv_restore)
         cmocka_unit_test(a_read_is_bounded_in_an_empty_vnode),
         cmocka_unit_test(a_place_that_is_none_is_refused),
         cmocka_unit_test(what_was_left_behind_takes_no_memory),
-        cmocka_unit_test(records_of_disk_format_1_are_read_and_what_is_kept_is_0),
+        cmocka_unit_test(records_of_disk_format_1_are_read_with_bucket_and_index_0),
         cmocka_unit_test(each_mistake_in_a_record_is_refused),
         cmocka_unit_test(records_with_any_bytes_do_no_harm),
         cmocka_unit_test(a_vnode_is_cleared_a_piece_at_a_time_and_can_be_used_again),

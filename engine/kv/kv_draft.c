@@ -1,0 +1,462 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/kv/kv_draft.h"
+
+#include "engine/kv/kv_in_place.h"
+
+#define KV_FRESH_BITS 16u /* of a page's number; above them is the version of its first entry */
+
+static uint32_t kv_slot_after(uint32_t slot)
+{
+    return (slot + 1) % KV_DRAFT_SLOTS;
+}
+
+static uint32_t kv_slot_first(uint64_t hash)
+{
+    return (uint32_t)(hash * TORC_HASH_SPREAD >> 32) % KV_DRAFT_SLOTS;
+}
+
+static void kv_draft_budget(struct kv_draft *draft)
+{
+    const uint32_t buffers = (KV_DRAFT_BYTES - draft->bytes) / KV_ROOT_BYTES;
+    const uint32_t pages = KV_DRAFT_PAGES - draft->pages;
+    draft->run.budget.pages = buffers < pages ? buffers : pages;
+}
+
+uint8_t *kv_draft_take(struct kv_draft *draft, uint32_t bytes)
+{
+    if (bytes > KV_DRAFT_BYTES - draft->bytes)
+        return NULL;
+    draft->bytes += bytes;
+    kv_draft_budget(draft);
+    return draft->memory + draft->bytes - bytes;
+}
+
+/* ---- keys ---- */
+
+static void kv_key_load(struct kv_draft *draft, struct kv_draft_key *key)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    const struct torc_command name = kv_key_named(key);
+    struct kv_slot slot;
+    struct kv_item *item = kv_index_find(kv, vnode, &name, &slot);
+    if (item != NULL && (kv_item_is_hidden(item) || (item->key_bytes & KV_HELD) != 0)) {
+        key->hold = kv_index_find_kind(kv, vnode, &name, KV_KIND_HOLD);
+        item = kv_index_find_kind(kv, vnode, &name, KV_KIND_STRING);
+    }
+    if (item == NULL)
+        return;
+    if (!kv_item_is_over(item, draft->time_ms)) {
+        key->item = item;
+        key->exists = true;
+        key->is_collection = kv_item_kind(item) == KV_KIND_COLLECTION;
+        key->expiry_ms = kv_item_expiry(item);
+    } else if (draft->only_reads) {
+        key->ended = kv_item_version(item);
+    } else {
+        kv_remove_key(kv, vnode, kv_home(kv, vnode, key->hash), slot, draft->sequence, KV_EXPIRED);
+    }
+}
+
+struct kv_draft_key *kv_draft_key(struct kv_draft *draft, struct wire_key name)
+{
+    const struct kv_draft_key *last = draft->current;
+    if (last != NULL && last->name.key.data == name.key.data &&
+        last->name.key.bytes == name.key.bytes && last->name.bucket == name.bucket)
+        return draft->current;
+    const uint64_t hash = draft->of.kv->service.hash(name.bucket, name.key.data, name.key.bytes);
+    uint32_t slot = kv_slot_first(hash);
+    for (; draft->key_slot[slot] != 0; slot = kv_slot_after(slot)) {
+        struct kv_draft_key *key = &draft->key[draft->key_slot[slot]];
+        if (key->hash == hash && wire_key_equals(key->name, name))
+            return draft->current = key;
+    }
+    if (draft->keys == TORC_LIST_KEYS_MAX)
+        return NULL;
+    draft->key_slot[slot] = (uint16_t)++draft->keys;
+    draft->current = &draft->key[draft->keys];
+    *draft->current = (struct kv_draft_key){.name = name, .hash = hash, .slot = (uint16_t)slot};
+    kv_key_load(draft, draft->current);
+    return draft->current;
+}
+
+void kv_draft_delete(struct kv_draft *draft)
+{
+    struct kv_draft_key *key = draft->current;
+    if (key->exists && key->is_collection) {
+        /* The pages in the store become remains as they are there. Those in the draft are void. */
+        const struct kv_item *item = key->item;
+        key->first_page = MUTANT(buried_pages_written) ? key->first_page : 0;
+        key->buries = item != NULL && kv_item_kind(item) == KV_KIND_COLLECTION &&
+                      kv_item_facts(draft->of.kv, item).has_pages;
+    }
+    key->changed = true;
+    key->exists = key->is_collection = false;
+    key->value = (struct torc_bytes){0};
+    key->expiry_ms = 0;
+}
+
+void kv_draft_put(struct kv_draft *draft, struct torc_bytes value, uint64_t expiry_ms)
+{
+    kv_draft_delete(draft);
+    draft->current->exists = true;
+    draft->current->value = value;
+    draft->current->expiry_ms = expiry_ms;
+}
+
+bool kv_draft_expire(struct kv_draft *draft, uint64_t expiry_ms)
+{
+    struct kv_draft_key *key = draft->current;
+    TORC_ASSERT(key->exists);
+    if (!key->changed) { /* an expiry shifts the bytes of the value, so it is written again */
+        uint8_t *copy = kv_draft_take(draft, key->item->value_bytes);
+        if (copy == NULL)
+            return false;
+        kv_item_read(draft->of.kv, key->item, 0, copy, key->item->value_bytes);
+        key->value = (struct torc_bytes){copy, key->item->value_bytes};
+        key->changed = true;
+    }
+    key->expiry_ms = expiry_ms;
+    return true;
+}
+
+bool kv_draft_publish(struct kv_draft *draft, struct torc_bytes text)
+{
+    struct kv_draft_key *key = draft->current;
+    if (draft->messages == TORC_LIST_ACTIONS_MAX)
+        return false;
+    const uint16_t number = (uint16_t)++draft->messages;
+    draft->message[number] =
+        (struct kv_draft_message){.text = text, .key = (uint16_t)(key - draft->key)};
+    *(key->first_message == 0 ? &key->first_message : &draft->message[key->last_message].next) =
+        number;
+    key->last_message = number;
+    return true;
+}
+
+/* ---- pages ---- */
+
+static struct kv_pages_of *kv_pages_of_key(struct kv_draft *draft, const struct kv_draft_key *key)
+{
+    if (draft->named != key) {
+        TORC_ASSERT(key->name.key.bytes <= TORC_LIST_KEY_BYTES_MAX);
+        draft->named = key;
+        draft->of.bucket = key->name.bucket;
+        draft->of.owner_bytes = (uint16_t)key->name.key.bytes;
+        memcpy(draft->of.key, key->name.key.data, key->name.key.bytes);
+    }
+    return &draft->of;
+}
+
+/* Returns the slot that has this page of the current key, or the free one where it belongs. */
+static uint32_t kv_page_slot(const struct kv_draft *draft, uint64_t number)
+{
+    uint32_t slot = kv_slot_first(number ^ draft->current->hash);
+    for (; draft->page_slot[slot] != 0; slot = kv_slot_after(slot)) {
+        const struct kv_draft_page *page = &draft->page[draft->page_slot[slot]];
+        if (page->number == number && &draft->key[page->key] == draft->current)
+            break;
+    }
+    return slot;
+}
+
+/* Returns a page of the current key that is about to change; NULL: the draft is full. */
+static struct kv_draft_page *kv_page_open(struct kv_draft *draft, uint64_t number)
+{
+    struct kv_draft_key *key = draft->current;
+    const uint32_t slot = kv_page_slot(draft, number);
+    if (draft->page_slot[slot] != 0)
+        return &draft->page[draft->page_slot[slot]];
+    if (draft->pages == KV_DRAFT_PAGES)
+        return NULL;
+    const struct torc_command name = kv_page_named(kv_pages_of_key(draft, key), number);
+    struct kv_draft_page *page = &draft->page[++draft->pages];
+    *page = (struct kv_draft_page){.number = number,
+        .hash = name.hash,
+        .item = kv_index_find_kind(draft->of.kv, draft->of.vnode, &name, KV_KIND_PAGE),
+        .key = (uint16_t)(key - draft->key),
+        .slot = (uint16_t)slot,
+        .next = key->first_page};
+    key->first_page = draft->page_slot[slot] = (uint16_t)draft->pages;
+    kv_draft_budget(draft);
+    return page;
+}
+
+bool kv_draft_page(struct kv_draft *draft, uint64_t number, const struct torc_bytes *value)
+{
+    struct kv_draft_page *page = kv_page_open(draft, number);
+    if (page == NULL)
+        return false;
+    page->exists = value != NULL;
+    page->value = value != NULL ? *value : (struct torc_bytes){0};
+    return true;
+}
+
+static uint32_t kv_value_copy(bool exists, struct torc_bytes value, uint8_t *out, uint32_t capacity)
+{
+    if (exists && value.bytes != 0 && capacity != 0)
+        memcpy(out, value.data, value.bytes < capacity ? value.bytes : capacity);
+    return exists ? (uint32_t)value.bytes : KV_NO_PAGE;
+}
+
+static uint32_t kv_pages_read(
+    struct kv_pages *pages, uint64_t number, uint8_t *out, uint32_t capacity)
+{
+    struct kv_draft *draft = (struct kv_draft *)pages;
+    const struct kv_store *kv = draft->of.kv;
+    const struct kv_draft_key *key = draft->current;
+    if (number == KV_ROOT)
+        return key->changed ? kv_value_copy(key->exists, key->value, out, capacity)
+                            : kv_page_copy(kv, key->item, out, capacity);
+    const uint32_t index = draft->page_slot[kv_page_slot(draft, number)];
+    if (index != 0)
+        return kv_value_copy(draft->page[index].exists, draft->page[index].value, out, capacity);
+    const struct torc_command name = kv_page_named(kv_pages_of_key(draft, key), number);
+    return kv_page_copy(
+        kv, kv_index_find_kind(kv, draft->of.vnode, &name, KV_KIND_PAGE), out, capacity);
+}
+
+static uint64_t kv_pages_fresh(struct kv_pages *pages)
+{
+    struct kv_draft *draft = (struct kv_draft *)pages;
+    TORC_ASSERT(draft->fresh < UINT16_MAX); /* each is written, so the draft is full long before */
+    return draft->sequence << KV_FRESH_BITS | ++draft->fresh;
+}
+
+/* Copies a page to its buffer, which it takes from the draft at first. */
+static bool kv_buffer_fill(
+    struct kv_draft *draft, uint8_t **buffer, struct torc_bytes *value, struct torc_bytes from)
+{
+    TORC_ASSERT(from.bytes <= KV_ROOT_BYTES);
+    if (*buffer == NULL && (*buffer = kv_draft_take(draft, KV_ROOT_BYTES)) == NULL)
+        return false;
+    memcpy(*buffer, from.data, from.bytes);
+    *value = (struct torc_bytes){*buffer, from.bytes};
+    return true;
+}
+
+static bool kv_pages_write(
+    struct kv_pages *pages, uint64_t number, const uint8_t *data, uint32_t bytes)
+{
+    struct kv_draft *draft = (struct kv_draft *)pages;
+    struct kv_draft_key *key = draft->current;
+    const struct torc_bytes from = {data, bytes};
+    if (number == KV_ROOT) {
+        key->changed = key->exists = key->is_collection = true;
+        return kv_buffer_fill(draft, &key->root, &key->value, from);
+    }
+    struct kv_draft_page *page = kv_page_open(draft, number);
+    if (page == NULL)
+        return false;
+    page->exists = true;
+    return kv_buffer_fill(draft, &page->buffer, &page->value, from);
+}
+
+static bool kv_pages_write_long(
+    struct kv_pages *pages, uint64_t number, const uint8_t *data, uint32_t bytes)
+{
+    return kv_draft_page((struct kv_draft *)pages, number, &(struct torc_bytes){data, bytes});
+}
+
+static bool kv_pages_drop(struct kv_pages *pages, uint64_t number)
+{
+    struct kv_draft *draft = (struct kv_draft *)pages;
+    if (number != KV_ROOT)
+        return kv_draft_page(draft, number, NULL);
+    draft->current->is_collection = false; /* its pages are dropped already */
+    kv_draft_delete(draft);
+    return true;
+}
+
+struct kv_draft *kv_draft_begin(
+    struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t time_ms)
+{
+    struct kv_draft *draft = kv->draft;
+    for (; draft->keys != 0; draft->keys--)
+        draft->key_slot[draft->key[draft->keys].slot] = 0;
+    for (; draft->pages != 0; draft->pages--)
+        draft->page_slot[draft->page[draft->pages].slot] = 0;
+    draft->callbacks = (struct kv_pages){.read = kv_pages_read,
+        .fresh = kv_pages_fresh,
+        .write = kv_pages_write,
+        .write_long = kv_pages_write_long,
+        .drop = kv_pages_drop};
+    draft->current = NULL;
+    draft->named = NULL;
+    draft->of.kv = kv;
+    draft->of.vnode = vnode;
+    draft->sequence = sequence;
+    draft->time_ms = time_ms;
+    draft->due_ms = 0;
+    draft->only_reads = false;
+    draft->messages = draft->bytes = draft->fresh = 0;
+    kv_draft_budget(draft);
+    return draft;
+}
+
+/* ---- memory ---- */
+
+static int64_t kv_blocks_had(const struct kv_item *item)
+{
+    return item != NULL ? kv_item_blocks(item) : 0;
+}
+
+static int64_t kv_page_growth(const struct kv_draft_key *key, const struct kv_draft_page *page)
+{
+    const size_t bytes = key->name.key.bytes + KV_PAGE_SUFFIX_BYTES + page->value.bytes;
+    return (page->exists ? kv_blocks_of((uint32_t)bytes) : 0) - kv_blocks_had(page->item);
+}
+
+/* Of the key's own item. */
+static int64_t kv_value_growth(const struct kv_draft_key *key)
+{
+    const size_t bytes =
+        key->name.key.bytes + key->value.bytes + (key->expiry_ms != 0 ? KV_EXPIRY_BYTES : 0);
+    return (key->exists ? kv_blocks_of((uint32_t)bytes) : 0) - kv_blocks_had(key->item);
+}
+
+int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key *key)
+{
+    if (!key->changed)
+        return 0;
+    int64_t growth = kv_value_growth(key);
+    if (key->buries && !MUTANT(remains_not_counted))
+        growth += kv_blocks_of(kv_item_key_bytes(key->item) + key->item->value_bytes);
+    for (uint32_t i = key->first_page; i != 0; i = draft->page[i].next)
+        growth += kv_page_growth(key, &draft->page[i]);
+    return growth;
+}
+
+static bool kv_has_room(const struct kv_vnode *owner, int64_t growth)
+{
+    return growth <= 0 || owner->blocks_used + (uint64_t)growth <= owner->quota;
+}
+
+bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct torc_command *command)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    if (TORC_LIKELY(kv_has_room(&kv->vnode[vnode], growth)))
+        return true;
+    uint64_t blocks = (uint64_t)growth; /* and those that must stay */
+    for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
+        blocks += (uint64_t)kv_blocks_had(key->item);
+        if (key->item != NULL && key->hold == NULL && !MUTANT(list_evicts_its_keys))
+            kv_mark_held(kv, vnode, key->item, key->hash);
+    }
+    while (!kv_has_room(&kv->vnode[vnode], growth) &&
+           kv_free_one(kv, vnode, 0, blocks < UINT32_MAX ? (uint32_t)blocks : UINT32_MAX, command))
+        ;
+    for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++)
+        if (key->item != NULL && key->hold == NULL)
+            kv_mark_free(kv, vnode, key->item, key->hash);
+    return kv_has_room(&kv->vnode[vnode], growth);
+}
+
+/* ---- writing ---- */
+
+/* The pool has no more blocks than the quotas, so what shrinks is written first. */
+enum kv_pass { KV_SHRINKING, KV_GROWING };
+
+static enum kv_pass kv_pass_of(int64_t growth)
+{
+    return growth > 0 && !MUTANT(draft_in_any_order) ? KV_GROWING : KV_SHRINKING;
+}
+
+/* Afterwards the page has no growth, and the next pass leaves it alone. */
+static void kv_page_write(
+    struct kv_draft *draft, const struct kv_draft_key *key, struct kv_draft_page *page)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    if (page->exists) {
+        struct kv_pages_of *pages = kv_pages_of_key(draft, key);
+        memcpy(pages->key + pages->owner_bytes, &page->number, sizeof page->number);
+        const struct torc_command command = {.key = pages->key,
+            .key_bytes = (uint16_t)(pages->owner_bytes + sizeof page->number),
+            .bucket = pages->bucket,
+            .hash = page->hash,
+            .value = page->value.data,
+            .value_bytes = (uint32_t)page->value.bytes,
+            .sequence = kv_serial_next(kv, vnode, draft->sequence)};
+        page->item = kv_item_write(kv, vnode, page->item, &command, KV_KIND_PAGE);
+    } else if (page->item != NULL) {
+        kv_item_remove(kv, vnode, page->item, page->hash, draft->sequence);
+        page->item = NULL;
+    }
+}
+
+/* Removes the key's item, if it leaves remains or nothing takes its place. */
+static void kv_key_clear(struct kv_draft *draft, struct kv_draft_key *key)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    if (key->item == NULL || (key->exists && !key->buries))
+        return;
+    struct kv_bucket *home = kv_home(kv, vnode, key->hash);
+    const struct kv_slot slot = kv_slot_of_item(kv, home, key->item);
+    if (!key->exists)
+        kv_changed(kv, vnode, key->item, draft->sequence, KV_DELETED);
+    if (key->buries)
+        kv_bury(kv, vnode, home, slot, draft->sequence);
+    else
+        kv_take_out(kv, vnode, home, slot, draft->sequence);
+    key->item = NULL;
+}
+
+static void kv_key_write(struct kv_draft *draft, struct kv_draft_key *key)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    struct torc_command command = kv_key_named(key);
+    command.value = key->value.data;
+    command.value_bytes = (uint32_t)key->value.bytes;
+    command.flags = key->expiry_ms != 0 ? TORC_COMMAND_EXPIRES : 0;
+    command.expiry_ms = key->expiry_ms;
+    command.sequence = kv_serial_next(kv, vnode, draft->sequence);
+    key->item = kv_item_write(
+        kv, vnode, key->item, &command, key->is_collection ? KV_KIND_COLLECTION : KV_KIND_STRING);
+    draft->due_ms = kv_due_first(draft->due_ms, key->expiry_ms);
+    kv_changed(kv, vnode, key->item, draft->sequence, KV_WRITTEN);
+}
+
+void kv_draft_write(struct kv_draft *draft)
+{
+    for (enum kv_pass pass = KV_SHRINKING; pass <= KV_GROWING; pass++) {
+        for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
+            if (!key->changed)
+                continue;
+            TORC_ASSERT(key->hold == NULL);
+            if (pass == KV_SHRINKING)
+                kv_key_clear(draft, key);
+            for (uint32_t i = key->first_page; i != 0; i = draft->page[i].next)
+                if (kv_pass_of(kv_page_growth(key, &draft->page[i])) == pass)
+                    kv_page_write(draft, key, &draft->page[i]);
+            if (key->exists && kv_pass_of(kv_value_growth(key)) == pass)
+                kv_key_write(draft, key);
+        }
+    }
+    for (uint32_t i = 1; i <= draft->messages; i++)
+        kv_published(draft->of.kv, draft->of.vnode, draft->key[draft->message[i].key].name,
+            draft->sequence, draft->message[i].text);
+}
+
+__attribute__((noinline)) void kv_collection_write(struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    struct kv_draft *draft = kv_draft_begin(kv, vnode, command->sequence, command->time_ms);
+    const struct kv_draft_key *key =
+        kv_draft_key(draft, (struct wire_key){{command->key, command->key_bytes}, command->bucket});
+    const uint64_t expiry_ms = kv_command_expires(command) ? command->expiry_ms : 0;
+    TORC_ASSERT(key != NULL && key->is_collection);
+    if (command->operation == KV_EXPIRE)
+        (void)kv_draft_expire(draft, expiry_ms); /* an empty draft has room for a root */
+    else
+        kv_draft_put(draft, (struct torc_bytes){command->value, command->value_bytes}, expiry_ms);
+    if (!kv_draft_make_room(draft, kv_draft_growth(draft, key), command)) {
+        kv_answer(answer, TORC_STATUS_FULL, kv_item_version(key->item));
+        return;
+    }
+    kv_draft_write(draft);
+    kv_answer(answer, TORC_STATUS_OK, command->sequence);
+}
