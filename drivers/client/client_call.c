@@ -65,6 +65,8 @@ static bool is_sound(const struct torc_call *call)
         memcmp(call->reserved_too, none.reserved_too, sizeof none.reserved_too) != 0 ||
         (unsigned)call->to > TORC_TO_EACH || (unsigned)call->level >= WIRE_READ_LEVELS)
         return false;
+    if (call->operation < WIRE_OP_PUT || call->operation >= WIRE_OP_ENGINE_READS)
+        return false;
     const bool is_tails = call->to == TORC_TO_ANY || call->to == TORC_TO_TAIL;
     return call->level != TORC_READ_TAIL || is_tails;
 }

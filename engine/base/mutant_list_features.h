@@ -15,11 +15,15 @@
 #include "engine/base/mutant_list_table.h"
 #include "engine/base/mutant_list_tree.h"
 #include "engine/base/mutant_list_tx.h"
+#include "engine/base/mutant_list_vnode.h"
 #include "engine/base/mutant_list_watch.h"
 
 #define FEATURE_MUTANTS(X)                                                                         \
     NETWORK_MUTANTS(X)                                                                             \
     DIVIDE_MUTANTS(X) ACTIONS_MUTANTS(X) TREE_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X)            \
         TABLE_MUTANTS(X)
+    DIVIDE_MUTANTS(X)                                                                              \
+    VNODE_MUTANTS(X)                                                                               \
+    ACTIONS_MUTANTS(X) TREE_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X) TABLE_MUTANTS(X)
 
 #endif

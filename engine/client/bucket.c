@@ -10,6 +10,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+#include "engine/client/lists.h"
 
 /* ---- numbers ---- */
 
@@ -111,7 +112,8 @@ void client_buckets_follow(struct client_core *core, const struct ring *ring, bo
 static uint8_t ttl_flags(const struct ring_class *class, const struct client_request *request)
 {
     const bool is_kv = class->service[0] == 0 || strcmp(class->service, "kv") == 0;
-    if (client_is_read(request) || (request->flags & ~WIRE_KEEPS_EXPIRY) != 0 ||
+    if (client_is_read(request) || request->has_body ||
+        (request->flags & ~WIRE_KEEPS_EXPIRY) != 0 ||
         (MUTANT(kept_expiry_without_ttl) && request->flags != 0))
         return 0;
     if (request->operation == WIRE_OP_PUT || request->operation == WIRE_OP_CAS)
@@ -139,4 +141,34 @@ __attribute__((noinline)) void client_bucket_bind(
     request->bucket = bucket != NULL ? bucket->id : CLIENT_NO_BUCKET;
     if (bucket != NULL && bucket->ttl_ms != 0)
         add_ttl(core, request, bucket);
+}
+
+static bool may_create(const struct torc_action *action)
+{
+    switch (action->verb) {
+    case TORC_DO_PUT:
+    case TORC_DO_ADD:
+    case TORC_DO_SET:
+    case TORC_DO_INCREASE:
+    case TORC_DO_INSERT:
+    case TORC_DO_APPEND:
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool client_action_bind(const struct client_core *core, struct torc_action *action)
+{
+    const struct ring_bucket *bucket = client_core_bucket(core, action->bucket);
+    if (bucket == NULL)
+        return false;
+    action->bucket = bucket->id;
+    if (bucket->ttl_ms == 0 || !may_create(action) || MUTANT(list_without_ttl))
+        return true;
+    if (action->expiry == TORC_EXPIRY_KEPT && action->verb == TORC_DO_PUT)
+        action->expiry = TORC_EXPIRY_IN(bucket->ttl_ms) | WIRE_EXPIRY_IF_NEW;
+    else if (action->expiry == TORC_EXPIRY_NEVER || action->expiry == TORC_EXPIRY_KEPT)
+        action->expiry = TORC_EXPIRY_IN(bucket->ttl_ms);
+    return true;
 }

@@ -85,7 +85,7 @@ struct client_call {
     uint32_t value_bytes;
     uint16_t key_bytes;
     uint16_t bucket;      /* of the key; any but 0 implies the class */
-    uint16_t operation;   /* a service's: PUT to below ENGINE_READS of enum wire_operation */
+    uint16_t operation;   /* enum wire_operation: a service's, or one of those in lists.h */
     uint8_t level;        /* reads: enum wire_read_level; else 0 */
     uint8_t to;           /* reads: enum client_to; else 0 */
     uint8_t class;        /* of the key; an unknown class is refused */

@@ -6,6 +6,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+#include "engine/wire/operations.h"
 
 /* ---- lists ---- */
 
@@ -134,12 +135,20 @@ __attribute__((noinline)) void client_end(struct client_core *core, struct clien
 
 /* ---- calls ---- */
 
+static inline bool has_body(uint16_t operation)
+{
+    return (operation < WIRE_OP_PUT || operation > WIRE_OP_SCAN) && operation <= UINT8_MAX &&
+           wire_operations[operation].has_body;
+}
+
 static bool is_sound(const struct client_call *call)
 {
     if (call->key_bytes == 0 || call->key == NULL || call->done == NULL)
         return false;
-    if (call->operation < WIRE_OP_PUT || call->operation > WIRE_OP_SCAN ||
-        (call->value_bytes != 0 && call->value == NULL))
+    if (call->value_bytes != 0 && call->value == NULL)
+        return false;
+    if (TORC_UNLIKELY(call->operation < WIRE_OP_PUT || call->operation > WIRE_OP_SCAN) &&
+        (!has_body(call->operation) || call->operation == WIRE_OP_ANSWER))
         return false;
     if (!WIRE_OP_IS_READ(call->operation))
         return call->level == 0 && call->to == CLIENT_TO_ANY && call->member == 0;
@@ -147,7 +156,7 @@ static bool is_sound(const struct client_call *call)
         return false;
     if (call->operation == WIRE_OP_GET && call->value_bytes != 0)
         return false;
-    if ((call->operation == WIRE_OP_SCAN) != (call->class == CLIENT_CLASS_SCAN))
+    if (wire_operations[call->operation].by_range != (call->class == CLIENT_CLASS_SCAN))
         return false;
     return call->level < WIRE_READ_LEVELS && call->to <= CLIENT_TO_MEMBER &&
            (call->to == CLIENT_TO_MEMBER) == (call->member != 0) && call->argument <= UINT32_MAX;
@@ -191,7 +200,7 @@ static void begin(const struct client_core *core, struct client_request *restric
     request->read = WIRE_OP_IS_READ(call->operation);
     request->sent = request->opening = request->routed = request->bound = request->settles = false;
     request->wants_large = payload > core->payload_max;
-    request->unused = 0;
+    request->has_body = has_body(call->operation);
     request->state = CLIENT_SUBMITTED;
     request->tries = request->retries = request->hint = 0;
     if (WIRE_OP_IS_READ(call->operation)) {

@@ -26,8 +26,7 @@
 #include "engine/client/tables.h"
 #include "engine/wire/fragments.h"
 
-/* The sessions of fewer partitions stay in a near cache: to load them ahead would only cost time.
- */
+/* The sessions of fewer partitions stay in a near cache, so a prefetch would only cost time. */
 #define CLIENT_PREFETCH_PARTITIONS 1024u
 
 #define CLIENT_SENDERS 64u
@@ -154,7 +153,8 @@ struct client_core {
     uint16_t answering; /* member whose packet of answers is being read; RING_NO_MEMBER: none */
 
     struct client_large *large;
-    uint32_t large_active; /* slots in use */
+    struct client_fetching *fetching; /* [requests] */
+    uint32_t large_active;            /* slots in use */
     bool large_freed;
 
     struct client_counters counters;
@@ -229,7 +229,7 @@ static inline bool client_is_read(const struct client_request *request)
 
 static inline bool client_is_scan(const struct client_request *request)
 {
-    return request->operation == WIRE_OP_SCAN;
+    return request->class == CLIENT_CLASS_SCAN;
 }
 
 static inline uint32_t client_index(

@@ -92,6 +92,7 @@ static void cut(struct client_core *core, struct arena *arena, const struct clie
     core->ring_capacity = ring_block_bytes(config);
     core->requests = ARENA_ARRAY(arena, struct client_request, config->requests);
     core->expiry = ARENA_ARRAY(arena, uint64_t, config->requests);
+    core->fetching = ARENA_ARRAY(arena, struct client_fetching, config->requests);
     core->free_request = ARENA_ARRAY(arena, uint32_t, config->requests);
     core->submitted = ARENA_ARRAY(arena, uint32_t, core->submitted_mask + 1);
     core->recent = ARENA_ARRAY(arena, struct client_recent, core->recent_mask + 1);
@@ -110,7 +111,7 @@ static void cut(struct client_core *core, struct arena *arena, const struct clie
     core->alias = ARENA_ARRAY(arena, struct client_alias, CLIENT_ALIASES_MAX);
     core->large = ARENA_ARRAY(arena, struct client_large, config->large);
     for (uint32_t i = 0; i < config->large; i++) {
-        uint8_t *value = arena_take(arena, TORC_VALUE_BYTES_MAX);
+        uint8_t *value = arena_take(arena, WIRE_KEPT_BYTES_MAX);
 
         if (core->large == NULL)
             continue;

@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "engine/client/core.h"
+#include "engine/client/results.h"
 
 #define RESTARTS_MAX 16u
 
@@ -117,6 +117,14 @@ void client_get_fragments_shorten(struct client_core *core, struct client_large 
 __attribute__((noinline)) void client_get_fragment(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
+    if (client_may_get_ticket(request)) {
+        client_results_of_read(core, request, reply);
+        return;
+    }
+    if (reply->total > TORC_VALUE_BYTES_MAX && request->operation != WIRE_OP_ANSWER) {
+        core->counters.drop_bad_reply++;
+        return;
+    }
     if (request->large == CLIENT_NO_LARGE && !client_large_take(core, request)) {
         client_packet_release(core, request);
         client_unlist(core, request);

@@ -2,6 +2,6 @@
 engine_sources += files('admin.c', 'bucket.c', 'congestion.c', 'core.c', 'create.c', 'denied.c', 'divided.c',
   'fetch.c', 'fetch_late.c', 'get_fragments.c', 'head_answers.c', 'history.c',
   'jumbo.c', 'large.c', 'mtu.c', 'put_fragments.c',
-  'receive.c', 'reply.c', 'retry.c', 'ring.c', 'route.c', 'scan.c', 'scan_parts.c',
+  'receive.c', 'reply.c', 'results.c', 'retry.c', 'ring.c', 'route.c', 'scan.c', 'scan_parts.c',
   'seeds.c', 'send.c', 'session.c', 'settle.c',
   'wheel.c')

@@ -6,13 +6,16 @@
  *   MISMATCH, FULL, NOT_A_NUMBER, OUT_OF_RANGE, refused: a committed entry says so
  *   a service's own
  *   INVALID, NO_SERVICE, WRONG_PARTITION, ...   refused: for ever invalid
+ *   HELD                                        sent again until the deadline; a write as a new one
  *   those that client_advice_on lists           sent again, later, until the deadline
  *   UNKNOWN_SESSION, anything else              unknown: it was sent, and no entry answers for it
  */
 #include "engine/base/mutant.h"
-#include "engine/client/core.h"
+#include "engine/client/results.h"
 
 #define LEASE_WAIT_NS 1000000u
+#define HELD_STEP_NS  500000u /* by which the pause grows with each HELD, */
+#define HELD_STEPS    64u     /* so many times */
 
 enum client_advice client_advice_on(uint16_t status)
 {
@@ -112,6 +115,10 @@ static void value(
 static __attribute__((noinline)) void written(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
+    if (request->has_body) {
+        client_results_of_write(core, request, reply);
+        return;
+    }
     struct client_result result = {.outcome = TORC_DONE,
         .status = TORC_STATUS_OK,
         .version = reply->version,
@@ -144,6 +151,26 @@ static void again(
         later(core, request, reply);
 }
 
+/* T11, T12. The session keeps HELD as the write's answer, so the next try needs another number. */
+static void held(
+    struct client_core *core, struct client_request *request, const struct wire_reply *reply)
+{
+    uint64_t delay_ns =
+        (uint64_t)HELD_STEP_NS * (request->retries < HELD_STEPS ? request->retries : HELD_STEPS);
+    if (client_is_read(request)) {
+        later(core, request, reply);
+    } else if (!MUTANT(held_write_keeps_number)) {
+        client_write_renew(core, request);
+        request->retries += request->retries < UINT8_MAX;
+        /* A try that the deadline overtakes would make the outcome unknown. */
+        if (core->now_ns + 2 * delay_ns + client_rto(core, request) >= request->deadline_ns)
+            delay_ns =
+                request->deadline_ns > core->now_ns ? request->deadline_ns - core->now_ns : 0;
+    }
+    request->hint = TORC_STATUS_HELD;
+    client_delay(core, request, delay_ns);
+}
+
 static __attribute__((noinline)) void not_ok(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
@@ -151,7 +178,18 @@ static __attribute__((noinline)) void not_ok(
         again(core, request, reply);
         return;
     }
+    if (request->has_body && reply->status != TORC_STATUS_UNKNOWN_SESSION &&
+        reply->status != TORC_STATUS_WRONG_PARTITION) {
+        if (client_is_read(request))
+            client_results_of_read(core, request, reply);
+        else
+            client_results_of_write(core, request, reply);
+        return;
+    }
     switch (reply->status) {
+    case TORC_STATUS_HELD:
+        held(core, request, reply);
+        return;
     case TORC_STATUS_NOT_FOUND:
         not_found(core, request, reply);
         return;
@@ -171,6 +209,7 @@ static __attribute__((noinline)) void not_ok(
     case TORC_STATUS_FULL:
     case TORC_STATUS_NOT_A_NUMBER:
     case TORC_STATUS_OUT_OF_RANGE:
+    case TORC_STATUS_WRONG_TYPE:
     case TORC_STATUS_INVALID:
     case TORC_STATUS_NO_SERVICE:
     case TORC_STATUS_FORBIDDEN:

@@ -19,7 +19,7 @@
  * long.
  */
 #include "engine/base/mutant.h"
-#include "engine/client/core.h"
+#include "engine/client/results.h"
 
 #define RING_SOON   50000u /* ns, doubled each time */
 #define BACKOFF_MAX 16u
@@ -222,7 +222,7 @@ void client_core_interrupt(struct client_core *core, const void *context)
 {
     for (uint32_t i = 0; i < core->config.requests; i++) {
         struct client_request *request = &core->requests[i];
-        if (request->state > CLIENT_SUBMITTED && request->context == context) {
+        if (request->state > CLIENT_SUBMITTED && client_context_of(core, request) == context) {
             over(core, request);
             return;
         }

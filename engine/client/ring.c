@@ -118,8 +118,9 @@ static void uproot(struct client_core *core, struct client_request *request, boo
     if (session_ends && !client_is_read(request))
         unnumber(core, request);
     /* A write that its session knows stays there, even if its key has moved (divided.c). */
-    request->routed = !client_is_read(request) && (request->number != 0 || request->opening) &&
-                      !MUTANT(sent_write_follows_key);
+    request->routed = client_is_read(request) ? request->operation == WIRE_OP_ANSWER
+                                              : (request->number != 0 || request->opening) &&
+                                                    !MUTANT(sent_write_follows_key);
     request->place = CLIENT_ANYWHERE;
     if (!stays)
         client_park(core, request, CLIENT_UNROUTED);
@@ -131,7 +132,8 @@ static void uproot_all(struct client_core *core, bool sessions_end)
         struct client_request *request = &core->requests[i];
         if (request->state == CLIENT_FREE || request->state == CLIENT_SUBMITTED)
             continue;
-        const bool is_void = client_is_scan(request) || (request->sent && !client_is_read(request));
+        const bool is_void = client_is_scan(request) || request->operation == WIRE_OP_ANSWER ||
+                             (request->sent && !client_is_read(request));
         if (sessions_end && is_void)
             client_end(core, request, TORC_OUTCOME_UNKNOWN, TORC_STATUS_UNKNOWN_SESSION);
         else

@@ -7,6 +7,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/touch.h"
 #include "engine/client/core.h"
+#include "engine/client/lists.h"
 #include "engine/wire/operations.h"
 
 static bool asks_tail(const struct client_core *core, const struct client_request *request)
@@ -16,8 +17,8 @@ static bool asks_tail(const struct client_core *core, const struct client_reques
 }
 
 /* Routes a key of a bucket, which defines the hashed part of the key and the class. */
-static void route_in_bucket(
-    struct client_core *core, struct client_request *request, const struct ring_bucket *bucket)
+static void route_in_bucket(const struct client_core *core, struct client_request *request,
+    const struct ring_bucket *bucket)
 {
     const struct ring_class *class = &core->ring->class[bucket->class];
     const uint64_t quick = ring_hash_in(bucket->id, request->key, request->key_bytes);
@@ -57,13 +58,26 @@ static inline void route_in_class(struct client_request *request, const struct r
     request->partition = class->first + near;
 }
 
-static void route(
-    struct client_core *core, struct client_request *request, const struct ring_bucket *bucket)
+static void route(const struct client_core *core, struct client_request *request,
+    const struct ring_bucket *bucket)
 {
     if (TORC_UNLIKELY(bucket != NULL))
         route_in_bucket(core, request, bucket);
     else
         route_in_class(request, &core->ring->class[request->class]);
+}
+
+uint32_t client_core_place(
+    const struct client_core *core, uint16_t bucket_id, struct torc_bytes key)
+{
+    const struct ring *ring = core->ring;
+    const struct ring_bucket *bucket =
+        ring != NULL ? ring_bucket_find(ring->bucket, ring->buckets, bucket_id) : NULL;
+    struct client_request request = {.key = key.data, .key_bytes = (uint16_t)key.bytes};
+    if (bucket == NULL)
+        return RING_NO_PLACE;
+    route(core, &request, bucket_id != 0 ? bucket : NULL);
+    return request.partition;
 }
 
 static uint32_t destination_at(const struct client_core *core, uint32_t partition, uint32_t place)
@@ -262,8 +276,8 @@ static bool take_slot(struct client_core *core, struct client_request *request)
 /* Gives a request its partition, slot and number. False: it waits, or has ended. */
 static bool prepare(struct client_core *core, struct client_request *request)
 {
-    if (TORC_UNLIKELY(request->bucket != 0 || !core->is_plain) && !request->bound &&
-        !request->sent) {
+    if (TORC_UNLIKELY(request->bucket != 0 || !core->is_plain || request->has_body) &&
+        !request->bound && !request->sent) {
         if (refuse_above_level(core, request))
             return false;
         TORC_ASSERT(wire_operations[request->operation].level <= core->ring->level);
@@ -340,7 +354,8 @@ static inline __attribute__((always_inline)) void dispatch_write(
 
 static inline bool is_usual_write(const struct client_request *request)
 {
-    return !request->read && !request->wants_large && (request->bucket | request->class) == 0;
+    return !request->read && !request->wants_large && !request->has_body &&
+           (request->bucket | request->class) == 0;
 }
 
 static inline struct client_request *submitted_at(const struct client_core *core, uint32_t number)

@@ -8,18 +8,24 @@
 
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+#include "engine/client/lists.h"
 #include "engine/ring/range.h"
 
-int client_core_scan(struct client_core *core, struct client_call *call, uint32_t range)
+int client_core_submit_range(struct client_core *core, struct client_call *call, uint32_t range)
 {
     if (core->ring == NULL)
         return -TORC_EAGAIN;
-    call->operation = WIRE_OP_SCAN;
     call->class = CLIENT_CLASS_SCAN;
     const int status = client_core_submit(core, call);
     if (status == 0)
         core->expiry[core->submitted[(core->submitted_put - 1) & core->submitted_mask]] = range;
     return status;
+}
+
+int client_core_scan(struct client_core *core, struct client_call *call, uint32_t range)
+{
+    call->operation = WIRE_OP_SCAN;
+    return client_core_submit_range(core, call, range);
 }
 
 /* The class of a scan; NULL: the ring has no such bucket, or it can have no such range. */

@@ -9,6 +9,7 @@
 #include "engine/client/client.h"
 #include "engine/client/wheel.h"
 #include "engine/link/congestion.h"
+#include "engine/wire/kept.h"
 #include "engine/wire/wire.h"
 
 enum client_state {
@@ -59,7 +60,7 @@ struct client_request {
     bool wants_large : 1; /* fits no packet */
     bool bound : 1;       /* client_bucket_bind has seen it */
     bool settles : 1;     /* its outcome was reported as unknown */
-    uint8_t unused : 1;   /* set with the others, so that they are written at once */
+    bool has_body : 1;    /* its operation is one of lists.h, or ANSWER */
     uint8_t state;        /* enum client_state */
     uint8_t tries;        /* sent so many times before without an answer: backoff */
     uint8_t retries;      /* for the result */
@@ -71,6 +72,23 @@ static_assert(offsetof(struct client_request, done) == 64, "what an answer needs
 #define CLIENT_ANYWHERE   UINT8_MAX
 #define CLIENT_CLASS_SCAN UINT8_MAX /* `class` of a scan, which client_scan_route places */
 static_assert(TORC_REPLICAS_MAX + 1 < CLIENT_ANYWHERE, "places of a chain");
+
+/* What a request was before it became an ANSWER for its results (results.c). */
+struct client_fetching {
+    uint64_t ticket; /* the ANSWER's key */
+    client_done done;
+    void *context;
+    uint64_t version;
+    uint16_t status;
+    uint8_t misses; /* members that did not have the results */
+    bool stale;
+    /* Of a read, which is repeated if they are gone. */
+    uint8_t operation, class, level, to;
+    uint16_t bucket, key_bytes;
+    uint32_t value_bytes;
+    const uint8_t *key, *value;
+    uint64_t argument;
+};
 
 enum client_session_state {
     CLIENT_SESSION_CLOSED = 0,
@@ -131,7 +149,7 @@ static_assert(sizeof(struct client_destination) == 512, "found without a multipl
 static_assert(
     CLIENT_FRAGMENTS_MAX * WIRE_FRAGMENT_BYTES_MIN >= WIRE_REQUEST_BYTES_MAX, "parts of a put");
 static_assert(
-    CLIENT_FRAGMENTS_MAX * WIRE_FRAGMENT_BYTES_MIN >= TORC_VALUE_BYTES_MAX, "parts of a get");
+    CLIENT_FRAGMENTS_MAX * WIRE_FRAGMENT_BYTES_MIN >= WIRE_KEPT_BYTES_MAX, "parts of a get");
 
 enum client_fragment {
     CLIENT_FRAGMENT_WANTED = 0,
@@ -161,7 +179,7 @@ struct client_large {
     uint32_t sent_us[CLIENT_FRAGMENTS_MAX];
     uint16_t filled[CLIENT_FRAGMENTS_MAX]; /* get: bytes here of a fragment */
     uint8_t state[CLIENT_FRAGMENTS_MAX];
-    uint8_t *value; /* get: TORC_VALUE_BYTES_MAX */
+    uint8_t *value; /* get: WIRE_KEPT_BYTES_MAX */
 };
 
 /* A request that was sent recently. Most are answered before they could time out. So an element of

@@ -64,6 +64,9 @@ static bool has_rights(const struct account *account, const struct wire_frame *f
 {
     const struct wire_request *request = request_of(frame);
     unsigned needed = frame->type == WIRE_FRAME_READ ? ACCOUNT_READ : ACCOUNT_WRITE;
+    /* The results of a write are for its sender, whatever its rights are. */
+    if (frame->type == WIRE_FRAME_READ && request->operation == WIRE_OP_ANSWER)
+        needed = 0;
     if (request != NULL && wire_operation_is_engines(request->operation) &&
         wire_operations[request->operation].sender != WIRE_SENDER_CLIENT)
         needed = ACCOUNT_ADMIN;
@@ -80,8 +83,8 @@ static bool has_key(const struct account *account, const struct wire_frame *fram
     if (request == NULL ||
         (frame->type == WIRE_FRAME_WRITE_FRAGMENT && MUTANT(large_key_unchecked)))
         return true;
-    if (request->operation < WIRE_OP_PUT || request->operation > WIRE_OP_SCAN) /* has no key */
-        return true;
+    if (request->operation < WIRE_OP_PUT || request->operation > WIRE_OP_SCAN)
+        return true; /* it has no key, or lists_admit.c checks it */
     const uint8_t *key = wire_request_key(request);
     return key + request->key_bytes <= (const uint8_t *)frame + frame->length &&
            account_has_bucket(account, request->bucket) &&
@@ -132,7 +135,8 @@ static uint64_t rate_wait_ns(
     const struct wire_request *request = request_of(frame);
     const bool continues =
         request == NULL ||
-        (request->operation == WIRE_OP_GET && (uint32_t)request->argument >= TORC_KEY_BYTES_MAX);
+        ((request->operation == WIRE_OP_GET || request->operation == WIRE_OP_ANSWER) &&
+            (uint32_t)request->argument >= TORC_KEY_BYTES_MAX);
     const uint64_t cost = 1000000000u / account->rate / (continues ? RATE_FRAGMENTS : 1);
     const uint64_t from_ns = worker->vnodes.chains.now_ns;
     uint64_t used_ns = __atomic_load_n(shared, __ATOMIC_RELAXED), next_ns;
@@ -143,6 +147,12 @@ static uint64_t rate_wait_ns(
     } while (!__atomic_compare_exchange_n(
         shared, &used_ns, next_ns, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
     return 0;
+}
+
+struct lists_accounts accounts_of_lists(struct worker *worker)
+{
+    return (struct lists_accounts){
+        .refusals = &worker->side->refusals, .used_ns = worker->shared->account_used_ns};
 }
 
 /* ---- requests ---- */

@@ -10,6 +10,7 @@
 #define NODE_ACCOUNTS_H
 
 #include "engine/node/worker.h"
+#include "engine/replication/lists/lists.h"
 
 /* A scan whose prefix was made longer. */
 struct accounts_scan {
@@ -28,6 +29,9 @@ const struct account *accounts_sender(
 /* Returns the frame to carry out: `frame`, or that of *scan. Returns NULL after a refusal. */
 const struct wire_frame *accounts_admit(struct worker *worker, const struct account *account,
     const struct wire_frame *frame, struct torc_addr from, struct accounts_scan *scan);
+
+/* A list of actions may come in fragments, so its vnode checks it. Returns what that needs. */
+struct lists_accounts accounts_of_lists(struct worker *worker);
 
 /* True if an account's packet for control may go there. Half of the mailbox is kept for members,
  * and one account gets half of the rest. */

@@ -9,7 +9,9 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
+#include "engine/node/accounts.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/lists/lists.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/services/table.h"
 #include "engine/wire/operations.h"
@@ -144,6 +146,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
     size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
+    w->vnodes.lists = lists_create(arena, config->log_bytes, vnodes);
     size->log += worker_cut(arena, &mark);
     w->vnodes.sessions = session_create(arena, worker_sessions(config, vnodes));
     size->sessions += worker_cut(arena, &mark);
@@ -236,6 +239,7 @@ struct worker *worker_create(
     worker->vnodes.outbox.cluster = worker->cluster;
     worker->vnodes.outbox.packet_bytes = config->packet_bytes;
     worker->vnodes.outbox.counters = &worker->side->counters;
+    lists_begin(worker->vnodes.lists, config->incarnation + number, accounts_of_lists(worker));
     worker_adopt_begin(worker);
     return worker;
 }

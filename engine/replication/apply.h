@@ -30,4 +30,29 @@ static inline uint32_t vnode_deferred_us(const struct wire_request *request)
     return 5000 + request->length / 32;
 }
 
+/* For an entry that had no effect, on every member alike, and whose client is to repeat it. */
+void vnode_request_defer(struct vnode_set *set, struct session *session,
+    const struct wire_request *request, struct torc_answer *answer);
+
+/* True if the session has not seen the request of an entry (rule 11). Else sets the answer. */
+static inline bool vnode_request_is_new(struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, struct session **session, struct torc_answer *answer)
+{
+    const enum session_verdict verdict =
+        session_apply(set->sessions, vnode, request, session, answer);
+    if (verdict == SESSION_ANSWERED && !MUTANT(dedupe_off) && !MUTANT(dedupe_at_apply_off)) {
+        COUNT(set->counters->applied_twice_avoided);
+        return false;
+    }
+    if (verdict == SESSION_NO_WINDOW) {
+        vnode_request_defer(set, *session, request, answer);
+        return false;
+    }
+    if (verdict == SESSION_NEW || verdict == SESSION_ANSWERED)
+        return true;
+    *answer = (struct torc_answer){
+        .status = verdict == SESSION_UNKNOWN ? TORC_STATUS_UNKNOWN_SESSION : TORC_STATUS_INVALID};
+    return false;
+}
+
 #endif

@@ -7,6 +7,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/apply.h"
+#include "engine/replication/lists/lists.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/wire/operations.h"
 
@@ -34,12 +35,22 @@ __attribute__((noinline)) void tail_answer_rare(struct vnode_set *set, const str
     vnode_reply_answer(set, chain->epoch, &caller, answer);
 }
 
-/* For an entry that had no effect, on every member alike, and whose client is to repeat it. */
-static __attribute__((noinline)) void defer(struct vnode_set *set, struct session *session,
+__attribute__((noinline)) void vnode_request_defer(struct vnode_set *set, struct session *session,
     const struct wire_request *request, struct torc_answer *answer)
 {
     session_deferred(set->sessions, session, request->number);
     *answer = (struct torc_answer){.status = TORC_STATUS_BUSY};
+}
+
+/* Notes what a refused write lacks. True: it is to wait for more memory. */
+static __attribute__((noinline)) bool is_deferred(struct vnode_set *set, const struct chain *chain,
+    const struct wire_request *request, const struct torc_answer *answer)
+{
+    if (answer->status == TORC_STATUS_HELD && chain_is_tail(chain))
+        lists_met_hold(set, chain->vnode, lists_request_key(request));
+    return answer->status == TORC_STATUS_FULL &&
+           vnode_limits_defer(
+               set, chain->vnode, kv_blocks(0, request->length - (uint32_t)sizeof *request));
 }
 
 static void vnode_apply_request(struct vnode_set *set, const struct chain *chain,
@@ -48,21 +59,8 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
     const uint32_t vnode = chain->vnode;
     const struct wire_request *request = &entry->request;
     struct session *session;
-    enum session_verdict verdict = session_apply(set->sessions, vnode, request, &session, answer);
-    if (verdict == SESSION_ANSWERED && !MUTANT(dedupe_off) && !MUTANT(dedupe_at_apply_off)) {
-        COUNT(set->counters->applied_twice_avoided);
+    if (!vnode_request_is_new(set, vnode, request, &session, answer))
         return;
-    }
-    if (verdict == SESSION_NO_WINDOW) {
-        defer(set, session, request, answer);
-        return;
-    }
-    if (verdict != SESSION_NEW && verdict != SESSION_ANSWERED) {
-        *answer = (struct torc_answer){
-            .status =
-                (verdict == SESSION_UNKNOWN ? TORC_STATUS_UNKNOWN_SESSION : TORC_STATUS_INVALID)};
-        return;
-    }
     struct torc_command command =
         vnode_command(request, entry->hash, entry->sequence + chain->ahead, chain->time_ms);
     vnode_command_time(set, vnode, &command);
@@ -77,9 +75,9 @@ static void vnode_apply_request(struct vnode_set *set, const struct chain *chain
         command.operation = WIRE_OP_NOOP;
     struct torc_service *service = vnode_service(set, vnode);
     service->ops->apply(service, vnode, &command, answer);
-    if (TORC_UNLIKELY(answer->status == TORC_STATUS_FULL) &&
-        vnode_limits_defer(set, vnode, request))
-        defer(set, session, request, answer);
+    if (TORC_UNLIKELY(answer->status >= TORC_STATUS_FULL) &&
+        is_deferred(set, chain, request, answer))
+        vnode_request_defer(set, session, request, answer);
     else
         session_applied(set->sessions, vnode, session, request, answer);
 }
@@ -93,6 +91,12 @@ static __attribute__((noinline)) void vnode_apply_own(
     struct wire_session session = request->session;
     struct torc_answer answer = {.status = TORC_STATUS_OK};
     switch (request->operation) {
+    case WIRE_OP_HOLD:
+    case WIRE_OP_COMMIT:
+    case WIRE_OP_VOID:
+    case WIRE_OP_END:
+        lists_apply(set, vnode, entry);
+        return;
     case WIRE_OP_SESSION_OPEN:
         session = wire_no_session(request->session.number);
         answer.status = session_open(set->sessions, vnode, session_epoch(entry),

@@ -8,6 +8,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/head.h"
+#include "engine/replication/lists/lists.h"
 #include "engine/wire/operations.h"
 
 bool vnode_has_bucket_any(
@@ -87,7 +88,8 @@ void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_reques
             set, caller, TORC_STATUS_NO_SPACE, nonce_of(request), 100 * VNODE_BUSY_DELAY_US);
         return;
     }
-    if (request->operation >= WIRE_OP_PUT && !session_in_flight(set->sessions, vnode, request)) {
+    if (wire_operation_is_numbered(request->operation) &&
+        !session_in_flight(set->sessions, vnode, request)) {
         COUNT(set->counters->busy_sessions);
         head_busy(set, request, caller);
         return;
@@ -226,12 +228,15 @@ static uint16_t vnode_unknown(
 {
     if (!vnode_has_bucket(set->ring, vnode_class(set, vnode), request))
         return TORC_STATUS_NO_BUCKET;
-    if (request->bucket != 0 && request->operation < WIRE_OP_PUT)
+    if (request->bucket != 0 && !wire_operation_is_numbered(request->operation))
         return TORC_STATUS_INVALID;
     if (wire_operations[request->operation].sender == WIRE_SENDER_HEAD)
         return TORC_STATUS_INVALID;
     if (is_above_level(set, request))
         return TORC_STATUS_UPGRADE;
+    if (TORC_UNLIKELY(request->operation < WIRE_OP_PUT) &&
+        wire_operations[request->operation].has_body)
+        return services_is_store(&set->services, vnode) ? TORC_STATUS_OK : TORC_STATUS_NO_SERVICE;
     if ((request->flags & WIRE_RESTORES) != 0)
         return vnode_restores_refusal(set, request);
     if (request->flags != 0 && !head_knows_flags(set, request))
@@ -284,10 +289,11 @@ void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_reque
         vnode_reply(set, caller, untimely, 0, VNODE_BUSY_DELAY_US);
         return;
     }
-    if (belongs)
-        head_append(set, vnode, request, hash, position, caller);
-    else
+    if (!belongs)
         vnode_reply(set, caller, TORC_STATUS_WRONG_PARTITION, 0, 0);
+    else if (TORC_LIKELY(request->operation >= WIRE_OP_PUT) ||
+             lists_admit_write(set, vnode, request, caller))
+        head_append(set, vnode, request, hash, position, caller);
 }
 
 uint32_t head_find(struct vnode_set *set, const struct wire_frame *frame,

@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_actions.h"
+#include "engine/replication/lists/lists.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/operations.h"
 
@@ -26,19 +28,20 @@ static uint16_t read_refusal_strict(
     return chain_is_ready(&set->chains, vnode) ? TORC_STATUS_OK : TORC_STATUS_SETTLING;
 }
 
-/* True if the key is in the vnode's partition. A scan has no key. */
+/* True if the key is in the vnode's partition. A read by range has no key. */
 static bool read_belongs(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
     uint16_t position;
 
-    return request->operation == WIRE_OP_SCAN ||
-           vnode_places_key(set->ring, vnode_class(set, vnode), request, vnode_hash(request),
-               set->chains.chain[vnode].partition, &position);
+    if (TORC_UNLIKELY(request->operation >= WIRE_OP_SCAN))
+        return lists_read_belongs(set, vnode, request);
+    return vnode_places_key(set->ring, vnode_class(set, vnode), request, vnode_hash(request),
+        set->chains.chain[vnode].partition, &position);
 }
 
-static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
-    const struct wire_frame *frame, const struct wire_request *request)
+static uint16_t read_refusal(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
+    const struct wire_request *request, struct torc_addr client)
 {
     if (vnode == VNODE_NONE)
         return vnode_waits(set, frame) ? TORC_STATUS_WAITING : TORC_STATUS_WRONG_NODE;
@@ -47,9 +50,11 @@ static uint16_t read_refusal(const struct vnode_set *set, uint32_t vnode,
         return TORC_STATUS_WRONG_EPOCH;
     if (!vnode_has_bucket(set->ring, vnode_class(set, vnode), request))
         return TORC_STATUS_NO_BUCKET;
-    if (request->operation >= WIRE_OP_ENGINE_READS &&
-        wire_operation_is_reserved(request->operation))
-        return TORC_STATUS_NO_SERVICE;
+    if (TORC_UNLIKELY(request->operation > WIRE_OP_SCAN)) {
+        const uint16_t refusal = lists_admit_read(set, vnode, request, client);
+        if (refusal != TORC_STATUS_OK)
+            return refusal;
+    }
     if (!WIRE_OP_IS_READ(request->operation) || request->flags != 0 ||
         request->length > VNODE_WAIT_BYTES ||
         (vnode_is_frozen_scan(request) && frame->flags != WIRE_READ_TAIL))
@@ -96,6 +101,9 @@ static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder
     reply->offset = offset;
     reply->bytes = (uint16_t)answer.bytes;
     outbox_trim(builder, &reply->frame, (uint32_t)sizeof *reply + answer.bytes);
+    if (TORC_UNLIKELY(answer.status == TORC_STATUS_HELD))
+        lists_met_hold(
+            set, vnode, (struct wire_key){{command->key, command->key_bytes}, command->bucket});
     COUNT(set->counters->reads);
     COUNT(set->counters->client_replies);
     return true;
@@ -105,9 +113,13 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
     const struct wire_request *request, struct torc_addr client)
 {
     struct vnode_caller caller = vnode_caller_of(frame, request, client);
-    uint8_t flags = frame->flags == WIRE_READ_LOCAL ? WIRE_REPLY_STALE : 0;
+    uint8_t flags = 0;
     struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0,
         MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms);
+    if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL)) {
+        flags = WIRE_REPLY_STALE;
+        command.flags = services_is_store(&set->services, vnode) ? KV_READS_LOCALLY : 0;
+    }
     if (TORC_UNLIKELY(vnode_any_is_overdue(set)) &&
         !vnode_late_read_time(set, vnode, request, frame->flags, &command.time_ms)) {
         COUNT(set->counters->busy_reads);
@@ -116,10 +128,16 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
     }
     vnode_command_time(set, vnode, &command);
     const uint32_t max = wire_read_value_max(request, set->outbox.packet_bytes);
-    /* A scan fills all the space that it gets. */
-    const bool fills = request->operation == WIRE_OP_SCAN;
-    struct wire_builder *builder =
-        outbox_open(&set->outbox, client, wire_pad(sizeof(struct wire_reply) + (fills ? max : 0)));
+    uint32_t room = sizeof(struct wire_reply);
+    if (TORC_UNLIKELY(request->operation >= WIRE_OP_SCAN)) {
+        if (request->operation != WIRE_OP_SCAN) {
+            const struct lists_read read = {vnode, request, caller, command, max, flags};
+            lists_read_answer(set, &read);
+            return;
+        }
+        room = wire_pad(room + max); /* a scan fills all the space that it gets */
+    }
+    struct wire_builder *builder = outbox_open(&set->outbox, client, room);
     if (builder == NULL || read_into(set, vnode, builder, &caller, &command, flags, max))
         return;
     builder =
@@ -137,8 +155,8 @@ static bool read_is_dirty(
     const struct log_stream *log = set->chains.log;
     uint64_t last = log_last(log, vnode);
     uint64_t applied = set->chains.chain[vnode].applied;
-    if (request->operation == WIRE_OP_SCAN) /* any entry may touch one of its keys */
-        return last > applied;
+    if (TORC_UNLIKELY(request->operation >= WIRE_OP_SCAN))
+        return last > applied && lists_read_is_dirty(set, vnode, request);
     if (last - applied > VNODE_READ_SUFFIX)
         return true;
     if (MUTANT(dirty_last_only) && last > applied)
@@ -238,7 +256,7 @@ void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vn
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
     uint32_t vnode = vnode_find(set, frame->class, frame->partition);
     COUNT(set->counters->client_requests);
-    uint16_t refusal = read_refusal(set, vnode, frame, request);
+    uint16_t refusal = read_refusal(set, vnode, frame, request, client.address);
     if (refusal != TORC_STATUS_OK) {
         const bool delays = refusal == TORC_STATUS_SETTLING || refusal == TORC_STATUS_WAITING;
 

@@ -268,6 +268,7 @@ struct vnode_set {
     uint64_t *awaited; /* [vnodes * awaited_words] entries that a head answers: head_answers.c */
     uint32_t awaited_words;
     struct vnode_division *division; /* operations/divide.h */
+    struct vnode_lists *lists;       /* lists/lists.h */
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */

@@ -8,6 +8,7 @@
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/operations.h"
 
 #define VNODE_CLEAR_BUDGET 256u /* steps of a clear or a thaw in one loop */
 
@@ -97,7 +98,7 @@ static void vnode_fill_in_flight(struct vnode_set *set, uint32_t vnode)
         return;
     for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_request *request = &log_entry(log, vnode, i)->request;
-        if (request->operation >= WIRE_OP_PUT)
+        if (wire_operation_is_numbered(request->operation))
             (void)session_in_flight(set->sessions, vnode, request);
     }
 }
@@ -176,7 +177,7 @@ static void vnode_send_on(struct vnode_set *set, uint32_t vnode)
     for (uint64_t i = chain->applied + 1; i <= log_last(log, vnode); i++) {
         const struct wire_entry *entry = log_entry(log, vnode, i);
         const struct vnode_caller caller = vnode_caller_of_entry(entry);
-        if (entry->request.operation >= WIRE_OP_PUT && entry->client_port != 0)
+        if (wire_operation_is_numbered(entry->request.operation) && entry->client_port != 0)
             vnode_reply(set, &caller, TORC_STATUS_WRONG_NODE, 0, 0);
     }
 }

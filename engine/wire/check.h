@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/wire/crc.h"
 #include "engine/wire/frames.h"
+#include "engine/wire/kept.h"
 #include "engine/wire/operations.h"
 
 /* The length comes first, so that the rest is whole words if the request is. */
@@ -51,7 +52,7 @@ static inline __attribute__((always_inline)) enum wire_drop check_service_operat
 /* Checks a request of the engine, or one with a bucket or flags. A vnode refuses unknown flags. */
 static inline enum wire_drop check_unusual(const struct wire_request *request)
 {
-    if (request->operation >= WIRE_OP_PUT)
+    if (wire_operation_is_numbered(request->operation))
         return check_service_operation(request, wire_request_value_bytes(request));
     return wire_engine_request_is_sound(request) ? WIRE_TAKEN : WIRE_DROP_bad_request;
 }
@@ -77,15 +78,22 @@ static inline bool check_write_flags(const struct wire_request *request)
     return wire_restores_soundly(request);
 }
 
+/* True if an entry of the engine may have this bucket and these flags. */
+static inline bool check_engine_flags(const struct wire_request *request)
+{
+    const struct wire_operation_rule *rule = &wire_operations[request->operation];
+    return rule->has_body ? request->flags <= WIRE_EXPIRES
+                          : rule->has_bucket && request->flags == 0;
+}
+
 /* Checks an unusual entry, whose request has passed. Drops reserved operations and flags, which a
  * member of this release would ignore. */
 static inline enum wire_drop check_unusual_entry(const struct wire_entry *entry)
 {
     const struct wire_request *request = &entry->request;
     const uint8_t operation = request->operation;
-    const bool is_known = operation < WIRE_OP_PUT
-                              ? wire_operations[operation].has_bucket && request->flags == 0
-                              : check_write_flags(request);
+    const bool is_known =
+        operation < WIRE_OP_PUT ? check_engine_flags(request) : check_write_flags(request);
     if ((operation < WIRE_OP_PUT && wire_operation_is_reserved(operation)) || entry->flags != 0 ||
         (!wire_request_is_plain(request) && !is_known))
         return WIRE_DROP_bad_flags;
@@ -203,7 +211,7 @@ static inline enum wire_drop check_reply(const struct wire_frame *frame)
 {
     const struct wire_reply *reply = (const struct wire_reply *)frame;
     if (!piece_fits(reply->offset, reply->bytes, reply->total) ||
-        reply->total > TORC_VALUE_BYTES_MAX)
+        reply->total > WIRE_KEPT_BYTES_MAX)
         return WIRE_DROP_bad_request;
     return check_end(frame, (uint32_t)sizeof *reply + reply->bytes);
 }

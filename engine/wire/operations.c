@@ -62,6 +62,9 @@ static bool always(const struct wire_request *request)
     return true;
 }
 
+/* Lists of actions, transactions and feeds: engine/replication/lists. */
+#define WITH_BODY .level = LEVEL_ACTIONS, .sender = WIRE_SENDER_CLIENT, .has_body = true
+
 const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
     [WIRE_OP_SESSION_OPEN] = {.name = "session-open",
         .sender = WIRE_SENDER_CLIENT,
@@ -80,6 +83,10 @@ const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
         .sender = WIRE_SENDER_HEAD,
         .is_sound = limits_is_sound,
         .holds_reads = limits_may_evict},
+    [WIRE_OP_HOLD] = {.name = "hold", WITH_BODY, .holds_reads = always},
+    [WIRE_OP_COMMIT] = {.name = "commit", WITH_BODY, .holds_reads = always},
+    [WIRE_OP_VOID] = {.name = "void", WITH_BODY},
+    [WIRE_OP_END] = {.name = "end", WITH_BODY, .holds_reads = always},
     /* Its bucket was removed, so nobody reads its keys. */
     [WIRE_OP_CLEAR] = {.name = "clear",
         .sender = WIRE_SENDER_HEAD,
@@ -100,7 +107,13 @@ const struct wire_operation_rule wire_operations[UINT8_MAX + 1] = {
     [WIRE_OP_CAS] = {.name = "cas"},
     [WIRE_OP_ADD] = {.name = "add"},
     [WIRE_OP_EXPIRE] = {.name = "expire"},
-    [WIRE_OP_SCAN] = {.name = "scan", .sender = WIRE_SENDER_CLIENT},
+    [WIRE_OP_SCAN] = {.name = "scan", .sender = WIRE_SENDER_CLIENT, .by_range = true},
+    [WIRE_OP_VERDICT] = {.name = "verdict", WITH_BODY, .by_range = true},
+    [WIRE_OP_DOUBTS] = {.name = "doubts", WITH_BODY, .by_range = true},
+    [WIRE_OP_LOOKUP] = {.name = "lookup", WITH_BODY},
+    [WIRE_OP_ANSWER] = {.name = "answer", WITH_BODY, .by_range = true},
+    [WIRE_OP_EVENTS] = {.name = "events", WITH_BODY, .by_range = true},
+    [WIRE_OP_WAIT] = {.name = "wait", WITH_BODY},
 };
 
 bool wire_engine_request_is_sound(const struct wire_request *request)

@@ -29,6 +29,9 @@ struct wire_operation_rule {
     uint16_t level;  /* the cluster's lowest level that allows it */
     uint8_t sender;  /* enum wire_sender */
     bool has_bucket; /* its entry may name a bucket other than 0 */
+    bool
+        has_body; /* as a service's operation, it has a key, a value and, if it writes, a session */
+    bool by_range; /* a read of a whole vnode: its key is no key of the store */
 };
 
 extern const struct wire_operation_rule wire_operations[UINT8_MAX + 1];
@@ -45,10 +48,16 @@ static inline bool wire_operation_is_reserved(uint8_t operation)
            wire_operations[operation].sender == WIRE_SENDER_NOBODY;
 }
 
-/* True if the level allows every operation that a program may call. */
+/* True if an entry with this operation is numbered in a session. */
+static inline bool wire_operation_is_numbered(uint8_t operation)
+{
+    return operation >= WIRE_OP_PUT || wire_operations[operation].has_body;
+}
+
+/* True if the level allows every operation of a service. */
 static inline bool wire_level_allows_all_calls(uint16_t level)
 {
-    for (unsigned operation = WIRE_OP_PUT; operation <= UINT8_MAX; operation++)
+    for (unsigned operation = WIRE_OP_PUT; operation < WIRE_OP_ENGINE_READS; operation++)
         if (wire_operations[operation].level > level)
             return false;
     return true;

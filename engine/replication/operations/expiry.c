@@ -6,6 +6,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/head.h"
+#include "engine/replication/lists/lists.h"
 
 #define VNODE_TIME_MS 10u
 
@@ -29,13 +30,15 @@ static uint64_t due_of(const struct vnode_set *set, uint32_t vnode)
     return due_ms != 0 ? vnode_cluster_time(set, vnode, due_ms) : UINT64_MAX;
 }
 
-/* The same, but 0 if an entry that is not applied yet has an expiry. */
+/* The same, but 0 if an entry that is not applied yet has an expiry, or may write a held one. */
 static uint64_t due_with_log(const struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;
-    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++)
-        if ((log_entry(log, vnode, i)->request.flags & WIRE_EXPIRES) != 0)
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+        const struct wire_request *request = &log_entry(log, vnode, i)->request;
+        if ((request->flags & WIRE_EXPIRES) != 0 || request->operation == WIRE_OP_END)
             return 0;
+    }
     return due_of(set, vnode);
 }
 
@@ -125,21 +128,40 @@ uint16_t vnode_time_refusal(
 
 /* ---- reads ---- */
 
-/* True if the read has another answer at that cluster time than at the last applied entry's. */
-static bool changes_by(const struct vnode_set *set, uint32_t vnode,
-    const struct wire_request *request, uint64_t then_ms)
+static bool command_changes_by(
+    const struct vnode_set *set, uint32_t vnode, const struct torc_command *read, uint64_t then_ms)
 {
     const uint64_t times_ms[2] = {set->chains.chain[vnode].time_ms, then_ms};
     struct torc_service *service = vnode_service(set, vnode);
     struct torc_answer answer[2] = {{0}, {0}};
     for (unsigned i = 0; i < 2; i++) {
-        struct torc_command command =
-            vnode_command(request, vnode_usual_hash(request), 0, times_ms[i]);
+        struct torc_command command = *read;
         uint8_t none[1];
+        command.time_ms = times_ms[i];
         vnode_command_time(set, vnode, &command);
         service->ops->read(service, vnode, &command, none, 0, &answer[i]);
     }
     return answer[0].status != answer[1].status || answer[0].version != answer[1].version;
+}
+
+/* True if the read has another answer at that cluster time than at the last applied entry's. */
+static bool changes_by(const struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, uint64_t then_ms)
+{
+    struct torc_command read = vnode_command(request, vnode_usual_hash(request), 0, 0);
+    if (request->operation <= WIRE_OP_SCAN)
+        return command_changes_by(set, vnode, &read, then_ms);
+    struct lists_keys keys = lists_keys_of(request);
+    for (struct wire_key key; lists_keys_next(&keys, &key);) {
+        read = (struct torc_command){.operation = WIRE_OP_LOOK,
+            .bucket = key.bucket,
+            .key = key.key.data,
+            .key_bytes = (uint16_t)key.key.bytes,
+            .hash = lists_key_hash(key)};
+        if (command_changes_by(set, vnode, &read, then_ms))
+            return true;
+    }
+    return false;
 }
 
 bool vnode_time_matters(

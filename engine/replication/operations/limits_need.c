@@ -8,7 +8,6 @@
  * Either reaches the members by another LIMITS entry, and decides the client's next attempt.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -21,14 +20,13 @@ bool vnode_limits_follow_use(const struct vnode_set *set, uint32_t vnode)
            set->chains.chain[vnode].class == 0 && set->services.store != NULL;
 }
 
-static void note_need(struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+static void note_need(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
 {
     struct vnode *state = &set->vnode[vnode];
     const uint64_t now_ns = set->chains.now_ns;
     const struct torc_usage usage = vnode_usage(set, vnode);
     const uint64_t quota = usage.quota / QUOTA_BLOCK_BYTES;
-    uint64_t needs =
-        usage.bytes / QUOTA_BLOCK_BYTES + kv_blocks(0, request->length - (uint32_t)sizeof *request);
+    uint64_t needs = usage.bytes / QUOTA_BLOCK_BYTES + blocks;
     if (needs <= quota) /* a service has made a long record of a short command */
         needs = quota + 1;
     if (state->needs <= quota)
@@ -41,11 +39,11 @@ static void note_need(struct vnode_set *set, uint32_t vnode, const struct wire_r
     set->scan_rare = set->chains.vnodes;
 }
 
-bool vnode_limits_defer(struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+bool vnode_limits_defer(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
 {
     const bool follows = vnode_limits_follow_use(set, vnode);
     if (follows && chain_is_head(&set->chains.chain[vnode]))
-        note_need(set, vnode, request);
+        note_need(set, vnode, blocks);
     if (MUTANT(deferred_by_ring))
         return follows && vnode_limits_may_grow(set, vnode);
     return (set->limits[vnode] & WIRE_LIMITS_GROWS) != 0 && !MUTANT(full_before_the_leader);

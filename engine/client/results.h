@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The answers to the operations of lists.h, within the client core.
+ */
+#ifndef CLIENT_RESULTS_H
+#define CLIENT_RESULTS_H
+
+#include "engine/client/core.h"
+
+/* Each ends the call with the answer's results, or begins to fetch them. */
+void client_results_of_write(
+    struct client_core *core, struct client_request *request, const struct wire_reply *reply);
+void client_results_of_read(
+    struct client_core *core, struct client_request *request, const struct wire_reply *reply);
+
+static inline bool client_may_get_ticket(const struct client_request *read)
+{
+    return read->operation == WIRE_OP_LOOKUP || read->operation == WIRE_OP_DOUBTS;
+}
+
+/* Returns the context with which the call was submitted. */
+static inline const void *client_context_of(
+    const struct client_core *core, const struct client_request *request)
+{
+    return request->operation == WIRE_OP_ANSWER
+               ? core->fetching[client_index(core, request)].context
+               : request->context;
+}
+
+#endif

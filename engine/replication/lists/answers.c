@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/replication/lists/answers.h"
+
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/wire/kept.h"
+
+#define UNIT         sizeof(struct answer) /* so no head wraps around */
+#define SLOT_BYTES   256u                  /* of the buffer, for each slot of the index */
+#define CAPACITY_MAX (UINT64_C(1) << 31)
+
+static uint64_t room_for(uint64_t bytes)
+{
+    return UNIT + (bytes + UNIT - 1) / UNIT * UNIT;
+}
+
+void answers_create(struct answers *answers, struct arena *arena, uint64_t bytes)
+{
+    bytes = bytes < CAPACITY_MAX ? bytes : CAPACITY_MAX;
+    answers->capacity = room_for(bytes > WIRE_KEPT_BYTES_MAX ? bytes : WIRE_KEPT_BYTES_MAX);
+    answers->oldest = answers->next = UNIT; /* a slot with 0 is empty */
+    answers->slots = answers->capacity / SLOT_BYTES;
+    answers->memory = arena_take(arena, answers->capacity);
+    answers->index = ARENA_ARRAY(arena, uint64_t, answers->slots);
+}
+
+static struct answer *answer_at(const struct answers *answers, uint64_t position)
+{
+    return (struct answer *)(answers->memory + position % answers->capacity);
+}
+
+static uint64_t *slot_of(const struct answers *answers, struct answer_name name)
+{
+    const uint64_t hash =
+        ((name.ticket >> 8) ^ (uint64_t)name.partition << 32) * 0x9e3779b97f4a7c15u;
+    return &answers->index[(hash >> 32) * answers->slots >> 32];
+}
+
+/* Returns where a byte of the results is in the buffer. */
+static uint64_t place_of(
+    const struct answers *answers, const struct answer *answer, uint32_t offset)
+{
+    const uint64_t place = (uint64_t)((const uint8_t *)(answer + 1) - answers->memory) + offset;
+    return place < answers->capacity ? place : place - answers->capacity;
+}
+
+static uint64_t before_end(const struct answers *answers, uint64_t place, uint64_t bytes)
+{
+    return answers->capacity - place < bytes ? answers->capacity - place : bytes;
+}
+
+struct answer *answers_keep(
+    struct answers *answers, struct answer_name name, struct torc_bytes results, uint64_t now_ns)
+{
+    const uint64_t position = answers->next, end = position + room_for(results.bytes);
+    TORC_ASSERT(results.bytes != 0 && results.bytes <= WIRE_KEPT_BYTES_MAX);
+    while (end - answers->oldest > answers->capacity) {
+        const struct answer *oldest = answer_at(answers, answers->oldest);
+        if (oldest->needed_ns > now_ns && !MUTANT(needed_results_overwritten))
+            return NULL;
+        answers->oldest += room_for(oldest->bytes);
+    }
+    uint64_t *slot = slot_of(answers, name);
+    struct answer *answer = answer_at(answers, position);
+    *answer = (struct answer){.name = name,
+        .bytes = (uint32_t)results.bytes,
+        .before = *slot >= answers->oldest ? (uint32_t)(position - *slot) : 0};
+    *slot = position;
+    answers->next = end;
+    const uint64_t place = place_of(answers, answer, 0);
+    const uint64_t first = before_end(answers, place, results.bytes);
+    memcpy(answers->memory + place, results.data, first);
+    memcpy(answers->memory, (const uint8_t *)results.data + first, results.bytes - first);
+    return answer;
+}
+
+struct answer *answers_find(const struct answers *answers, struct answer_name name)
+{
+    uint64_t position = *slot_of(answers, name);
+    while (position >= answers->oldest) {
+        struct answer *answer = answer_at(answers, position);
+        if (answer->name.ticket == name.ticket && answer->name.partition == name.partition &&
+            (answer->name.account == name.account || MUTANT(results_of_any_account)))
+            return answer;
+        position = answer->before != 0 ? position - answer->before : 0;
+    }
+    return NULL;
+}
+
+void answers_copy(const struct answers *answers, const struct answer *answer, uint32_t offset,
+    uint32_t bytes, uint8_t *out)
+{
+    TORC_ASSERT((uint64_t)offset + bytes <= answer->bytes);
+    const uint64_t place = place_of(answers, answer, offset);
+    const uint64_t first = before_end(answers, place, bytes);
+    memcpy(out, answers->memory + place, first);
+    memcpy(out + first, answers->memory, bytes - first);
+}

@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Checks a request with a body once it is whole. Members apply an entry without the ring, so all
+ * that depends on it is decided here: partitions, buckets, and the rights of the sender's account.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/replication/lists/lists.h"
+#include "engine/replication/vnode_internal.h"
+#include "engine/wire/operations.h"
+
+#define PAUSED_DELAY_US 10000u /* until a client repeats a HOLD during a pause */
+
+/* ---- keys ---- */
+
+struct lists_keys lists_keys_of(const struct wire_request *request)
+{
+    const struct wire_key key = lists_request_key(request);
+    const uint8_t operation = request->operation;
+    struct lists_keys keys = {.operation = operation,
+        .has_first = !wire_operations[operation].by_range,
+        .action = wire_part_first(key),
+        .step = wire_end_first(key)};
+    struct wire_part part;
+    if (operation == WIRE_OP_END)
+        keys.rest = lists_request_body(request);
+    else if ((operation == WIRE_OP_HOLD || operation == WIRE_OP_COMMIT ||
+                 operation == WIRE_OP_LOOKUP) &&
+             wire_part_open(operation, key, lists_request_body(request), &part))
+        keys.rest = part.list;
+    return keys;
+}
+
+bool lists_keys_next(struct lists_keys *keys, struct wire_key *key)
+{
+    const bool has_steps = keys->operation == WIRE_OP_END;
+    const struct wire_key before = has_steps ? keys->step.key : wire_key_of(&keys->action);
+    if (keys->has_first) {
+        keys->has_first = false;
+        *key = before;
+        return true;
+    }
+    while (keys->rest.bytes != 0 && (has_steps ? wire_end_next(&keys->rest, &keys->step)
+                                               : wire_action_next(&keys->rest, &keys->action))) {
+        *key = has_steps ? keys->step.key : wire_key_of(&keys->action);
+        if (key->key.data != before.key.data || key->bucket != before.bucket)
+            return true;
+    }
+    return false;
+}
+
+static const struct ring_bucket *bucket_of(const struct ring *ring, struct wire_key key)
+{
+    const struct ring_bucket *bucket = ring_bucket_find(ring->bucket, ring->buckets, key.bucket);
+    return bucket != NULL && bucket->state == RING_BUCKET_SERVES ? bucket : NULL;
+}
+
+bool lists_key_is_here(const struct vnode_set *set, uint32_t vnode, struct wire_key key)
+{
+    const struct ring_class *class = vnode_class(set, vnode);
+    const struct ring_bucket *bucket = bucket_of(set->ring, key);
+    /* Bucket 0 has keys in each class. */
+    if (bucket == NULL || (key.bucket != 0 && bucket->class != class->number))
+        return false;
+    const struct ring_hash place = ring_hash_part(
+        (enum torc_hash) class->hash, bucket, lists_key_hash(key), key.key.data, key.key.bytes);
+    return ring_partition(class, &place) == set->chains.chain[vnode].partition;
+}
+
+/* Checks the keys after the request's own. The holds of a removed bucket go with it, so an END may
+ * name their keys. */
+static bool other_keys_are_here(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    struct lists_keys keys = lists_keys_of(request);
+    keys.has_first = false;
+    for (struct wire_key key; lists_keys_next(&keys, &key);)
+        if (!lists_key_is_here(set, vnode, key) &&
+            (request->operation != WIRE_OP_END || bucket_of(set->ring, key) != NULL))
+            return MUTANT(list_keys_anywhere);
+    return true;
+}
+
+/* ---- bodies ---- */
+
+/* What a request asks of its sender. */
+struct demand {
+    const struct account *account; /* NULL: the sender has the cluster's key */
+    unsigned rights;               /* enum account_right */
+    bool has_foreign_key;
+    uint32_t cost; /* in requests */
+};
+
+static void demand_key(struct demand *demand, struct wire_key key)
+{
+    const struct account *account = demand->account;
+    if (account != NULL && (!account_has_bucket(account, key.bucket) ||
+                               !account_has_key(account, key.key.data, (uint32_t)key.key.bytes)))
+        demand->has_foreign_key = true;
+}
+
+static void demand_name(struct demand *demand, const struct wire_tx_name *name)
+{
+    if (demand->account != NULL && name->account != demand->account->id &&
+        !MUTANT(name_of_any_account))
+        demand->rights |= ACCOUNT_ADMIN;
+}
+
+static bool has_list_expiry(const struct wire_request *request)
+{
+    const uint64_t expiry = WIRE_LIST_EXPIRY;
+    return request->flags == WIRE_EXPIRES && memcmp(request + 1, &expiry, sizeof expiry) == 0;
+}
+
+static uint16_t read_part(const struct wire_request *request, struct demand *demand)
+{
+    const struct wire_key first = lists_request_key(request);
+    struct wire_part part;
+    const enum torc_status fault =
+        wire_part_read(request->operation, first, lists_request_body(request), &part);
+    if (fault != TORC_STATUS_OK)
+        return (uint16_t)fault;
+    const bool may_expire = has_list_expiry(request) || request->operation == WIRE_OP_LOOKUP;
+    if (may_expire && demand->account == NULL)
+        return TORC_STATUS_OK;
+    for (struct torc_action action = wire_part_first(first);
+         wire_action_next(&part.list, &action);) {
+        if (action.expiry != TORC_EXPIRY_NEVER && action.expiry != TORC_EXPIRY_KEPT && !may_expire)
+            return TORC_STATUS_INVALID;
+        if (wire_action_reads(&action) && !MUTANT(list_reads_without_right))
+            demand->rights |= ACCOUNT_READ;
+        if (!MUTANT(list_of_any_keys))
+            demand_key(demand, wire_key_of(&action));
+    }
+    demand->cost = MUTANT(list_costs_one) ? 1 : part.count;
+    if ((part.flags & WIRE_PART_NAMED) == 0)
+        return TORC_STATUS_OK;
+    /* The resolver acts on these keys for the sender. */
+    demand_name(demand, &part.name);
+    demand_key(demand, part.anchor);
+    for (struct wire_key key; wire_key_next(&part.held, &key);)
+        demand_key(demand, key);
+    return TORC_STATUS_OK;
+}
+
+static uint16_t read_steps(const struct wire_request *request, struct demand *demand)
+{
+    struct wire_end_step step = wire_end_first(lists_request_key(request));
+    struct torc_bytes steps = lists_request_body(request);
+    if (wire_end_count(step.key, steps) == 0)
+        return TORC_STATUS_INVALID;
+    while (wire_end_next(&steps, &step)) {
+        demand_name(demand, &step.name);
+        demand_key(demand, step.key);
+        if (step.verb >= WIRE_END_COMMIT && (step.name.number & WIRE_END_ANY_ACCOUNT) != 0)
+            demand->rights |= ACCOUNT_ADMIN;
+    }
+    return TORC_STATUS_OK;
+}
+
+static uint32_t pause_ms_of(const struct wire_request *request)
+{
+    return ((const struct wire_verdict_ask *)wire_request_key(request))->pause_ms;
+}
+
+/* True if the request has only a key of so many bytes. */
+static bool is_ask(const struct wire_request *request, size_t bytes)
+{
+    return request->key_bytes == bytes && wire_request_value_bytes(request) == 0;
+}
+
+static uint16_t read_body(const struct wire_request *request, struct demand *demand)
+{
+    struct wire_tx_name name;
+    switch (request->operation) {
+    case WIRE_OP_HOLD:
+    case WIRE_OP_COMMIT:
+    case WIRE_OP_LOOKUP:
+        return read_part(request, demand);
+    case WIRE_OP_END:
+        return read_steps(request, demand);
+    case WIRE_OP_VOID:
+        demand->rights |= MUTANT(anybody_voids) ? 0 : ACCOUNT_ADMIN;
+        return wire_void_read(lists_request_body(request), &name) ? TORC_STATUS_OK
+                                                                  : TORC_STATUS_INVALID;
+    case WIRE_OP_VERDICT:
+        if (!is_ask(request, sizeof(struct wire_verdict_ask)) ||
+            pause_ms_of(request) > WIRE_PAUSE_MS_MAX)
+            return TORC_STATUS_INVALID;
+        demand->rights |= pause_ms_of(request) != 0 ? ACCOUNT_ADMIN : 0;
+        return TORC_STATUS_OK;
+    case WIRE_OP_DOUBTS:
+        return is_ask(request, sizeof(struct wire_doubts_ask)) ? TORC_STATUS_OK
+                                                               : TORC_STATUS_INVALID;
+    case WIRE_OP_ANSWER:
+        return is_ask(request, sizeof(uint64_t)) ? TORC_STATUS_OK : TORC_STATUS_INVALID;
+    default:
+        return TORC_STATUS_NO_SERVICE;
+    }
+}
+
+/* ---- accounts ---- */
+
+static uint16_t forbid(
+    struct vnode_set *set, enum account_refusal why, uint16_t id, struct torc_addr client)
+{
+    account_refuse(set->lists->accounts.refusals, why, id, client, set->chains.now_ns);
+    return TORC_STATUS_FORBIDDEN;
+}
+
+/* Checks the body, and the account's keys and rights. Charges the account for the actions beyond
+ * the first. The request itself was within the rate, so it is the next ones that wait. */
+static uint16_t body_refusal(
+    struct vnode_set *set, const struct wire_request *request, struct torc_addr client)
+{
+    const uint16_t id = wire_session_account(&request->session);
+    const struct account *account = account_find(&set->ring->accounts, id);
+    struct demand demand = {.account = account};
+    if (id != 0 && account == NULL)
+        return forbid(set, ACCOUNT_REFUSED_unknown, id, client);
+    const uint16_t status = read_body(request, &demand);
+    if (status != TORC_STATUS_OK || account == NULL)
+        return status;
+    if (!wire_operations[request->operation].by_range)
+        demand_key(&demand, lists_request_key(request));
+    if ((account->rights & demand.rights) != demand.rights)
+        return forbid(set, ACCOUNT_REFUSED_right, id, client);
+    if (demand.has_foreign_key)
+        return forbid(set, ACCOUNT_REFUSED_key, id, client);
+    if (account->rate != 0 && demand.cost > 1)
+        __atomic_fetch_add(&set->lists->accounts.used_ns[id % ACCOUNTS_MAX],
+            (demand.cost - UINT64_C(1)) * 1000000000u / account->rate, __ATOMIC_RELAXED);
+    return TORC_STATUS_OK;
+}
+
+/* ---- requests ---- */
+
+bool lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    const struct vnode_caller *caller)
+{
+    if (request->operation == WIRE_OP_HOLD &&
+        set->chains.now_ns < set->lists->paused_until_ns[vnode] && !MUTANT(pause_takes_holds)) {
+        vnode_reply(set, caller, TORC_STATUS_BUSY, 0, PAUSED_DELAY_US);
+        return false;
+    }
+    const bool is_sound =
+        request->argument == 0 && (request->flags == 0 || has_list_expiry(request));
+    uint16_t status = is_sound ? body_refusal(set, request, caller->address) : TORC_STATUS_INVALID;
+    if (status == TORC_STATUS_OK && !other_keys_are_here(set, vnode, request))
+        status = TORC_STATUS_WRONG_PARTITION;
+    if (status != TORC_STATUS_OK)
+        vnode_reply(set, caller, status, 0, 0);
+    return status == TORC_STATUS_OK;
+}
+
+uint16_t lists_admit_read(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    struct torc_addr client)
+{
+    if (wire_operation_is_reserved(request->operation))
+        return TORC_STATUS_NO_SERVICE;
+    if (wire_operations[request->operation].level > set->ring->level)
+        return TORC_STATUS_UPGRADE;
+    if (!services_is_store(&set->services, vnode))
+        return TORC_STATUS_NO_SERVICE;
+    if (request->flags != 0)
+        return TORC_STATUS_INVALID;
+    const uint16_t status = body_refusal(set, request, client);
+    if (status != TORC_STATUS_OK)
+        return status;
+    if (request->operation == WIRE_OP_VERDICT && pause_ms_of(request) != 0)
+        set->lists->paused_until_ns[vnode] =
+            set->chains.now_ns + pause_ms_of(request) * UINT64_C(1000000);
+    return TORC_STATUS_OK;
+}
