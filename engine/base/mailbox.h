@@ -68,6 +68,12 @@ static inline const struct mailbox_packet *mailbox_put_before(
     return mailbox_slot(mailbox, mailbox->put - 1 - back);
 }
 
+/* Consumer. True if mailbox_peek would return a packet. */
+static inline bool mailbox_has_news(const struct mailbox *mailbox)
+{
+    return __atomic_load_n(&mailbox->put, __ATOMIC_RELAXED) != mailbox->taken;
+}
+
 /* Consumer. The oldest packet, which stays in its place until mailbox_pop; NULL if there is none.
  */
 const struct mailbox_packet *mailbox_peek(struct mailbox *mailbox);

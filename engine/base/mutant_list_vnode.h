@@ -7,6 +7,13 @@
 #define BASE_MUTANT_LIST_VNODE_H
 
 #define VNODE_MUTANTS(X)                                                                           \
+    X(holds_met_stay, "T15: a hold that refuses a request is left to the next walk")               \
+    X(holds_unmet_stay, "T15: no walk looks for old holds and records")                            \
+    X(young_holds_resolved, "T15: the resolver ends transactions that are under way")              \
+    X(dropped_without_void, "T6: the resolver drops a hold without asking its anchor")             \
+    X(committed_dropped, "T7: the resolver drops the hold of a committed transaction")             \
+    X(prepared_resolved, "T13: the resolver drops the hold of a prepared branch")                  \
+    X(record_forgotten_first, "T9: the resolver removes a record before its keys are written")     \
     X(list_keys_anywhere, "a list may have keys of other partitions")                              \
     X(list_of_any_keys, "only the first key of a list must be the account's")                      \
     X(list_reads_without_right, "a list reads without the right to")                               \

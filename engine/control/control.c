@@ -82,6 +82,10 @@ static void control_take(struct control *control, const struct mailbox_packet *p
 {
     struct membership *m = control->membership;
     struct wire_view view;
+    if (packet->address.port == 0) {
+        relay_send(m, (const struct wire_frame *)packet->data);
+        return;
+    }
     const enum wire_drop drop = wire_open(packet->data, packet->bytes, control->cluster, &view);
     if (drop == WIRE_DROP_bad_version)
         non_member_other_version(m, &view.header, packet->address);
@@ -89,6 +93,8 @@ static void control_take(struct control *control, const struct mailbox_packet *p
         control->counters.drop_malformed++;
     else if (view.header.type == WIRE_INFO)
         control_info(control, &view, packet->address);
+    else if (((const struct wire_frame *)view.frames)->type == WIRE_FRAME_RESOLVE)
+        relay_receive(m, &view);
     else if (view.header.type == WIRE_CONTROL)
         packet_receive(m, &view);
     else if (view.header.type == WIRE_PRESENT)

@@ -169,9 +169,11 @@ static struct node *node_take(struct arena *arena, const struct node_config *con
     struct node *node = ARENA_ARRAY(arena, struct node, 1);
     struct shared_worker *side = ARENA_ARRAY(arena, struct shared_worker, workers);
     mailbox_init(node != NULL ? &node->shared.from_control : NULL, arena, NODE_MAILBOX_SLOTS);
-    for (uint16_t i = 0; i < workers; i++)
+    for (uint16_t i = 0; i < workers; i++) {
         mailbox_init(side != NULL ? &side[i].to_control : NULL, arena,
             i == 0 ? NODE_MAILBOX_SLOTS : SHARED_MAILBOX_SLOTS);
+        mailbox_init(side != NULL ? &side[i].to_resolver : NULL, arena, SHARED_RESOLVER_SLOTS);
+    }
     struct control_config control_config = node_control_config(config);
     struct control *control =
         control_create(arena, &control_config, node != NULL ? &node->shared : NULL);
@@ -341,6 +343,7 @@ bool node_worker_called(const struct node *node, unsigned worker)
     const struct shared *shared = &node->shared;
     const struct mailbox *mail = &shared->from_control;
     return (worker == 0 && __atomic_load_n(&mail->taken, __ATOMIC_RELAXED) != mail->put) ||
+           mailbox_used(&shared->worker[worker].to_resolver) != 0 ||
            __atomic_load_n(&shared->worker[worker].adopted, __ATOMIC_RELAXED) <
                node->control->revision;
 }

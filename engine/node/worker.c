@@ -196,6 +196,16 @@ void worker_add_sizes(const struct node_config *config, uint16_t number, struct 
     worker_take(&counting, config, number, sum);
 }
 
+static void worker_connect_resolver(struct worker *worker)
+{
+    struct resolver *resolver = &worker->vnodes.lists->resolver;
+    resolver->from_control = &worker->side->to_resolver;
+    resolver->to_control = &worker->side->to_control;
+    resolver->self = worker->self_id;
+    resolver->worker = (uint8_t)worker->number;
+    worker->vnodes.resolver_ns = UINT64_MAX;
+}
+
 struct worker *worker_create(
     struct arena *arena, const struct node_config *config, struct shared *shared, uint16_t number)
 {
@@ -240,6 +250,7 @@ struct worker *worker_create(
     worker->vnodes.outbox.packet_bytes = config->packet_bytes;
     worker->vnodes.outbox.counters = &worker->side->counters;
     lists_begin(worker->vnodes.lists, config->incarnation + number, accounts_of_lists(worker));
+    worker_connect_resolver(worker);
     worker_adopt_begin(worker);
     return worker;
 }
@@ -332,6 +343,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker->next_scan_ns = now_ns + worker_scan_pause_ns(&worker->vnodes);
     worker_read_bandwidth(worker);
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
+    resolver_scan(&worker->vnodes, WORKER_SCAN_VNODES);
     worker_share_credit(worker);
     worker_check_silence(worker);
     worker_check_paths(worker);
@@ -407,6 +419,16 @@ static void worker_write(struct worker *worker, struct torc_burst *burst)
         __atomic_store_n(&worker->side->disk, state, __ATOMIC_RELAXED);
 }
 
+static __attribute__((noinline)) void worker_resolve(
+    struct worker *worker, struct torc_burst *burst)
+{
+    struct vnode_set *set = &worker->vnodes;
+    if (set->chains.now_ns >= set->resolver_ns || mailbox_has_news(&worker->side->to_resolver))
+        resolver_step(set);
+    if (set->resolver_ns < burst->wake_ns)
+        burst->wake_ns = set->resolver_ns;
+}
+
 /* Reads the cluster time, which then holds until its ms changes. */
 static __attribute__((noinline)) void worker_read_time(struct worker *worker, uint64_t clock_ns)
 {
@@ -446,6 +468,9 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
         if (worker->next_scan_ns < burst->wake_ns)
             burst->wake_ns = worker->next_scan_ns;
     }
+    if (TORC_UNLIKELY(worker->vnodes.resolver_ns != UINT64_MAX ||
+                      mailbox_has_news(&worker->side->to_resolver)))
+        worker_resolve(worker, burst);
     if (TORC_UNLIKELY(worker->vnodes.disk != NULL))
         worker_write(worker, burst);
     chain_flush(&worker->vnodes.chains);

@@ -102,7 +102,7 @@ static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder
     reply->bytes = (uint16_t)answer.bytes;
     outbox_trim(builder, &reply->frame, (uint32_t)sizeof *reply + answer.bytes);
     if (TORC_UNLIKELY(answer.status == TORC_STATUS_HELD))
-        lists_met_hold(
+        resolver_met_hold(
             set, vnode, (struct wire_key){{command->key, command->key_bytes}, command->bucket});
     COUNT(set->counters->reads);
     COUNT(set->counters->client_replies);

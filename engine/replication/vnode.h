@@ -269,6 +269,7 @@ struct vnode_set {
     uint32_t awaited_words;
     struct vnode_division *division; /* operations/divide.h */
     struct vnode_lists *lists;       /* lists/lists.h */
+    uint64_t resolver_ns;            /* when the resolver does something next */
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */

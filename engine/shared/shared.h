@@ -14,7 +14,8 @@
 #include "engine/shared/publish.h"
 #include "engine/wire/wire.h"
 
-#define SHARED_MAILBOX_SLOTS 64u
+#define SHARED_MAILBOX_SLOTS  64u
+#define SHARED_RESOLVER_SLOTS 16u
 
 /*
  * The lease of this node, written by control under a sequence lock: `serial` is odd while it
@@ -119,19 +120,21 @@ struct shared_digest {
 
 /* One worker's side. Written by the worker but for the mailboxes' other ends. */
 struct shared_worker {
-    struct mailbox to_control; /* PRESENT, CONTROL, INFO and CHUNK packets, as they came */
-    uint64_t adopted;          /* revision of the ring that this worker uses; 0: none */
-    uint64_t path_bytes;       /* the lowest packet_bytes of its links; 0: it has none */
-    uint64_t quiet;            /* while draining: nothing under way */
-    uint64_t reports;          /* grows when a caught_up or a gave_up below changed */
-    uint64_t usage_news;       /* grows when the leader should hear of a head's memory soon */
-    uint64_t division_share;   /* the child's part of the quota; written before `divided` */
-    uint64_t divided;          /* chain epoch in which it has done its phase of a division */
-    uint64_t disk;             /* where durability is disk: enum disk_writer_state of its log */
-    uint64_t disk_failed;      /* segments given up, as a write failed; below, its errno */
-    uint64_t disk_live;        /* bytes that the newest snapshots of its vnodes take */
-    uint64_t disk_sync_ms;     /* that a sync takes, or the oldest one has been under way */
-    uint64_t disk_free_bytes;  /* written by the host: bytes left there, + 1; 0: it said nothing */
+    /* PRESENT, CONTROL, INFO and CHUNK packets, as they came; from port 0, a RESOLVE to send. */
+    struct mailbox to_control;
+    struct mailbox to_resolver; /* RESOLVE frames, from control */
+    uint64_t adopted;           /* revision of the ring that this worker uses; 0: none */
+    uint64_t path_bytes;        /* the lowest packet_bytes of its links; 0: it has none */
+    uint64_t quiet;             /* while draining: nothing under way */
+    uint64_t reports;           /* grows when a caught_up or a gave_up below changed */
+    uint64_t usage_news;        /* grows when the leader should hear of a head's memory soon */
+    uint64_t division_share;    /* the child's part of the quota; written before `divided` */
+    uint64_t divided;           /* chain epoch in which it has done its phase of a division */
+    uint64_t disk;              /* where durability is disk: enum disk_writer_state of its log */
+    uint64_t disk_failed;       /* segments given up, as a write failed; below, its errno */
+    uint64_t disk_live;         /* bytes that the newest snapshots of its vnodes take */
+    uint64_t disk_sync_ms;      /* that a sync takes, or the oldest one has been under way */
+    uint64_t disk_free_bytes;   /* written by the host: bytes left there, + 1; 0: it said nothing */
     uint64_t logged;    /* epoch of a ring under which its vnodes had synced what rule 17 demands */
     uint64_t renewed;   /* the last `renew` that was carried out */
     uint64_t elsewhere; /* vnodes that are on disk only in logs of former workers */

@@ -239,6 +239,17 @@ static enum wire_drop check_admin(const struct wire_frame *frame)
     return drop != WIRE_TAKEN ? drop : check_text(admin->name, sizeof admin->name);
 }
 
+static enum wire_drop check_resolve(const struct wire_frame *frame)
+{
+    const struct wire_resolve *resolve = (const struct wire_resolve *)frame;
+    if (resolve->reserved != 0 || resolve->name.flags > WIRE_TX_BRANCH)
+        return WIRE_DROP_bad_flags;
+    if (resolve->key_bytes == 0 || resolve->verb > WIRE_END_FORGET ||
+        resolve->state > WIRE_TX_PREPARED)
+        return WIRE_DROP_bad_request;
+    return check_end(frame, (uint32_t)sizeof *resolve + resolve->key_bytes);
+}
+
 static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
 {
     const struct wire_forward_fragment *forward = (const struct wire_forward_fragment *)frame;
@@ -296,6 +307,8 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
         return check_digest(frame);
     case WIRE_FRAME_RECOVERY:
         return check_recovery(frame);
+    case WIRE_FRAME_RESOLVE:
+        return check_resolve(frame);
     case WIRE_FRAME_HEARTBEAT:
         return check_heartbeat(frame);
     case WIRE_FRAME_GRANT:

@@ -162,6 +162,7 @@ enum wire_frame_type {
     WIRE_FRAME_DIGEST = 39,   /* leader and member: a comparison of replicas */
     WIRE_FRAME_AWAITED = 40,  /* down the chain: clients wait until the head learns of commits */
     WIRE_FRAME_RECOVERY = 41, /* between members without a leader: a forced election */
+    WIRE_FRAME_RESOLVE = 42,  /* between any two workers, through control: resolve.h */
 };
 
 /* The upper half of an epoch counts the cluster's forced elections. */
@@ -192,7 +193,7 @@ struct WIRE_PACKED wire_frame {
 static_assert(sizeof(struct wire_frame) == 16, "frame head");
 
 /*
- * The numbers of operations. 1 to 15 are the engine's, of one shape each, without key or value; 16
+ * The numbers of operations. 1 to 15 are the engine's, and only 8 to 11 have a key and a value; 16
  * to 127 a service's writes and 128 to 239 its reads, with a key of 1..TORC_KEY_BYTES_MAX bytes and
  * a value of up to TORC_VALUE_BYTES_MAX; from 240 on reads of the engine. A service defines which
  * of its numbers exist. Reserved operations are refused. operations.h has the rules of each.
@@ -211,7 +212,7 @@ enum wire_operation {
     WIRE_OP_LIMITS = 7,        /* written by the head: another quota of the vnode. Argument: blocks,
                                   not 0, and perhaps WIRE_LIMITS_POLICY; the other upper bits
                                   are kept for a version of the service */
-    WIRE_OP_HOLD = 8,          /* reserved, with 9 to 11: transactions */
+    WIRE_OP_HOLD = 8,          /* with 9 to 11: lists of actions and transactions, in tx.h */
     WIRE_OP_COMMIT = 9,
     WIRE_OP_VOID = 10,
     WIRE_OP_END = 11,
@@ -229,7 +230,7 @@ enum wire_operation {
     WIRE_OP_LOOK = 129,  /* expiry and length of a value: 8 bytes each. Argument 0 */
     /* the engine's reads */
     WIRE_OP_SCAN = 240,    /* keys of a bucket: struct torc_scan_head in torc/service.h */
-    WIRE_OP_VERDICT = 241, /* reserved, with 242: outcomes of transactions */
+    WIRE_OP_VERDICT = 241, /* with 242: outcomes of transactions, in tx.h */
     WIRE_OP_DOUBTS = 242,
     WIRE_OP_LOOKUP = 243, /* a list of actions that changes nothing */
     WIRE_OP_ANSWER = 244, /* the results of a list that its REPLY did not have */

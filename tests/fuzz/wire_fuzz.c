@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/wire/frames.h"
+#include "engine/wire/operations.h"
 #include "tests/fuzz/wire_fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -85,7 +86,7 @@ static void read_request(const struct wire_request *request, size_t available)
     promise(request->length >= sizeof *request && request->length <= available);
     promise(request->length <= WIRE_REQUEST_BYTES_MAX);
     promise(request->key_bytes <= TORC_KEY_BYTES_MAX);
-    if (request->operation < WIRE_OP_PUT) {
+    if (!wire_operation_is_numbered(request->operation)) {
         promise(request->length == sizeof *request && request->key_bytes == 0);
         return;
     }

@@ -448,6 +448,9 @@ static void world_control(struct world *world, unsigned id)
     struct shared *shared = world_meeting(world, id);
     if (shared->from_control.put != shared->from_control.taken)
         end_step(world, world_end(world, world_address(id, 0)));
+    for (uint32_t w = 0; w < shared->workers; w++)
+        if (mailbox_used(&shared->worker[w].to_resolver) != 0)
+            end_step(world, world_end(world, world_address(id, w)));
     mailbox_rewind(&shared->from_control);
     mailbox_rewind(&shared->worker[0].to_control);
 }

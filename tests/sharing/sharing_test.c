@@ -91,7 +91,8 @@ static bool is_meant(uintptr_t line)
             lies_in(line, &shared->time, sizeof shared->time))
             return true;
         for (unsigned k = 0; k < WORKERS; k++)
-            if (lies_in_mailbox(line, &shared->worker[k].to_control))
+            if (lies_in_mailbox(line, &shared->worker[k].to_control) ||
+                lies_in_mailbox(line, &shared->worker[k].to_resolver))
                 return true;
     }
     return false;

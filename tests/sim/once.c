@@ -4,10 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/wire/operations.h"
+
 uint64_t once_name(const struct wire_entry *entry)
 {
     const struct wire_request *request = &entry->request;
-    if (request->operation < WIRE_OP_PUT)
+    if (!wire_operation_is_numbered(request->operation) || wire_is_no_session(&request->session))
         return 0;
     const uint64_t parts[] = {(uint64_t)entry->class << 16 | entry->partition,
         request->session.epoch, request->session.number, request->number};

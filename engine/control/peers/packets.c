@@ -81,7 +81,7 @@ static void receive_frame(struct membership *m, struct peer *peer, const struct 
         recovery_receive(m, peer, (const struct wire_recovery *)frame);
         break;
     default:
-        break; /* wire_open lets no others through */
+        break; /* wire_open lets no others through, and a RESOLVE comes alone */
     }
 }
 

@@ -149,4 +149,10 @@ void removal_learn(struct membership *m, uint64_t epoch);
 /* Call after each command: notes whether this node is still a member. */
 void removal_check_self(struct membership *m);
 
+/* ---- relay.c ---- */
+
+/* Passes a RESOLVE of a worker here on; takes a packet with one from another member. */
+void relay_send(struct membership *m, const struct wire_frame *frame);
+void relay_receive(struct membership *m, const struct wire_view *view);
+
 #endif

@@ -5,6 +5,7 @@
  *   lists_admit.c   checks a whole request: its body, and each key's partition and account
  *   lists_apply.c   HOLD, COMMIT, VOID and END: sessions, and the results that members keep
  *   lists_read.c    LOOKUP, ANSWER, VERDICT and DOUBTS
+ *   resolver.h      ends the transactions of clients that have failed
  *
  * Context: the worker.
  */
@@ -12,6 +13,7 @@
 #define LISTS_LISTS_H
 
 #include "engine/replication/lists/answers.h"
+#include "engine/replication/lists/resolver.h"
 #include "engine/replication/vnode.h"
 #include "engine/wire/kept.h"
 #include "engine/wire/tx.h"
@@ -28,6 +30,7 @@ struct vnode_lists {
     uint64_t read_ticket;      /* the last one */
     uint64_t *paused_until_ns; /* [vnodes] the head refuses HOLDs until then */
     struct lists_accounts accounts;
+    struct resolver resolver;
 };
 
 /* The buffers take five eighths of `log_bytes`. NULL when the arena only counts. */
@@ -80,9 +83,6 @@ uint16_t lists_admit_read(struct vnode_set *set, uint32_t vnode, const struct wi
 /* ---- lists_apply.c ---- */
 
 void lists_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
-
-/* Call it when this member answers HELD for a key. */
-void lists_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key);
 
 /* Sends the answer that a session has, with the results if they are here and fit. */
 void lists_reply(struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller,

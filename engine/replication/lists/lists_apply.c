@@ -20,6 +20,7 @@ struct vnode_lists *lists_create(struct arena *arena, uint64_t log_bytes, uint32
 {
     struct vnode_lists *lists = ARENA_ARRAY(arena, struct vnode_lists, 1);
     struct vnode_lists made = {.paused_until_ns = ARENA_ARRAY(arena, uint64_t, vnodes)};
+    made.resolver.walk_ns = ARENA_ARRAY(arena, uint64_t, vnodes);
     answers_create(&made.of_entries, arena, log_bytes / 2);
     answers_create(&made.of_reads, arena, log_bytes / 8);
     if (lists != NULL)
@@ -103,13 +104,6 @@ static void execute(struct vnode_set *set, uint32_t vnode, const struct wire_ent
         vnode_due_at(set, vnode_cluster_time(set, vnode, outcome->due_ms));
 }
 
-void lists_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key)
-{
-    (void)vnode;
-    (void)key;
-    COUNT(set->counters->refused_held);
-}
-
 static void count_commit(struct counters *counters, const struct wire_request *request)
 {
     struct wire_part part;
@@ -133,7 +127,7 @@ static void count(struct vnode_set *set, uint32_t vnode, const struct wire_reque
     const uint8_t operation = request->operation;
     struct wire_record record;
     if (outcome->status == TORC_STATUS_HELD)
-        lists_met_hold(set, vnode, (struct wire_key){outcome->key, outcome->bucket});
+        resolver_met_hold(set, vnode, (struct wire_key){outcome->key, outcome->bucket});
     if (outcome->status != TORC_STATUS_OK)
         COUNT_ADD(
             set->counters->lists_refused, operation == WIRE_OP_HOLD || operation == WIRE_OP_COMMIT);
@@ -169,10 +163,25 @@ static void apply_once(struct vnode_set *set, uint32_t vnode, const struct wire_
         count(set, vnode, request, &outcome);
 }
 
+static void apply_for_resolver(
+    struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+{
+    struct kv_outcome outcome;
+    execute(set, vnode, entry, &outcome);
+    if (!chain_is_tail(&set->chains.chain[vnode]) || outcome.status != TORC_STATUS_OK)
+        return;
+    count(set, vnode, &entry->request, &outcome);
+    resolver_answer(set, entry, outcome.body);
+}
+
 void lists_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const struct chain *chain = &set->chains.chain[vnode];
     struct torc_answer answer;
+    if (wire_is_no_session(&entry->request.session)) {
+        apply_for_resolver(set, vnode, entry);
+        return;
+    }
     apply_once(set, vnode, entry, &answer);
     if (answer.status == TORC_STATUS_OK && chain_is_tail(chain) && entry->client_port != 0) {
         const struct vnode_caller caller = vnode_caller_of_entry(entry);

@@ -10,10 +10,11 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/operations.h"
 
-#define NEEDED_NS     100000000u /* after the last piece that a reader fetched, unless it was the end \
-                                  */
-#define DOUBTS_BYTES  8192u      /* of one answer */
-#define FULL_DELAY_US 2000u      /* until a LOOKUP is repeated whose results found no room */
+#define NEEDED_NS                                                                                  \
+    100000000u              /* after the last piece that a reader fetched, unless it was the end   \
+                             */
+#define DOUBTS_BYTES  8192u /* of one answer */
+#define FULL_DELAY_US 2000u /* until a LOOKUP is repeated whose results found no room */
 
 bool lists_read_belongs(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
@@ -99,8 +100,6 @@ static void ask_store(struct vnode_set *set, const struct lists_read *read)
         vnode_service_number(set, read->vnode, set->chains.chain[read->vnode].applied);
     kv_ask(set->services.store, read->vnode, &call, &outcome);
     COUNT_ADD(set->counters->lists_read, read->request->operation == WIRE_OP_LOOKUP);
-    if (outcome.status == TORC_STATUS_HELD)
-        lists_met_hold(set, read->vnode, (struct wire_key){outcome.key, outcome.bucket});
     struct torc_bytes value = outcome.body;
     if (value.bytes > read->max && value.bytes > sizeof lists->read_ticket) {
         lists->read_ticket += 1u << 8;
@@ -122,6 +121,8 @@ static void ask_store(struct vnode_set *set, const struct lists_read *read)
     reply->total = (uint32_t)outcome.body.bytes;
     if (value.bytes != 0)
         memcpy(reply + 1, value.data, value.bytes);
+    if (outcome.status == TORC_STATUS_HELD)
+        resolver_met_hold(set, read->vnode, (struct wire_key){outcome.key, outcome.bucket});
 }
 
 static void answer_missing(struct vnode_set *set, const struct lists_read *read, uint64_t ticket)

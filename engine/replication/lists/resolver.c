@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Finds old holds and records, and takes each through its steps. A job that gets no answer is
+ * dropped: the next refusal or walk begins it again.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_actions.h"
+#include "engine/replication/lists/lists.h"
+#include "engine/replication/vnode_internal.h"
+
+#define MS_NS UINT64_C(1000000)
+
+#define OLD_MS          1000u
+#define PAUSE_FIRST_NS  (25 * MS_NS) /* until a request is repeated; it doubles */
+#define PAUSE_LAST_NS   (800 * MS_NS)
+#define VERDICT_NS      (1000 * MS_NS) /* for which a verdict is remembered */
+#define WALK_PIECE_NS   (MS_NS / 5)
+/* A walk looks at every item, so the pause between two grows with the vnode. */
+#define WALK_KEY_NS     50000u
+#define WALK_SOONEST_NS (OLD_MS * MS_NS + 100 * MS_NS)
+#define WALK_LATEST_NS  (60000 * MS_NS)
+/* A ring that lacks the bucket of so old a hold is not merely late. */
+#define BUCKET_GONE_MS  60000u
+
+static void wake_at(struct vnode_set *set, uint64_t ns)
+{
+    set->resolver_ns = ns < set->resolver_ns ? ns : set->resolver_ns;
+}
+
+static bool serves(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].use == VNODE_IN_CHAIN && set->vnode[vnode].join == VNODE_JOIN_NONE &&
+           !set->vnode[vnode].halved && services_is_store(&set->services, vnode);
+}
+
+static struct torc_command command_at(
+    const struct vnode_set *set, uint32_t vnode, struct wire_key key)
+{
+    struct torc_command command = {.bucket = key.bucket,
+        .key = key.key.data,
+        .key_bytes = (uint16_t)key.key.bytes,
+        .hash = lists_key_hash(key),
+        .time_ms = set->chains.chain[vnode].time_ms};
+    vnode_command_time(set, vnode, &command);
+    return command;
+}
+
+/* Counts in either direction, since the time of day may have been set back. */
+static uint64_t age_ms(const struct vnode_set *set, const struct wire_doubt *doubt)
+{
+    const uint64_t day_ms = wire_time_moved(set->time_ms, set->clock.day_offset_ms);
+    if (day_ms == 0)
+        return 0;
+    return day_ms > doubt->since_ms ? day_ms - doubt->since_ms : doubt->since_ms - day_ms;
+}
+
+/* ---- jobs ---- */
+
+static const struct resolver_verdict *verdict_of(
+    const struct vnode_set *set, const struct wire_tx_name *name)
+{
+    const struct resolver_verdict *verdict = set->lists->resolver.verdict;
+    for (unsigned i = 0; i < RESOLVER_VERDICTS; i++)
+        if (set->chains.now_ns < verdict[i].until_ns && wire_tx_same(&verdict[i].name, name))
+            return &verdict[i];
+    return NULL;
+}
+
+static struct wire_key copy_key(struct wire_key key, uint8_t bytes[TORC_LIST_KEY_BYTES_MAX])
+{
+    TORC_ASSERT(key.key.bytes <= TORC_LIST_KEY_BYTES_MAX);
+    key.key.data = memcpy(bytes, key.key.data, key.key.bytes);
+    return key;
+}
+
+/* Returns the key of the job's request. */
+static struct wire_key key_asked(const struct resolver_job *job)
+{
+    return job->verb == WIRE_RESOLVE_VOID || job->verb == WIRE_END_FORGET ? job->anchor : job->key;
+}
+
+static void ask(struct vnode_set *set, struct resolver_job *job, uint8_t verb)
+{
+    job->verb = verb;
+    job->pause_ns = PAUSE_FIRST_NS;
+    job->due_ns = set->chains.now_ns;
+    wake_at(set, job->due_ns);
+}
+
+/* True if the key's bucket was removed, and with it all holds and records. */
+static bool bucket_is_gone(const struct vnode_set *set, struct wire_key key, uint64_t age)
+{
+    const struct ring *ring = set->ring;
+    const struct ring_bucket *bucket = ring_bucket_find(ring->bucket, ring->buckets, key.bucket);
+    return bucket != NULL ? bucket->state == RING_BUCKET_GOES
+                          : age > BUCKET_GONE_MS && vnode_lease_in_force(set);
+}
+
+/* T9: asks for the record's next key, and only after the last one for its removal. */
+static void follow_record(struct vnode_set *set, struct resolver_job *job)
+{
+    const struct torc_command at = command_at(set, job->vnode, job->anchor);
+    struct wire_record record;
+    struct wire_key key;
+    job->is_active = serves(set, job->vnode) &&
+                     kv_record_of(set->services.store, job->vnode, &at, &job->name, &record) &&
+                     job->offset <= record.held.bytes;
+    if (!job->is_active)
+        return;
+    struct torc_bytes rest = {
+        (const uint8_t *)record.held.data + job->offset, record.held.bytes - job->offset};
+    while (!MUTANT(record_forgotten_first) && wire_key_next(&rest, &key)) {
+        if (bucket_is_gone(set, key, job->age_ms))
+            continue;
+        job->offset = (uint32_t)(record.held.bytes - rest.bytes);
+        job->key = copy_key(key, job->key_bytes);
+        ask(set, job, WIRE_END_WRITE);
+        return;
+    }
+    ask(set, job, WIRE_END_FORGET);
+}
+
+/* T7, T13. */
+static void follow_verdict(struct vnode_set *set, struct resolver_job *job, uint8_t state)
+{
+    if (state == WIRE_TX_PREPARED && !MUTANT(prepared_resolved))
+        job->is_active = false;
+    else
+        ask(set, job,
+            state == WIRE_TX_COMMITTED && !MUTANT(committed_dropped) ? WIRE_END_WRITE
+                                                                     : WIRE_END_DROP);
+}
+
+/* Begins a job for a hold or a committed record, if that is old. */
+static void begin(
+    struct vnode_set *set, struct resolver_job *job, uint32_t vnode, const struct wire_doubt *doubt)
+{
+    const struct resolver_verdict *verdict = verdict_of(set, &doubt->name);
+    job->age_ms = age_ms(set, doubt);
+    if (job->age_ms < OLD_MS && !MUTANT(young_holds_resolved))
+        return;
+    job->is_active = true;
+    job->of_record = doubt->state == WIRE_TX_COMMITTED;
+    job->vnode = vnode;
+    job->offset = 0;
+    job->name = doubt->name;
+    job->anchor = copy_key(doubt->anchor, job->anchor_bytes);
+    job->key = copy_key(doubt->key, job->key_bytes);
+    if (job->of_record)
+        follow_record(set, job);
+    else if (verdict != NULL)
+        follow_verdict(set, job, verdict->state);
+    else if (bucket_is_gone(set, job->anchor, job->age_ms) || MUTANT(dropped_without_void))
+        ask(set, job, WIRE_END_DROP);
+    else
+        ask(set, job, WIRE_RESOLVE_VOID);
+}
+
+void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key)
+{
+    struct resolver *resolver = &set->lists->resolver;
+    struct resolver_job *idle = NULL;
+    COUNT(set->counters->refused_held);
+    if (set->ring == NULL || key.key.bytes == 0 || !serves(set, vnode) || MUTANT(holds_met_stay))
+        return;
+    for (struct resolver_job *job = resolver->job; job < resolver->job + RESOLVER_JOBS; job++) {
+        if (job->is_active && wire_key_equals(job->key, key))
+            return;
+        if (!job->is_active && job != resolver->job)
+            idle = job;
+    }
+    const struct torc_command at = command_at(set, vnode, key);
+    struct wire_doubt doubt;
+    if (idle != NULL && kv_hold_of(set->services.store, vnode, &at, &doubt))
+        begin(set, idle, vnode, &doubt);
+}
+
+static void take_answer(
+    struct vnode_set *set, struct resolver_job *job, const struct wire_resolve *answer)
+{
+    struct resolver *resolver = &set->lists->resolver;
+    if (job->verb == WIRE_RESOLVE_VOID) {
+        resolver->verdict[resolver->verdicts++ % RESOLVER_VERDICTS] =
+            (struct resolver_verdict){job->name, answer->state, set->chains.now_ns + VERDICT_NS};
+        follow_verdict(set, job, answer->state);
+    } else if (job->of_record && job->verb == WIRE_END_WRITE) {
+        follow_record(set, job);
+    } else {
+        job->is_active = false;
+        if (job != resolver->job) /* the client may have left more holds here */
+            resolver->walk_ns[job->vnode] = set->chains.now_ns;
+    }
+}
+
+/* An answer is true for ever, so it counts for each job that asks the same. */
+static void take_frame(struct vnode_set *set, const struct wire_resolve *frame)
+{
+    struct resolver *resolver = &set->lists->resolver;
+    if (frame->asker != 0) {
+        resolver_append(set, frame);
+        return;
+    }
+    for (struct resolver_job *job = resolver->job; job < resolver->job + RESOLVER_JOBS; job++)
+        if (job->is_active && job->verb == frame->verb && wire_tx_same(&job->name, &frame->name) &&
+            wire_key_equals(key_asked(job), wire_resolve_key(frame)))
+            take_answer(set, job, frame);
+}
+
+static void send_if_due(struct vnode_set *set, struct resolver_job *job)
+{
+    const struct ring *ring = set->ring;
+    if (set->chains.now_ns >= job->due_ns) {
+        const struct wire_key key = key_asked(job);
+        job->is_active = job->pause_ns <= PAUSE_LAST_NS &&
+                         ring_bucket_find(ring->bucket, ring->buckets, key.bucket) != NULL;
+        if (!job->is_active)
+            return;
+        resolver_ask(set, job->verb, &job->name, key);
+        job->due_ns = set->chains.now_ns + job->pause_ns;
+        job->pause_ns *= 2;
+    }
+    wake_at(set, job->due_ns);
+}
+
+/* ---- walks ---- */
+
+static void read_piece(struct vnode_set *set, struct resolver_walk *walk)
+{
+    const struct wire_doubts_ask ask = {.from = walk->next,
+        .states =
+            1u << WIRE_TX_COMMITTED | 1u << WIRE_TX_HOLDS_TO_READ | 1u << WIRE_TX_HOLDS_TO_WRITE};
+    struct kv_call call = {
+        .command = command_at(set, walk->vnode, (struct wire_key){{&ask, sizeof ask}, 0}),
+        .out_bytes = sizeof walk->piece};
+    struct kv_outcome outcome;
+    struct wire_doubts_head head;
+    call.command.operation = WIRE_OP_DOUBTS;
+    kv_ask(set->services.store, walk->vnode, &call, &outcome);
+    TORC_ASSERT(outcome.status == TORC_STATUS_OK && outcome.body.bytes <= sizeof walk->piece);
+    memcpy(walk->piece, outcome.body.data, outcome.body.bytes);
+    memcpy(&head, walk->piece, sizeof head);
+    walk->doubts = (struct torc_bytes){walk->piece + sizeof head, outcome.body.bytes - sizeof head};
+    walk->next = head.next;
+    walk->is_last = head.next == 0;
+}
+
+/* Gives the job the next old doubt, or reads one more piece. */
+static void walk_on(struct vnode_set *set, struct resolver_walk *walk, struct resolver_job *job)
+{
+    struct wire_doubt doubt;
+    walk->is_active = serves(set, walk->vnode);
+    while (walk->is_active && !job->is_active && wire_doubt_next(&walk->doubts, &doubt))
+        begin(set, job, walk->vnode, &doubt);
+    if (!walk->is_active || job->is_active)
+        return;
+    walk->is_active = !walk->is_last;
+    if (walk->is_active)
+        read_piece(set, walk);
+}
+
+/* Heads walk while they have holds or records. */
+static void plan_walk(struct vnode_set *set, uint32_t vnode)
+{
+    uint64_t *walk_ns = &set->lists->resolver.walk_ns[vnode];
+    const struct kv_doubts doubts = kv_doubts_of(set->services.store, vnode);
+    if ((doubts.holds | doubts.records) == 0) {
+        *walk_ns = 0;
+    } else if (*walk_ns == 0 && chain_is_head(&set->chains.chain[vnode])) {
+        const uint64_t pause_ns = WALK_SOONEST_NS + vnode_usage(set, vnode).keys * WALK_KEY_NS;
+        *walk_ns = set->chains.now_ns + (pause_ns < WALK_LATEST_NS ? pause_ns : WALK_LATEST_NS);
+    }
+}
+
+void resolver_scan(struct vnode_set *set, uint32_t count)
+{
+    struct resolver *resolver = &set->lists->resolver;
+    struct resolver_walk *walk = &resolver->walk;
+    if (set->ring == NULL || set->ring->level < LEVEL_ACTIONS || MUTANT(holds_unmet_stay))
+        return;
+    for (uint32_t i = 0; i < count && i < set->chains.vnodes && !walk->is_active; i++) {
+        const uint32_t vnode = resolver->scanned = (resolver->scanned + 1) % set->chains.vnodes;
+        if (!serves(set, vnode))
+            continue;
+        plan_walk(set, vnode);
+        if (resolver->walk_ns[vnode] == 0 || set->chains.now_ns < resolver->walk_ns[vnode])
+            continue;
+        resolver->walk_ns[vnode] = 0;
+        *walk = (struct resolver_walk){.is_active = true, .vnode = vnode};
+        wake_at(set, set->chains.now_ns);
+    }
+}
+
+void resolver_step(struct vnode_set *set)
+{
+    struct resolver *resolver = &set->lists->resolver;
+    for (const struct mailbox_packet *packet;
+         (packet = mailbox_peek(resolver->from_control)) != NULL;
+         mailbox_pop(resolver->from_control, 1))
+        if (set->ring != NULL)
+            take_frame(set, (const struct wire_resolve *)packet->data);
+    if (resolver->walk.is_active && !resolver->job[0].is_active)
+        walk_on(set, &resolver->walk, &resolver->job[0]);
+    set->resolver_ns = UINT64_MAX;
+    for (struct resolver_job *job = resolver->job; job < resolver->job + RESOLVER_JOBS; job++)
+        if (job->is_active)
+            send_if_due(set, job);
+    if (resolver->walk.is_active && !resolver->job[0].is_active)
+        wake_at(set, set->chains.now_ns + WALK_PIECE_NS);
+}

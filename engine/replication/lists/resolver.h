@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The resolver ends the transactions of clients that have failed (T15). Each worker has one.
+ *
+ *   an old hold              VOID at its anchor; then END writes or drops it
+ *   an old committed record  END writes each of its keys; then END removes the record
+ *
+ * It needs no client. These entries may be repeated, so they have no session, and control passes
+ * the requests for them to the heads (engine/wire/resolve.h). It acts only on what an applied entry
+ * has decided, so any member may run it, and a wrong clock can only end a slow transaction.
+ *
+ * Context: the worker.
+ */
+#ifndef LISTS_RESOLVER_H
+#define LISTS_RESOLVER_H
+
+#include "engine/base/mailbox.h"
+#include "engine/wire/resolve.h"
+
+struct vnode_set;
+
+#define RESOLVER_JOBS     4u /* the first one is for the walk */
+#define RESOLVER_VERDICTS 16u
+
+/* Ends one hold or record. */
+struct resolver_job {
+    bool is_active;
+    bool of_record;
+    uint8_t verb; /* of the request in flight */
+    uint32_t vnode;
+    uint32_t offset; /* of a record: of the next of its held keys */
+    uint64_t age_ms; /* when the job began */
+    uint64_t due_ns, pause_ns;
+    struct wire_tx_name name;
+    struct wire_key anchor, key; /* in the bytes below. `key`: the held one that is to be ended */
+    uint8_t anchor_bytes[TORC_LIST_KEY_BYTES_MAX], key_bytes[TORC_LIST_KEY_BYTES_MAX];
+};
+
+/* What an anchor has answered lately. */
+struct resolver_verdict {
+    struct wire_tx_name name;
+    uint8_t state; /* enum wire_tx_state */
+    uint64_t until_ns;
+};
+
+/* Goes through the holds and records of one vnode. */
+struct resolver_walk {
+    bool is_active;
+    uint32_t vnode;
+    uint32_t next;            /* as in struct wire_doubts_head */
+    bool is_last;             /* `piece` is the last one */
+    struct torc_bytes doubts; /* the rest of `piece` */
+    uint8_t piece[8192];
+};
+
+struct resolver {
+    struct mailbox *from_control, *to_control;
+    uint32_t self; /* id of this member */
+    uint8_t worker;
+    uint64_t *walk_ns; /* [vnodes] when the next walk is due; 0: none is */
+    uint32_t scanned;  /* the last vnode */
+    struct resolver_walk walk;
+    struct resolver_job job[RESOLVER_JOBS];
+    struct resolver_verdict verdict[RESOLVER_VERDICTS];
+    uint32_t verdicts; /* so far */
+};
+
+/* ---- resolver.c ---- */
+
+/* Call it when this member answers HELD for a key. It ends what the store last returned. */
+void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key);
+
+/* Call it now and then. Looks whether one of the next `count` vnodes is due for a walk. */
+void resolver_scan(struct vnode_set *set, uint32_t count);
+
+/* Call it if control has a frame, or from set->resolver_ns on. All committed entries are applied.
+ */
+void resolver_step(struct vnode_set *set);
+
+/* ---- resolver_entries.c ---- */
+
+/* Asks the head of the key's partition for an entry. The key's bucket is in the ring. */
+void resolver_ask(
+    struct vnode_set *set, uint8_t verb, const struct wire_tx_name *name, struct wire_key key);
+
+/* Appends the entry that a resolver asks for, if this is its head and can. */
+void resolver_append(struct vnode_set *set, const struct wire_resolve *request);
+
+/* At the tail: answers such an entry, which was applied with these results. */
+void resolver_answer(
+    struct vnode_set *set, const struct wire_entry *entry, struct torc_bytes results);
+
+#endif
