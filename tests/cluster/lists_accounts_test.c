@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What an account may do with lists and transactions. These worlds have no seals, so a packet is
+ * from the account that its header names.
+ */
+#include <string.h>
+
+#include "engine/cluster/state.h"
+#include "engine/replication/lists/answers.h"
+#include "tests/harness/caller.h"
+#include "tests/harness/group.h"
+#include "tests/harness/pages.h"
+#include "tests/harness/tale.h"
+
+#define MS  TALE_MS
+#define ALL (ACCOUNT_READ | ACCOUNT_WRITE)
+
+static uint8_t large[5000];
+
+/* Returns a client whose account has the keys that begin with "my/". */
+static struct caller *start(uint8_t rights, uint32_t rate, uint16_t *id)
+{
+    struct world *world = tale_world(&(struct world_config){.nodes = 3, .partitions = 1});
+    const struct {
+        struct wire_admin admin;
+        struct account account;
+    } add = {{.request = 1, .verb = WIRE_VERB_ACCOUNT, .first = WIRE_ACCOUNT_ADD},
+        {.salt = 1,
+            .rights = rights,
+            .rate = rate,
+            .name = "me",
+            .prefixes = 1,
+            .prefix = {{3, "my/"}}}};
+    const unsigned leader = world_leader(world);
+    uint8_t packet[WIRE_PACKET_BYTES];
+    struct wire_builder builder;
+    wire_start(&builder, packet, sizeof packet,
+        &(struct wire_packet){.type = WIRE_ADMIN,
+            .sender_incarnation = 5,
+            .receiver_incarnation = world_incarnation(world, leader)});
+    memcpy(wire_add(&builder, WIRE_FRAME_ADMIN, sizeof add) + 1, &add.admin.frame + 1,
+        sizeof add - sizeof add.admin.frame);
+    world_send(world, world_client_address(0), world_address(leader, 0), packet,
+        wire_seal(&builder, WORLD_CLUSTER));
+    world_run(world, 200 * MS);
+    *id = account_named(&world_newest(world)->accounts, "me")->id;
+    return caller_create(world, 1, *id);
+}
+
+static void finish(struct caller *caller)
+{
+    world_destroy(caller->world);
+    caller_destroy(caller);
+}
+
+static void each_key_of_a_list_must_be_the_accounts(void **state)
+{
+    (void)state;
+    uint16_t id;
+    struct caller *caller = start(ALL, 0, &id);
+    struct torc_action list[] = {
+        {.verb = TORC_DO_PUT, .key = TORC_TEXT("my/k"), .value = {large, sizeof large}},
+        {.verb = TORC_DO_GET, .key = TORC_TEXT("your/k")}};
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, list, 2), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(caller->result.outcome, TORC_REFUSED);
+    caller_finds(caller, "my/k", NULL);
+    list[1].key = list[0].key;
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, list, 2), TORC_STATUS_OK);
+    assert_int_equal(caller_done(caller, 1).value.bytes, sizeof large);
+    list[0] = list[1];
+    list[1].key = caller_text("your/k");
+    assert_int_equal(caller_list(caller, WIRE_OP_LOOKUP, list, 2), TORC_STATUS_FORBIDDEN);
+    finish(caller);
+}
+
+static void an_action_that_returns_a_value_needs_the_right_to_read(void **state)
+{
+    (void)state;
+    uint16_t id;
+    struct caller *caller = start(ACCOUNT_WRITE, 0, &id);
+    struct torc_action put = {.verb = TORC_DO_PUT, .key = TORC_TEXT("my/k")}, many[600];
+    for (unsigned i = 0; i < 600; i++)
+        many[i] = put;
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, many, 600), TORC_STATUS_OK);
+    assert_true(caller->result.value_bytes > WIRE_REPLY_VALUE_MAX); /* it may fetch these */
+    put.flags = TORC_RETURNS;
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, &put, 1), TORC_STATUS_FORBIDDEN);
+    finish(caller);
+}
+
+static void an_account_has_only_its_own_transactions(void **state)
+{
+    (void)state;
+    uint16_t id;
+    struct caller *caller = start(ALL, 0, &id);
+    const struct wire_tx_name own = {.life = 1, .account = id}, other = {.life = 1};
+    struct wire_verdict verdict;
+    assert_int_equal(caller_hold(caller, other, "my/a", "my/k", "v"), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(caller_hold(caller, own, "your/a", "my/k", "v"), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(caller_hold(caller, own, "my/a", "my/k", "v"), TORC_STATUS_OK);
+    assert_int_equal(caller_commit(caller, own, "my/a", "your/k"), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(caller_end(caller, WIRE_END_DROP, other, "my/k"), TORC_STATUS_FORBIDDEN);
+    const struct wire_tx_name any = {.number = WIRE_END_ANY_ACCOUNT, .account = id};
+    assert_int_equal(caller_end(caller, WIRE_END_ROLLBACK, any, "my/a"), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(caller_void(caller, own, "my/a"), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(caller_verdict(caller, 0, 10, &verdict), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(caller_end(caller, WIRE_END_DROP, own, "my/k"), TORC_STATUS_OK);
+    finish(caller);
+}
+
+static void each_action_counts_for_the_rate(void **state)
+{
+    (void)state;
+    uint16_t id;
+    struct caller *caller = start(ALL, 1000, &id);
+    struct torc_action many[400];
+    for (unsigned i = 0; i < 400; i++)
+        many[i] = (struct torc_action){.verb = TORC_DO_PUT, .key = TORC_TEXT("my/k")};
+    const uint64_t begun_ns = world_now_ns(caller->world);
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, many, 400), TORC_STATUS_OK);
+    assert_int_equal(caller_plain(caller, WIRE_OP_PUT, "my/k", "v"), TORC_STATUS_OK);
+    assert_in_range(world_now_ns(caller->world) - begun_ns, 300 * MS, 500 * MS);
+    finish(caller);
+}
+
+/* Fills the buffer three times. What is still there is whole, and only its account finds it. */
+static void results_are_kept_for_their_account(void **state)
+{
+    (void)state;
+    const size_t bytes = 2u << 20;
+    struct arena arena;
+    struct answers answers;
+    uint8_t copy[sizeof large];
+    arena_init(&arena, pages_take(bytes), bytes);
+    answers_create(&answers, &arena, 0);
+    for (size_t i = 0; i < sizeof large; i++)
+        large[i] = (uint8_t)(i * 7 >> 2);
+    for (uint32_t i = 1; i < 2500; i++) {
+        const struct answer_name name = {.ticket = i << 8, .account = 1};
+        assert_non_null(
+            answers_keep(&answers, name, (struct torc_bytes){large + i, i * 37 % 2500}, 0));
+        const uint32_t old = i > 200 ? i - 200 : i;
+        const struct answer *kept = answers_find(&answers, (struct answer_name){old << 8, 0, 1});
+        assert_int_equal(kept->bytes, old * 37 % 2500);
+        answers_copy(&answers, kept, 0, kept->bytes, copy);
+        assert_memory_equal(copy, large + old, kept->bytes);
+        assert_null(answers_find(&answers, (struct answer_name){old << 8, 0, 2}));
+    }
+    assert_null(answers_find(&answers, (struct answer_name){1 << 8, 0, 1}));
+    pages_give(arena.base, bytes);
+}
+
+TEST_GROUP(lists_accounts)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_key_of_a_list_must_be_the_accounts),
+        cmocka_unit_test(an_action_that_returns_a_value_needs_the_right_to_read),
+        cmocka_unit_test(an_account_has_only_its_own_transactions),
+        cmocka_unit_test(each_action_counts_for_the_rate),
+        cmocka_unit_test(results_are_kept_for_their_account),
+    };
+    return GROUP_RUN(tests);
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A client stops in the middle of a transaction over two partitions, and the nodes end it (T15).
+ */
+#include "engine/seal/seal.h"
+#include "tests/harness/caller.h"
+#include "tests/harness/divide.h"
+#include "tests/harness/group.h"
+
+#define MS TALE_MS
+
+static const struct wire_tx_name name = {.life = 7, .number = 1};
+static const struct wire_tx_name branch = {.life = 7, .number = 2, .flags = WIRE_TX_BRANCH};
+
+static char anchor[16], key[16];
+
+/* The key is held for `holder`, which wants to write "new" over "old". */
+static struct caller *start(struct world_config config, struct wire_tx_name holder)
+{
+    config.nodes = config.nodes != 0 ? config.nodes : 3;
+    config.partitions = 2;
+    config.heartbeat_ns = 10 * MS;
+    config.lease_ns = 100 * MS;
+    struct world *world = divide_world(config);
+    struct caller *caller = caller_create(world, 1, 0);
+    hand_key(world, 0, 0, anchor);
+    hand_key(world, 1, 0, key);
+    assert_int_equal(caller_plain(caller, WIRE_OP_PUT, key, "old"), TORC_STATUS_OK);
+    assert_int_equal(caller_hold(caller, holder, anchor, key, "new"), TORC_STATUS_OK);
+    return caller;
+}
+
+static void finish(struct caller *caller)
+{
+    world_destroy(caller->world);
+    caller_destroy(caller);
+}
+
+static struct wire_verdict counts(struct caller *caller, uint32_t range)
+{
+    struct wire_verdict verdict;
+    assert_int_equal(caller_verdict(caller, range, 0, &verdict), TORC_STATUS_OK);
+    return verdict;
+}
+
+static void an_undecided_transaction_ends_after_a_second(void **state)
+{
+    (void)state;
+    const struct world_config configs[] = {{.nodes = 1, .workers = 2},
+        {.nodes = 5, .voters = 1, .workers = 2, .protect = SEAL_ENCRYPT}};
+    for (unsigned i = 0; i < 2; i++) {
+        struct caller *caller = start(configs[i], name);
+        const uint64_t begun_ns = world_now_ns(caller->world);
+        caller_finds(caller, key, "old");
+        assert_in_range(world_now_ns(caller->world) - begun_ns, 990 * MS, 1090 * MS);
+        assert_int_equal(caller_commit(caller, name, anchor, key), TORC_STATUS_VOIDED);
+        caller_finds(caller, anchor, NULL);
+        finish(caller);
+    }
+}
+
+static void a_committed_transaction_is_completed_for_a_writer(void **state)
+{
+    (void)state;
+    struct caller *caller = start((struct world_config){0}, name);
+    const struct torc_action swap = {
+        .verb = TORC_DO_PUT, .flags = TORC_RETURNS, .key = caller_text(key)};
+    assert_int_equal(caller_commit(caller, name, anchor, key), TORC_STATUS_OK);
+    world_run(caller->world, 1010 * MS);
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, &swap, 1), TORC_STATUS_HELD);
+    world_run(caller->world, 10 * MS);
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, &swap, 1), TORC_STATUS_OK);
+    assert_memory_equal(caller_done(caller, 0).value.data, "new", 3);
+    finish(caller);
+}
+
+static bool every_third_is_lost(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    const struct wire_frame *frame =
+        (const struct wire_frame *)((const struct wire_packet *)packet + 1);
+    (void)from;
+    (void)to;
+    return bytes > WIRE_PACKET_MIN && frame->type == WIRE_FRAME_RESOLVE &&
+           ++*(unsigned *)context % 3 == 1;
+}
+
+static void nothing_is_left_although_nobody_asks(void **state)
+{
+    (void)state;
+    struct caller *caller = start((struct world_config){0}, name);
+    const struct wire_tx_name undecided = {.life = 8};
+    char other[16];
+    unsigned frames = 0;
+    assert_int_equal(caller_commit(caller, name, anchor, key), TORC_STATUS_OK);
+    for (unsigned i = 1; i <= 20; i++) {
+        hand_key(caller->world, 0, i, other);
+        assert_int_equal(caller_hold(caller, undecided, key, other, "v"), TORC_STATUS_OK);
+    }
+    world_lose_if(caller->world, every_third_is_lost, &frames);
+    world_run(caller->world, 3000 * MS);
+    for (uint32_t range = 0; range < 2; range++)
+        assert_int_equal(counts(caller, range).holds + counts(caller, range).committed, 0);
+    assert_int_equal(counts(caller, 1).voids, 1);
+    caller_finds(caller, key, "new");
+    caller_finds(caller, other, NULL);
+    finish(caller);
+}
+
+/* T9: the held key's partition takes no entry for a while. */
+static void a_record_stays_until_its_keys_are_written(void **state)
+{
+    (void)state;
+    struct caller *caller =
+        start((struct world_config){.nodes = 2, .replicas = 1, .voters = 1}, name);
+    struct tale_loss loss = {.type = WIRE_FRAME_RESOLVE, .count = 1000};
+    assert_int_equal(caller_commit(caller, name, anchor, key), TORC_STATUS_OK);
+    world_lose_if(caller->world, tale_lose, &loss);
+    world_run(caller->world, 3000 * MS);
+    assert_int_equal(counts(caller, 0).committed, 1);
+    world_lose_if(caller->world, NULL, NULL);
+    caller_finds(caller, key, "new");
+    finish(caller);
+}
+
+static void a_prepared_branch_outlives_restarts_and_divisions(void **state)
+{
+    (void)state;
+    struct caller *caller = start(
+        (struct world_config){
+            .class = {.durability = RING_DURABILITY_DISK, .on_loss = RING_ON_LOSS_WAIT}},
+        branch);
+    assert_int_equal(caller_commit(caller, branch, anchor, key), TORC_STATUS_OK);
+    durable_down_and_up(caller->world, 3);
+    divide_to(caller->world, 4);
+    assert_int_equal(caller_plain(caller, WIRE_OP_PUT, key, "mine"), TORC_STATUS_HELD);
+    assert_int_equal(caller_end(caller, WIRE_END_COMMIT, (struct wire_tx_name){0}, anchor), 0);
+    caller_finds(caller, key, "new");
+    durable_down_and_up(caller->world, 3); /* replays the resolver's entries */
+    caller_finds(caller, key, "new");
+    finish(caller);
+}
+
+TEST_GROUP(resolver)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_undecided_transaction_ends_after_a_second),
+        cmocka_unit_test(a_committed_transaction_is_completed_for_a_writer),
+        cmocka_unit_test(nothing_is_left_although_nobody_asks),
+        cmocka_unit_test(a_record_stays_until_its_keys_are_written),
+        cmocka_unit_test(a_prepared_branch_outlives_restarts_and_divisions),
+    };
+    return GROUP_RUN(tests);
+}
