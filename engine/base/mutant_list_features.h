@@ -18,12 +18,16 @@
 #include "engine/base/mutant_list_vnode.h"
 #include "engine/base/mutant_list_watch.h"
 
-#define FEATURE_MUTANTS(X)                                                                         \
-    NETWORK_MUTANTS(X)                                                                             \
-    DIVIDE_MUTANTS(X) ACTIONS_MUTANTS(X) TREE_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X)            \
-        TABLE_MUTANTS(X)
-    DIVIDE_MUTANTS(X)                                                                              \
-    VNODE_MUTANTS(X)                                                                               \
-    ACTIONS_MUTANTS(X) TREE_MUTANTS(X) TX_MUTANTS(X) WATCH_MUTANTS(X) TABLE_MUTANTS(X)
+/* clang-format off */
+#define FEATURE_MUTANTS(X) \
+    NETWORK_MUTANTS(X)     \
+    DIVIDE_MUTANTS(X)      \
+    VNODE_MUTANTS(X)       \
+    ACTIONS_MUTANTS(X)     \
+    TREE_MUTANTS(X)        \
+    TX_MUTANTS(X)          \
+    WATCH_MUTANTS(X)       \
+    TABLE_MUTANTS(X)
+/* clang-format on */
 
 #endif

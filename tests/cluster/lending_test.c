@@ -120,7 +120,7 @@ static void the_log_alone_decides_between_busy_and_full(void **state)
     /* As in a replay, this member knows nothing but the entries. */
     struct vnode_set *tail = set_of(world, ring->member[ring_chain(ring, 0)[2].member].id);
     tail->ring = NULL; /* until its next step */
-    assert_true(vnode_limits_defer(tail, vnode_find(tail, 0, 0), &(struct wire_request){0}));
+    assert_true(vnode_limits_defer(tail, vnode_find(tail, 0, 0), 1));
     assert_int_equal(fill(&hand, world, 0, 30), 3 * FIRST);
     check_members(world, 0, 3, 3 * FIRST);
     world_destroy(world);

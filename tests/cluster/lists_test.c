@@ -19,6 +19,7 @@ static uint8_t large[LARGE];
 static struct caller *start(struct world_config config)
 {
     config.nodes = 3;
+    config.log_bytes = log_bytes_min();
     config.partitions = config.partitions != 0 ? config.partitions : 1;
     config.class.kv_blocks = config.class.kv_blocks != 0 ? config.class.kv_blocks : 20000;
     for (size_t i = 0; i < LARGE; i++)
@@ -142,7 +143,7 @@ static void a_list_whose_results_are_gone_is_unknown(void **state)
 static void long_reads_take_turns_and_are_of_one_moment(void **state)
 {
     (void)state;
-    struct caller *caller = start((struct world_config){.log_bytes = 8u << 20}), *reader[3];
+    struct caller *caller = start((struct world_config){0}), *reader[3];
     store(caller, LARGE);
     for (unsigned i = 0; i < 3; i++)
         reader[i] = caller_create(caller->world, 2 + i, 0);

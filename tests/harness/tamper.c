@@ -23,9 +23,10 @@ static uint8_t *bucket_byte(
         for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
             struct kv_item *item = kv_item_at(kv, bucket->block[i]);
             if (item->value_bytes == 0 || kv_item_expires(item) ||
-                item->key_bytes >= KV_ITEM_PAYLOAD || (*version != 0 && item->version != *version))
+                item->key_bytes >= KV_ITEM_PAYLOAD ||
+                (*version != 0 && kv_item_version(item) != *version))
                 continue;
-            *version = item->version;
+            *version = kv_item_version(item);
             return &item->bytes[item->key_bytes];
         }
     }
