@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "drivers/client/client_act.h"
 #include "drivers/client/client_host.h"
 #include "drivers/client/port.h"
 #include "drivers/crypt/crypt.h"
@@ -18,6 +19,8 @@
 #define LOOK_NS      1000000000u /* between two checks of the key file */
 #define REFRESH_NS   1000000000u /* between two looks for a newer ring, while calls are made */
 #define IDLE_POLL_NS 1000000u    /* between two polls of an idle port that has no descriptor */
+#define ENDING_CALLS 64u         /* of the core, beyond `requests` */
+#define ENDINGS_NS   500000000u  /* for which a close waits until keys are no longer held */
 #define ACCOUNT_LOOK_NS                                                                            \
     20000000u /* of an account's file: a renewal ends the former secret at once */
 
@@ -48,7 +51,7 @@ static int open_client(struct torc_client *client, char *error, size_t error_byt
             "the port has an MTU of %u bytes, and torc needs %u: raise it on the interface", mtu,
             WIRE_MTU_MIN);
     client->config.packet_bytes = carried > usual ? carried : usual;
-    const uint32_t requests = client->config.requests;
+    const uint32_t requests = client->requests;
     const size_t core_bytes = (client_core_bytes(&client->config) + 63) & ~(size_t)63;
     if (core_bytes == 0)
         return refuse(error, error_bytes, -TORC_EINVAL, "an option is out of its documented range");
@@ -138,6 +141,8 @@ static void open_with(struct torc_client *client, void *context)
 
 static void free_client(struct torc_client *client)
 {
+    client_acts_forget(&client->acts);
+    free(client->results);
     seeds_end(&client->seeds);
     host_seal_free(&client->seal);
     explicit_bzero(&client->policy, sizeof client->policy);
@@ -173,6 +178,8 @@ int client_create(const char *seeds, const struct torc_client_options *options,
     struct torc_client *client = os_map(sizeof *client);
     if (client == NULL)
         return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
+    client->requests = config.requests;
+    config.requests += config.requests <= (1u << 20) - ENDING_CALLS ? ENDING_CALLS : 0;
     client->config = config;
     client->local = options->local;
     client->net = extras->net;
@@ -206,6 +213,7 @@ static void leave(struct torc_client *client, void *unused)
     bool more = true;
     (void)unused;
     client_core_stop(client->core);
+    client_acts_stop(&client->acts);
     for (unsigned i = 0; i < 4 && more && client_is_valid(client); i++) {
         struct torc_burst burst = {.tx = client->tx, .now_ns = client_now_ns()};
         burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
@@ -220,12 +228,14 @@ void torc_client_close(struct torc_client *client)
 {
     if (client == NULL)
         return;
+    if (!client->inside && !client->is_closed)
+        (void)client_await_endings(client, ENDINGS_NS);
     client->is_closed = true;
     if (client->inside)
         return;
     if (!client_is_inherited(client) &&
         (!client_is_valid(client) || !client_guard(client, leave, NULL)))
-        client_core_abandon(client->core);
+        client_abandon(client);
     client_close_socket(client);
     free_client(client);
 }
@@ -424,7 +434,8 @@ uint32_t torc_client_pending(const struct torc_client *client)
 {
     if (client == NULL || client_is_inherited(client))
         return 0;
-    return client_core_pending(client->core) - (client->unsettled.slot != NULL);
+    return client_core_pending(client->core) - (client->unsettled.slot != NULL) -
+           client->acts.calls + client->acts.lists;
 }
 
 /* ---- turns ---- */
@@ -469,7 +480,10 @@ static void turn(struct torc_client *client, void *unused)
         refresh_ring(client, burst.now_ns);
     if (burst.now_ns >= client->seeds_ns)
         client_seeds_follow(client, burst.now_ns);
+    client_acts_step(&client->acts, burst.now_ns);
     client_core_step(client->core, &burst);
+    if (client_acts_wake_ns(&client->acts) < burst.wake_ns)
+        burst.wake_ns = client_acts_wake_ns(&client->acts);
     if (!client_is_valid(client)) /* a callback may have forked: these nonces are the parent's */
         burst.tx_used = 0;
     if (seal != NULL)
@@ -505,11 +519,11 @@ void client_turn(struct torc_client *client)
         (void)client_guard(client, leave, NULL);
     if (client_is_valid(client))
         return;
-    client_core_abandon(client->core); /* also after a fork, since a caller may wait for one */
+    client_abandon(client); /* also after a fork, since a caller may wait for one */
     (void)client_renew(client);
 }
 
-static void wait_for_packet(struct torc_client *client, uint64_t until_ns)
+void client_wait_for_packet(struct torc_client *client, uint64_t until_ns)
 {
     const uint64_t now = client_now_ns();
     const uint64_t wake = client->wake_ns < until_ns ? client->wake_ns : until_ns;
@@ -525,7 +539,7 @@ bool client_poll_until(struct torc_client *client, const bool *flag, uint64_t un
             return true;
         if (client_now_ns() >= until_ns)
             return false;
-        wait_for_packet(client, until_ns);
+        client_wait_for_packet(client, until_ns);
     }
 }
 
@@ -547,7 +561,7 @@ int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
         return status;
     client_turn(client);
     while (client->ended == 0 && timeout_ns != 0 && client_now_ns() < until) {
-        wait_for_packet(client, until);
+        client_wait_for_packet(client, until);
         client_turn(client);
     }
     return (int)client->ended;

@@ -116,7 +116,8 @@ static int submit_each(struct torc_client *client, struct client_call *call,
     for (uint32_t i = client->slot_free; i != CLIENT_NO_SLOT && free_slots < info.length;
          i = client->slots[i].next_free)
         free_slots++;
-    if (info.length == 0 || free_slots < info.length)
+    if (info.length == 0 || free_slots < info.length ||
+        client_core_pending(client->core) + info.length > client->config.requests)
         return -TORC_EAGAIN;
     const uint32_t first = client->slot_free;
     call->to = CLIENT_TO_MEMBER;

@@ -15,6 +15,7 @@
 #include "drivers/keys/keys.h"
 #include "drivers/keys/seal.h"
 #include "engine/base/assert.h"
+#include "engine/client/act.h"
 #include "engine/client/client.h"
 
 /* A question of a scan. It is asked again if its range was divided. */
@@ -36,6 +37,7 @@ struct client_call_slot {
     union {
         torc_called_callback called; /* of torc_client_call; NULL: no callback */
         torc_scanned_callback scanned;
+        torc_acted_callback acted;
     };
     void *context;
     struct torc_client *client;
@@ -76,6 +78,7 @@ struct client_unsettled {
 struct torc_client {
     struct client_core *core;
     struct client_config config;
+    uint32_t requests; /* slots. The core takes more calls, for what lists do in the background */
     void *memory;
     size_t memory_bytes;
     struct torc_net *net;
@@ -110,7 +113,10 @@ struct torc_client {
     struct seeds seeds;
     struct client_accounts accounts;
     struct client_unsettled unsettled;
-    torc_changed_callback changed; /* of the change that client_change_submit has in flight */
+    struct client_acts acts;
+    struct client_call_slot *list_slot; /* of the list whose callback runs, until it is settled */
+    struct torc_done *results;          /* allocated: of the last list that was waited for */
+    torc_changed_callback changed;      /* of the change that client_change_submit has in flight */
     void *changed_context;
 };
 
@@ -204,6 +210,10 @@ static inline int client_find_slot(struct torc_client *client)
 
 /* One receive, step, send. */
 void client_turn(struct torc_client *client);
+/* Sleeps until a packet comes, a turn is due, or `until_ns`. */
+void client_wait_for_packet(struct torc_client *client, uint64_t until_ns);
+/* Ends all calls of a core that may be damaged. */
+void client_abandon(struct torc_client *client);
 /* Runs the client until `*flag` is set. False: `until_ns` came first. */
 bool client_poll_until(struct torc_client *client, const bool *flag, uint64_t until_ns);
 /* Runs the client for `pause_ns`, but not beyond `until_ns`. */

@@ -8,6 +8,7 @@
  * for a page of its own, and a handler does it where the kernel cannot.
  */
 #include <setjmp.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "drivers/client/client_host.h"
@@ -131,7 +132,7 @@ static int open_socket(struct torc_client *client, char *error, size_t error_byt
 
 static void free_slots(struct torc_client *client)
 {
-    const uint32_t count = client->config.requests;
+    const uint32_t count = client->requests;
     for (uint32_t i = 0; i < count; i++)
         client->slots[i] = (struct client_call_slot){
             .client = client, .next_free = i + 1 < count ? i + 1 : CLIENT_NO_SLOT};
@@ -168,6 +169,8 @@ int client_start(struct torc_client *client, size_t core_bytes, char *error, siz
         client->core = client_core_create(&client->config, client->memory, core_bytes);
     else
         client_core_restart(client->core, &client->config);
+    client_acts_forget(&client->acts);
+    client_acts_init(&client->acts, client->core, (struct client_memory){malloc, free});
     free_slots(client);
     seeds_end(&client->seeds); /* a child needs a thread of its own */
     int status =
@@ -188,13 +191,19 @@ static void start_again(struct torc_client *client, void *status)
     *(int *)status = client_start(client, 0, client->failure, sizeof client->failure);
 }
 
+void client_abandon(struct torc_client *client)
+{
+    client_core_abandon(client->core);
+    client_acts_stop(&client->acts);
+}
+
 int client_renew(struct torc_client *client)
 {
     int status = -TORC_EIO;
     if (client->inside) /* the turn that runs the callback does it */
         return -TORC_ESTOPPED;
     if (!client_is_inherited(client)) /* else the calls are the parent's */
-        client_core_abandon(client->core);
+        client_abandon(client);
     (void)client_guard(client, start_again, &status);
     return status;
 }

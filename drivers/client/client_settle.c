@@ -15,7 +15,14 @@ struct resumption {
 static void settle_in_core(struct torc_client *client, void *context)
 {
     struct resumption *what = context;
-    what->status = client_core_settle(client->core, what->copy, what->deadline_ns);
+    if (client->list_slot == NULL)
+        what->status = client_core_settle(client->core, what->copy, what->deadline_ns);
+    else if ((uint32_t)(client->list_slot - client->slots) == client->slot_free)
+        what->status = client_acts_settle(&client->acts, what->deadline_ns);
+    else
+        what->status = -TORC_EINVAL;
+    if (what->status == 0)
+        client->list_slot = NULL;
 }
 
 static void interrupt_kept(struct torc_client *client, void *unused)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-engine_sources += files('admin.c', 'bucket.c', 'congestion.c', 'core.c', 'create.c', 'denied.c', 'divided.c',
+engine_sources += files('act.c', 'act_end.c', 'act_job.c', 'act_plan.c',
+  'admin.c', 'bucket.c', 'congestion.c', 'core.c', 'create.c', 'denied.c', 'divided.c',
   'fetch.c', 'fetch_late.c', 'get_fragments.c', 'head_answers.c', 'history.c',
   'jumbo.c', 'large.c', 'mtu.c', 'put_fragments.c',
   'receive.c', 'reply.c', 'results.c', 'retry.c', 'ring.c', 'route.c', 'scan.c', 'scan_parts.c',

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What XA and the command line need of lists and transactions, beyond the public headers. All these
+ * calls wait, and return as torc_act does.
+ */
+#ifndef CLIENT_CLIENT_ACT_H
+#define CLIENT_CLIENT_ACT_H
+
+#include <torc/tx.h>
+
+#include "engine/client/act.h"
+
+/* As torc_act, for an XA branch under that anchor (struct client_list_call). */
+int client_prepare(struct torc_client *client, const struct torc_list *list, struct wire_key anchor,
+    struct torc_acted *acted);
+
+/* True if the transaction has queued an action that writes. Otherwise a prepare only checks its
+ * reads, and leaves no branch. */
+bool client_tx_writes(const struct torc_transaction *tx);
+
+/* As torc_tx_commit, but prepares a branch under that anchor. */
+int client_tx_prepare(struct torc_transaction *tx, struct wire_key anchor, uint64_t timeout_ns,
+    struct torc_acted *acted);
+
+/* client_acts_end; fills in `deadline_ns`, `done` and `context`. */
+int client_end_transaction(struct torc_client *client, const struct client_ending_call *call,
+    uint64_t timeout_ns, struct torc_acted *acted);
+
+/* Polls until this client has removed the holds and records of the transactions that it decided.
+ * False: the time was over first. */
+bool client_await_endings(struct torc_client *client, uint64_t timeout_ns);
+
+/* ---- between client_act.c, client_tx.c and client_tx_sync.c; these do not wait ---- */
+
+/* torc_client_act, with the anchor of a branch or an empty one. */
+int client_list_submit(struct torc_client *client, const struct torc_list *list,
+    struct wire_key anchor, torc_acted_callback callback, void *context);
+/* As client_acts_answer. */
+int client_list_answer(struct torc_client *client, enum torc_status status,
+    torc_acted_callback callback, void *context);
+/* torc_client_tx_commit, likewise. */
+int client_tx_submit(struct torc_transaction *tx, struct wire_key anchor, uint64_t timeout_ns,
+    torc_acted_callback callback, void *context);
+struct torc_client *client_of_tx(const struct torc_transaction *tx);
+void client_tx_drop_writes(struct torc_transaction *tx);
+
+/* The context of client_list_wake, which is the callback of a call that is waited for. */
+struct client_list_wait {
+    struct torc_client *client;
+    struct torc_acted *wanted; /* gets the result; may be NULL */
+    struct torc_acted acted;
+    bool has_ended;
+};
+void client_list_wake(void *context, const struct torc_acted *acted);
+/* Waits for a call whose submission has returned `submitted`. */
+int client_list_await(struct client_list_wait *wait, int submitted);
+
+#endif
