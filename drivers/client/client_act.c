@@ -105,12 +105,22 @@ static struct torc_done *copy_results(const struct torc_acted *acted)
     return done;
 }
 
+struct torc_result client_result_of_list(const struct torc_acted *acted)
+{
+    return (struct torc_result){
+        .outcome = acted->outcome, .status = acted->status, .version = acted->version};
+}
+
 void client_list_wake(void *context, const struct torc_acted *acted)
 {
     struct client_list_wait *wait = context;
     struct torc_client *client = wait->client;
     wait->has_ended = true;
     wait->acted = *acted;
+    if (acted->outcome == TORC_OUTCOME_UNKNOWN) {
+        const struct torc_result result = client_result_of_list(acted);
+        client_keep_unsettled(client, &result);
+    }
     if (wait->wanted == NULL || acted->count == 0)
         return;
     free(client->results);
@@ -127,8 +137,8 @@ int client_list_await(struct client_list_wait *wait, int submitted)
     client_poll_until(wait->client, &wait->has_ended, UINT64_MAX);
     if (wait->wanted != NULL)
         *wait->wanted = wait->acted;
-    return client_error_of(
-        &(struct torc_result){.outcome = wait->acted.outcome, .status = wait->acted.status});
+    const struct torc_result result = client_result_of_list(&wait->acted);
+    return client_error_of(&result);
 }
 
 int client_prepare(struct torc_client *client, const struct torc_list *list, struct wire_key anchor,

@@ -67,6 +67,7 @@ struct client_accounts {
 struct client_unsettled {
     bool is_kept;                  /* torc_settle may be called */
     bool is_awaited;               /* it is running */
+    bool is_list;                  /* of actions */
     bool has_result;               /* one came since it began */
     struct client_call_slot *slot; /* NULL: the write is not in the core */
     int code;                      /* what torc_settle returns */
@@ -170,6 +171,7 @@ uint64_t client_deadline(uint64_t timeout_ns);
  */
 int client_submit(struct torc_client *client, struct client_call *call, int32_t scanned);
 struct torc_result client_public_result(const struct client_result *result);
+struct torc_result client_result_of_list(const struct torc_acted *acted);
 /* Sets a write's flags and expiry from an expiry of the public header. */
 void client_set_expiry(struct client_call *call, uint64_t expiry);
 void client_give_slot(struct client_call_slot *slot);

@@ -28,7 +28,10 @@ static void settle_in_core(struct torc_client *client, void *context)
 static void interrupt_kept(struct torc_client *client, void *unused)
 {
     (void)unused;
-    client_core_interrupt(client->core, client->unsettled.slot);
+    if (client->unsettled.is_list)
+        client_acts_interrupt(&client->acts, client->unsettled.slot);
+    else
+        client_core_interrupt(client->core, client->unsettled.slot);
 }
 
 /* Resumes the write whose callback is running. Its slot was the last one to be given back. */
@@ -87,15 +90,25 @@ static void kept_called(void *context, const struct torc_called *called)
     kept_ended(context, &result);
 }
 
+static void kept_acted(void *context, const struct torc_acted *acted)
+{
+    const struct torc_result result = client_result_of_list(acted);
+    kept_ended(context, &result);
+}
+
 void client_keep_unsettled(struct torc_client *client, const struct torc_result *result)
 {
     struct client_unsettled *write = &client->unsettled;
     struct client_call_slot *slot = &client->slots[client->slot_free];
     write->slot = slot;
+    write->is_list = client->list_slot != NULL;
     take_result(client, result, write->copy);
     write->is_kept = write->slot != NULL || write->code == -TORC_EFORGOTTEN;
     slot->callback = kept_ended;
-    slot->called = kept_called;
+    if (write->is_list)
+        slot->acted = kept_acted;
+    else
+        slot->called = kept_called;
     slot->context = client;
 }
 

@@ -501,9 +501,10 @@ static void commit_ended(void *context, const struct torc_acted *acted)
     struct torc_acted own = from_action(acted, tx->expects);
     if (acted->outcome == TORC_DONE)
         own.count = tx->queued;
+    const struct client_call_slot *slot = client->list_slot;
     tx->callback(tx->context, &own);
-    /* Only torc_client_settle resets it. Then this function runs again. */
-    if (acted->outcome != TORC_OUTCOME_UNKNOWN || client->list_slot != NULL)
+    /* After torc_client_settle this function runs again. */
+    if (client->list_slot != NULL || slot->acted != commit_ended)
         torc_tx_rollback(tx);
 }
 

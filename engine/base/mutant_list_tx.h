@@ -23,7 +23,7 @@
     X(branch_not_counted, "T18: a branch that becomes committed is not counted")                   \
     X(snapshot_without_counts, "T19: a snapshot lacks both counts")                                \
     X(digest_without_counts, "T19: a digest leaves both counts out")                               \
-    X(heir_without_counts, "T19: the child of a division begins without counts")
+    X(heir_without_counts, "T19: the child of a division begins without counts")                   \
     X(tx_name_reused, "T1: all transactions of a client have one name")                            \
     X(tx_anchor_least_durable, "T1: the anchor is in the least durable class")                     \
     X(tx_keeps_holds, "T3: a client leaves its holds after a refusal")                             \
@@ -32,6 +32,7 @@
     X(tx_forgets_early, "T9: a commit record is removed together with the holds")                  \
     X(tx_unknown_hold_counts, "T10: a HOLD with an unknown outcome counts as done")                \
     X(tx_unknown_drops, "T6: a client drops its holds after a COMMIT with an unknown outcome")     \
+    X(tx_forbidden_drops, "T6: a repeated COMMIT that is FORBIDDEN counts as refused")             \
     X(tx_unordered, "T14: a client always sends all HOLDs at once")                                \
     X(tx_reads_once, "T16: a list over several partitions reads each only once")                   \
     X(tx_misses_removal, "T16: a key that came and went counts as unchanged")                      \

@@ -229,7 +229,7 @@ static void attempt_failed(struct act *act)
     act->conflicts += is_holding(act) && status == TORC_STATUS_HELD;
     act->changes += status == TORC_STATUS_CHANGED;
     act_unplan(act);
-    if (act->failure.is_final || !pause_for_attempt(act))
+    if (act->failure.is_final || act->is_settled || !pause_for_attempt(act))
         refuse(act);
     else
         act->last_status = status;
@@ -267,14 +267,26 @@ static void part_answered(void *context, const struct client_result *result)
     advance(act);
 }
 
+/* Nodes check an account's rights before they ask its session. So FORBIDDEN says nothing about an
+ * earlier copy of the request. */
+static bool may_have_effect(const struct act *act, const struct client_result *result)
+{
+    if (result->outcome != TORC_REFUSED)
+        return act_has_effect(act);
+    const bool was_repeated = result->retries != 0 || act->is_settled ||
+                              act->job.acts->core->counters.retried_parts != act->retried_parts;
+    return result->status == TORC_STATUS_FORBIDDEN && was_repeated && act_has_effect(act) &&
+           !MUTANT(tx_forbidden_drops);
+}
+
 /* The answer to the request that decides: the only one, or the COMMIT at the anchor. */
 static void decided(void *context, const struct client_result *result)
 {
     struct act_part *part = context;
     struct act *act = part->act;
-    const bool is_unknown = result->outcome == TORC_OUTCOME_UNKNOWN;
+    const bool is_unknown = result->outcome != TORC_DONE;
     act_job_answered(&act->job);
-    if (result->outcome == TORC_REFUSED || (is_unknown && !act_has_effect(act))) {
+    if (is_unknown && !may_have_effect(act, result)) {
         part_failed(part, result);
         attempt_failed(act);
         return;
@@ -316,6 +328,7 @@ static int submit_part(struct act *act, struct act_part *part)
         .deadline_ns = act->deadline_ns,
         .done = act->phase == ACT_ALONE || act->phase == ACT_COMMITTING ? decided : part_answered,
         .context = part};
+    act->retried_parts = act->job.acts->core->counters.retried_parts;
     return act_job_submit(&act->job, &call);
 }
 
@@ -513,5 +526,17 @@ int client_acts_settle(struct client_acts *acts, uint64_t deadline_ns)
     act->job.calls++;
     act->deadline_ns = deadline_ns;
     act->phase = act->parts == 1 ? ACT_ALONE : ACT_COMMITTING;
+    act->is_settled = true;
     return 0;
+}
+
+void client_acts_interrupt(struct client_acts *acts, const void *context)
+{
+    for (const struct act_job *job = acts->running.first; job != NULL; job = job->next) {
+        const struct act *act = (const struct act *)job;
+        if (job->kind == &kind && act->is_settled && act->context == context) {
+            client_core_interrupt(acts->core, &act->part[act->anchor]);
+            return;
+        }
+    }
 }

@@ -77,8 +77,11 @@ int client_acts_submit(struct client_acts *acts, const struct client_list_call *
 int client_acts_answer(
     struct client_acts *acts, const struct client_list_call *call, enum torc_status status);
 
-/* In done() of a list with an unknown outcome: as client_core_settle. */
+/* In done() of a list with an unknown outcome: as client_core_settle. If its COMMIT is refused, the
+ * list makes no further attempt. */
 int client_acts_settle(struct client_acts *acts, uint64_t deadline_ns);
+/* Ends the settled list with that context, as its deadline would. Not from done(). */
+void client_acts_interrupt(struct client_acts *acts, const void *context);
 
 /* Ends what another client has begun. done() gets no results, and comes once the outcome is known;
  * the holds are removed afterwards. */

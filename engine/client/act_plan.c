@@ -264,20 +264,22 @@ static enum torc_status make_parts(struct act *act)
     return TORC_STATUS_OK;
 }
 
-/* T1, T14. The anchor needs no hold, so a busy partition is best; then one that is written. */
+/* T1, T14. The anchor needs no hold, so a busy partition is best; then the first one written. */
 static uint32_t choose_anchor(const struct act *act)
 {
-    uint32_t best = act->parts - 1;
-    const uint32_t durability = act->part[best].order >> ACT_PLACE_BITS;
+    const uint32_t last = act->parts - 1, durability = act->part[last].order >> ACT_PLACE_BITS;
+    uint32_t written = act->parts;
     if (act_is_ordered(act))
-        return best;
-    for (uint32_t i = act->parts; i-- > 0 && act->part[i].order >> ACT_PLACE_BITS == durability;) {
-        if (act_part_place(&act->part[i]) + 1 == act->job.acts->hot_place)
-            return i;
-        if (act->part[i].writes && !act->part[best].writes)
-            best = i;
+        return last;
+    for (const struct act_key *key = act->key; key < act->key + act->keys; key++) {
+        if (key->order >> ACT_PLACE_BITS != durability)
+            continue;
+        if (act_part_place(&act->part[key->part]) + 1 == act->job.acts->hot_place)
+            return key->part;
+        if (key->writes && written == act->parts)
+            written = key->part;
     }
-    return best;
+    return written < act->parts ? written : last;
 }
 
 static enum torc_status add_branch(struct act *act)

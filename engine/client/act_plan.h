@@ -88,6 +88,8 @@ struct act {
     uint32_t next, end; /* parts of this phase that are still to be submitted */
     struct wire_tx_name name;
     bool has_record;
+    bool is_settled;        /* its outcome was reported as unknown */
+    uint64_t retried_parts; /* the core's counter when the last part was submitted */
     struct act_failure failure;
     struct act_part only;
 

@@ -174,7 +174,9 @@ static void held(
 static __attribute__((noinline)) void not_ok(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
-    if (client_advice_on(reply->status) != CLIENT_GIVE_UP) {
+    /* A list is sent only under a ring with its level, so the node's ring is old. */
+    if (client_advice_on(reply->status) != CLIENT_GIVE_UP ||
+        (request->has_body && reply->status == TORC_STATUS_UPGRADE)) {
         again(core, request, reply);
         return;
     }

@@ -1,0 +1,495 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Lists over any keys, as a client runs them (T1, T3 to T6, T9, T10, T14, T16).
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/client/act_plan.h"
+#include "engine/ring/image.h"
+#include "tests/harness/actor.h"
+#include "tests/harness/divide.h"
+#include "tests/harness/group.h"
+#include "tests/harness/upgrade.h"
+
+#define MS   TALE_MS
+#define KEYS 4u
+
+#define PUT(k, text)                                                                               \
+    {                                                                                              \
+        .verb = TORC_DO_PUT, .key = caller_text(k), .value = TORC_TEXT(text)                       \
+    }
+#define GET(k)                                                                                     \
+    {                                                                                              \
+        .verb = TORC_DO_GET, .key = caller_text(k)                                                 \
+    }
+#define ADD(k, n)                                                                                  \
+    {                                                                                              \
+        .verb = TORC_DO_ADD, .key = caller_text(k), .number = (n)                                  \
+    }
+#define EXPECT(k, n)                                                                               \
+    {                                                                                              \
+        .verb = TORC_DO_EXPECT, .key = caller_text(k), .number = (int64_t)(n)                      \
+    }
+#define LIST(...)                                                                                  \
+    (const struct torc_action[]){__VA_ARGS__},                                                     \
+        sizeof((const struct torc_action[]){__VA_ARGS__}) / sizeof(struct torc_action)
+
+static struct world *world;
+static struct actor *one, *two;
+static char key[KEYS][16]; /* key i is in partition i */
+
+/* The requests of one client that are lost, or whose answers are. */
+static struct loss {
+    unsigned client;
+    uint8_t operation; /* 0: none */
+    int partition;     /* -1: any */
+    bool of_answers;
+    bool has_begun;
+} loss;
+
+static bool is_chosen(const struct wire_frame *frame)
+{
+    return (frame->type == WIRE_FRAME_WRITE || frame->type == WIRE_FRAME_READ) &&
+           ((const struct wire_request *)(frame + 1))->operation == loss.operation &&
+           (loss.partition < 0 || frame->partition == loss.partition);
+}
+
+static bool lose(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    const struct wire_view view = {.frames = (const uint8_t *)packet + WIRE_PACKET_MIN,
+        .end = (const uint8_t *)packet + bytes};
+    const uint32_t client = world_client_address(loss.client).ip;
+    const struct wire_frame *frame;
+    (void)context;
+    if (loss.operation == 0 || from.ip != client)
+        return loss.operation != 0 && loss.of_answers && loss.has_begun && to.ip == client;
+    for (const uint8_t *at = view.frames; (frame = wire_next(&view, &at)) != NULL;) {
+        if (!is_chosen(frame))
+            continue;
+        loss.has_begun = true;
+        return !loss.of_answers;
+    }
+    return false;
+}
+
+static bool has_begun(struct world *unused, void *context)
+{
+    (void)unused;
+    (void)context;
+    return loss.has_begun;
+}
+
+/* Runs the world until the first such request is sent. */
+static void lose_from_now(struct loss wanted)
+{
+    loss = wanted;
+    assert_true(world_run_until(world, has_begun, NULL, 1000 * MS));
+    world_run(world, MS / 5);
+}
+
+static int start(void **state)
+{
+    (void)state;
+    /* Each partition has a node of its own, so that no two share a packet. */
+    world = divide_world((struct world_config){.nodes = KEYS,
+        .replicas = 1,
+        .voters = 1,
+        .partitions = KEYS,
+        .heartbeat_ns = 20 * MS,
+        .lease_ns = 200 * MS});
+    loss = (struct loss){0};
+    world_lose_if(world, lose, NULL);
+    one = actor_create(world, 1, 0);
+    two = actor_create(world, 2, 0);
+    for (unsigned i = 0; i < KEYS; i++) {
+        hand_key(world, i, 0, key[i]);
+        assert_int_equal(actor_list(one, LIST(PUT(key[i], "0"))), TORC_STATUS_OK);
+        assert_int_equal(actor_list(two, LIST(PUT(key[i], "0"))), TORC_STATUS_OK);
+    }
+    return 0;
+}
+
+static int finish(void **state)
+{
+    (void)state;
+    if (one != NULL)
+        actor_destroy(one);
+    actor_destroy(two);
+    world_destroy(world);
+    return 0;
+}
+
+static void crash_one(void)
+{
+    actor_destroy(one);
+    one = NULL;
+}
+
+/* Asserts the values of all keys, each a single character. */
+static void keys_are(const char *values)
+{
+    assert_int_equal(actor_list(two, LIST(GET(key[0]), GET(key[1]), GET(key[2]), GET(key[3]))), 0);
+    for (unsigned i = 0; i < KEYS; i++)
+        assert_string_equal(two->value[i], ((char[]){values[i], 0}));
+}
+
+static void nothing_is_left_after(uint64_t ns)
+{
+    world_run(world, ns);
+    assert_int_equal(world_doubts(world, KEYS), 0);
+}
+
+static uint64_t holds(void)
+{
+    uint64_t sum = 0;
+    for (unsigned id = 1; id <= KEYS; id++)
+        sum += WORLD_COUNTER(world, id, tx_holds);
+    return sum;
+}
+
+static void one_partition_takes_one_entry(void **state)
+{
+    (void)state;
+    char other[16];
+    hand_key(world, 0, 1, other);
+    assert_int_equal(actor_list(one, LIST(ADD(key[0], 5), PUT(other, "x"), GET(other))), 0);
+    assert_int_equal(one->done[0].number, 5);
+    assert_string_equal(one->value[2], "x");
+    assert_int_equal(actor_list(two, LIST(GET(other))), TORC_STATUS_OK);
+    assert_int_equal(two->done[0].version, one->acted.version);
+    assert_int_equal(holds(), 0);
+}
+
+static void several_partitions_answer_in_the_order_of_the_list(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        actor_list(one, LIST(ADD(key[2], 2), GET(key[0]), ADD(key[1], 1), ADD(key[2], 5))), 0);
+    assert_int_equal(one->done[0].number, 2);
+    assert_string_equal(one->value[1], "0");
+    assert_int_equal(one->done[2].number, 1);
+    assert_int_equal(one->done[3].number, 7);
+    keys_are("0170");
+    nothing_is_left_after(20 * MS);
+}
+
+static void more_partitions_than_calls_of_the_core(void **state)
+{
+    (void)state;
+    static char name[TORC_LIST_KEYS_MAX][8];
+    static struct torc_action action[TORC_LIST_KEYS_MAX];
+    divide_to(world, 16);
+    for (unsigned i = 0; i < 200; i++) {
+        snprintf(name[i], sizeof name[i], "m%u", i);
+        action[i] = (struct torc_action)ADD(name[i], i);
+    }
+    assert_int_equal(actor_list(one, action, 200), TORC_STATUS_OK);
+    assert_int_equal(actor_list(two, LIST(GET(name[7]), GET(name[199]))), TORC_STATUS_OK);
+    assert_string_equal(two->value[1], "199");
+    nothing_is_left_after(30 * MS);
+}
+
+static void a_refusal_in_any_part_changes_nothing(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(actor_list(one, LIST(PUT(key[0], "1"), PUT(key[1], "1"),
+                                             EXPECT(key[i], 999), PUT(key[2], "1"))),
+            TORC_STATUS_MISMATCH);
+        assert_int_equal(one->acted.outcome, TORC_REFUSED);
+        assert_int_equal(one->acted.refused, 2);
+        nothing_is_left_after(MS);
+    }
+    keys_are("0000");
+}
+
+static void a_tried_list_changes_nothing(void **state)
+{
+    (void)state;
+    actor_begin(one, (struct client_list_call){
+                         .list = {LIST(ADD(key[0], 3), ADD(key[1], 4)), .flags = TORC_LIST_TRY}});
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    assert_int_equal(one->done[1].number, 4);
+    keys_are("0000");
+    assert_int_equal(holds(), 0);
+}
+
+/* T4 */
+static void a_list_waits_for_a_held_key(void **state)
+{
+    (void)state;
+    actor_begin_list(one, LIST(ADD(key[0], 1), ADD(key[1], 1)));
+    lose_from_now((struct loss){.client = 1, .operation = WIRE_OP_COMMIT, .partition = -1});
+    actor_begin_list(two, LIST(ADD(key[2], 2), ADD(key[1], 2)));
+    world_run(world, 20 * MS);
+    assert_false(two->has_ended);
+    loss.operation = 0;
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    assert_int_equal(actor_await(two), TORC_STATUS_OK);
+    keys_are("1320");
+}
+
+/* T1 */
+static void a_commit_record_is_not_for_the_next_list(void **state)
+{
+    (void)state;
+    actor_begin_list(one, LIST(PUT(key[0], "1"), PUT(key[1], "1")));
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    actor_begin_list(one, LIST(PUT(key[0], "2"), PUT(key[2], "2")));
+    lose_from_now((struct loss){.client = 1, .operation = WIRE_OP_COMMIT, .partition = -1});
+    crash_one(); /* before it removes the first record */
+    world_run(world, 1005 * MS);
+    keys_are("1100");
+}
+
+/* T14 */
+static void after_two_conflicts_keys_are_held_in_order(void **state)
+{
+    (void)state;
+    const struct wire_tx_name name = {.life = 7, .number = 1};
+    assert_int_equal(caller_hold(two->caller, name, key[3], key[0], "9"), TORC_STATUS_OK);
+    assert_int_equal(caller_hold(two->caller, name, key[3], key[1], "9"), TORC_STATUS_OK);
+    actor_begin_list(one, LIST(ADD(key[0], 1), ADD(key[1], 1), ADD(key[2], 1), ADD(key[3], 1)));
+    world_run(world, 5 * MS);
+    /* In order, it holds nothing while it waits for the first key. */
+    const uint64_t before = holds();
+    world_run(world, 50 * MS);
+    assert_int_equal(holds(), before);
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    keys_are("1111");
+}
+
+static void a_client_dies_before_its_commit(void **state)
+{
+    (void)state;
+    actor_begin_list(one, LIST(PUT(key[0], "1"), PUT(key[1], "1"), PUT(key[2], "1")));
+    lose_from_now((struct loss){.client = 1, .operation = WIRE_OP_COMMIT, .partition = -1});
+    crash_one();
+    keys_are("0000");
+    assert_in_range(two->took_ns, 900 * MS, 1400 * MS);
+    /* T5: the void count has risen. */
+    assert_int_equal(actor_list(two, LIST(PUT(key[0], "2"), PUT(key[3], "2"))), TORC_STATUS_OK);
+    assert_int_equal(two->acts.counters.voided, 1);
+    nothing_is_left_after(20 * MS);
+}
+
+/* T9 */
+static void a_client_dies_before_an_end(void **state)
+{
+    (void)state;
+    loss = (struct loss){.client = 1, .operation = WIRE_OP_END, .partition = 1};
+    assert_int_equal(actor_list(one, LIST(PUT(key[0], "1"), PUT(key[1], "1"))), TORC_STATUS_OK);
+    world_run(world, 50 * MS);
+    crash_one();
+    keys_are("1100");
+    nothing_is_left_after(3000 * MS);
+}
+
+/* T10 */
+static void an_unknown_hold_counts_as_failed(void **state)
+{
+    (void)state;
+    actor_begin_list(one, LIST(ADD(key[0], 1), ADD(key[1], 1)));
+    lose_from_now((struct loss){.client = 1, .operation = WIRE_OP_HOLD, .partition = -1});
+    client_core_interrupt(one->caller->core, &((struct act *)one->acts.running.first)->part[1]);
+    loss.operation = 0;
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    keys_are("1100");
+}
+
+static void an_unknown_commit_keeps_its_holds(void **state)
+{
+    (void)state;
+    one->caller->timeout_ns = 50 * MS;
+    loss = (struct loss){
+        .client = 1, .operation = WIRE_OP_COMMIT, .partition = -1, .of_answers = true};
+    actor_list(one, LIST(PUT(key[0], "1"), PUT(key[1], "1")));
+    assert_int_equal(one->acted.outcome, TORC_OUTCOME_UNKNOWN);
+    keys_are("1100");
+}
+
+static void an_unknown_list_is_settled(void **state)
+{
+    (void)state;
+    one->caller->timeout_ns = 300 * MS;
+    one->settles = true;
+    actor_begin_list(one, LIST(ADD(key[0], 1), ADD(key[1], 1)));
+    lose_from_now((struct loss){
+        .client = 1, .operation = WIRE_OP_COMMIT, .partition = -1, .of_answers = true});
+    world_run(world, 310 * MS);
+    assert_false(one->settles || one->has_ended);
+    loss.operation = 0;
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    assert_int_equal(one->done[1].number, 1);
+    keys_are("1100");
+}
+
+/* Turns the answers to the first client into FORBIDDEN, as if its account had lost a right. */
+static uint32_t forbid(void *context, uint8_t *packet, uint32_t bytes)
+{
+    struct wire_packet *header = (struct wire_packet *)packet;
+    struct wire_reply *reply = (struct wire_reply *)(header + 1);
+    (void)context;
+    if (header->type != WIRE_REPLY || reply->frame.type != WIRE_FRAME_REPLY)
+        return bytes;
+    reply->status = TORC_STATUS_FORBIDDEN;
+    memset(reply + 1, 0, reply->bytes);
+    return wire_seal(&(struct wire_builder){packet, bytes, bytes, header->frames}, WORLD_CLUSTER);
+}
+
+static void a_forbidden_repetition_is_no_refusal(void **state)
+{
+    (void)state;
+    actor_begin_list(one, LIST(PUT(key[0], "1"), PUT(key[1], "1")));
+    lose_from_now((struct loss){
+        .client = 1, .operation = WIRE_OP_COMMIT, .partition = -1, .of_answers = true});
+    world_rewrite(world, forbid, NULL);
+    loss.operation = 0;
+    assert_int_equal(actor_await(one), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(one->acted.outcome, TORC_OUTCOME_UNKNOWN);
+    world_rewrite(world, NULL, NULL);
+    keys_are("1100");
+}
+
+/* T16 */
+static void a_reader_sees_one_moment(void **state)
+{
+    (void)state;
+    actor_begin_list(one, LIST(GET(key[0]), GET(key[1])));
+    lose_from_now((struct loss){.client = 1, .operation = WIRE_OP_LOOKUP, .partition = 1});
+    assert_int_equal(actor_list(two, LIST(PUT(key[0], "1"), PUT(key[1], "1"))), TORC_STATUS_OK);
+    loss.operation = 0;
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    assert_string_equal(one->value[0], "1");
+    assert_string_equal(one->value[1], "1");
+    assert_int_equal(holds(), 1);
+}
+
+/* One of two keys always exists. The reader finds each while the other one does. */
+static void a_key_that_came_and_went_has_changed(void **state)
+{
+    (void)state;
+    const struct torc_action to[2][2] = {
+        {PUT(key[0], "1"), {.verb = TORC_DO_DELETE, .key = caller_text(key[1])}},
+        {PUT(key[1], "1"), {.verb = TORC_DO_DELETE, .key = caller_text(key[0])}}};
+    assert_int_equal(actor_list(two, to[1], 2), TORC_STATUS_OK);
+    world_run(world, MS);
+    actor_begin_list(one, LIST(GET(key[0]), GET(key[1])));
+    lose_from_now((struct loss){.client = 1, .operation = WIRE_OP_LOOKUP, .partition = 1});
+    assert_int_equal(actor_list(two, to[0], 2), TORC_STATUS_OK);
+    world_run(world, MS / 5);
+    lose_from_now((struct loss){.client = 1, .operation = WIRE_OP_LOOKUP, .partition = 0});
+    assert_int_equal(actor_list(two, to[1], 2), TORC_STATUS_OK);
+    loss.operation = 0;
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    assert_int_equal(one->done[0].status, TORC_STATUS_NOT_FOUND);
+    assert_int_equal(one->done[1].status, TORC_STATUS_OK);
+}
+
+static void a_reader_is_not_starved_by_a_writer(void **state)
+{
+    (void)state;
+    actor_begin_list(one, LIST(GET(key[0]), GET(key[1])));
+    for (unsigned i = 0; i < 300 && !one->has_ended; i++)
+        assert_int_equal(actor_list(two, LIST(ADD(key[0], 1))), TORC_STATUS_OK);
+    assert_true(one->has_ended);
+    assert_int_equal(one->acted.outcome, TORC_DONE);
+    nothing_is_left_after(20 * MS);
+}
+
+static void a_division_comes_between_hold_and_commit(void **state)
+{
+    (void)state;
+    char name[2][6][16];
+    struct torc_action action[12];
+    for (unsigned i = 0; i < 12; i++) {
+        hand_key(world, i % 2, i / 2, name[i % 2][i / 2]);
+        action[i] = (struct torc_action)ADD(name[i % 2][i / 2], 1);
+    }
+    for (unsigned round = 0; round < 2; round++) {
+        actor_begin_list(one, action, 12);
+        lose_from_now((struct loss){
+            .client = 1, .operation = round == 0 ? WIRE_OP_COMMIT : WIRE_OP_END, .partition = -1});
+        divide_to(world, 8u << round);
+        loss.operation = 0;
+        assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    }
+    for (unsigned i = 0; i < 12; i++)
+        caller_finds(two->caller, name[i % 2][i / 2], "2");
+    nothing_is_left_after(3000 * MS);
+}
+
+/* T1. Bucket 1 is a cache; the first one waits for its data. */
+static void the_anchor_is_in_the_most_durable_class(void **state)
+{
+    (void)state;
+    struct wire_admin word = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    const struct ring_image_class class = {
+        .replicas = 1, .partitions = 1, .hash = TORC_HASH_XXH3, .on_loss = RING_ON_LOSS_EMPTY};
+    struct wire_verdict verdict;
+    memcpy(word.bucket, &(struct ring_bucket){.name = "cache"}, sizeof(struct ring_bucket));
+    memcpy(word.class, &class, sizeof class);
+    assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
+    client_core_look(one->caller->core);
+    caller_finds(one->caller, key[0], "0");
+    world_run(world, 200 * MS);
+    assert_int_equal(
+        actor_list(one,
+            LIST({.verb = TORC_DO_PUT, .bucket = 1, .key = TORC_TEXT("cached")}, PUT(key[0], "1"))),
+        TORC_STATUS_OK);
+    assert_int_equal(caller_verdict(two->caller, 0, 0, &verdict), TORC_STATUS_OK);
+    assert_int_equal(verdict.decided, 1);
+}
+
+static void another_client_decides_a_branch(void **state)
+{
+    (void)state;
+    struct client_ending_call end = {
+        .verb = CLIENT_BRANCH_ROLLBACK, .anchor.key = TORC_TEXT("xid")};
+    const struct client_list_call prepare = {
+        .list = {LIST(ADD(key[0], 1), GET(key[1]), ADD(key[2], 1))}, .branch = end.anchor};
+    actor_begin(one, prepare);
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    assert_int_equal(actor_end(two, end), TORC_STATUS_OK);
+    keys_are("0000");
+    actor_begin(one, prepare);
+    assert_int_equal(actor_await(one), TORC_STATUS_OK);
+    crash_one();
+    world_run(world, 2500 * MS);
+    end.verb = CLIENT_BRANCH_COMMIT;
+    assert_int_equal(actor_end(two, end), TORC_STATUS_OK);
+    keys_are("1010");
+    nothing_is_left_after(20 * MS);
+    assert_int_equal(actor_end(two, end), TORC_STATUS_NOT_FOUND);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
+
+TEST_GROUP(act)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(one_partition_takes_one_entry),
+        TEST(several_partitions_answer_in_the_order_of_the_list),
+        TEST(more_partitions_than_calls_of_the_core),
+        TEST(a_refusal_in_any_part_changes_nothing),
+        TEST(a_tried_list_changes_nothing),
+        TEST(a_list_waits_for_a_held_key),
+        TEST(a_commit_record_is_not_for_the_next_list),
+        TEST(after_two_conflicts_keys_are_held_in_order),
+        TEST(a_client_dies_before_its_commit),
+        TEST(a_client_dies_before_an_end),
+        TEST(an_unknown_hold_counts_as_failed),
+        TEST(an_unknown_commit_keeps_its_holds),
+        TEST(an_unknown_list_is_settled),
+        TEST(a_forbidden_repetition_is_no_refusal),
+        TEST(a_reader_sees_one_moment),
+        TEST(a_key_that_came_and_went_has_changed),
+        TEST(a_reader_is_not_starved_by_a_writer),
+        TEST(a_division_comes_between_hold_and_commit),
+        TEST(the_anchor_is_in_the_most_durable_class),
+        TEST(another_client_decides_a_branch),
+    };
+    return GROUP_RUN(tests);
+}
