@@ -171,7 +171,7 @@ static void apply_for_resolver(
     if (!chain_is_tail(&set->chains.chain[vnode]) || outcome.status != TORC_STATUS_OK)
         return;
     count(set, vnode, &entry->request, &outcome);
-    resolver_answer(set, entry, outcome.body);
+    resolver_reply(set, entry, outcome.body);
 }
 
 void lists_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)

@@ -217,7 +217,7 @@ static void send_if_due(struct vnode_set *set, struct resolver_job *job)
                          ring_bucket_find(ring->bucket, ring->buckets, key.bucket) != NULL;
         if (!job->is_active)
             return;
-        resolver_ask(set, job->verb, &job->name, key);
+        resolver_request(set, job->verb, &job->name, key);
         job->due_ns = set->chains.now_ns + job->pause_ns;
         job->pause_ns *= 2;
     }

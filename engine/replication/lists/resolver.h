@@ -80,14 +80,14 @@ void resolver_step(struct vnode_set *set);
 /* ---- resolver_entries.c ---- */
 
 /* Asks the head of the key's partition for an entry. The key's bucket is in the ring. */
-void resolver_ask(
+void resolver_request(
     struct vnode_set *set, uint8_t verb, const struct wire_tx_name *name, struct wire_key key);
 
 /* Appends the entry that a resolver asks for, if this is its head and can. */
 void resolver_append(struct vnode_set *set, const struct wire_resolve *request);
 
 /* At the tail: answers such an entry, which was applied with these results. */
-void resolver_answer(
+void resolver_reply(
     struct vnode_set *set, const struct wire_entry *entry, struct torc_bytes results);
 
 #endif

@@ -38,7 +38,7 @@ static uint32_t place_of(const struct ring *ring, struct wire_key key)
     return class->first + ring_partition(class, &hash);
 }
 
-void resolver_ask(
+void resolver_request(
     struct vnode_set *set, uint8_t verb, const struct wire_tx_name *name, struct wire_key key)
 {
     const struct resolver *resolver = &set->lists->resolver;
@@ -100,7 +100,7 @@ void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
         head_create_rare(set, vnode, request, (struct torc_addr){0}, hash, position);
 }
 
-void resolver_answer(
+void resolver_reply(
     struct vnode_set *set, const struct wire_entry *entry, struct torc_bytes results)
 {
     const struct wire_request *request = &entry->request;
