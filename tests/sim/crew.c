@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/act.h"
 #include "engine/client/core.h"
 #include "tests/harness/guests.h"
 #include "tests/harness/pages.h"
@@ -20,6 +21,7 @@
     100000000ull /* who gets his session later may have no time for an answer                      \
                   */
 
+#define CREW_WORKLOADS 4u
 #define CREW_EXPIRING 16u         /* keys of crew_put_expiring */
 #define CREW_RING_NS  10000000ull /* until a client looks whether its ring knows a bucket now */
 
@@ -34,6 +36,7 @@ struct call {
 struct crew_client {
     struct crew *crew;
     struct client_core *core;
+    struct client_acts acts;
     void *memory;
     size_t bytes;
     unsigned number;
@@ -59,6 +62,8 @@ struct crew {
     struct load_sizes sizes;
     struct crew_client client[WORLD_CLIENTS_MAX];
     struct crew_key *key;
+    struct crew_workload workload[CREW_WORKLOADS];
+    unsigned workloads;
     uint64_t values;  /* last number given to a value */
     uint32_t ends_ms; /* while not 0, each put gets this time to live: crew_put_expiring */
     unsigned pending, unread;
@@ -265,6 +270,26 @@ static uint64_t draw_interval_ns(struct crew *crew)
     return mean / 2 + 1 + prng_next(&crew->prng) % (mean + 1);
 }
 
+/* Steps the core between two rounds of the workloads, since its callbacks may give them work. */
+static void step_with_workloads(struct crew_client *client, struct torc_burst *burst)
+{
+    const struct crew *crew = client->crew;
+    const struct crew_workload *const end = crew->workload + crew->workloads;
+    client_acts_step(&client->acts, burst->now_ns);
+    for (const struct crew_workload *one = crew->workload; one < end; one++)
+        (void)one->step(one->context, client->number, &client->acts);
+    client_core_step(client->core, burst);
+    const uint64_t calls = client->core->counters.calls;
+    for (const struct crew_workload *one = crew->workload; one < end; one++) {
+        const uint64_t due_ns = one->step(one->context, client->number, &client->acts);
+        burst->wake_ns = due_ns < burst->wake_ns ? due_ns : burst->wake_ns;
+    }
+    if (client->core->counters.calls != calls)
+        burst->wake_ns = burst->now_ns;
+    else if (client_acts_wake_ns(&client->acts) < burst->wake_ns)
+        burst->wake_ns = client_acts_wake_ns(&client->acts);
+}
+
 static void crew_step(void *context, struct torc_burst *burst)
 {
     struct crew_client *client = context;
@@ -279,7 +304,10 @@ static void crew_step(void *context, struct torc_burst *burst)
            (buckets_id(crew->plan, crew->final_next) >= crew->final_buckets ||
                call_begin(client, crew->final_next, HISTORY_GET)))
         crew->final_next++;
-    client_core_step(client->core, burst);
+    if (crew->workloads != 0)
+        step_with_workloads(client, burst);
+    else
+        client_core_step(client->core, burst);
     if (!crew->stopped && client->next_ns < burst->wake_ns)
         burst->wake_ns = client->next_ns;
     const uint64_t again_ns = crew->final_ns > burst->now_ns ? crew->final_ns : burst->now_ns;
@@ -308,11 +336,15 @@ void crew_new_client(struct crew *crew, unsigned number)
     if (world_packet_bytes(crew->world) > WIRE_PACKET_BYTES)
         config.packet_bytes = world_packet_bytes(crew->world);
     client_config_defaults(&config);
+    client_acts_forget(&client->acts);
+    for (unsigned i = 0; i < crew->workloads; i++)
+        crew->workload[i].crashed(crew->workload[i].context, number);
     if (client->memory != NULL)
         pages_give(client->memory, client->bytes);
     client->bytes = client_core_bytes(&config);
     client->memory = pages_take(client->bytes);
     client->core = client_core_create(&config, client->memory, client->bytes);
+    client_acts_init(&client->acts, client->core, (struct client_memory){malloc, free});
     client->crew = crew;
     client->number = number;
     client->window = (struct load_window){0};
@@ -380,11 +412,24 @@ void crew_destroy(struct crew *crew)
     for (unsigned i = 0; i < crew->plan->clients; i++) {
         for (unsigned c = 0; c < CREW_CALLS; c++)
             free(crew->client[i].call[c].slot.value);
+        client_acts_forget(&crew->client[i].acts);
         pages_give(crew->client[i].memory, crew->client[i].bytes);
     }
     guests_destroy(crew->guests);
     free(crew->key);
     free(crew);
+}
+
+void crew_add_workload(struct crew *crew, struct crew_workload workload)
+{
+    TORC_ASSERT(crew->workloads < CREW_WORKLOADS);
+    crew->workload[crew->workloads++] = workload;
+}
+
+void crew_wake(struct crew *crew)
+{
+    for (unsigned i = 0; i < crew->plan->clients; i++)
+        world_client(crew->world, i, crew_step, &crew->client[i]);
 }
 
 void crew_stop(struct crew *crew)

@@ -18,7 +18,21 @@ void crew_destroy(struct crew *crew);
 /* Starts a client. One that had this number crashes, and its calls never end. */
 void crew_new_client(struct crew *crew, unsigned number);
 
-/* No new calls. */
+/* Further work for all clients, which shares their faults. Its keys begin with this prefix. */
+#define CREW_WORKLOAD_PREFIX "w/"
+struct client_acts;
+struct crew_workload {
+    void *context;
+    /* Runs before each step of a client, and may submit calls. Returns when it is due again. */
+    uint64_t (*step)(void *context, unsigned client, struct client_acts *acts);
+    /* The client was replaced, and its calls never end. */
+    void (*crashed)(void *context, unsigned client);
+};
+void crew_add_workload(struct crew *crew, struct crew_workload workload);
+/* Gives each client a step soon. */
+void crew_wake(struct crew *crew);
+
+/* No new calls, except those of workloads. */
 void crew_stop(struct crew *crew);
 
 /* Calls under way. */

@@ -91,10 +91,18 @@ static bool is_key(const struct scans *scans, unsigned key, const uint8_t *name,
            memcmp(known, name, bytes) == 0;
 }
 
+static bool is_of_workload(const uint8_t *name, uint16_t bytes)
+{
+    const size_t prefix = sizeof CREW_WORKLOAD_PREFIX - 1;
+    return bytes >= prefix && memcmp(name, CREW_WORKLOAD_PREFIX, prefix) == 0;
+}
+
 /* Marks the key as one that came. */
 static void take_key(struct scans *scans, const uint8_t *name, uint16_t bytes)
 {
     unsigned key = 0;
+    if (is_of_workload(name, bytes))
+        return;
     while (key < scans->plan->keys && !is_key(scans, key, name, bytes))
         key++;
     if (key == scans->plan->keys)
@@ -187,6 +195,8 @@ static void take_record(
     struct frozen *frozen = &scans->frozen;
     const uint16_t bytes = record->key_bytes & (KV_EXPIRES - 1u);
     unsigned key = 0;
+    if (is_of_workload(name, bytes))
+        return;
     while (key < scans->plan->keys && !is_key(scans, key, name, bytes))
         key++;
     if (key == scans->plan->keys) {
