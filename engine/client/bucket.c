@@ -164,6 +164,8 @@ bool client_action_bind(const struct client_core *core, struct torc_action *acti
     if (bucket == NULL)
         return false;
     action->bucket = bucket->id;
+    if (action->expiry > TORC_EXPIRY_IN(WIRE_TIME_MAX) && action->expiry != TORC_EXPIRY_KEPT)
+        action->expiry = TORC_EXPIRY_IN(WIRE_TIME_MAX); /* the upper bits are flags */
     if (bucket->ttl_ms == 0 || !may_create(action) || MUTANT(list_without_ttl))
         return true;
     if (action->expiry == TORC_EXPIRY_KEPT && action->verb == TORC_DO_PUT)

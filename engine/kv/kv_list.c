@@ -5,6 +5,7 @@
  */
 #include "engine/kv/kv_draft.h"
 #include "engine/kv/kv_number.h"
+#include "engine/wire/kept.h"
 #include "engine/wire/wire.h"
 
 struct kv_step {
@@ -52,11 +53,21 @@ static struct kv_root_facts kv_facts_of(const struct kv_step *step)
     return kv_root_facts(root.data, (uint32_t)root.bytes);
 }
 
+/* True for a PUT that keeps the expiry, in a bucket with a time to live. */
+static bool kv_expires_if_new(const struct kv_step *step)
+{
+    const uint64_t bits = WIRE_EXPIRY_IN | WIRE_EXPIRY_IF_NEW, expiry = step->action.expiry;
+    return step->action.verb == TORC_DO_PUT && expiry != TORC_EXPIRY_KEPT &&
+           (expiry & bits) == bits;
+}
+
 /* Returns the expiry that the action gives its key, on the scale of the entry's time; 0: none. */
 static uint64_t kv_expiry_of(const struct kv_step *step, uint64_t kept_ms)
 {
     const struct torc_command *command = &step->call->command;
-    const uint64_t expiry = step->action.expiry, given_ms = expiry & ~WIRE_EXPIRY_IN;
+    const uint64_t expiry = step->action.expiry;
+    const uint64_t given_ms =
+        expiry & ~(WIRE_EXPIRY_IN | (kv_expires_if_new(step) ? WIRE_EXPIRY_IF_NEW : 0));
     const uint64_t ms = given_ms < WIRE_TIME_MAX ? given_ms : WIRE_TIME_MAX;
     if (expiry == TORC_EXPIRY_NEVER || expiry == TORC_EXPIRY_KEPT)
         return expiry == TORC_EXPIRY_KEPT ? kept_ms : 0;
@@ -117,8 +128,11 @@ static void kv_do_put(struct kv_step *step)
         step->done.status = TORC_STATUS_MISMATCH;
     if (step->done.status != TORC_STATUS_OK)
         return;
-    kv_draft_put(step->draft, step->action.value, kv_expiry_of(step, step->key->expiry_ms));
-    kv_end_if_over(step);
+    const bool keeps = exists && kv_expires_if_new(step);
+    const uint64_t old_ms = step->key->expiry_ms;
+    kv_draft_put(step->draft, step->action.value, keeps ? old_ms : kv_expiry_of(step, old_ms));
+    if (!keeps)
+        kv_end_if_over(step);
 }
 
 static void kv_do_delete(struct kv_step *step)

@@ -252,6 +252,7 @@ static void a_list_gets_its_buckets_time_to_live(void **state)
     assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, list, 3), TORC_STATUS_OK);
     world_run(world, 250 * MS);
     assert_int_equal(divide_keys(world, 0), 3);
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, &list[2], 1), TORC_STATUS_OK);
     world_run(world, 150 * MS);
     assert_int_equal(divide_keys(world, 0), 1);
     finish(caller);
@@ -260,11 +261,21 @@ static void a_list_gets_its_buckets_time_to_live(void **state)
 static void a_list_waits_for_a_higher_quota(void **state)
 {
     (void)state;
-    struct caller *caller = start((struct world_config){
-        .partitions = 4, .memory = 1, .heartbeat_ns = MS, .class.kv_blocks = 100});
-    world_run(caller->world, 100 * MS);
-    store(caller, 150 * 120);
-    finish(caller);
+    uint64_t timeouts[2];
+    for (unsigned i = 0; i < 2; i++) {
+        struct caller *caller = start((struct world_config){.partitions = 4,
+            .memory = 1,
+            .nat = 2 * i,
+            .heartbeat_ns = MS,
+            .class.kv_blocks = 100});
+        world_run(caller->world, 100 * MS);
+        store(caller, 1);
+        const uint64_t before = client_core_counters(caller->core)->timeouts;
+        store(caller, 150 * 120);
+        timeouts[i] = client_core_counters(caller->core)->timeouts - before;
+        finish(caller);
+    }
+    assert_int_equal(timeouts[1], timeouts[0]); /* behind NAT, the head says that it is deferred */
 }
 
 static void a_paused_head_takes_holds_later(void **state)
@@ -298,7 +309,7 @@ static void each_key_of_an_uncommitted_write_is_dirty(void **state)
     store(caller, 1);
     caller->to = CLIENT_TO_HEAD;
     for (unsigned by_list = 0; by_list < 2; by_list++) {
-        tale_at_rest(world);
+        world_run(world, 100 * MS);
         world_lose_if(world, tale_lose, &loss);
         if (by_list) {
             assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, puts, 2), TORC_STATUS_OK);
