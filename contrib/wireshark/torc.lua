@@ -21,23 +21,23 @@ local frame_types = {
     [23] = "READ_INDEX_REPLY", [24] = "READ_DOWN", [25] = "HEARTBEAT", [26] = "GRANT", [27] = "REPORT", [28] = "RAFT",
     [29] = "PRESENT", [30] = "ADMIN", [31] = "ANSWER", [32] = "DURABLE", [33] = "DISK_FULL", [34] = "PROBE",
     [35] = "KNOCK", [36] = "WELCOME", [37] = "COOKIE", [38] = "WHO", [39] = "DIGEST", [40] = "AWAITED",
-    [41] = "RECOVERY",
+    [41] = "RECOVERY", [42] = "RESOLVE",
 }
 local operations = {
     [1] = "SESSION_OPEN", [2] = "SESSION_CLOSE", [3] = "NOOP", [4] = "TIME", [5] = "DIGEST", [6] = "DIVIDE",
     [7] = "LIMITS", [8] = "HOLD", [9] = "COMMIT", [10] = "VOID", [11] = "END", [12] = "CLEAR", [13] = "CLOCK",
     [14] = "RAISE", [16] = "PUT", [17] = "DELETE", [18] = "CAS", [19] = "ADD", [20] = "EXPIRE", [128] = "GET",
-    [129] = "LOOK", [240] = "SCAN", [241] = "VERDICT", [242] = "DOUBTS",
+    [129] = "LOOK", [240] = "SCAN", [241] = "VERDICT", [242] = "DOUBTS", [243] = "LOOKUP", [244] = "ANSWER",
+    [245] = "EVENTS", [246] = "WAIT",
 }
 local statuses = {
     [0] = "OK", [1] = "NOT_FOUND", [2] = "MISMATCH", [3] = "FULL", [4] = "INVALID", [5] = "BUSY",
     [6] = "UNKNOWN_SESSION", [7] = "SESSIONS_FULL", [8] = "WRONG_EPOCH", [9] = "NOT_READY", [10] = "MEMBER_LOST",
     [11] = "WRONG_NODE", [12] = "TIMED_OUT", [13] = "VERSION", [14] = "WRONG_PARTITION", [15] = "STOPPED",
     [16] = "CHANGED", [17] = "NO_SERVICE", [18] = "NO_LEASE", [19] = "TOO_FEW", [20] = "WAITING", [21] = "SETTLING",
-    [22] = "NO_SPACE", [23] = "NO_MEMBER", [24] = "HELD", [25] = "VOIDED",
-    [26] = "NOT_A_NUMBER", [27] = "DENIED", [28] = "NO_BUCKET",
-    [29] = "SMALL_MTU", [30] = "OUT_OF_RANGE", [31] = "FORBIDDEN", [32] = "RATE_LIMIT", [33] = "UPGRADE",
-    [34] = "WRONG_TYPE", [35] = "TOO_OLD", [36] = "TOO_LARGE", [37] = "DAMAGED",
+    [22] = "NO_SPACE", [23] = "NO_MEMBER", [24] = "HELD", [25] = "VOIDED", [26] = "NOT_A_NUMBER", [27] = "DENIED",
+    [28] = "NO_BUCKET", [29] = "SMALL_MTU", [30] = "OUT_OF_RANGE", [31] = "FORBIDDEN", [32] = "RATE_LIMIT",
+    [33] = "UPGRADE", [34] = "WRONG_TYPE", [35] = "TOO_OLD", [36] = "TOO_LARGE", [37] = "DAMAGED",
 }
 local structs = {
     packet = { bytes = 48, {0, 4, "magic"}, {4, 4, "crc"}, {8, 1, "version"}, {9, 1, "type"},
@@ -114,6 +114,9 @@ local structs = {
         {28, 4, "leader_ip"}, {32, 4, "leader"}, {36, 4, "lost_count"}, {40, 64, "lost"},
         {104, 208, "text"} },
     refuse = { bytes = 24, {16, 1, "version_min"}, {17, 1, "version_max"} },
+    resolve = { bytes = 64, {16, 4, "to"}, {20, 4, "asker"}, {24, 1, "to_worker"},
+        {25, 1, "asker_worker"}, {26, 1, "verb"}, {27, 1, "state"}, {28, 2, "bucket"},
+        {30, 2, "key_bytes"}, {36, 28, "name"} },
     request = { bytes = 48, {0, 4, "crc"}, {4, 4, "length"}, {8, 16, "session"}, {24, 8, "number"},
         {32, 2, "awaited_behind"}, {34, 2, "bucket"}, {36, 1, "operation"}, {37, 1, "flags"},
         {38, 2, "key_bytes"}, {40, 8, "argument"} },
